@@ -36,6 +36,7 @@ func TestReady_OnlyBetweenStartAndShutdown(t *testing.T) {
 
 func TestReady_DuringAnOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct{ name, parts, fault string }{
 		{name: "Cut", fault: "cut"},
@@ -130,6 +131,7 @@ func TestReady_IgnoresAFullInboxAndTheBroker(t *testing.T) {
 // same time, so unready ones would take it offline.
 func TestReady_WithABusyPool(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.cfg.Consumers[0].Config.StatementTimeout, b.cfg.Relays[0].Config.StatementTimeout = time.Hour, time.Hour
@@ -148,6 +150,7 @@ func TestReady_WithABusyPool(t *testing.T) {
 // The refusal of the temporary connection made a working service unready.
 func TestReady_WithABusyPoolAndAFullServer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.cfg.Consumers[0].Config.StatementTimeout, b.cfg.Relays[0].Config.StatementTimeout = time.Hour, time.Hour
@@ -173,6 +176,7 @@ func TestReady_WithABusyPoolAndAFullServer(t *testing.T) {
 // The server answers reads, so only the last check knows that it refuses the consumer's writes.
 func TestReady_BusyPoolHidesNoFailure(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.cfg.Relays, b.cfg.Consumers[0].Config.StatementTimeout = nil, time.Hour

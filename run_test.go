@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var errRefused = errors.New("refused by the test")
@@ -41,6 +42,7 @@ func TestRun_NilTaskIsRefused(t *testing.T) {
 // The service shuts down in order, so the message that it has accepted still gives its event.
 func TestRun_FailedTaskShutsTheServiceDown(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string

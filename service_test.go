@@ -74,6 +74,7 @@ func TestService_FindsItsParts(t *testing.T) {
 // If handlers could hold the whole pool, they would wait for each other.
 func TestService_DefaultPoolUnderLoad(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name              string
@@ -188,6 +189,7 @@ func TestService_SlowConsumerLeavesRoomForTheOthers(t *testing.T) {
 // A failed connect and an abandoned handler must both give their share of the pool back.
 func TestService_LosesNoShareOfThePool(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, release := setup(t), make(chan struct{})
 	defer close(release)

@@ -30,6 +30,7 @@ import (
 // No message has run when the shutdown begins, and they are more than a worker prefetches.
 func TestShutdown_PublishesTheEventsOfStoredMessages(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name   string
@@ -67,6 +68,7 @@ func TestShutdown_PublishesTheEventsOfStoredMessages(t *testing.T) {
 // then hold up all others. There are several consumers, because a race would pick the worker.
 func TestShutdown_SlowHandlerBesideASourceHoldsUpNoStoredMessage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, names := setup(t), numbered("consumer", 4)
 	b.pool, b.cfg.Consumers = b.db.NewPool(t, int32(2*len(names)+2)), nil
@@ -202,6 +204,7 @@ func TestShutdown_FinishesAStartThatHasAcceptedAMessage(t *testing.T) {
 // The other process owns half of the shards. The shutdown waits until it has published their events.
 func TestShutdown_BesideAnotherProcess(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, ids := setup(t), numbered("m", 20)
 	other := setupOn(t, b.db)
@@ -267,6 +270,7 @@ func requireEnded(t *testing.T, err error) {
 // The handler, the request and the attempt would each wait for an hour.
 func TestShutdown_CancelsWorkThatHangs(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var hanging atomic.Int32
@@ -311,6 +315,7 @@ func TestShutdown_CancelsWorkThatHangs(t *testing.T) {
 
 func TestShutdown_EndsWithoutTheDatabase(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, fault := range []string{"Cut", "Silent"} {
 		t.Run(fault, func(t *testing.T) {
@@ -338,6 +343,7 @@ func TestShutdown_EndsWithoutTheDatabase(t *testing.T) {
 
 func TestShutdown_NamesATaskThatIgnoresItsContext(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, entered, release := setup(t), make(chan struct{}), make(chan struct{})
 	defer close(release)
@@ -377,6 +383,7 @@ func TestShutdown_ClosesEachPublisherOnce(t *testing.T) {
 // A paused consumer keeps the service ready, and the shutdown does not wait for its stored messages.
 func TestShutdown_LeavesTheMessagesOfAPausedConsumer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	r := b.start(t)

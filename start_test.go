@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -26,6 +27,7 @@ func (b *testBundle) dropTables(t *testing.T) {
 // accept a webhook, and must do all its work once the database answers.
 func TestStart_DuringAnOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.dropTables(t)
@@ -85,6 +87,7 @@ func TestStart_WebhookBeforeTheMigrationIsRefused(t *testing.T) {
 
 func TestStart_ShutdownDuringAnOutageIsClean(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.throughProxy(t).Refuse(true)
@@ -133,6 +136,7 @@ func TestStart_MissingDatabaseEndsIt(t *testing.T) {
 // All these refusals fail the connect. Only those that an operator must repair end Run.
 func TestStart_RefusalOfTheServerDecides(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, code string

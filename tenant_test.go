@@ -82,6 +82,7 @@ func (b *testBundle) failLockWaits(t *testing.T) {
 // The inbox of one of four tenants is locked. Its webhooks once took every connection of the pool.
 func TestTenant_LockedLeavesThePool(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	all := setupTenants(t, 4, time.Hour)
 	locked := all[0]
@@ -108,6 +109,7 @@ func TestTenant_LockedLeavesThePool(t *testing.T) {
 // Slow statements fill the share of a tenant, while the pool has room. Its leases must not expire.
 func TestTenant_FullShareKeepsLeases(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, lease := range map[string]struct{ table, end, owner string }{
 		"Inbox": {"inbox_messages", "ready_at", "lease_owner"},
@@ -148,6 +150,7 @@ func TestTenant_FullShareKeepsLeases(t *testing.T) {
 // One locked tenant once failed the probe of every replica, which took all tenants offline.
 func TestTenant_ReadyUntilAllFail(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	all := setupTenants(t, 2, time.Hour)
 	b := all[0]
@@ -195,6 +198,7 @@ func TestTenant_LockedRaisesAConcern(t *testing.T) {
 // A process restarts while one tenant is locked. It once served no tenant until the lock had ended.
 func TestTenant_LockedStartsLate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, table := range []string{"inbox_messages", "consumers"} {
 		t.Run(table, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // OnChange may call the breaker and cause further changes. All are reported in
@@ -54,6 +55,7 @@ func TestOnChange_Panics(t *testing.T) {
 
 func TestOnChange_ManyAtOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var mu sync.Mutex
 	last, changes := breaker.Closed, 0

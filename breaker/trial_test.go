@@ -20,6 +20,7 @@ import (
 // the first successful one.
 func TestTrial_LongOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	synctest.Test(t, func(t *testing.T) {
 		b := breaker.New("bank", breaker.Config{})

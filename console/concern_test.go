@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit/scenes"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var firstRow = regexp.MustCompile(`(?s)<li class="top">.*?</h3>`)
@@ -18,6 +19,7 @@ var firstRow = regexp.MustCompile(`(?s)<li class="top">.*?</h3>`)
 // The overview names each incident first, and leaves a healthy service alone.
 func TestOverview_Scenes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	first := map[string]string{
 		"EveryMessageFails":     "Messages of “shipping” keep failing",

@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestLetter_Decisions(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 1)
@@ -30,6 +33,7 @@ func TestLetter_Decisions(t *testing.T) {
 
 func TestLetter_Advice(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		reason string
@@ -72,6 +76,7 @@ func TestEvent_Decisions(t *testing.T) {
 
 func TestCall_Decisions(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		found, result, wantResult string
@@ -120,6 +125,7 @@ func TestCall_OfASupersededMessage(t *testing.T) {
 // An answer about the first request says nothing about a second one.
 func TestCall_NewRequestNeedsNewAnswer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.LoseAnswer(t, 1)

@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestErrorBody(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const reason = "VAT number has expired"
 	b := setup(t)

@@ -11,12 +11,14 @@ import (
 
 	"github.com/semel-go/semel/console"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
 // The privileges that the documentation names are enough.
 func TestHandler_Privileges(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := consoletest.New(t, nil)
 	s.KillOrders(t, 1, 3)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/console"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var (
@@ -41,6 +42,7 @@ func TestHandler_ClosedByDefault(t *testing.T) {
 
 func TestHandler_Rights(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 1)
@@ -94,6 +96,7 @@ func TestHandler_Token(t *testing.T) {
 
 func TestHandler_Prefix(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 1)
@@ -127,6 +130,7 @@ func TestHandler_Headers(t *testing.T) {
 
 func TestHandler_BadInput(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 1)

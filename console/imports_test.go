@@ -5,11 +5,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A service that mounts the console may use no broker at all.
 func TestImports_NoBrokerClient(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/console"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const openLetters = `SELECT count(*) FROM dead_letters WHERE state = 'open'`
@@ -19,6 +20,7 @@ func (v *visitor) cause() *page {
 
 func TestJob_TryThenRest(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 8)
@@ -46,6 +48,7 @@ func TestJob_TryThenRest(t *testing.T) {
 
 func TestJob_DiscardsOnlyTheShownSet(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 3)
@@ -63,6 +66,7 @@ func TestJob_DiscardsOnlyTheShownSet(t *testing.T) {
 
 func TestJob_Assign(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 2)
@@ -78,6 +82,7 @@ func TestJob_Assign(t *testing.T) {
 // Continue on an old page undid a later stop, and accepted failures that the operator had not seen.
 func TestJob_ContinueFromAnOldPage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 60)
@@ -91,6 +96,7 @@ func TestJob_ContinueFromAnOldPage(t *testing.T) {
 
 func TestJob_StopAndContinueOnAnotherReplica(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 60)

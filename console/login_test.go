@@ -76,6 +76,7 @@ func headerLogin(proxy string) *login.Header {
 
 func TestLogin_AnonymousSeesNothingOnAnyRoute(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name   string
@@ -107,6 +108,7 @@ func TestLogin_AnonymousSeesNothingOnAnyRoute(t *testing.T) {
 
 func TestLogin_ViewerSeesNoPayloadAndChangesNothingOnAnyRoute(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name  string

@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestOverview_Losses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const (
 		alarm = "The database has lost commits"

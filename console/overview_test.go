@@ -12,12 +12,14 @@ import (
 
 	"github.com/semel-go/semel/console"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const calm = "Nothing needs a person"
 
 func TestOverview_Causes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	ann := b.visit(t, "ann")
@@ -64,6 +66,7 @@ func TestOverview_OneLetterHasNoRate(t *testing.T) {
 // cause adds messages, and listed the time of the try above earlier ones.
 func TestOverview_FailedTryIsNoGrowth(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 30)
@@ -105,6 +108,7 @@ func TestSearch_ExplainsThePrefixOfWebhooks(t *testing.T) {
 
 func TestOverview_Concerns(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const (
 		process = `INSERT INTO activity_processes (id, consumer_id, name, started_at, seen_at)
@@ -225,6 +229,7 @@ func TestOverview_SlowCountHoldsItsPlace(t *testing.T) {
 
 func TestDead_FilterAndPaging(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 101, 153)
@@ -241,6 +246,7 @@ func TestDead_FilterAndPaging(t *testing.T) {
 
 func TestMessage_Search(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 4711, 4711)

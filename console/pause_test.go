@@ -6,12 +6,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const pausedConsumers = `SELECT count(*) FROM consumers WHERE paused_at IS NOT NULL`
 
 func TestPause(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	require.NoError(t, b.Inbox.Ready(t.Context()))
@@ -33,6 +36,7 @@ func TestPause(t *testing.T) {
 
 func TestPause_Refused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	require.NoError(t, b.Inbox.Ready(t.Context()))

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func (v *visitor) payload() *page {
@@ -23,6 +24,7 @@ func (v *visitor) payload() *page {
 
 func TestPayload_LookIsRecordedFirst(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 1)
@@ -39,6 +41,7 @@ func TestPayload_LookIsRecordedFirst(t *testing.T) {
 
 func TestPayload_Kinds(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, payload, want string
@@ -70,6 +73,7 @@ func TestPayload_Kinds(t *testing.T) {
 
 func TestPayload_Edit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.KillOrders(t, 1, 1)
@@ -92,6 +96,7 @@ func TestPayload_Edit(t *testing.T) {
 
 func TestPayload_Codec(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	codec := codectest.New("key-1")
 	service := consoletest.New(t, codec)
@@ -109,6 +114,7 @@ func TestPayload_Codec(t *testing.T) {
 // Each page shows them as text.
 func TestPages_TextStaysText(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const hostile, shown = "<script>\"'\u202e\x1b</textarea>", `<script>"'\u202e\x1b</textarea>`
 	b := setup(t)

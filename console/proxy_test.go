@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/login"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // proxy replaces the Host header, as nginx does by default.
@@ -75,6 +76,7 @@ func TestProxy_RefusalNamesTheSetting(t *testing.T) {
 
 func TestProxy_PublicURL(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, prefix, strip string

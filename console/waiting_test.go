@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func packParcel(msg *handler.Message) { _ = msg.Headers[9] }
@@ -30,6 +31,7 @@ func printLabel(msg *handler.Message) { _ = msg.Headers[8] }
 // After the fix, an operator runs one cause, and the messages behind it follow in order.
 func TestWaiting_RunNow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.handler.SearchFor(time.Hour)
@@ -108,6 +110,7 @@ func TestWaiting_RunNowOutlastsItsRequest(t *testing.T) {
 
 func TestWaiting_SearchGivesUp(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Delay(t, 1, 1, "no carrier for %s")
@@ -119,6 +122,7 @@ func TestWaiting_SearchGivesUp(t *testing.T) {
 
 func TestDead_Search(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.handler.SearchFor(time.Hour)
@@ -157,6 +161,7 @@ func TestMessage_KeyOfAHandledMessage(t *testing.T) {
 
 func TestPayload_IndentsJSON(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	deep := strings.Repeat("[", 9000) + strings.Repeat("]", 9000)
 	wide := strings.Repeat("[", 30) + strings.Repeat("1,", 20_000) + "1" + strings.Repeat("]", 30)
@@ -184,6 +189,7 @@ func TestPayload_IndentsJSON(t *testing.T) {
 
 func TestWaiting_TimersAreScheduled(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {

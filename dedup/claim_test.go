@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // claimers returns a claim function for each driver: pgx and database/sql.
@@ -130,6 +131,7 @@ func TestClaim_PackageFunctions(t *testing.T) {
 // rolls back.
 func TestClaim_WaitsForTheFirst(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, commit := range []bool{true, false} {
 		db := pgtest.New(t)
@@ -168,6 +170,7 @@ func TestClaim_WaitsForTheFirst(t *testing.T) {
 // another transaction holds a copy for longer than the lock limit.
 func TestQueueClaim_Settings(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	store := dedup.NewStore(db.Schema)
@@ -249,6 +252,7 @@ func TestRegister(t *testing.T) {
 // serialization failure. All must start.
 func TestRegister_Concurrent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, isolation := range []string{"read committed", "repeatable read", "serializable"} {
 		t.Run(isolation, func(t *testing.T) {
@@ -278,6 +282,7 @@ func TestRegister_Concurrent(t *testing.T) {
 // returns an error instead.
 func TestClaim_NoRecord(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `

@@ -11,12 +11,14 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Handlers of one entity run serially across processes. An older version that
 // waited for a newer one sees its commit or rollback.
 func TestVersionGuard_WaitsForTheFirst(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, tt := range []struct {
 		name   string
@@ -92,6 +94,7 @@ func TestVersionGuard_Errors(t *testing.T) {
 // version runs after a newer one, and the highest is recorded.
 func TestVersionGuard_ManyAtOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const versions, workers = 60, 12
 	b := setupGuard(t)

@@ -86,6 +86,7 @@ func TestPurgeCalls(t *testing.T) {
 // stay, or the call would have no record.
 func TestPurgeCalls_TakenMeanwhile(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupPurge(t)
 	b.addCall(t, "shipping", "order", "pay", "ready", 40)

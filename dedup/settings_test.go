@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func someSettings() dedup.Settings {
@@ -26,6 +27,7 @@ func someSettings() dedup.Settings {
 
 func TestSettings(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupPurge(t) // with the consumers billing and shipping
 	want := someSettings()
@@ -137,6 +139,7 @@ func TestSettings_NoTables(t *testing.T) {
 // NoteSettings retries it.
 func TestSettings_ConcurrentUpdate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupPurge(t)
 	config, err := pgxpool.ParseConfig(b.URL)

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -20,6 +21,7 @@ import (
 // So the caller's COMMIT did not wait, and the failover removed an acknowledged message.
 func TestClaim_CommitWaitsForStandbyAfterDuplicate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	server := pgserver.New(t, "synchronous_standby_names = 'absent'")
 	connect := func(url string) *pgxpool.Pool {
@@ -82,6 +84,7 @@ func TestClaim_CommitWaitsForStandbyAfterDuplicate(t *testing.T) {
 // from starting while the standby was unavailable.
 func TestNoteSettings_DoesNotWaitForTheStandby(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	server := pgserver.New(t, "synchronous_standby_names = 'absent'")
 	local, err := pgxpool.New(t.Context(), server.LocalURL())

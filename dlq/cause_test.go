@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -77,6 +78,7 @@ func TestGroups_FailedReplayIsNoGrowth(t *testing.T) {
 
 func TestGroups_RateOfAFloodCountsAllLetters(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.die(t, 1500, "flood", "2 minutes")
@@ -175,6 +177,7 @@ func TestErrorCause(t *testing.T) {
 // Panics with one text were one group, wherever they happened. The migration also splits the stored groups.
 func TestGroups_PanicsFromBeforeTheMigration(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const before = 17
 	b := setup(t)

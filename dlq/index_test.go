@@ -50,6 +50,7 @@ func (b *testBundle) requireExact(t *testing.T) {
 // Writers at every isolation level change and roll back letters at once, with plain SQL as an older program does.
 func TestIndex_StaysExactUnderConcurrentWriters(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.die(t, 300, "order %s", "1 hour")
@@ -92,6 +93,7 @@ func TestIndex_StaysExactUnderConcurrentWriters(t *testing.T) {
 // An open transaction has written the counters of a group. A second writer of that group does not wait for it.
 func TestIndex_WritersDoNotWait(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const insert = `INSERT INTO semel.dead_letters (consumer_id, message_id, reason, errors) SELECT 1, gen_random_uuid(), 'permanent', '{x}' FROM generate_series(1, 200)`
 	b := setup(t)
@@ -113,6 +115,7 @@ func TestIndex_WritersDoNotWait(t *testing.T) {
 // A writer's snapshot lacks an entry that another transaction has indexed since. It must leave its change to a later writer.
 func TestIndex_OldSnapshot(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.die(t, 100, "order %s", "1 hour")
@@ -128,6 +131,7 @@ func TestIndex_OldSnapshot(t *testing.T) {
 
 func TestIndex_FailureDoesNotStopAWriter(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `ALTER TABLE semel.dead_letter_minutes ADD CHECK (false)`)
@@ -140,6 +144,7 @@ func TestIndex_FailureDoesNotStopAWriter(t *testing.T) {
 
 func TestIndex_LettersOlderThanTheMigration(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := schema.Down(t.Context(), b.pool, b.schema, 11)
@@ -163,6 +168,7 @@ func TestIndex_LettersOlderThanTheMigration(t *testing.T) {
 
 func TestIndex_TruncateAndExtremeValues(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.die(t, 200, "order %s", "1 hour")
@@ -178,6 +184,7 @@ func TestIndex_TruncateAndExtremeValues(t *testing.T) {
 // The rows that they read from the large tables do not depend on the number of letters.
 func TestIndex_ReadsFewRows(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.die(t, 3, "rare", "2 hours")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const day = 24 * time.Hour
@@ -52,6 +53,7 @@ func (b *testBundle) purgeStates(t *testing.T, ids ...int64) (purgeStates []stri
 // A closed letter is first redacted and later deleted.
 func TestStore_Purge(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	all := []dlq.State{dlq.Open, dlq.Replaying, dlq.Resolved, dlq.Discarded}
 	tests := []struct {
@@ -122,6 +124,7 @@ func TestStore_Purge(t *testing.T) {
 // A redacted letter keeps its metadata and has no payload or header values.
 func TestStore_Purge_Redacts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	id := b.closed(t, 1, dlq.Discarded, 40)
@@ -218,6 +221,7 @@ func TestStore_Purge_LeavesTheRecord(t *testing.T) {
 // Letters that are reopened during a purge stay intact.
 func TestStore_Purge_ConcurrentReopen(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name  string
@@ -271,6 +275,7 @@ func (b *testBundle) awaitLockWait(t *testing.T) {
 // A large purge uses short transactions and reports progress to the end.
 func TestStore_Purge_InBatches(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	const each = 2000

@@ -19,6 +19,7 @@ import (
 // intact (otel-contrib#39909; watermill#184).
 func TestStore_KeepsTheMessageAsItCame(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	everyByte := make([]byte, 256)
 	for i := range everyByte {

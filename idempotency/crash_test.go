@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -55,6 +56,7 @@ func serveUntilKilled(ctx context.Context) error {
 // There is one order, and every response names it.
 func TestKill(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		point     string
@@ -95,6 +97,7 @@ func TestKill(t *testing.T) {
 // No client learns of it. After the standby's promotion the order is gone, and the repeat places it once.
 func TestFailover_StandbyWasAway(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	pair := pgserver.StartPair(t, pgserver.PairConfig{})
 	pool := openPool(t, pair.URL(), func(*pgxpool.Config) {})

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/idempotency"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var treeOfSchema25 = flag.String("schema25", "", "the `folder` with the files of that release, from git archive")
@@ -53,6 +54,7 @@ func TestSchema25_Rows(t *testing.T) {
 // Processes of release schema25 and of this tree get each other's repeats, with and without Fingerprint.
 func TestSchema25_SideBySide(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	if *treeOfSchema25 == "" {
 		t.Skip("pass -schema25 FOLDER to build and run that release")

@@ -16,11 +16,13 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/idempotency"
 	"github.com/semel-go/semel/internal/testkit/codectest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
 func TestNew_Refused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := idempotency.New(nil, "shop", idempotency.Config{Scope: accountOf})
@@ -144,6 +146,7 @@ func TestHandler_AccountsAreApart(t *testing.T) {
 // A request fails after its insert. Nothing is kept, and the key then serves another request.
 func TestHandler_Fails(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	errShop := errors.New("out of stock")
 	respond := func(status int, err error) handlerFunc {
@@ -237,6 +240,7 @@ func TestHandler_Fails(t *testing.T) {
 // savepoint also drops the callback that belongs to it.
 func TestHandler_StoredRefusal(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var ran []string
@@ -264,6 +268,7 @@ func TestHandler_StoredRefusal(t *testing.T) {
 // no repeat runs the handler.
 func TestHandler_Codec(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	codec := codectest.New("k1")
@@ -290,6 +295,7 @@ func TestHandler_Codec(t *testing.T) {
 
 func TestHandler_DamagedResponse(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	h := b.keys(t, idempotency.Config{}).Handler(placeOrder)

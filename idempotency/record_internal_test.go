@@ -6,11 +6,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Later releases must read this form.
 func TestStoredForm(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const stored = `"Date"` + "\n" + `"Link" "a \"b\"" "M\xfcller"` + "\n\n" + "body\n\n\x00"
 	resp := &response{status: 201, header: http.Header{"Link": {`a "b"`, "M\xfcller"}, "Date": {}}, body: []byte("body\n\n\x00")}
@@ -23,6 +26,7 @@ func TestStoredForm(t *testing.T) {
 
 // Any response survives its stored form, and no stored bytes make the decoder panic.
 func FuzzStoredForm(f *testing.F) {
+	services.Slow(f)
 	f.Add("Link", "a", []byte("\"Link\" \"a\"\n\nbody"))
 	f.Add("", "\n\n\xff\"", []byte(" \n\n"))
 	f.Add("a b", "", []byte("'a' `b`\n\"\\x\n"))

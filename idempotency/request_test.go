@@ -17,10 +17,12 @@ import (
 
 	"github.com/semel-go/semel/idempotency"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestRequest_KeyForms(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	h := b.keys(t, idempotency.Config{}).Handler(placeOrder)
@@ -38,6 +40,7 @@ func TestRequest_KeyForms(t *testing.T) {
 // An invalid request is refused before it needs a connection.
 func TestRequest_Refused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	header := func(name string, values ...string) func(*http.Request) {
 		return func(r *http.Request) { r.Header[name] = values }
@@ -90,6 +93,7 @@ func TestRequest_Refused(t *testing.T) {
 // A client sends half of its body, to a server without a ReadTimeout.
 func TestRequest_SlowBody(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	server := listen(t, b.keys(t, idempotency.Config{Timeout: 50 * time.Millisecond}).Handler(placeOrder))
@@ -112,6 +116,7 @@ func TestRequest_SlowBody(t *testing.T) {
 // Nothing is kept, and no operator is alarmed.
 func TestRequest_ClientDisconnects(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	keys := b.keys(t, idempotency.Config{})
@@ -134,6 +139,7 @@ func TestRequest_ClientDisconnects(t *testing.T) {
 // A handler hangs and ignores its context, as in a frozen process. The server frees its key.
 func TestRequest_FrozenHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	other := b.keys(t, idempotency.Config{}).Handler(placeOrder)

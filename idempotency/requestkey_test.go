@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/idempotency"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func withoutKey(r *http.Request) *http.Request {
@@ -85,6 +86,7 @@ func TestKey_Missing(t *testing.T) {
 // its order, so the response must not ask for one.
 func TestKey_MissingAndCommitUnanswered(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var proxy *faultproxy.Proxy

@@ -10,11 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/idempotency"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The first response and its repeat equal the one that net/http sends for the same handler.
 func TestResponse_AsWithoutKeys(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, method string
@@ -63,6 +65,7 @@ func TestResponse_AsWithoutKeys(t *testing.T) {
 // The headers of outer middleware belong to each request. The handler's cookies are sent once.
 func TestResponse_OuterHeadersAndCookies(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	inner := b.keys(t, idempotency.Config{}).Handler(func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx) error {

@@ -21,6 +21,7 @@ import (
 	"github.com/semel-go/semel/idempotency"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -39,6 +40,7 @@ func start(t *testing.T, f func(context.Context) error) (stop func()) {
 // A service purges several batches of expired keys. Such a key is new again, and the others stay.
 func TestRun_PurgesInAService(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	keys := b.keys(t, idempotency.Config{})
@@ -70,6 +72,7 @@ func TestRun_PurgesInAService(t *testing.T) {
 // Without its table, a request has no effect, and both the log and Run name the remedy.
 func TestRun_NoSchema(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	keys := b.keys(t, idempotency.Config{Schema: "absent_" + rand.Text()})
@@ -83,6 +86,7 @@ func TestRun_NoSchema(t *testing.T) {
 // The printed grants are enough. Without DELETE only the purge fails, and without UPDATE Run does.
 func TestRun_Grants(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	role := strings.ToLower("semel_test_" + rand.Text())
@@ -116,6 +120,7 @@ func TestRun_Grants(t *testing.T) {
 // An outage does not stop the service.
 func TestRun_Outage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool := openPool(t, b.URL, func(c *pgxpool.Config) {
@@ -136,6 +141,7 @@ func TestRun_Outage(t *testing.T) {
 // Leases, crash marks, the ledger and probes then got no connection.
 func TestRun_TakesTurnsWithConsumers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool := b.NewPool(t, 3) // one connection for handlers

@@ -22,6 +22,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // join runs keys in a service. Consume requires that the service's consumer handles a message.
@@ -71,6 +72,7 @@ func postAs(h http.Handler, account, key string, patience time.Duration) answer 
 // they once stopped all consumers and requests, without a line in the log.
 func TestStuck_FreesItsConnection(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `CREATE TABLE stock ()`)
@@ -197,6 +199,7 @@ func TestPermits_SingleAccount(t *testing.T) {
 // The table of responses is locked. Ever new requests once held all permits of the service.
 func TestTrials_LockedResponses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool := b.NewPool(t, 4)
@@ -225,6 +228,7 @@ func TestTrials_LockedResponses(t *testing.T) {
 // Requests arrive while the handlers wait. All were once kept in memory, and none was refused.
 func TestMemory_Bounded(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name                              string

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/idempotency"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var isolationLevels = []string{"read committed", "repeatable read", "serializable"}
@@ -39,6 +40,7 @@ func together(n int, f func(i int) answer) []answer {
 // others have their 409. Fifty further copies all get its response, and none a 409.
 func TestCopies_FiftyAtOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, level := range isolationLevels {
 		t.Run(level, func(t *testing.T) {
@@ -73,6 +75,7 @@ func TestCopies_FiftyAtOnce(t *testing.T) {
 // Copies of quick requests also arrive around the commit. Each repeats after a 409.
 func TestCopies_AroundTheCommit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, level := range isolationLevels {
 		t.Run(level, func(t *testing.T) {
@@ -101,6 +104,7 @@ func TestCopies_AroundTheCommit(t *testing.T) {
 // responses must not make one of them run again.
 func TestSerializable_OtherKeysDoNotCollide(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var runs atomic.Int32
@@ -130,6 +134,7 @@ func TestSerializable_OtherKeysDoNotCollide(t *testing.T) {
 
 func TestCollision_RunsAgain(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	runs, collisions := 0, 2
@@ -153,6 +158,7 @@ func TestCollision_RunsAgain(t *testing.T) {
 // A burst of slow requests leaves half of the pool to the rest of the service.
 func TestBurst_LeavesConnections(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool := b.NewPool(t, 4)
@@ -172,6 +178,7 @@ func TestBurst_LeavesConnections(t *testing.T) {
 // and the client's repeat gets the response.
 func TestCommit_AnswerLost(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	ctx, disconnect := context.WithCancel(t.Context())
@@ -197,6 +204,7 @@ func TestCommit_AnswerLost(t *testing.T) {
 // The client disconnects just before the COMMIT. The finished work is kept.
 func TestCommit_OutlivesTheClient(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	ctx, disconnect := context.WithCancel(t.Context())
@@ -212,6 +220,7 @@ func TestCommit_OutlivesTheClient(t *testing.T) {
 // The sessions of the pool do not wait for the disk. The commit of a request does.
 func TestCommit_WaitsForTheDisk(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `
@@ -227,6 +236,7 @@ func TestCommit_WaitsForTheDisk(t *testing.T) {
 // A former primary keeps its connections. The request closes its own, so the next can reach the new one.
 func TestReadOnlyServer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool := b.NewPool(t, 1)
@@ -240,6 +250,7 @@ func TestReadOnlyServer(t *testing.T) {
 
 func TestPgBouncer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	url := b.PgBouncer(t)

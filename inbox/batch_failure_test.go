@@ -16,6 +16,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // effectOfEach is [effect] as a [handler.BatchFunc].
@@ -30,6 +31,7 @@ func effectOfEach(ctx context.Context, tx pgx.Tx, msgs []*handler.Message) (err 
 // the next delivery would be a duplicate of a message that never ran.
 func TestBatch_CommittedClaimsSurviveCancellation(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -49,6 +51,7 @@ func TestBatch_CommittedClaimsSurviveCancellation(t *testing.T) {
 // Writes outside the transaction make dead letters only of the messages of that call.
 func TestBatch_EscapeSparesOtherHandlers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	escape := func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
 		_, err := tx.Exec(ctx, `ROLLBACK; UPDATE balances SET amount = amount + 1`)
@@ -83,6 +86,7 @@ func TestBatch_EscapeSparesOtherHandlers(t *testing.T) {
 // The engine saw only a failed attempt, so each retry committed them again.
 func TestSendBatch_WritesAfterRollbackAreNotRepeated(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := map[string]func(update *pgx.QueuedQuery, send func() pgx.BatchResults) error{
 		"Plain": func(_ *pgx.QueuedQuery, send func() pgx.BatchResults) error { return send().Close() },
@@ -118,6 +122,7 @@ func TestSendBatch_WritesAfterRollbackAreNotRepeated(t *testing.T) {
 // limit of a batch must be a cancellation.
 func TestBatch_TimeLimitIsNoDeadline(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var first sync.Once
@@ -170,6 +175,7 @@ func TestBatch_KeptTransactionIsClosed(t *testing.T) {
 // Middleware rolls the handler's work back to a savepoint. A postponed function would write after that.
 func TestBatch_MiddlewareRollsBack(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	h := handler.Batch(effectOfEach)
 	tests := map[string]handler.Func{
@@ -226,6 +232,7 @@ func TestBatch_LockTimeoutAfterTheHandler(t *testing.T) {
 // The abandoned handler goes on while its message and its neighbours run alone.
 func TestBatch_AbandonedHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, release := setup(t), make(chan struct{})
 	h := handler.Batch(effectOfEach)
@@ -289,6 +296,7 @@ func TestBatch_SavepointOfANeighbour(t *testing.T) {
 // the engine has abandoned it, the third one must run only in its own transaction.
 func TestBatch_HandlerDoesNotReturn(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := map[string]struct {
 		fail      func(release <-chan struct{})
@@ -352,6 +360,7 @@ func TestBatch_ObserverExits(t *testing.T) {
 // A handler sees the earlier of HandlerTimeout and its caller's deadline, as it would alone.
 func TestBatch_Deadline(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, tt := range []struct{ handler, caller time.Duration }{{time.Minute, time.Hour}, {time.Hour, time.Minute}} {
 		ctx, cancel := context.WithTimeout(t.Context(), tt.caller)
@@ -373,6 +382,7 @@ func TestBatch_Deadline(t *testing.T) {
 // Each handler returns within HandlerTimeout, but together they exceed it.
 func TestBatch_HandlerTimeoutBoundsTheBatch(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const each, messages = 100 * time.Millisecond, 7 // below the general limit of a second
 	in := setup(t).Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {
@@ -390,6 +400,7 @@ func TestBatch_HandlerTimeoutBoundsTheBatch(t *testing.T) {
 // out of time, so the workers wasted several seconds on handlers whose writes were rolled back.
 func TestBatch_TooLargeShrinksAtOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var calls atomic.Int64
 	in := setup(t).Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {

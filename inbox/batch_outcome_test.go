@@ -16,12 +16,14 @@ import (
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Middleware locks a row, and skips its message if the work is done. Two messages
 // for that row shared a batch, and the postponed function did the work twice.
 func TestBatch_MiddlewareReadsBeforeTheHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const read = `SELECT amount > 0 FROM balances FOR UPDATE`
 	tests := map[string]func(ctx context.Context, tx pgx.Tx, done *bool) error{
@@ -110,6 +112,7 @@ func TestBatch_GuardByKeyStaysBatched(t *testing.T) {
 // The engine reported the handler as stuck, which it would not do for a single message.
 func TestBatch_SlowHandlerIsNotStuck(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const grace = 5 * time.Millisecond
 	b := setup(t)
@@ -132,6 +135,7 @@ func TestBatch_SlowHandlerIsNotStuck(t *testing.T) {
 // for a moment. The short lock_timeout of the batch dropped a write that succeeds alone.
 func TestBatch_OptionalWriteWaitsForALock(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const write = `UPDATE balances SET amount = amount + 1 RETURNING id`
 	inSavepoint := func(f func(context.Context, pgx.Tx) error) func(context.Context, pgx.Tx) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The rows of one poll form one batch, although other workers are idle. One statement claims
@@ -47,6 +48,7 @@ func TestStoredBatch_IsOneSet(t *testing.T) {
 // It must have no effect, and its neighbours one each.
 func TestStoredBatch_MemberHasChanged(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	changes := map[string]string{
 		"Settled": `UPDATE processed_messages SET outcome = 1 WHERE message_id = message_id('m2')`,
@@ -81,6 +83,7 @@ func TestStoredBatch_MemberHasChanged(t *testing.T) {
 // A batch of ordered rows readies the successor of each key, also that of a skipped message.
 func TestStoredBatch_ReadiesSuccessors(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
@@ -121,6 +124,7 @@ func TestStoredBatch_PollExceedsMaxInFlight(t *testing.T) {
 // Behind a pooler, pgx sends the arrays of a batch and the times of a poll as text.
 func TestStoredBatch_QueryModes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol} {
 		t.Run(mode.String(), func(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -157,6 +158,7 @@ func TestBatch_OverlappingIDs(t *testing.T) {
 // The other 99 have one effect each, and the failed one is retried.
 func TestBatch_FailureAndRestart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	cfg := inbox.Config{MaxBatch: 100, QuickAttempts: 1, Retry: inbox.Retry{Attempts: 5, Delay: time.Millisecond}}
@@ -179,6 +181,7 @@ func TestBatch_FailureAndRestart(t *testing.T) {
 
 func TestBatch_StoredInbox(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.ViaInbox} {
 		t.Run(ordering.String(), func(t *testing.T) {
@@ -206,6 +209,7 @@ func TestBatch_StoredInbox(t *testing.T) {
 
 func TestBatch_RunsAlone(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := map[string]func(*inbox.Config, *handler.Message){
 		"SizeOne": func(cfg *inbox.Config, _ *handler.Message) { cfg.MaxBatch = 1 },
@@ -233,6 +237,7 @@ func TestBatch_RunsAlone(t *testing.T) {
 // One caller cancels while its neighbour's handler runs. Only that caller gets an error.
 func TestBatch_CallerCancels(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	type callerKey struct{}
 	b, release := setup(t), make(chan struct{})
@@ -287,6 +292,7 @@ func TestBatch_RedirectedClaimIsNoDuplicate(t *testing.T) {
 
 func TestBatch_QueryModes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, mode := range []string{"cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"} {
 		t.Run(mode, func(t *testing.T) {
@@ -394,6 +400,7 @@ func TestBatch_RecordsItsSetting(t *testing.T) {
 
 func TestProcessBatch_KeepsTheOrderOfAKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `ALTER TABLE effects ADD COLUMN n serial`)
@@ -409,6 +416,7 @@ func TestProcessBatch_KeepsTheOrderOfAKey(t *testing.T) {
 
 func TestProcessBatch_UnsettledMessageBlocksItsKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE disk_full; END $$`)

@@ -22,6 +22,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/memory"
 )
@@ -126,6 +127,7 @@ func (b *testBundle) storeEverywhere(t *testing.T, pool *pgxpool.Pool, in *inbox
 // messages, dead letters or events. Every payload can be decoded again.
 func TestCodec(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string
@@ -223,6 +225,7 @@ func TestCodec_Without(t *testing.T) {
 // keys continue. It is handled once the encryption key is restored.
 func TestCodec_KeyMissing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	ring := codectest.New("k1")
@@ -269,6 +272,7 @@ func TestCodec_KeyMissing(t *testing.T) {
 // attempt. They continue automatically.
 func TestCodec_KeysUnavailable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	ring := codectest.New("k1")
@@ -297,6 +301,7 @@ func TestCodec_KeysUnavailable(t *testing.T) {
 // A message that cannot be encoded is not stored, acknowledged or lost.
 func TestCodec_CannotEncode(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, keyErr := range map[string]error{
 		"Unavailable": handler.Unavailable(errors.New("key service unavailable")),

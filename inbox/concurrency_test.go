@@ -66,6 +66,7 @@ func TestConcurrency_FiftyCopiesInTwoProcesses(t *testing.T) {
 // JobCompleteTx; wolverine#585).
 func TestConcurrency_FrozenProcessWakesUp(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	frozen := b.peer(t, childFrozen)
@@ -161,6 +162,7 @@ func TestConcurrency_FirstCopyNotSettled(t *testing.T) {
 // (MassTransit#5114; Altinn/dialogporten#1763).
 func TestConcurrency_StrictIsolation(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, level := range []pgx.TxIsoLevel{pgx.RepeatableRead, pgx.Serializable} {
 		t.Run(strings.ReplaceAll(string(level), " ", ""), func(t *testing.T) {
@@ -210,6 +212,7 @@ func TestConcurrency_StrictIsolation(t *testing.T) {
 // The victim of a deadlock reruns without spending an attempt.
 func TestConcurrency_Deadlock(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `INSERT INTO balances VALUES (2, 0)`)

@@ -8,6 +8,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Two copies of a suspect waited for each other after an outage: one had the id, the
@@ -38,6 +39,7 @@ func TestCopies_OfASuspectInAnOutage(t *testing.T) {
 // the delivery in its lane, then waited for it.
 func TestCopies_StoredCopyPassesADelivery(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, source := setup(t), newScripted()
 	b.Exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES (consumer_id('shipping'), message_id('later'), now() + '1 day')`)

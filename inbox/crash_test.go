@@ -26,6 +26,7 @@ import (
 // process keeps running.
 func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name      string
@@ -183,6 +184,7 @@ func redelivered(id string) *handler.Message {
 // and the message became a dead letter "crashed". Only process crashes count.
 func TestCrashMarks_OutageIsNotACrash(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	proxy, pool := b.through(t, "")
@@ -239,6 +241,7 @@ func TestCrashMarks_RunningCopyIsNotACrash(t *testing.T) {
 // alone, or the third would make a dead letter of a healthy neighbour.
 func TestCrashMarks_ReplayFindsItsIDAlone(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	processAll(t, b.Inbox(t, inboxkit.FailPermanently, inbox.Config{}), distinctKeys(2)...)

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // An operator edited rows manually. Usable rows are handled. The others are
@@ -24,6 +25,7 @@ import (
 // loop.
 func TestWork_DamagedRows(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const handled, left, never = "handled", "postponed", "never due"
 	tests := []struct {
@@ -131,6 +133,7 @@ func failUntil(fixed *atomic.Bool) handler.Func {
 // Failures are still recorded, so the message is not retried forever.
 func TestWork_EditedAttempts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, tt := range map[string]struct {
 		damage string
@@ -164,6 +167,7 @@ func TestWork_EditedAttempts(t *testing.T) {
 // A message with the maximum attempt count can be postponed and retried.
 func TestWork_RetryWithEditedAttempts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var fixed atomic.Bool
@@ -207,6 +211,7 @@ func TestReplay_EditedCounters(t *testing.T) {
 // its key are stored and replayed in order, and the key does not count as full.
 func TestStore_EditedPlace(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, tt := range map[string]struct{ first, second string }{
 		"Max":       {`1`, `9223372036854775807`},

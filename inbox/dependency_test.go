@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 )
 
@@ -35,6 +36,7 @@ func publish(t *testing.T, queue *memory.Queue, from, n int) {
 // make one trial call at a time.
 func TestDependency_Unavailable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, where := range []string{"Handler", "Prepare"} {
 		t.Run(where, func(t *testing.T) {
@@ -92,6 +94,7 @@ func TestDependency_Unavailable(t *testing.T) {
 // briefly.
 func TestDependency_BudgetSpent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, how := range []string{"Run", "Process"} {
 		t.Run(how, func(t *testing.T) {
@@ -216,6 +219,7 @@ func TestDependency_Suspect(t *testing.T) {
 // abandoned.
 func TestDependency_LeaseIsKept(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{OpenFor: 2 * time.Second})
@@ -238,6 +242,7 @@ func TestDependency_LeaseIsKept(t *testing.T) {
 // The consumer continues with the next trial.
 func TestDependency_TrialEndsBadly(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string
@@ -294,6 +299,7 @@ func TestDependency_TrialEndsBadly(t *testing.T) {
 // errors, such as those after a change of credentials.
 func TestDependency_FailuresThatOpenedIt(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name     string
@@ -374,6 +380,7 @@ func TestDependency_QuickAttemptsGivenBack(t *testing.T) {
 // count.
 func TestDependency_RefundsStoredAttempts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{Failures: 3})
@@ -411,6 +418,7 @@ func TestDependency_RefundsStoredAttempts(t *testing.T) {
 // failures.
 func TestDependency_UnrelatedFinalError(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, mark := range []func(error) error{handler.Permanent, func(err error) error { return err }} {
 		b := setup(t)
@@ -448,6 +456,7 @@ func TestDependency_UnrelatedFinalError(t *testing.T) {
 // it becomes a dead letter.
 func TestDependency_PoisonAmongOthers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{Failures: 3})
@@ -489,6 +498,7 @@ func TestDependency_NoBreaker(t *testing.T) {
 // in another process, and the message be exhausted before any breaker opened.
 func TestDependency_RetryAfter(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{})

@@ -58,6 +58,7 @@ func TestRun_DrainLetsRunningFinish(t *testing.T) {
 // abandoned.
 func TestRun_DrainCancelsAndAbandons(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	cause := make(chan error, 2)
@@ -94,6 +95,7 @@ func TestRun_DrainCancelsAndAbandons(t *testing.T) {
 // A message that waits for its next attempt is returned after DrainTimeout.
 func TestRun_DrainDuringPause(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {
@@ -115,6 +117,7 @@ func TestRun_DrainDuringPause(t *testing.T) {
 // them.
 func TestRun_DrainLeavesNoHoles(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	release := make(chan struct{})
@@ -150,6 +153,7 @@ func TestRun_DrainLeavesNoHoles(t *testing.T) {
 // A drain does not wait for an unavailable database.
 func TestRun_DrainDuringOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	proxy, pool := b.through(t, "")
@@ -180,6 +184,7 @@ func TestRun_DrainDuringOutage(t *testing.T) {
 // received nothing.
 func TestRun_DrainWhilePaused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	proxy, pool := b.through(t, "")
@@ -234,6 +239,7 @@ func TestRun_RevokedWhileDraining(t *testing.T) {
 // takes effect once, and a drain leaves no lease.
 func TestWork_DrainsAtAnyMoment(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	rounds, n := services.Size(4, 30), 20
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict} {
@@ -269,6 +275,7 @@ func TestWork_DrainsAtAnyMoment(t *testing.T) {
 // leases expire.
 func TestWork_PoolIsClosed(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	rounds, n := services.Size(3, 15), 20
 	b := setup(t)

@@ -27,6 +27,7 @@ import (
 // freed byte and starved a large message.
 func TestBudget_AdmitsWaitersInOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := newBudget(100, 10)
 	require.NoError(t, b.take(t.Context(), nil, 6))
@@ -62,6 +63,7 @@ func TestStalledSet(t *testing.T) {
 
 // AllocsPerRun does not work in a parallel test.
 func TestCheckGates_AllocatesNothing(t *testing.T) {
+	services.Slow(t)
 	i := &intake{gates: []*breaker.Breaker{breaker.New("invoices", breaker.Config{})}}
 	var err error
 	require.Zero(t, testing.AllocsPerRun(1000, func() { err = i.checkGates() }))
@@ -94,6 +96,7 @@ func TestPoll_DueInThousandsOfYears(t *testing.T) {
 // drawn schedules outlasts an hour, and the longest ends within a day.
 func TestRetry_DrawnDefaultSchedules(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	cfg := Config{}.withDefaults(4)
 	s := cfg.forPolicy(true)

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -99,6 +100,7 @@ func TestProcess_FailedAttemptRollsBack(t *testing.T) {
 // apache/camel#9286).
 func TestProcess_HandlerContinuesAfterFailedStatement(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string
@@ -150,6 +152,7 @@ func TestProcess_HandlerContinuesAfterFailedStatement(t *testing.T) {
 // letter says what it did.
 func TestProcess_UnusableTransaction(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string
@@ -364,6 +367,7 @@ func TestProcess_WritesEvents(t *testing.T) {
 // A panic in an AfterCommit callback does not change the outcome.
 func TestProcess_AfterCommitPanics(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
@@ -382,6 +386,7 @@ func TestProcess_AfterCommitPanics(t *testing.T) {
 // duplicate. Every way into the engine returns an error instead.
 func TestNoRecord_ClaimIsDropped(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	drop := b.trigger(t, `TRIGGER filter BEFORE INSERT ON processed_messages`, `RETURN NULL`)
@@ -409,6 +414,7 @@ func TestNoRecord_ClaimIsDropped(t *testing.T) {
 // for lease after lease. The worker pauses with an error until the trigger is gone.
 func TestNoRecord_ClaimOfAStoredMessageIsDropped(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, effect, inbox.Config{Ordering: inbox.ViaInbox})
@@ -426,6 +432,7 @@ func TestNoRecord_ClaimOfAStoredMessageIsDropped(t *testing.T) {
 // without the message. Store and StoreAll write a dead letter.
 func TestNoRecord_StoredRowIsDropped(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.trigger(t, `TRIGGER filter BEFORE INSERT ON inbox_messages`, `RETURN NULL`)

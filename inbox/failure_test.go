@@ -23,6 +23,7 @@ import (
 // written (watermill#636).
 func TestFailure_DeadLetterOutlivesTheTimeout(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error {
@@ -44,6 +45,7 @@ func TestFailure_DeadLetterOutlivesTheTimeout(t *testing.T) {
 // (watermill#467).
 func TestFailure_EachAttemptHasAFreshContext(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var fresh atomic.Int32
@@ -69,6 +71,7 @@ func TestFailure_EachAttemptHasAFreshContext(t *testing.T) {
 
 func TestFailure_Permanent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	attempts := 0
@@ -118,6 +121,7 @@ func TestFailure_Permanent(t *testing.T) {
 // A delay above QuickMaxDelay stores the message instead of blocking its key.
 func TestFailure_RetryAfterIsStored(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {
@@ -134,6 +138,7 @@ func TestFailure_RetryAfterIsStored(t *testing.T) {
 // No payload size makes the engine lose a message or retry it forever.
 func TestFailure_PayloadSizes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	unit := services.Size(64<<10, 1<<20)
 	limit := inbox.Config{MaxPayload: services.Size(25*unit, 0)} // 0 is the default, 25 MB
@@ -204,6 +209,7 @@ func TestFailure_UndecodableAndUnknownType(t *testing.T) {
 
 func TestProcess_NilMessage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := b.Inbox(t, effect, inbox.Config{}).Process(t.Context(), nil)
@@ -215,6 +221,7 @@ func TestProcess_NilMessage(t *testing.T) {
 // engine retried in a busy loop that ignored cancellation and drains.
 func TestFailure_DeadLetterAlwaysRefused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'not here' USING ERRCODE = 'data_exception'; END $$`)
@@ -245,6 +252,7 @@ func TestFailure_DeadLetterAlwaysRefused(t *testing.T) {
 // names the missing part.
 func TestFailure_DeadLetterRefusedInPart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN IF NEW.header_names IS NOT NULL THEN RAISE 'no headers' USING ERRCODE = 'data_exception'; END IF; RETURN NEW; END $$`)
@@ -270,6 +278,7 @@ func TestFailure_DeadLetterRefusedInPart(t *testing.T) {
 // healthy.
 func TestFailure_WraparoundIsAnOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'database is not accepting commands' USING ERRCODE = 'program_limit_exceeded'; END $$`)

@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 )
 
@@ -27,6 +28,7 @@ import (
 // trial message at a time. Closing and opening are each reported once.
 func TestGate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{})
@@ -92,6 +94,7 @@ func TestGate(t *testing.T) {
 // A message whose calls always fail does not keep the gate closed.
 func TestGate_Poison(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{})
@@ -116,6 +119,7 @@ func TestGate_Poison(t *testing.T) {
 // trials.
 func TestGate_Work(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{})
@@ -143,6 +147,7 @@ func TestGate_Work(t *testing.T) {
 // and no message is lost.
 func TestGate_DatabaseAlsoUnavailable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, first := range []string{"Database", "Dependency"} {
 		for _, back := range []string{"Database", "Dependency"} {
@@ -202,6 +207,7 @@ func TestGate_DatabaseAlsoUnavailable(t *testing.T) {
 // trial, a call of Process makes it.
 func TestGate_Process(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{OpenFor: 300 * time.Millisecond})
@@ -243,6 +249,7 @@ func TestGate_Process(t *testing.T) {
 // or stored.
 func TestGate_KeepsOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, gate := range []bool{true, false} {
 		t.Run(fmt.Sprintf("Gate=%t", gate), func(t *testing.T) {
@@ -337,6 +344,7 @@ func (r *recalling) Resume() {
 // returns only the others.
 func TestGate_SourceThatRecalls(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{OpenFor: 2 * time.Second, OpenMax: 2 * time.Second}) // long enough to reject all started messages
@@ -383,6 +391,7 @@ func TestGate_SourceThatRecalls(t *testing.T) {
 // returned immediately.
 func TestGate_Drain(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, when := range []string{"Before", "While"} {
 		t.Run(when, func(t *testing.T) {
@@ -430,6 +439,7 @@ func TestGate_Drain(t *testing.T) {
 // Duplicates make no call, so a closed gate must not block them forever.
 func TestGate_OnlyDuplicates(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{})
@@ -452,6 +462,7 @@ func TestGate_OnlyDuplicates(t *testing.T) {
 // opened the breaker and were refunded each time, so it never became a dead letter.
 func TestGate_PoisonInLightTraffic(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name     string

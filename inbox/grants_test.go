@@ -18,12 +18,14 @@ import (
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 )
 
 // A privilege revoked at run time is logged as an outage and spends no attempt.
 func TestFault_PrivilegeRevokedWhileRunning(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool := b.AsApplication(t)
@@ -54,6 +56,7 @@ func TestFault_PrivilegeRevokedWhileRunning(t *testing.T) {
 // engine.
 func TestGrants_ApplicationRunsTheEngine(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.requireWholeEngine(t, b.AsApplication(t))

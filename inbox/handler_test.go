@@ -18,12 +18,14 @@ import (
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A handler changed its message and failed. The retry, the dead letter and the
 // caller then had the changed message.
 func TestHandler_ChangesItsMessage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	received := func(id string) *handler.Message {
 		msg := keyed(id, id)
@@ -128,6 +130,7 @@ func (b *testBundle) awaitSlowStatement(ctx context.Context, pid uint32) error {
 // returned, and the engine's rollback killed the process. The attempt fails, and other messages go on.
 func TestHandler_GoroutineOutlivesIt(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	exec := func(ctx context.Context, tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, slowStatement)
@@ -213,6 +216,7 @@ func TestHandler_GoroutineOutlivesIt(t *testing.T) {
 // returned. Whatever the timing, each message has one effect or a dead letter.
 func TestHandler_GoroutinesShareTheTransaction(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var goroutines sync.WaitGroup

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -97,6 +98,7 @@ func refuseForGood(context.Context, pgx.Tx, *handler.Message) error {
 // Each has its own number, whether it is delivered, stored, replayed or part of a batch.
 func TestMissingID_CallsHaveTheClaimedID(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, name := range []string{"Prepare", "Prepared", "Batch", "OwnID"} {
 		t.Run(name, func(t *testing.T) {
@@ -148,6 +150,7 @@ func TestMissingID_CallsHaveTheClaimedID(t *testing.T) {
 // The log named no message if its producer had sent no id. It has the claimed id.
 func TestMissingID_LogsHaveTheClaimedID(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var ofEngine, ofHandler bytes.Buffer
@@ -164,6 +167,7 @@ func TestMissingID_LogsHaveTheClaimedID(t *testing.T) {
 // The events of a record without an id named no cause. They name the claimed id.
 func TestMissingID_EventsHaveTheClaimedID(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
@@ -179,6 +183,7 @@ func TestMissingID_EventsHaveTheClaimedID(t *testing.T) {
 // was silently a duplicate. Each further line is a dead letter, and true copies stay quiet.
 func TestRepeatedID_IsNoSilentDuplicate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, accept := range inboxkit.WaysToAccept() {
 		t.Run(name, func(t *testing.T) {
@@ -222,6 +227,7 @@ func TestRepeatedID_IsNoSilentDuplicate(t *testing.T) {
 // together, so one may wait for the other in the process.
 func TestRepeatedID_Headers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const event = "ce_specversion=1.0 ce_type=paid ce_id=1 ce_source=/shop "
 	tests := []struct {
@@ -258,6 +264,7 @@ func TestRepeatedID_Headers(t *testing.T) {
 // effect. The second is a duplicate. So is the first for a process that knows only its position.
 func TestDashedEvent_HasOneEffect(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, accept := range inboxkit.WaysToAccept() {
 		t.Run(name, func(t *testing.T) {
@@ -283,6 +290,7 @@ func TestDashedEvent_HasOneEffect(t *testing.T) {
 // is a duplicate under each config, although the fingerprint includes the type.
 func TestDashedEvent_KeepsRecordedIdentity(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, id string
@@ -312,6 +320,7 @@ func TestDashedEvent_KeepsRecordedIdentity(t *testing.T) {
 // "ce-" headers must not turn different messages into copies, or into dead letters.
 func TestDashedEvent_DifferentMessages(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	in := setup(t).Inbox(t, effect, inbox.Config{})
 	from := func(transport string, msg *handler.Message) *handler.Message {
@@ -336,6 +345,7 @@ func TestDashedEvent_DifferentMessages(t *testing.T) {
 // only its position must not run the redelivery, or a replay would be its second effect.
 func TestDashedEvent_MismatchIsRecordedByPosition(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, accept := range inboxkit.WaysToAccept() {
 		t.Run(name, func(t *testing.T) {
@@ -372,6 +382,7 @@ func (b *testBundle) interruptAfterCall(t *testing.T, msg *handler.Message, invo
 // its position must not call again under another key.
 func TestDashedEvent_InterruptedAfterCall(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, invoices := setup(t), map[string]int{}
 	in := b.Inbox(t, effect, inbox.Config{Prepare: b.invoicing(t, invoices)})
@@ -389,6 +400,7 @@ func TestDashedEvent_InterruptedAfterCall(t *testing.T) {
 // rolls back. A process that knows only the position must not call again under another key.
 func TestDashedEvent_CallInsideTheHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	prepared := handler.Prepared(
 		func(context.Context, anyObject, *handler.Message) (any, error) { return nil, nil },

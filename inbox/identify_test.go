@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // badIDs returns unusable ids by test name.
@@ -37,6 +38,7 @@ func badIDs() map[string]string {
 // redelivered forever (DBOS py#759; watermill#184).
 func TestIDs_Unusable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, id := range badIDs() {
 		t.Run(name+"DeadLetter", func(t *testing.T) {
@@ -210,6 +212,7 @@ func TestIDs_UnusableAtAReusedPosition(t *testing.T) {
 // However Config.ID fails, the message becomes a dead letter.
 func TestIDs_UsersFunctionFails(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := map[string]func(*handler.Message) (string, error){
 		"Error":    func(*handler.Message) (string, error) { return "x", errors.New("no order in it") },
@@ -266,6 +269,7 @@ func TestProcess_NilUUID(t *testing.T) {
 // A message with two ids and the owner of its second id are both handled.
 func TestAlias_NeedsNoOptionalRights(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool := b.AsApplication(t)
@@ -342,6 +346,7 @@ func TestMissingID_BesideDeadLetters(t *testing.T) {
 
 func TestMissingID_Stored(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, effect, inbox.Config{})
@@ -360,6 +365,7 @@ func TestMissingID_Stored(t *testing.T) {
 
 func TestMissingID_DeadLetters(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	placed := plainRecord("t/0/1").Origin
 	noKey := func(*handler.Message) (string, error) { return "", nil }
@@ -410,6 +416,7 @@ func TestProcess_ComparesStablePart(t *testing.T) {
 // second payment was lost (powertools-lambda-typescript#1502).
 func TestProcess_SameIDOtherPayload(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	other := func() *handler.Message {
 		msg := message("evt_1")
@@ -520,6 +527,7 @@ func TestProcess_SameIDOtherPayload(t *testing.T) {
 // is a duplicate, but a changed payload of the same shape is a mismatch.
 func TestVariants(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	for name, accept := range map[string]func(*inbox.Inbox, context.Context, *handler.Message) (handler.Outcome, error){
@@ -598,6 +606,7 @@ func cloudRecord(unwrap bool) *handler.Message {
 // Whichever release gets the record first, it has one effect, with the event's data.
 func TestEnvelope_BesideThePreviousRelease(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, oldFirst := range []bool{true, false} {
 		b := setup(t)

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const (
@@ -52,6 +53,7 @@ func openSchema18(t *testing.T) *testBundle {
 // None of their redeliveries takes effect, and the waiting ones finish once.
 func TestSchema18_DashedEvents(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := openSchema18(t)
 	in := b.Inbox(t, effect, inbox.Config{MaxBatch: 10, Retention: -1})
@@ -76,6 +78,7 @@ func TestSchema18_DashedEvents(t *testing.T) {
 // with "ce-" headers. Both calls keep that key, so the provider gets no further invoice.
 func TestSchema18_CallsKeepTheirKeys(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, accept := range inboxkit.WaysToAccept() {
 		t.Run(name, func(t *testing.T) {
@@ -99,6 +102,7 @@ func TestSchema18_CallsKeepTheirKeys(t *testing.T) {
 // No line runs again, and none is dropped.
 func TestSchema18_RepeatedIDs(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := openSchema18(t)
 	in := b.Inbox(t, effect, inbox.Config{Retention: -1})
@@ -113,6 +117,7 @@ func TestSchema18_RepeatedIDs(t *testing.T) {
 // If the file with the rows of release schema18 is missing, the test records it.
 func TestSchema18_SideBySide(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	if *treeOfSchema18 == "" {
 		t.Skip("pass -schema18 FOLDER to build and run that release")

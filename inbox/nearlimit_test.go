@@ -12,12 +12,14 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A message had to follow a stored one of its key, but a short outage kept it out of the inbox.
 // It then joined a batch with the plan to be stored, and the process panicked.
 func TestNearLimit_FollowerIsNotBatched(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name    string
@@ -76,6 +78,7 @@ func TestNearLimit_FollowerIsNotBatched(t *testing.T) {
 // then met its own record, and shadow mode ran it a second time.
 func TestNearLimit_StoredWithoutAnAnswer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, source := setup(t), newScripted()
 	proxy, large := b.through(t, "")

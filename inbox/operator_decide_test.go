@@ -133,6 +133,7 @@ func (s *sequence) ofKeys(t *testing.T) map[string][]string {
 // Inbox.Replay.
 func TestReplay_FromTwoTabs(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	n := services.Size(20, 100)
 	b := setup(t)
@@ -332,6 +333,7 @@ func (b *testBundle) awaitKeyLockWaiter(t *testing.T) {
 // worker then resolved the open letter, or applied the payload from before an edit.
 func TestReplay_OutlivedByItsWorker(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name        string
@@ -417,6 +419,7 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 // the worker removes the row. The worker must not remove the new row.
 func TestReopen_WhileWorkerRemovesDiscardedRow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	slow := &inboxkit.Blocking{Release: make(chan struct{})}
@@ -468,6 +471,7 @@ func TestReopen_WhileWorkerRemovesDiscardedRow(t *testing.T) {
 // still holds the message and can be replayed again.
 func TestStore_ReplayAfterRowWasDeleted(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var fixed atomic.Bool
@@ -506,6 +510,7 @@ func (db overtaken) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx,
 // A decision that loses a race tells the operator why, and changes nothing.
 func TestStore_DecisionIsOvertaken(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	type testCase struct {
 		*testBundle

@@ -14,10 +14,12 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestReplayAll(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var r inboxkit.Refusing
@@ -53,6 +55,7 @@ func TestReplayAll(t *testing.T) {
 // If the replayed messages fail again, ReplayAll stops early.
 func TestReplayAll_DieAgain(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const n = 40
 	b := setup(t)
@@ -79,6 +82,7 @@ func TestReplayAll_DieAgain(t *testing.T) {
 // the rest.
 func TestReplayAll_Cancelled(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const n = 6
 	b := setup(t)

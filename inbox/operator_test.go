@@ -63,6 +63,7 @@ func (b *testBundle) waiting(t *testing.T) *inbox.Inbox {
 
 func TestStatus(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	store := inbox.NewStore(b.Schema)
@@ -262,6 +263,7 @@ func TestRunNow(t *testing.T) {
 // After RunNow, a delayed message and its successors are handled immediately.
 func TestRunNow_IsHandled(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var fixed atomic.Bool
@@ -292,6 +294,7 @@ func TestRunNow_IsHandled(t *testing.T) {
 // and Stats name the key, also in a consumer that started later.
 func TestBlockedKeys(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict, inbox.ViaInbox} {
 		t.Run(ordering.String(), func(t *testing.T) {
 			t.Parallel()

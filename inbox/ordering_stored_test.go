@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // ofOneKey returns n messages of one key, and their ids.
@@ -26,6 +27,7 @@ func (b *testBundle) ofOneKey(n int) (msgs []*handler.Message, ids []string) {
 // After the restart they ran behind the other messages of their key, and shuffled.
 func TestPerKey_StoredOrderSurvivesRestarts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, store := range map[string]func(*testing.T, *testBundle, *inbox.Inbox, []*handler.Message){
 		"Store": func(t *testing.T, _ *testBundle, in *inbox.Inbox, msgs []*handler.Message) {
@@ -78,6 +80,7 @@ func TestPerKey_StoredOrderSurvivesRestarts(t *testing.T) {
 // The engine refused some at random, and ran later ones of their key.
 func TestPerKey_StoredOrderSurvivesAStopInAPoll(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	s := b.sequence(t, func(*handler.Message) error { return nil })

@@ -107,6 +107,7 @@ func TestStrict_PoisonAtTheHead(t *testing.T) {
 // its length (make soak: 10,000).
 func TestStrict_ManyBehind(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	n := services.Size(30, 300)
 	if set := os.Getenv("SEMEL_TEST_BEHIND"); set != "" {
@@ -175,6 +176,7 @@ func TestStrict_NeedsAnOrderedSource(t *testing.T) {
 // then run without waiting for a predecessor or an operator.
 func TestOrdering_ChangedToPerKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	s := b.sequence(t, func(msg *handler.Message) error {

@@ -55,6 +55,7 @@ func (b *testBundle) through(t *testing.T, params string) (*faultproxy.Proxy, *p
 // doubled the effect; assuming success could lose it (pgx#1223).
 func TestFault_CommitAnswerLost(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string
@@ -115,6 +116,7 @@ func TestFault_CommitAnswerLost(t *testing.T) {
 // available.
 func TestFault_ConnectionLostInTheHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	proxy, pool := b.through(t, "")
@@ -139,6 +141,7 @@ func TestFault_ConnectionLostInTheHandler(t *testing.T) {
 // attempt.
 func TestFault_ProcessDuringOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, kind := range []string{"Refused", "BlackHole"} {
 		t.Run(kind, func(t *testing.T) {
@@ -182,6 +185,7 @@ func TestFault_ProcessDuringOutage(t *testing.T) {
 // no attempt. It handles all messages afterwards.
 func TestFault_RunDuringOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	proxy, pool := b.through(t, "")
@@ -252,6 +256,7 @@ func TestFault_TableGoneWhileRunning(t *testing.T) {
 // and no attempt is spent.
 func TestProbe_LockedTable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for table, msg := range map[string]*handler.Message{
 		"processed_messages": message("evt_1"),
@@ -356,6 +361,7 @@ func (b *testBundle) failsAtCommit(t *testing.T) (repair func()) {
 // the message ran forever. It becomes a dead letter, and its key continues.
 func TestStalled_SessionEndsBeforeEveryCommit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in, _ := b.stalling(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
@@ -380,6 +386,7 @@ func TestStalled_SessionEndsBeforeEveryCommit(t *testing.T) {
 // redelivered it forever. The repeats of all calls count together.
 func TestStalled_CallerRepeats(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.failsAtCommit(t)
@@ -398,6 +405,7 @@ func TestStalled_CallerRepeats(t *testing.T) {
 // ever. It becomes a dead letter.
 func TestStalled_AlwaysInFlight(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in, _ := b.stalling(t, func(context.Context, pgx.Tx, *handler.Message) error {
@@ -413,6 +421,7 @@ func TestStalled_AlwaysInFlight(t *testing.T) {
 // the statement, and no message spends an attempt.
 func TestStalled_ManyInARow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	repair := b.failsAtCommit(t)
@@ -435,6 +444,7 @@ func TestStalled_ManyInARow(t *testing.T) {
 // log names the session, and the message is handled when the session ends.
 func TestStalled_HeldByAnotherSession(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, name := range []string{"LockTimeout", "Cancelled"} {
 		t.Run(name, func(t *testing.T) {
@@ -467,6 +477,7 @@ func TestStalled_HeldByAnotherSession(t *testing.T) {
 // so. An error names the message, which stays unacknowledged until it can be written.
 func TestStalled_DeadLetterIsRefused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	repair := b.trigger(t, `TRIGGER refuse BEFORE INSERT ON dead_letters`, `RAISE 'not here'`)
@@ -482,6 +493,7 @@ func TestStalled_DeadLetterIsRefused(t *testing.T) {
 // The healthy message behind them is handled.
 func TestStalled_HealthyMessageBehindMany(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const window = 10
 	b := setup(t)
@@ -504,6 +516,7 @@ func TestStalled_HealthyMessageBehindMany(t *testing.T) {
 // with every lease. The log names the cause, and the repeats count.
 func TestStalled_RowStaysInTheInbox(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, key := range []string{"k", ""} {
 		b := setup(t)
@@ -525,6 +538,7 @@ func TestStalled_RowStaysInTheInbox(t *testing.T) {
 // Each waited for its own timeouts, so the call took more than nine minutes.
 func TestFault_WaitingCallersShareAnOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	inOneCall := func(ctx context.Context, in *inbox.Inbox, msgs []*handler.Message) []inbox.Result {
 		results, _ := in.ProcessBatch(ctx, msgs)
@@ -580,6 +594,7 @@ func TestFault_WaitingCallersShareAnOutage(t *testing.T) {
 // Each message used its attempts on the full disk.
 func TestFault_DiskFullInTheHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const fullDisk = `RAISE 'could not extend file' USING ERRCODE = 'disk_full'`
 

@@ -10,12 +10,14 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The examples of Process and ProcessBatch returned each message at once in a pause or an outage,
 // until a broker would drop it. They hold it instead, and give it up only at a shutdown.
 func TestOwnLoop_ExamplesHoldTheirMessages(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, settle := range map[string]func(context.Context, *inbox.Inbox, arrival) error{
 		"Process": settleArrival,

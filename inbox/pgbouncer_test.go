@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // pgBouncerFor starts a PgBouncer that supports the query mode. Only pgx's
@@ -28,6 +29,7 @@ func (b *testBundle) pgBouncerFor(t *testing.T, mode string) string {
 // session. Two processes, each with many connections, get every message twice.
 func TestPgBouncer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, mode := range []string{"cache_statement", "cache_describe", "exec"} {
 		t.Run(mode, func(t *testing.T) {
@@ -68,6 +70,7 @@ func TestPgBouncer(t *testing.T) {
 // StoreAll, lease renewal and lease release work behind PgBouncer.
 func TestPgBouncer_Inbox(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, mode := range []string{"cache_statement", "cache_describe", "exec"} {
 		t.Run(mode, func(t *testing.T) {

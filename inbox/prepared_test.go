@@ -24,6 +24,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // bill is the payload of a message that makes a call.
@@ -263,6 +264,7 @@ func TestPrepared_HoldsNoConnection(t *testing.T) {
 // A prepare function fails in each way. The message must end as it does with Config.Prepare.
 func TestPrepared_FailsLikeConfigPrepare(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	errDown := errors.New("down")
 	returns := func(err error) func(context.Context) error { return func(context.Context) error { return err } }
@@ -310,6 +312,7 @@ func TestPrepared_FailsLikeConfigPrepare(t *testing.T) {
 // A prepare function returns nil after its time is over. A slow first pass ends in the same way.
 func TestPrepared_TimeLimits(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const limit = 100 * time.Millisecond
 	tests := []struct {
@@ -390,6 +393,7 @@ type tenantKey struct{}
 // the message that Config.Prepare has left.
 func TestPrepared_InputOfEachPass(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name    string
@@ -433,6 +437,7 @@ func TestPrepared_InputOfEachPass(t *testing.T) {
 // Careless middleware can neither commit a message without its call, nor make it loop.
 func TestPrepared_CarelessMiddleware(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	type chain = func(context.Context, pgx.Tx, *handler.Message, *invoicer, handler.Func) error
 	tests := []struct {

@@ -116,6 +116,7 @@ func runQueuedCases(t *testing.T, mode string, tests map[string]queuedCase) {
 
 func TestQueued_SameResultsAsSingleRuns(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	refused := errors.New("refused")
 	retried := func(queue queueFunc, err string) queuedCase {
@@ -148,6 +149,7 @@ func TestQueued_SameResultsAsSingleRuns(t *testing.T) {
 // A callback read too little or too much. The next message's callback then got a foreign result, or did not run.
 func TestQueued_CallbackGetsOnlyItsOwnResult(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const oneRow, noRow = `SELECT 1`, `SELECT 1 WHERE false`
 	raw := func(f func(pgx.BatchResults) error) func(*pgx.QueuedQuery) {
@@ -219,6 +221,7 @@ func TestQueued_CallbackGetsOnlyItsOwnResult(t *testing.T) {
 // The simple protocol sends all statements as one text, and accepts several in each part of it.
 func TestQueued_SeveralStatementsInOneText(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	runQueuedCases(t, "simple_protocol", map[string]queuedCase{
 		"TwoResults": {queue: queueSQL(`SELECT 'a'; SELECT 'b'`), outcome: handler.Processed, effects: 1},
@@ -228,6 +231,7 @@ func TestQueued_SeveralStatementsInOneText(t *testing.T) {
 
 func TestQueued_Middleware(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	type next = func(context.Context, pgx.Tx) error
 	expectEffects := func(ctx context.Context, tx pgx.Tx, want int) error {
@@ -278,6 +282,7 @@ func TestQueued_Middleware(t *testing.T) {
 // The routes of a Mux and their events share one round trip. An empty queue needs none.
 func TestQueued_OneRoundTrip(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool, trips := b.countingPool(t)
@@ -351,6 +356,7 @@ func TestQueued_Events(t *testing.T) {
 
 func TestQueued_QueryModesAndDuplicates(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, mode := range []string{"cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"} {
 		t.Run(mode, func(t *testing.T) {
@@ -487,6 +493,7 @@ func TestQueued_BesideOtherKinds(t *testing.T) {
 // A failed message keeps the later ones of its key behind it, also if its callback failed in a batch.
 func TestQueued_StoredAndStrict(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `ALTER TABLE effects ADD n serial`)

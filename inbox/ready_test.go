@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -61,6 +62,7 @@ func (*batchCounter) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEnd
 
 func TestReady_RarelyWrites(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, counter := setup(t), &batchCounter{}
 	config := b.Pool.Config()

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestReplay(t *testing.T) {
@@ -208,6 +209,7 @@ func TestReplay_WhileADuplicateIsInFlight(t *testing.T) {
 // connection did not count as an outage, because its error has no SQLSTATE.
 func TestReplay_DuringOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, kind := range []string{"Silent", "Cut"} {
 		t.Run(kind, func(t *testing.T) {
@@ -270,6 +272,7 @@ func orderID(msg *handler.Message) (string, error) {
 // again. The replay of the letter then added a second effect.
 func TestReplay_AfterTheIDChanged(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	order := func(id string, origin handler.Origin) *handler.Message {
 		return &handler.Message{ID: id, Key: []byte("k"), Payload: []byte("A-1/paid"), Origin: origin}
@@ -317,6 +320,7 @@ func TestReplay_AfterTheIDChanged(t *testing.T) {
 // call again under its own id, and the next replay must still run.
 func TestReplay_FailsAfterTheIDChanged(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	msg := &handler.Message{Payload: []byte("A-1/paid")}
@@ -380,6 +384,7 @@ func TestReplay_KeepsTheRecordOfATakenNewID(t *testing.T) {
 // A copy that followed the replay became a mismatch, and the replay of that doubled the effect.
 func TestReplay_NewIDKnowsTheContentAsReceived(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := map[string]struct {
 		msg  *handler.Message
@@ -413,6 +418,7 @@ func TestReplay_NewIDKnowsTheContentAsReceived(t *testing.T) {
 // The replay of the other must run, or the message would be lost.
 func TestReplay_NewIDOfADiscardedCopy(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, resentWithID := range []bool{true, false} {
 		b := setup(t)

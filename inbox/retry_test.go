@@ -41,6 +41,7 @@ func (s *script) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) er
 // for its idle interval.
 func TestRetry_ShortDelays(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	s := &script{steps: make([]error, 40)}
@@ -76,6 +77,7 @@ func (b *testBundle) delay(t *testing.T) time.Duration {
 // exhaust the message.
 func TestRetry_AfterLongerThanTheMaximum(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const asked = 30 * time.Hour // MaxAge is a day
 	tests := []struct {
@@ -121,6 +123,7 @@ func TestRetry_AfterLongerThanTheMaximum(t *testing.T) {
 // first failure.
 func TestRetry_FirstAttemptLate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	notYet := errors.New("not yet")
@@ -140,6 +143,7 @@ func TestRetry_FirstAttemptLate(t *testing.T) {
 // its scheduled attempt. Only a failed attempt can exhaust a message.
 func TestRetry_MaxAgeAppliesOnlyAfterFailure(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	for _, fixed := range []bool{true, false} {
 		t.Run(fmt.Sprintf("Fixed=%t", fixed), func(t *testing.T) {
 			t.Parallel()
@@ -247,6 +251,7 @@ func (b *testBundle) fill(t *testing.T, n int, readyAfter string) {
 // RetryOf can choose the attempts, delay and maximum age for each error.
 func TestRetryOf(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	errBusy, errBroken, errSlow, errOther := errors.New("busy"), errors.New("broken"), errors.New("slow"), errors.New("other")
 	schedule := inbox.Retry{Attempts: 5, Delay: time.Hour, MaxDelay: time.Hour, MaxAge: 24 * time.Hour}
@@ -303,6 +308,7 @@ func TestRetryOf(t *testing.T) {
 // The default retries last over an hour, also if the error asks for a short delay.
 func TestRetry_DefaultsOutlastAnHour(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	down := errors.New("connection refused")
 	for name, cause := range map[string]error{"Plain": down, "ShortRetryAfter": handler.RetryAfter(time.Millisecond, down)} {
@@ -343,6 +349,7 @@ func TestRetry_DefaultsOutlastAnHour(t *testing.T) {
 // A Config that was valid with the released defaults (8 attempts, 1 s to 30 s) stays valid.
 func TestRetry_PartlyFilledStaysValid(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const day = 24 * time.Hour
 	b := setup(t)
@@ -374,6 +381,7 @@ func TestRetry_PartlyFilledStaysValid(t *testing.T) {
 // attempt has a new consumer.
 func TestRetryOf_CountsPerSchedule(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	notReady, other := errors.New("not ready yet"), errors.New("other")
 	after := func(n int, rest ...error) []error { return append(slices.Repeat([]error{notReady}, n), rest...) }
@@ -425,6 +433,7 @@ func TestRetryOf_CountsPerSchedule(t *testing.T) {
 // A handler's error may quote a response with arbitrary bytes.
 func TestRetry_BinaryErrorText(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var attempts atomic.Int32
@@ -446,6 +455,7 @@ func TestRetry_BinaryErrorText(t *testing.T) {
 // first.
 func TestRetry_RecordedLate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	fails := make(chan struct{})
@@ -482,6 +492,7 @@ func TestRetry_RecordedLate(t *testing.T) {
 // a key's lock, the engine must still see the previous holder's changes.
 func TestStrict_BehindWithRepeatableReadDefault(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool := b.PoolWith(t, map[string]string{"default_transaction_isolation": "repeatable read"})
@@ -510,6 +521,7 @@ func TestStrict_BehindWithRepeatableReadDefault(t *testing.T) {
 // worker takes the message meanwhile.
 func TestRetry_QuickAttemptsOutlastTheLease(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var attempts atomic.Int32
@@ -537,6 +549,7 @@ func TestRetry_QuickAttemptsOutlastTheLease(t *testing.T) {
 // After its quick attempts, a message is stored and a worker retries it.
 func TestProcess_StoredAfterQuickAttempts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var attempts atomic.Int32
@@ -560,6 +573,7 @@ func TestProcess_StoredAfterQuickAttempts(t *testing.T) {
 
 func TestWork_Exhausted(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var called atomic.Pointer[dlq.Letter]

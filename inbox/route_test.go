@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -53,6 +54,7 @@ func headerOf(e outbox.Record, header string) string {
 // original message under a new id, with the failure in its headers.
 func TestRoute(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
@@ -111,6 +113,7 @@ func TestRoute_Off(t *testing.T) {
 // message add none.
 func TestRoute_EachReason(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	other := message("evt_1")
 	other.Payload = []byte(`{"id":2}`)
@@ -161,6 +164,7 @@ func TestRoute_EachReason(t *testing.T) {
 // it. The event has the first failure time and the total attempts.
 func TestRoute_FailedReplay(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var r inboxkit.Refusing
@@ -211,6 +215,7 @@ func TestRoute_FailedReplay(t *testing.T) {
 // message is not settled.
 func TestRoute_BothOrNone(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	logged := &testkit.Log{}
@@ -238,6 +243,7 @@ func TestRoute_BothOrNone(t *testing.T) {
 // waits for the first.
 func TestRoute_OneKeyInTwoProcesses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
@@ -264,6 +270,7 @@ func TestRoute_OneKeyInTwoProcesses(t *testing.T) {
 // start.
 func TestRoute_StartChecks(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, bad := range []string{" ", "a\x00b", "\xff", strings.Repeat("x", 256)} {
 		pool, err := pgxpool.New(t.Context(), "postgres://127.0.0.1:1/app")
@@ -310,6 +317,7 @@ func TestRoute_StartChecks(t *testing.T) {
 // event moves to a header, or is omitted with a note.
 func TestRoute_InvalidEventFields(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	long := strings.Repeat("x", 300)
 	tests := []struct {
@@ -388,6 +396,7 @@ func TestRoute_InvalidEventFields(t *testing.T) {
 // order.
 func TestRoute_BinaryKeyIsOneAggregate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{DeadLetterRoute: route})
@@ -410,6 +419,7 @@ func TestRoute_BinaryKeyIsOneAggregate(t *testing.T) {
 // event is reduced.
 func TestRoute_RefusedInPart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN IF 'odd' = ANY (NEW.header_names) THEN RAISE 'odd' USING ERRCODE = 'data_exception'; END IF; RETURN NEW; END $$`)
@@ -513,6 +523,7 @@ func TestRoute_OversizedHeaders(t *testing.T) {
 // a dead letter, but neither that nor a failed replay gives another event.
 func TestRoute_RoutedLetterDies(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name    string

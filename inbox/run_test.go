@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 )
 
@@ -49,6 +50,7 @@ func TestRun_Revoked(t *testing.T) {
 // message of any size.
 func TestRun_Full(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string
@@ -217,6 +219,7 @@ func TestRun_RevokedDuringDeliver(t *testing.T) {
 // key.
 func TestRun_ReturnsInOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ends := range []string{"Revoked", "Drained"} {
 		t.Run(ends, func(t *testing.T) {

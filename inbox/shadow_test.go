@@ -17,10 +17,12 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestShadow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := map[string]func(*testing.T, *testBundle, *inbox.Inbox, []*handler.Message) error{
 		"ProcessBatch": func(t *testing.T, _ *testBundle, in *inbox.Inbox, msgs []*handler.Message) error {
@@ -157,6 +159,7 @@ func TestShadow_Limits(t *testing.T) {
 // with a common fault, for which no message spends an attempt.
 func TestShadow_StallingCopyBecomesADeadLetter(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in, _ := b.stalling(t, effect, inbox.Config{Shadow: true, QuickAttempts: 1})

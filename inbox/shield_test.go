@@ -13,12 +13,14 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A panic killed the worker, or its stack was lost. A call of
 // runtime.Goexit, such as FailNow in a handler, ended the message's goroutine.
 func TestFailure_PanicAndGoexit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	type custom struct{ code int }
 	var nilError error
@@ -73,6 +75,7 @@ func TestFailure_PanicAndGoexit(t *testing.T) {
 // its slot and claim are released, and Stats counts the goroutine.
 func TestFailure_StuckHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	release := make(chan struct{})
@@ -105,6 +108,7 @@ func TestFailure_StuckHandler(t *testing.T) {
 // dereference nil.
 func TestFailure_ErrorThatCannotBeRead(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var typedNil *declined
 	tests := []struct {

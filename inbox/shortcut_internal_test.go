@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func taskWithoutDatabase() *task {
@@ -19,6 +20,7 @@ func taskWithoutDatabase() *task {
 
 // If one message in a hundred is a duplicate, none joins a read, and the shortcut allocates nothing.
 func TestShortcut_IdleAllocatesNothing(t *testing.T) { //nolint:paralleltest // AllocsPerRun forbids it
+	services.Slow(t)
 	task := taskWithoutDatabase()
 
 	allocs := testing.AllocsPerRun(1, func() {
@@ -38,6 +40,7 @@ func TestShortcut_IdleAllocatesNothing(t *testing.T) { //nolint:paralleltest // 
 // If each copy follows its original at once, reads find nothing. Such duplicates must not keep them going.
 func TestShortcut_MissedDuplicatesEndIt(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	task := taskWithoutDatabase()
 	task.in.shortcut.share.Store(allDuplicates)
@@ -53,6 +56,7 @@ func TestShortcut_MissedDuplicatesEndIt(t *testing.T) {
 // After a failed read, the reads that have waited for it are not sent. Each would wait for the same timeout.
 func TestShortcut_NoReadAfterAFailure(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := &shortcut{reading: make(chan struct{}, 1)} // a failure leaves the share at 0
 	waiting := s.join(dedup.ID{}).read

@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // expectingDuplicates makes the inbox read before each claim.
@@ -131,6 +132,7 @@ func settleRecords(t *testing.T, b *testBundle, consumer string) {
 // The shortcut begins and ends by itself. Before and after it, a new message pays for no read.
 func TestShortcut_FollowsTheDuplicates(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool, trips := b.countingPool(t)
@@ -155,6 +157,7 @@ func TestShortcut_FollowsTheDuplicates(t *testing.T) {
 // Waiting messages share reads of 100 ids, also in one key, in batches, and without prepared statements.
 func TestShortcut_OneReadForMany(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const n = 250
 	b, msgs := setup(t), distinctKeys(n)
@@ -200,6 +203,7 @@ func TestShortcut_OneReadForMany(t *testing.T) {
 // Behind PgBouncer, each read may run in another session.
 func TestShortcut_PgBouncer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, mode := range []string{"cache_statement", "exec"} {
 		t.Run(mode, func(t *testing.T) {
@@ -312,6 +316,7 @@ func TestShortcut_OldReadProvesNothing(t *testing.T) {
 // A pause holds a duplicate too, although a read has found its record.
 func TestShortcut_Pause(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	waits, reads := keyed("evt_1", "k"), keyed("evt_2", "other")
 	b := setupBacklog(t, waits, reads)
@@ -334,6 +339,7 @@ func TestShortcut_Pause(t *testing.T) {
 // A record may be the claim that a handler has committed itself. Its message must become a dead letter.
 func TestShortcut_HandlerCommitted(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := expectingDuplicates(b.Inbox(t, thenRuns(`CLOSE ALL; ALTER TABLE processed_messages RENAME TO hidden; COMMIT`), inbox.Config{MaxBatch: 10}))
@@ -347,6 +353,7 @@ func TestShortcut_HandlerCommitted(t *testing.T) {
 // A former primary, or another server than the one of a Kafka assignment, is left to the claim.
 func TestShortcut_WrongServer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	requireOutcome(t, b.Inbox(t, effect, inbox.Config{}), message("evt_1"), handler.Processed)
@@ -380,6 +387,7 @@ func TestShortcut_WrongServer(t *testing.T) {
 // The first message on a restored server reveals the loss, also if a read proves it a duplicate.
 func TestShortcut_NoticesLostCommits(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	w := b.Watch(t, "shipping", inbox.Config{})
@@ -397,6 +405,7 @@ func TestShortcut_NoticesLostCommits(t *testing.T) {
 // A read waits for a locked table until StatementTimeout. Then the claims decide about its messages.
 func TestShortcut_FailedRead(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, msgs, log := setup(t), distinctKeys(20), &testkit.Log{}
 	processAll(t, b.Inbox(t, effect, inbox.Config{MaxBatch: 100, Workers: 1}), msgs...)

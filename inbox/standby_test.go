@@ -21,6 +21,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -118,6 +119,7 @@ func refuse(context.Context, pgx.Tx, *handler.Message) error {
 // have turned off both the wait for the standby and the warning of a cancelled one.
 func TestStandby(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupStandby(t, "&synchronous_commit=local&client_min_messages=error")
 	t.Run("Duplicate", b.testDuplicate)
@@ -428,6 +430,7 @@ func (b *standbyBundle) testReadOnly(t *testing.T) {
 // The message had been acknowledged, and had no effect on the new primary.
 func TestFailover_CancelledCommit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupStandby(t, "")
 	in, source := b.freshInbox(t, effect, inbox.Config{}), newScripted()
@@ -448,6 +451,7 @@ func TestFailover_CancelledCommit(t *testing.T) {
 // A failover broke the connections of user code, and was over before the probe. So the messages used attempts.
 func TestFailover_BeforeTheProbe(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupStandby(t, "")
 	var running sync.WaitGroup
@@ -511,6 +515,7 @@ func TestFailover_BeforeTheProbe(t *testing.T) {
 // After a failover the worker returns its rows. If their release failed once, they waited for the end of the lease.
 func TestFailover_ReleaseFails(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupStandby(t, "")
 	b.Exec(t, `

@@ -18,6 +18,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 )
 
@@ -58,6 +59,7 @@ func TestStore(t *testing.T) {
 // message without waiting.
 func TestStore_CopyWhileItsHandlerRuns(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict} {
 		t.Run(ordering.String(), func(t *testing.T) {
@@ -121,6 +123,7 @@ func TestStoreAll(t *testing.T) {
 
 func TestStoreTx(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, effect, inbox.Config{})
@@ -278,6 +281,7 @@ func storeCopies(ctx context.Context, in *inbox.Inbox) func() map[handler.Outcom
 // occupied a pool of 4. A copy reads the committed record and waits for no lock.
 func TestStore_CopiesDoNotWaitForTheWorker(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict, inbox.ViaInbox} {
 		t.Run(ordering.String(), func(t *testing.T) {
 			t.Parallel()
@@ -323,6 +327,7 @@ func TestStore_CopiesDoNotWaitForTheWorker(t *testing.T) {
 // connection, and one of them is stored if that claim rolls back.
 func TestStore_WaitingCopiesShareAConnection(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool, timeouts := b.tracedPoolOfFour(t)
@@ -348,6 +353,7 @@ func TestStore_WaitingCopiesShareAConnection(t *testing.T) {
 // that key wait for room. Other keys continue. No message is lost or reordered.
 func TestRoom_MaxStoredPerKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var fixed atomic.Bool
@@ -397,6 +403,7 @@ func TestRoom_MaxStoredPerKey(t *testing.T) {
 // messages of the same key must run first.
 func TestRoom_MaxStored(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const most, n, inFlight = 5, 20, 4
 	tests := []struct {
@@ -451,6 +458,7 @@ func TestRoom_MaxStored(t *testing.T) {
 // The start checks and the check for room needed one more, so all callers hung.
 func TestStoreTx_CallersHoldThePool(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name     string

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 )
 
@@ -48,6 +49,7 @@ func (b *testBundle) guarded(h handler.Func, cfg dedup.GuardConfig) handler.Func
 // duplicate.
 func TestEnd(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, tt := range []struct{ asked, want handler.Outcome }{
 		{asked: handler.Superseded, want: handler.Superseded},
@@ -107,6 +109,7 @@ func TestEnd_OfAFailedAttempt(t *testing.T) {
 // A superseded message leaves the inbox, and its key continues.
 func TestEnd_LeavesTheInbox(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict, inbox.ViaInbox} {
 		t.Run(ordering.String(), func(t *testing.T) {
@@ -179,6 +182,7 @@ func TestVersionGuard_DeletedBeforeUpdated(t *testing.T) {
 // reports Superseded.
 func TestReplay_Superseded(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var r inboxkit.Refusing
@@ -227,6 +231,7 @@ func TestReplay_Superseded(t *testing.T) {
 // ones.
 func TestReplayAll_Superseded(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var fixed bool
@@ -271,6 +276,7 @@ func TestReplayAll_Superseded(t *testing.T) {
 // A version waits in the inbox for its predecessor.
 func TestVersionGuard_HeldUntilGapCloses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, b.guarded(effect, dedup.GuardConfig{Hold: 100 * time.Millisecond, First: 1}), inbox.Config{
@@ -295,6 +301,7 @@ func TestVersionGuard_HeldUntilGapCloses(t *testing.T) {
 // replay handles it despite the gap.
 func TestVersionGuard_GapNeverCloses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, b.guarded(effect, dedup.GuardConfig{Hold: time.Millisecond, First: 1}), inbox.Config{Retry: inbox.Retry{Attempts: 3}})
@@ -352,6 +359,7 @@ func processVersions(ctx context.Context, pool *pgxpool.Pool, schemaName string,
 // version never overwrites a newer one, and the highest remains.
 func TestVersionGuard_TwoProcesses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE TABLE state (version bigint NOT NULL)`)

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -21,6 +22,7 @@ import (
 // A process that wanted to record its settings there could not start.
 func TestStart_ConsumersRowIsLocked(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name      string
@@ -61,6 +63,7 @@ func TestStart_ConsumersRowIsLocked(t *testing.T) {
 // After its correction they waited for 8 hours, and nothing reported them.
 func TestWorker_ClockWasFast(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, log, handled := setup(t), &testkit.Log{}, make(chan string, 6)
 	in := b.Inbox(t, func(_ context.Context, _ pgx.Tx, msg *handler.Message) error {
@@ -90,6 +93,7 @@ func TestWorker_ClockWasFast(t *testing.T) {
 // The log blamed a statement of the engine, and the operator's checks found nothing.
 func TestFault_DiskFullIsNamed(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, log := setup(t), &testkit.Log{}
 	b.trigger(t, `TRIGGER full_disk BEFORE INSERT ON effects`, `RAISE 'could not extend file' USING ERRCODE = 'disk_full'`)

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // setInOrder sets n due timers of the schema's key, whose ids count from 0.
@@ -61,6 +62,7 @@ func TestTimerKey_TakesItsPlace(t *testing.T) {
 // The guide states this limit. With Strict, a message from the broker has no row that a timer could wait behind.
 func TestTimerKey_StrictCanOverlap(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, h, cfg := setup(t), &inboxkit.Blocking{Release: make(chan struct{})}, inbox.Config{Ordering: inbox.Strict}
 	in, ended := b.Inbox(t, h.Handle, cfg), make(chan error, 1)
@@ -81,6 +83,7 @@ func TestTimerKey_StrictCanOverlap(t *testing.T) {
 // One key has 1,000 due timers that cannot go on. They must fill neither a poll nor the worker, and must keep their order.
 func TestTimerKey_LockedKeyDelaysNoOther(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const due = 1000
 	tests := []struct {
@@ -164,6 +167,7 @@ func TestTimerKey_Removed(t *testing.T) {
 // beside a new one. Each timer runs once, not early, and with its key and trace.
 func TestTimerKey_Schema25(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	if *treeOfSchema25 == "" {
 		t.Skip("pass -schema25 FOLDER to build and run that release")
 	}

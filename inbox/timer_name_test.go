@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var nextMonth = inbox.Timer{Name: "renew", After: 30 * day}
@@ -81,6 +82,7 @@ func TestTimerName_MonthAfterMonth(t *testing.T) {
 // A move must not set a second timer while the first can still run, wherever that waits and however long.
 func TestTimerName_MoveNeverRunsItTwice(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	// Each function holds up the due timer, and returns the function that lets it go on.
 	for name, hold := range map[string]func(*testing.T, *testBundle) func(){
@@ -147,6 +149,7 @@ func TestTimerName_MoveNeverRunsItTwice(t *testing.T) {
 // The handler has set the next timer, and waits for a row of the caller. A wait for that handler would be a deadlock.
 func TestTimerName_NeverWaitsForTheHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, h := setup(t), &inboxkit.Blocking{Release: make(chan struct{})}
 	require.NoError(t, b.setTimer(t, inbox.Timer{Name: "renew"}))
@@ -213,6 +216,7 @@ func TestTimerName_FinishedAfterTheSnapshot(t *testing.T) {
 // A batch claims all its messages first. Its other handlers would take a named timer for finished, and set a second one.
 func TestTimerName_JoinsNoBatch(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	for i := range 10 {

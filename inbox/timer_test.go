@@ -24,6 +24,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -167,6 +168,7 @@ func TestTimers_SetMoveCancel(t *testing.T) {
 // replace it. A reader of the database could confirm a guess, such as an order's id.
 func TestTimers_CodecLeavesNoHashOfThePayload(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	way := b.timerWay(t, "Pgx", b.timers().WithCodec(codectest.New("k1")))
@@ -220,6 +222,7 @@ func TestTimers_Refused(t *testing.T) {
 // A time in the past must not look like an old backlog, which would call a person.
 func TestTimers_ExtremeTimes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	for _, timer := range []inbox.Timer{
@@ -238,6 +241,7 @@ func TestTimers_ExtremeTimes(t *testing.T) {
 
 func TestTimers_InAHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var failed atomic.Bool
@@ -267,6 +271,7 @@ func TestTimers_InAHandler(t *testing.T) {
 // In a batch, a used id must harm no neighbour.
 func TestTimers_QueuedMeetsAUsedID(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	require.NoError(t, b.setTimer(t, inbox.Timer{ID: "used"}))
@@ -293,6 +298,7 @@ func TestTimers_QueuedMeetsAUsedID(t *testing.T) {
 // A Set that has waited for another transaction acts on its result.
 func TestTimers_SetWaitsForAnotherWriter(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, first := range []string{"Sets", "Moves", "Cancels"} {
 		t.Run(first, func(t *testing.T) {
@@ -329,6 +335,7 @@ func TestTimers_SetWaitsForAnotherWriter(t *testing.T) {
 // meanwhile. Only the timer whose cancel is rolled back runs too.
 func TestTimers_CancelOutlastsTheDueTime(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var open []pgx.Tx
@@ -363,6 +370,7 @@ func TestTimers_CancelOutlastsTheDueTime(t *testing.T) {
 // A payment holds the order's row, for which the timer's handler waits. A wait for that handler would be a deadlock.
 func TestTimers_NeverWaitForTheHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	h := &inboxkit.Blocking{Release: make(chan struct{})}
@@ -383,6 +391,7 @@ func TestTimers_NeverWaitForTheHandler(t *testing.T) {
 
 func TestTimers_AreNoBacklog(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	for i := range 20 {
@@ -403,6 +412,7 @@ func TestTimers_AreNoBacklog(t *testing.T) {
 // The timer was set long before the last purge. Neither its record nor the timer may count as old.
 func TestTimers_OutlastTheRetention(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, effect, inbox.Config{})
@@ -422,6 +432,7 @@ func TestTimers_OutlastTheRetention(t *testing.T) {
 // Config.ID gave the replay of a timer the id of its order. That id had a record, so the replay had no effect.
 func TestTimers_DeadLetterAndReplay(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var mended atomic.Bool
@@ -493,6 +504,7 @@ func TestTimers_Operator(t *testing.T) {
 // A trigger that drops rows must lose no timer, neither when it is set nor when it is due.
 func TestTimers_TriggerDropsTheRow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION drop_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
@@ -509,6 +521,7 @@ func TestTimers_TriggerDropsTheRow(t *testing.T) {
 // The server refused to move a due timer, and each poll ended with that error. So other stored messages waited too.
 func TestTimers_RefusedMoveHoldsUpNoMessage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, effect, inbox.Config{QuickDelay: time.Hour, QuickMaxDelay: time.Hour, OutageMaxDelay: time.Hour})
@@ -526,6 +539,7 @@ func TestTimers_RefusedMoveHoldsUpNoMessage(t *testing.T) {
 // timers of its consumer, through the index of due times.
 func TestPlans_TimersWithoutStatistics(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const waiting = 3000
 	b := setup(t)
@@ -558,6 +572,7 @@ func TestPlans_TimersWithoutStatistics(t *testing.T) {
 // A script with the grants of an earlier release must still give a working consumer.
 func TestTimers_RoleWithoutTheirTable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, log := setup(t), &testkit.Log{}
 	role := b.Schema + "_old"
@@ -585,6 +600,7 @@ func TestTimers_RoleWithoutTheirTable(t *testing.T) {
 // An operator's reads must not grow with the timers. The status counts them in their index.
 func TestPlans_OperatorBesideTimers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, ctx := setup(t), t.Context()
 	store := inbox.NewStore(b.Schema)
@@ -623,6 +639,7 @@ func TestPlans_OperatorBesideTimers(t *testing.T) {
 // A way back to an earlier release must lose no timer, and run none early.
 func TestTimers_MigrateDown(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, codec := setup(t), codectest.New("k1")
 	at := time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)

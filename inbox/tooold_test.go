@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 )
 
@@ -31,6 +32,7 @@ func (b *testBundle) purged(t *testing.T, age string) {
 // running. Other messages are handled normally.
 func TestTooOld(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name   string
@@ -119,6 +121,7 @@ func TestTooOld(t *testing.T) {
 // succeeds and must see the new purged_before, even if its snapshot is older.
 func TestTooOld_PurgedWhileItWaits(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, level := range []pgx.TxIsoLevel{"", pgx.RepeatableRead, pgx.Serializable} {
 		t.Run(string(level), func(t *testing.T) {
@@ -163,6 +166,7 @@ func TestTooOld_PurgedWhileItWaits(t *testing.T) {
 // broker. Only a restart resumes intake.
 func TestTooOld_ManyInARow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.purged(t, "14 days")
@@ -216,6 +220,7 @@ func TestTooOld_ManyInARow(t *testing.T) {
 // A handled message resets the count of consecutive expired messages.
 func TestTooOld_NotInARow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.purged(t, "14 days")

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A handler ignored the error of a statement that pgx never sent, and the
@@ -25,6 +26,7 @@ import (
 // a savepoint.
 func TestHandlerTx_IgnoredError(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const write = `UPDATE balances SET amount = $1 RETURNING id`
 	live, unencodable := t.Context(), make(chan int)
@@ -101,6 +103,7 @@ func TestHandlerTx_IgnoredError(t *testing.T) {
 // message must be redelivered.
 func TestHandlerTx_NilAfterTheContextEnded(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	late := func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error {
 		<-ctx.Done()
@@ -171,6 +174,7 @@ func (b *testBundle) onlyLetter(t *testing.T, want string) dlq.Letter {
 // dead letter at once.
 func TestSameTx_HandlerEndsTheTransaction(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const second = `; INSERT INTO effects VALUES ('second')`
 	tests := []struct {
@@ -229,6 +233,7 @@ func TestSameTx_HandlerEndsTheTransaction(t *testing.T) {
 // behind a pooler and without prepared statements.
 func TestSameTx_BehindPgBouncer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	url := b.PgBouncer(t)
@@ -300,6 +305,7 @@ func (b *testBundle) trigger(t *testing.T, head, body string) (drop func()) {
 // settings, and the handler's deferred triggers keep the handler's.
 func TestConclude_HandlerChangesSettings(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, value := range map[string]string{"role": "pg_monitor", "search_path": "tenant_7"} {
 		t.Run(name, func(t *testing.T) {
@@ -382,6 +388,7 @@ func TestTimebox_DeadlineDoesNotLeak(t *testing.T) {
 // spends no attempt and takes effect once.
 func TestTimebox_UnansweredCommit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	proxy, pool := b.through(t, "")

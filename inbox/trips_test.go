@@ -19,12 +19,14 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // With a remote database, round trips dominate the cost of a message. This test has the
 // rare paths too. bench/costs.txt has all costs of the main paths.
 func TestTrips(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	refusal := errors.New("no stock")
 	oneStatement := effect
@@ -97,6 +99,7 @@ func TestTrips(t *testing.T) {
 // The check for a line shares the claim's round trip, so a source's keyed message needs no further one.
 func TestTrips_KeyedDelivery(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, src := setup(t), newScripted()
 	pool, trips := b.countingPool(t)
@@ -161,6 +164,7 @@ func TestTrips_Replay(t *testing.T) {
 // one to ready the next message of the key.
 func TestTrips_Worker(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name     string
@@ -259,6 +263,7 @@ func openPool(t *testing.T, config *pgxpool.Config) *pgxpool.Pool {
 // and without a suspect in progress.
 func TestStatements_JournalCostsHealthyMessagesNothing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const n = 100
 	handle := func(t *testing.T, in *inbox.Inbox) {
@@ -322,6 +327,7 @@ func TestStatements_JournalCostsHealthyMessagesNothing(t *testing.T) {
 // workers and sources, and for every outcome.
 func TestStatements_NoneAboutTheJournal(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict, inbox.ViaInbox} {
 		t.Run(ordering.String(), func(t *testing.T) {

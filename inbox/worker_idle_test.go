@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // pollCounter is a tracer that counts a worker's polls and idle checks.
@@ -43,6 +44,7 @@ func (*pollCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndD
 // planning those statements took a whole core of the database.
 func TestWork_AtRestOnlyChecks(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var counter pollCounter

@@ -14,12 +14,14 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // In a rolling deploy, a process with Strict stored messages behind one that a process with PerKey was running.
 // That process readied no successor, and the key stalled for up to ten minutes.
 func TestOrdering_RollingDeploy(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name      string

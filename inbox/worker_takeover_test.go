@@ -50,6 +50,7 @@ func TestTakeover(t *testing.T) {
 // During an upgrade, either release takes over from the other. The killed process decides the wait.
 func TestTakeover_Schema25(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	if *treeOfSchema25 == "" {
 		t.Skip("pass -schema25 FOLDER to build and run that release")
 	}

@@ -29,6 +29,7 @@ import (
 // replayed it.
 func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict} {
 		for _, replayed := range []bool{false, true} {
@@ -81,6 +82,7 @@ func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 // The message then ran twice, each time with a full budget of attempts.
 func TestWork_TakesItsOwnExpiredLease(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	slow := &inboxkit.Blocking{Release: make(chan struct{})}
@@ -217,6 +219,7 @@ func (n *timestampTracer) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBat
 // send only durations, so retry delays and leases still end on time.
 func TestWork_ClockSkew(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, skew := range []string{"1 hour", "-1 hour"} {
 		t.Run(skew, func(t *testing.T) {
@@ -304,6 +307,7 @@ func (b *testBundle) runDelayedNow(t *testing.T) bool {
 // postpones those messages, and they keep their order.
 func TestWork_TypeOfAnotherProgram(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	h := b.sequence(t, func(*handler.Message) error { return nil })
@@ -351,6 +355,7 @@ func TestWork_TypeOfAnotherProgram(t *testing.T) {
 // A replayed message waits for a process that has a handler for its type.
 func TestReplay_TypeOfAnotherProgram(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	old := b.Inbox(t, handler.Mux(map[string]handler.Func{"order.sent": effect}, nil), inbox.Config{})
@@ -397,6 +402,7 @@ func TestWork_TypeWithoutHandler(t *testing.T) {
 // decision affects only one consumer.
 func TestWork_AnotherConsumer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	consumer := func(name string, h handler.Func) *inbox.Inbox {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -14,6 +15,7 @@ import (
 // not stop the purge.
 func TestPurge_ArchivesChangedRows(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const change = `UPDATE semel.outbox SET payload = 'redacted' WHERE id = $1`
 	t.Run("BeforeObjectIsWritten", func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -84,6 +85,7 @@ func TestDirectoryArchive_AfterCrash(t *testing.T) {
 
 func TestDirectoryArchive_ManyAtOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	dir := t.TempDir()
 	archive := outbox.DirectoryArchive(dir)

@@ -51,6 +51,7 @@ func (b *testBundle) writeEdgeCases(t *testing.T) {
 // Every column is restored unchanged.
 func TestArchive_EveryColumn(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.writeEdgeCases(t)
@@ -85,6 +86,7 @@ func TestArchive_EveryColumn(t *testing.T) {
 // new column is not archived.
 func TestArchive_Lines(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.writeEdgeCases(t)

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/commitlog"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -13,6 +14,7 @@ import (
 // published the discarded events. Restore now refuses while such a slot exists.
 func TestRestore_BesideASlot(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupSlot(t)
 	dir := t.TempDir()

@@ -68,6 +68,7 @@ const oldRows = `coalesce(o.published_at, o.discarded_at) < clock_timestamp() - 
 // restored unchanged.
 func TestPurge_Archives(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	unit := services.Size(10, 100)
@@ -218,6 +219,7 @@ func TestPurge_ArchiveFails(t *testing.T) {
 // operator repairs it.
 func TestPurge_ArchiveIsInconsistent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string

@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -13,6 +14,7 @@ import (
 // one, without ANALYZE.
 func TestRelay_PlansWhileEmpty(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	for _, done := range []outbox.Done{outbox.Mark, outbox.Delete} {
 		t.Run([]string{"Mark", "Delete"}[done], func(t *testing.T) {
 			t.Parallel()

@@ -61,6 +61,7 @@ func (b *testBundle) skewed(t *testing.T, times *noTimes) (*faultproxy.Proxy, *p
 // is kept, and a dead relay's leases are taken over when they expire.
 func TestRelay_ClockSkew(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, skew := range []string{"1 hour", "-1 hour"} {
 		t.Run(skew, func(t *testing.T) {

@@ -127,6 +127,7 @@ func TestWriter_WithCodec_Unavailable(t *testing.T) {
 // order.
 func TestRelay_Codec(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordered := range []bool{true, false} {
 		t.Run(fmt.Sprintf("ordered=%t", ordered), func(t *testing.T) {
@@ -192,6 +193,7 @@ func (p *failingKeyring) Decode(ctx context.Context, stored []byte, keyID string
 // It is published when the key returns.
 func TestRelay_KeyMissing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordered := range []bool{true, false} {
 		t.Run(fmt.Sprintf("ordered=%t", ordered), func(t *testing.T) {
@@ -312,6 +314,7 @@ func TestRelay_Damaged(t *testing.T) {
 // aggregates with other keys, unless too many in a row need this key.
 func TestRelay_KeysUnavailable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordered := range []bool{true, false} {
 		for _, n := range services.Sample([]int{3, 250}, 1) { // below and above maxFailures

@@ -46,6 +46,7 @@ func (b *testBundle) inDatabase(t *testing.T) *testBundle {
 // reads the log through pgoutput, like the connector.
 func TestDebezium_ReadsTheTable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	if query[string](t, b, `SHOW wal_level`) != "logical" {

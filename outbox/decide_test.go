@@ -10,12 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
 
 func TestStore_Retry(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	store := b.oneOfEach(t)
@@ -60,6 +62,7 @@ func TestStore_Discard(t *testing.T) {
 // order. Another event is discarded, and its aggregate continues without it.
 func TestDecisions_ReachARunningRelay(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	store := outbox.NewStore(b.Schema)

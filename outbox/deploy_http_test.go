@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -24,6 +25,7 @@ func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) {
 // The relay publishes every event, and by default gives each request 15 to 30 seconds.
 func TestRelay_EndpointIsDeployed(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var requests, allowed atomic.Int64

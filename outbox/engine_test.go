@@ -27,6 +27,7 @@ const engineVariable = "SEMEL_TEST_REPLICATION"
 // a child process runs them on a server of their own.
 func TestEngine_Conformance(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	server := pgserver.New(t, "max_replication_slots = 100\nmax_wal_senders = 100\nmax_connections = 500")
 	const (
 		sample = `^TestRelay_(LateCommit|TwoRelaysKeepOrder|FailureHoldsItsAggregate|Quarantine|Outage|ContinueKeepsOrder|DoneDelete)$`

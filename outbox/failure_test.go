@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -49,6 +50,7 @@ func (b *testBundle) awaitStates(t *testing.T, aggregate, want string) {
 // its batch is sent once.
 func TestRelay_FailureHoldsItsAggregate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordered := range []bool{true, false} {
 		t.Run(fmt.Sprintf("ordered=%t", ordered), func(t *testing.T) {
@@ -92,6 +94,7 @@ func TestRelay_FailureHoldsItsAggregate(t *testing.T) {
 // aggregate until an operator retries or discards it.
 func TestRelay_Quarantine(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name   string

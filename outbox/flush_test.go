@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -32,6 +33,7 @@ func flush(t *testing.T, relay *outbox.Relay) error {
 
 func TestFlush_WaitsForTheEventsOfAllRelays(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, done := range map[string]outbox.Done{"Mark": outbox.Mark, "Delete": outbox.Delete} {
 		t.Run(name, func(t *testing.T) {
@@ -70,6 +72,7 @@ func TestFlush_IgnoresLaterEvents(t *testing.T) {
 // No relay runs, so Flush returns nil only if it waits for nothing.
 func TestFlush_WaitsOnlyForEventsThatMayBePublished(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, first string

@@ -16,6 +16,7 @@ import (
 // and their event is published.
 func TestFunctions_FromOtherLanguages(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, language string

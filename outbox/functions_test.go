@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -83,6 +84,7 @@ func TestFunctions_LikeWrite(t *testing.T) {
 // parameter. No error contains the payload.
 func TestFunctions_BadEvents(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	long := strings.Repeat("é", 128)
 	tests := []struct {
@@ -139,6 +141,7 @@ func requireRefused(t *testing.T, err error, want, hint string) {
 // seq.
 func TestFunctions_WaitForTheAggregate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	bySQL := `SELECT semel.outbox_write('order', 'a "é"', 'OrderPaid', '{}', version => $1)`
 	lockSQL := `SELECT semel.outbox_lock('order', 'a "é"')`
@@ -196,6 +199,7 @@ func argsOf(sql string, version int64) []any {
 // predecessor's version. The relay publishes the events in the order written.
 func TestFunctions_KeepOrderBesideGo(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := &recorder{ordered: true}
@@ -250,6 +254,7 @@ func TestFunctions_KeepOrderBesideGo(t *testing.T) {
 // Ids are unique and increase with time, even within a millisecond.
 func TestFunctions_NewID(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	rows, err := b.Pool.Query(t.Context(), `SELECT outbox_new_id()::text FROM generate_series(1, 10000) AS n ORDER BY n`)

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -43,6 +44,7 @@ func (b *testBundle) asRole(t *testing.T, part schema.Role) *pgxpool.Pool {
 // writing application.
 func TestGrants(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	application, operator := b.asRole(t, schema.Application), b.asRole(t, schema.Operator)

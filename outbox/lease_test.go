@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -30,6 +31,7 @@ func brief() outbox.RelayConfig {
 // not earlier.
 func TestRelay_Takeover(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.write(t, order("1", 1))
@@ -49,6 +51,7 @@ func TestRelay_Takeover(t *testing.T) {
 // not sent (langwatch#7037).
 func TestRelay_OldOwnerWakesUp(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var events []outbox.Event
@@ -116,6 +119,7 @@ func (b *testBundle) through(t *testing.T) (*faultproxy.Proxy, *pgxpool.Pool) {
 // The relay resumes after a database outage, without duplicates.
 func TestRelay_DatabaseUnavailable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	proxy, pool := b.through(t)
@@ -148,6 +152,7 @@ func TestRelay_DatabaseUnavailable(t *testing.T) {
 // until expiry. So the statement completes first.
 func TestRelay_StoppedWhileItTakesLeases(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `CREATE SEQUENCE semel.ends`)
@@ -171,6 +176,7 @@ func TestRelay_StoppedWhileItTakesLeases(t *testing.T) {
 // A restarted relay publishes nothing until the leases of its killed predecessor expire. It must say so.
 func TestRelay_LogsItsWaitForOldLeases(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const waits, killed = "relay waits until other relays release their leases", "'00000000-0000-7000-8000-000000000001'"
 	b, log := setup(t), &testkit.Log{}
@@ -189,6 +195,7 @@ func TestRelay_LogsItsWaitForOldLeases(t *testing.T) {
 // nothing. The log and the status report missing rows, and the relay resumes when they are back.
 func TestRelay_ReportsMissingLeaseRows(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, missing := range map[string]int{"All": 256, "One": 4} {
 		t.Run(name, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -20,6 +21,7 @@ import (
 // read.
 func TestRelay_ManualRows(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `
@@ -72,6 +74,7 @@ func TestRelay_ManualRows(t *testing.T) {
 // continue, and the status shows the waiting event.
 func TestRelay_ParkedManually(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.write(t, order("parked", 1))
@@ -98,6 +101,7 @@ func TestRelay_ParkedManually(t *testing.T) {
 // published or discarded.
 func TestRelay_ParkedAmongOthers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, end := range []string{`next_attempt_at = '-infinity'`, `next_attempt_at = NULL`, `discarded_at = now()`} {
 		b := setup(t)
@@ -126,6 +130,7 @@ func TestRelay_ParkedAmongOthers(t *testing.T) {
 // of the parked event, so the events after that one were published when it ended.
 func TestRelay_SuspendedBeforeAParkedEvent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.write(t, order("other", 1), order("a", 1), order("a", 2), order("a", 3))
@@ -150,6 +155,7 @@ func TestRelay_SuspendedBeforeAParkedEvent(t *testing.T) {
 // still find the other blocked aggregates, or it would reorder their events.
 func TestRelay_ManyParkedOfOneAggregate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `INSERT INTO semel.outbox (id, aggregatetype, aggregateid, type, next_attempt_at)
@@ -171,6 +177,7 @@ func TestRelay_ManyParkedOfOneAggregate(t *testing.T) {
 // until it has loaded them all.
 func TestRelay_MoreThanMaxBlocked(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	const aggregates = 40
@@ -189,6 +196,7 @@ func TestRelay_MoreThanMaxBlocked(t *testing.T) {
 // recorded, even with extreme column values.
 func TestRelay_FailureThatCannotBeRecorded(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.write(t, order("refused", 1), order("most attempts", 1), order("negative", 1), order("late", 1), order("early", 1), order("plain", 1))
@@ -234,6 +242,7 @@ func TestRelay_PublisherWritesToTheMessage(t *testing.T) {
 // expire.
 func TestRelay_LeasesEditedManually(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `
@@ -285,6 +294,7 @@ func TestRelay_SequenceBehind(t *testing.T) {
 // recorded, and no event is published twice.
 func TestRelay_LockedRows(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, done := range []outbox.Done{outbox.Mark, outbox.Delete} {
 		b := setup(t)
@@ -325,6 +335,7 @@ func TestRelay_LockedRows(t *testing.T) {
 // proceeds, and the next owner publishes the event again under the same id.
 func TestRelay_LockedRowDuringHandover(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, answer := range []error{nil, errNo} {
 		b := setup(t)

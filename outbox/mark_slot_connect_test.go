@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -13,6 +14,7 @@ import (
 // connection then proves since when the slot exists.
 func TestMarkPublished_WithoutASuperuser(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupSlot(t)
 	marker := b.asRole(t, schema.Relay)

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/internal/testkit/slottest"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -92,6 +93,7 @@ func documentedStart(t *testing.T, slot string) string {
 
 func TestMarkPublished(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupSlot(t)
 

@@ -95,6 +95,7 @@ func TestRelay_BacklogBehindAFailure(t *testing.T) {
 // Relays come and go; each event is published once, in order.
 func TestRelay_ComeAndGo(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := &recorder{ordered: true}

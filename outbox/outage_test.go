@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -22,6 +23,7 @@ import (
 // lost or reordered.
 func TestRelay_Outage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const openTransactions = `SELECT count(*)::int FROM pg_stat_activity WHERE state LIKE 'idle in transaction%' AND query LIKE '%' || $1 || '%'`
 	answers := map[string]func(context.Context) error{
@@ -115,6 +117,7 @@ func TestRelay_PartialOutage(t *testing.T) {
 // events the topic backs off, and other topics continue.
 func TestRelay_ManyPermanents(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var refused atomic.Bool

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -19,6 +20,7 @@ import (
 // successor follows immediately. The successor must not be published first.
 func TestRelay_LateCommitKeepsOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := &recorder{ordered: true}
@@ -45,6 +47,7 @@ func TestRelay_LateCommitKeepsOrder(t *testing.T) {
 // value as assigned misses the first event and publishes its successor first.
 func TestRelay_FirstEventCommitsLate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := &recorder{ordered: true}
@@ -68,6 +71,7 @@ func TestRelay_FirstEventCommitsLate(t *testing.T) {
 // reader's position. It commits during a read.
 func TestRelay_CommitDuringARead(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := &recorder{ordered: true}
@@ -100,6 +104,7 @@ func TestRelay_CommitDuringARead(t *testing.T) {
 // horizon is refreshed.
 func TestRelay_CommitBehindARead(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := &recorder{ordered: true}
@@ -155,6 +160,7 @@ func TestRelay_ClockSetBack(t *testing.T) {
 // must not overtake it when the aggregate resumes.
 func TestRelay_OutageOfAPartKeepsOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	const batch = 10
@@ -191,6 +197,7 @@ func TestRelay_OutageOfAPartKeepsOrder(t *testing.T) {
 // A retried event hits a partial outage. Its aggregate stays blocked.
 func TestRelay_RetryDuringPartialOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var attempts atomic.Int64
@@ -243,6 +250,7 @@ func (b *testBundle) sentOf(p *recorder, aggregate string) (versions []int64) {
 // order.
 func TestRelay_ContinueKeepsOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := &recorder{ordered: true, answer: func(ctx context.Context, msg *handler.Message) error {
@@ -271,6 +279,7 @@ func TestRelay_ContinueKeepsOrder(t *testing.T) {
 // When the first is published, the second still blocks the third.
 func TestRelay_TwoHeldEvents(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := &recorder{ordered: true}
@@ -320,6 +329,7 @@ func TestRelay_LateFailureIsNotNoted(t *testing.T) {
 // backlog.
 func TestRelay_LongBacklogOnASlowDatabase(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `INSERT INTO semel.outbox (id, aggregatetype, aggregateid, type, quarantined_at)

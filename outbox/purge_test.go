@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -42,6 +43,7 @@ func (b *testBundle) counts(t *testing.T) map[string]int {
 // deletes only published and discarded events.
 func TestPurge(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	store := outbox.NewStore(b.Schema)
@@ -70,6 +72,7 @@ func TestPurge(t *testing.T) {
 // A purge keeps the events that relays publish concurrently.
 func TestPurge_WhileRelaysWork(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	const each = 3000
@@ -96,6 +99,7 @@ func TestPurge_WhileRelaysWork(t *testing.T) {
 
 func TestPurge_Ended(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	store := outbox.NewStore(b.Schema)

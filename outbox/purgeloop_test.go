@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -68,6 +69,7 @@ func (b *testBundle) due(t *testing.T) {
 // purges, and a restart does not repeat the purge.
 func TestRelay_Purges(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	const old, quarantined = 200, 2
@@ -111,6 +113,7 @@ func TestRelay_Purges(t *testing.T) {
 // A relay purges again after each interval.
 func TestRelay_PurgesAgain(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	log := &testkit.Log{}
@@ -124,6 +127,7 @@ func TestRelay_PurgesAgain(t *testing.T) {
 // A future timestamp from a former server's clock does not stop purging.
 func TestRelay_PurgesAfterAClockAhead(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.fill(t, 10)
@@ -136,6 +140,7 @@ func TestRelay_PurgesAfterAClockAhead(t *testing.T) {
 // A missing DELETE right is logged once, and the relay continues.
 func TestRelay_MayNotPurge(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	pool := b.asRole(t, schema.Relay)
@@ -158,6 +163,7 @@ func TestRelay_MayNotPurge(t *testing.T) {
 
 func TestRelay_KeepsForever(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.due(t)
@@ -213,6 +219,7 @@ func TestRelay_OneTakesThePurgeLease(t *testing.T) {
 // when the archive returns.
 func TestRelay_Archives(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.fill(t, 20)

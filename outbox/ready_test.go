@@ -9,12 +9,14 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
 
 func TestRelay_Ready(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 
@@ -25,6 +27,7 @@ func TestRelay_Ready(t *testing.T) {
 // A relay that has stopped publishing for a damaged outbox is not ready, although the database answers.
 func TestRelay_NotReadyUntilTheOutboxIsRepaired(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	relay := b.relay(t, &recorder{answer: func(context.Context, *handler.Message) error {

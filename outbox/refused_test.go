@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -15,6 +16,7 @@ import (
 // statement, so none was marked, and the relay stopped when its memory was full.
 func TestRelay_MarkOfOneRowRefused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `ALTER TABLE semel.outbox ADD CONSTRAINT no_bad CHECK (aggregateid <> 'bad' OR published_at IS NULL)`)

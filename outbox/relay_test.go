@@ -127,6 +127,7 @@ func requireOrder(t *testing.T, got []*handler.Message, total int) {
 
 func TestRelay(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordered := range []bool{true, false} {
 		t.Run(fmt.Sprintf("ordered=%t", ordered), func(t *testing.T) {

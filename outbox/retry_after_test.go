@@ -8,12 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A Retry-After of zero does not shorten the backoff. A value beyond MaxAge is
 // capped, which leaves time for more attempts.
 func TestRelay_RetryAfter(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, asked := range map[string]time.Duration{"AtOnce": 0, "InAYear": 365 * 24 * time.Hour} {
 		t.Run(name, func(t *testing.T) {

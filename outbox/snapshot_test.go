@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -17,6 +18,7 @@ import (
 // bench` measures that cost (relay.held_snapshot).
 func TestRelay_HeldSnapshot(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, done := range []outbox.Done{outbox.Mark, outbox.Delete} {
 		t.Run(fmt.Sprintf("done=%d", done), func(t *testing.T) {

@@ -6,12 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
 
 func TestSlots(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupSlot(t)
 	operator := b.asRole(t, schema.Operator)

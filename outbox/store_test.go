@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -72,6 +73,7 @@ func TestStore_Status(t *testing.T) {
 // Two relays share the shards. The shards of a dead relay count as unowned.
 func TestStore_Status_Relays(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	store := outbox.NewStore(b.Schema)
@@ -153,6 +155,7 @@ func TestStore_List(t *testing.T) {
 // An event comes back as it was written.
 func TestStore_Load(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	store := b.oneOfEach(t)

@@ -57,6 +57,7 @@ func TestRelay_OneTypeFails(t *testing.T) {
 // up their attempt timeout in its queue.
 func TestRelay_LimitedPublisher(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const atOnce, aggregates = 3, 60
 	b := setup(t)

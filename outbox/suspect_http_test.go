@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -40,6 +41,7 @@ func endpoint(t *testing.T, status int) *webhook.Publisher {
 // The good events are published, and the bad ones end in quarantine.
 func TestRelay_BadEventsOverHTTP(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name        string

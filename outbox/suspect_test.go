@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -44,6 +45,7 @@ func (b *testBundle) awaitQuarantined(t *testing.T, n int) {
 // aggregate follows. It passes them, and they end in quarantine without further traffic.
 func TestRelay_BadEventsInARow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name   string
@@ -95,6 +97,7 @@ func (p allOrNothing) Publish(ctx context.Context, msgs []*handler.Message) []er
 // spends attempts and ends in quarantine.
 func TestRelay_BadEventFailsItsBatch(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := allOrNothing{&recorder{ordered: true}}
@@ -111,6 +114,7 @@ func TestRelay_BadEventFailsItsBatch(t *testing.T) {
 // again, each time for longer than MaxAge. No event spends an attempt.
 func TestRelay_OutageBeyondMaxAge(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordered := range []bool{true, false} {
 		t.Run(fmt.Sprintf("ordered=%t", ordered), func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -23,6 +24,7 @@ import (
 // relay. The relay logs an error, and publishes again after the repair that it names.
 func TestRelay_TableReplaced(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const (
 		rename = `ALTER TABLE semel.outbox RENAME TO old;`
@@ -73,6 +75,7 @@ func TestRelay_TableReplaced(t *testing.T) {
 // before the earlier ones of its aggregate.
 func TestRelay_NewSequencePassesTheReader(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	// Each of ten aggregates gets 100 events, which is more than one read takes.
 	const (
@@ -133,6 +136,7 @@ func TestRelay_NewSequencePassesTheReader(t *testing.T) {
 // the same seq. The relay took it for the old one, and published its successor first.
 func TestRelay_SeqReusedAfterSetval(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	sending, confirm := make(chan struct{}), make(chan struct{})

@@ -8,12 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A message has an oversized or malformed trace context, and its handler
 // writes an event. The event inherits only the valid part, within the limits of W3C.
 func TestWrite_TraceFromOutside(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const (
 		ids    = "-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
@@ -70,6 +72,7 @@ func TestWrite_TraceFromOutside(t *testing.T) {
 
 func TestWrite_TraceOfAttempt(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const received = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	span := strings.Replace(received, "00f0", "11f0", 1)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -17,6 +18,7 @@ import (
 // refuses to start.
 func TestRelay_OtherVersions(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const migrate = `INSERT INTO semel.schema_migrations (version, name, oldest_binary) VALUES ($1, 'from_the_future', $2)`
 	b := setup(t)

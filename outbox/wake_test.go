@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -26,6 +27,7 @@ func lazy() outbox.RelayConfig {
 // database.
 func TestRelay_Wake(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	t.Run("InProcess", func(t *testing.T) {
 		t.Parallel()
@@ -70,6 +72,7 @@ func TestRelay_Wake(t *testing.T) {
 // logs that, and polls.
 func TestRelay_PgBouncer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	requireRelayPolls(t, b, b.PgBouncer(t)+"&default_query_exec_mode=cache_describe")
@@ -78,6 +81,7 @@ func TestRelay_PgBouncer(t *testing.T) {
 // If PgBouncer keeps prepared statements, the relay works in pgx's default mode.
 func TestRelay_PgBouncerKeepsPrepared(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	requireRelayPolls(t, b, b.PreparingPgBouncer(t))

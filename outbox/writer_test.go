@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -242,6 +243,7 @@ func TestWrite_InHandler(t *testing.T) {
 // Lock excludes only the writers of the same aggregate.
 func TestLock(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	first, second := b.begin(t), b.begin(t)

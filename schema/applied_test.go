@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -12,6 +13,7 @@ import (
 // must not prevent the start or make the migration appear unapplied.
 func TestApplied_OutOfRangeTime(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, at := range []string{"infinity", "-infinity", "0044-03-15 BC", "0001-01-01 00:00Z", "20000-01-01"} {
 		t.Run(at, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -95,6 +96,7 @@ func TestUp_RepairsAndRefusesEdits(t *testing.T) {
 // A worker uses the tables in the opposite order of migration 9. Neither fails.
 func TestUp_AddsChecksBesideAWorker(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupUnchecked(t)
 	worker, err := b.pool.Begin(t.Context())

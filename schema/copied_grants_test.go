@@ -6,12 +6,14 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
 // Roles that got their grants before migration 12 need no new ones, even if functions are closed to PUBLIC.
 func TestUp_CopiesGrants(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := schema.Up(t.Context(), b.pool, b.name, 10)
@@ -108,6 +110,7 @@ func TestUp_CopiesGrantsForPauses(t *testing.T) {
 // A role that could take a turn to purge shares the scans without a new grant.
 func TestUp_CopiesGrantsForSharedPurges(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := schema.Up(t.Context(), b.pool, b.name, 22)
@@ -126,6 +129,7 @@ func TestUp_CopiesGrantsForSharedPurges(t *testing.T) {
 // Roles that got their grants before migration 19 record and read alarms without new ones.
 func TestUp_CopiesGrantsForAlarms(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := schema.Up(t.Context(), b.pool, b.name, 18)
@@ -150,6 +154,7 @@ func TestUp_CopiesGrantsForAlarms(t *testing.T) {
 // A role that may not read the results of calls gets no access.
 func TestUp_CopiesGrantsForResponses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := schema.Up(t.Context(), b.pool, b.name, 19)
@@ -175,6 +180,7 @@ func TestUp_CopiesGrantsForResponses(t *testing.T) {
 // A role that got its grants before there were buckets stores a consumer's first range without new ones.
 func TestUp_CopiesGrantsForBuckets(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := schema.Up(t.Context(), b.pool, b.name, 19)
@@ -194,6 +200,7 @@ func TestUp_CopiesGrantsForBuckets(t *testing.T) {
 // Roles that got their grants before the table of timers use it without new ones.
 func TestUp_CopiesGrantsForTimers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := schema.Up(t.Context(), b.pool, b.name, 19)
@@ -217,6 +224,7 @@ func TestUp_CopiesGrantsForTimers(t *testing.T) {
 // A role that could set timers sets named ones without new grants, even if functions are closed to PUBLIC.
 func TestUp_CopiesGrantsForNamedTimers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := schema.Up(t.Context(), b.pool, b.name, 25)

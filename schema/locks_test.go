@@ -45,6 +45,7 @@ func (b *testBundle) script(t *testing.T, from, to int) string {
 // the migration. Now every migration has a lock_timeout, unless the session has its own.
 func TestMigrate_BoundsItsWaits(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for session, want := range map[string]string{"0": "5s", "1h": "1h"} {
 		t.Run(session, func(t *testing.T) {
@@ -98,6 +99,7 @@ func TestUp_BesideADump(t *testing.T) {
 // refuse to run, or the schema would claim a version whose steps are missing.
 func TestPrint_StopsAfterAFailedMigration(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name           string
@@ -129,6 +131,7 @@ func TestPrint_StopsAfterAFailedMigration(t *testing.T) {
 // The reader locks the view before its table, so the opposite order was a deadlock.
 func TestUp_BesideAReaderOfJobs(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := schema.Up(t.Context(), b.pool, b.name, 17)

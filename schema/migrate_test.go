@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -25,6 +26,7 @@ func TestVersion_IsTheNewestMigration(t *testing.T) {
 
 func TestUpAndDown(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	objects := func() int {
@@ -107,6 +109,7 @@ func TestMigrate_InvalidTarget(t *testing.T) {
 // isolation raised, a snapshot from before the wait must not be trusted.
 func TestUp_ManyProcessesAtOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, isolation := range []string{"read committed", "serializable"} {
 		t.Run(isolation, func(t *testing.T) {
@@ -149,6 +152,7 @@ func TestUp_ManyProcessesAtOnce(t *testing.T) {
 // server connection: nothing may be left on this one.
 func TestUp_NeedsNoSession(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	conn, err := pgx.ConnectConfig(t.Context(), b.pool.Config().ConnConfig)
@@ -236,6 +240,7 @@ func TestDown_OfANewerSchema(t *testing.T) {
 // The printed SQL has the same effect as Up and Down.
 func TestPrint(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var up, down strings.Builder

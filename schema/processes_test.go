@@ -60,6 +60,7 @@ func migrateChild(name string) (err error) {
 // processes succeed.
 func TestUp_TenProcesses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	type child struct {

@@ -7,11 +7,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
 func TestCheck(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name  string
@@ -167,6 +169,7 @@ func TestCheckAccess_OfAConsumer(t *testing.T) {
 
 func TestStatus(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	status, err := schema.Status(t.Context(), b.pool, b.name)
@@ -191,6 +194,7 @@ func TestStatus(t *testing.T) {
 // that it had no tables, and Up failed because they existed. Both name the cause and the remedy.
 func TestSchemaOnlyDump(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.up(t)

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
 	"github.com/semel-go/semel/transports/memory"
@@ -100,6 +101,7 @@ func TestOutboxFigures_WithoutARelay(t *testing.T) {
 
 func TestPauses_OfAGate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var recovered atomic.Bool
@@ -176,6 +178,7 @@ func (absentBroker) Publish(_ context.Context, msgs []*handler.Message) []error 
 
 func TestRelay_RecordsBacklogAndOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `SELECT outbox_write('order', n::text, 'Paid', '{}') FROM generate_series(1, 3) AS n`)
@@ -201,6 +204,7 @@ func TestRelay_RecordsBacklogAndOutage(t *testing.T) {
 // The tables of activity are locked, and a write is waiting. Messages must not notice.
 func TestRecording_NeverHoldsUpMessages(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	tx, err := b.Pool.Begin(t.Context())

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
 )
@@ -35,6 +36,7 @@ func (b *testBundle) book(ctx context.Context, tx pgx.Tx, _ *handler.Message) er
 // One order reaches three consumers. Each of its names must tell the whole story.
 func TestFind_Order(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	ledger, err := calls.New(b.Pool, calls.Config{Schema: b.Schema})
@@ -96,6 +98,7 @@ func TestFind_Order(t *testing.T) {
 
 func TestFind_EachTableKnowsKeyAndCorrelationID(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	later := func(context.Context, pgx.Tx, *handler.Message) error {
 		return handler.RetryAfter(time.Hour, errCarrier)
@@ -130,6 +133,7 @@ func TestFind_EachTableKnowsKeyAndCorrelationID(t *testing.T) {
 
 func TestFind_TimerOfAMessage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.inbox(t, "shipping", func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
@@ -142,6 +146,7 @@ func TestFind_TimerOfAMessage(t *testing.T) {
 
 func TestFind_Copies(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := b.inbox(t, "ledger", succeed, inbox.Config{Activity: inbox.ActivityAll})

@@ -11,11 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/idempotency"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/story"
 )
 
 func TestFind_Requests(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	keys, err := idempotency.New(b.Pool, "shop", idempotency.Config{Schema: b.Schema, Scope: func(*http.Request) string { return "ann\xff" }})
@@ -41,6 +43,7 @@ func TestFind_Requests(t *testing.T) {
 
 func TestFind_SaysWhenRequestsAreMissing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	tx, err := b.Pool.Begin(t.Context())

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/story"
 )
 
@@ -39,6 +40,7 @@ func messageOf(t *testing.T, s *story.Story, id string) story.Message {
 // A message with a correlation id of its own had no timers in its story. It looked done although one was dead.
 func TestFind_TimersInEachState(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	billing := b.inbox(t, "billing", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
@@ -86,6 +88,7 @@ func TestFind_TimersInEachState(t *testing.T) {
 // So the first message and the first renewal looked done, if that message had a correlation id of its own.
 func TestFind_Renewals(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	renew := b.sets(inbox.Timer{Name: "renew:cus_1", Key: []byte("cus_1")})
@@ -131,6 +134,7 @@ func TestFind_Renewals(t *testing.T) {
 // Only the correlation id leads to it from the first message.
 func TestFind_TimerOfAHandledTimer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	billing := b.inbox(t, "billing", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func isNotSent(err error) bool {
@@ -53,6 +54,7 @@ func listen(t *testing.T, serve func(net.Conn)) (url string) {
 // ledger can retry immediately.
 func TestNotSent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	refusing := listen(t, func(net.Conn) {})
 	tests := []struct {
@@ -148,6 +150,7 @@ func TestRoundTrip_BrokenUpload(t *testing.T) {
 
 func TestRoundTrip_HangingHost(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, at := range []string{"Headers", "Body", "Connect"} {
 		t.Run(at, func(t *testing.T) {
@@ -179,6 +182,7 @@ func TestRoundTrip_HangingHost(t *testing.T) {
 
 func TestRoundTrip_ConnectTimeout(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	url := listen(t, func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) })
 	b := setupURL(t, strings.Replace(url, "http:", "https:", 1), httpbreaker.Config{ConnectTimeout: 2 * time.Second, RequestTimeout: -1})

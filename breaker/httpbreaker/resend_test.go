@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A reused connection closes after the request arrives. A plain transport, the
@@ -20,6 +21,7 @@ import (
 // knowledge. Transport must not.
 func TestResend_DeadReusedConnection(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, key := range []string{"Idempotency-Key", "X-Idempotency-Key"} {
 		for _, body := range []string{"payload", ""} {

@@ -14,10 +14,12 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestCheck_Kinds(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	type kind struct{ ok, retryable, counts bool }
 	permanent, retryable, failure := kind{}, kind{retryable: true}, kind{retryable: true, counts: true}

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var quiet = slog.New(slog.DiscardHandler)
@@ -43,6 +44,7 @@ func get(t *testing.T, tr *httpbreaker.Transport, url string) error {
 
 func TestTransport_BreakerPerHost(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tr := httpbreaker.New(httpbreaker.Config{Base: roundTrip(noContent), Logger: quiet})
 	for range 3 {
@@ -140,6 +142,7 @@ func TestTransport_BreakerByName(t *testing.T) {
 // Host names may come from messages, so their number must not exhaust memory.
 func TestTransport_BreakersAreBounded(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tr := httpbreaker.New(httpbreaker.Config{Base: roundTrip(noContent), Logger: quiet, MaxBreakers: 10, Breaker: breaker.Config{Failures: 1}})
 	pinned := tr.Breaker("up.example")
@@ -203,6 +206,7 @@ func TestTransport_RetryBudget(t *testing.T) {
 // A trial needs no token, so that retries alone can detect a recovered host.
 func TestTransport_TrialNeedsNoToken(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tr := httpbreaker.New(httpbreaker.Config{
 		Base: roundTrip(noContent), Logger: quiet, Breaker: soon,
@@ -233,6 +237,7 @@ func (c *closed) Close() error {
 
 func TestTransport_OnChange(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var reported []string
 	b := setup(t, answer(500), httpbreaker.Config{OnChange: func(b *breaker.Breaker, from, to breaker.State) {
@@ -331,6 +336,7 @@ func TestTransport_CancelledBeforeItIsSent(t *testing.T) {
 
 func TestTransport_HTTP2(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	hang := make(chan struct{})
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var discardLog = log.New(io.Discard, "", 0)
@@ -21,6 +22,7 @@ var discardLog = log.New(io.Discard, "", 0)
 // not get stuck or count a failure.
 func TestTrial_BodyIsNeverClosed(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var down atomic.Bool
 	down.Store(true)
@@ -80,6 +82,7 @@ func TestTrial_BasePanics(t *testing.T) {
 // continue.
 func TestTrial_ManyAtOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var down atomic.Bool
 	var trying, most atomic.Int64

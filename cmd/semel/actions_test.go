@@ -29,6 +29,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/scenes"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // twoWays is one action, as an operator makes it with the command and in the console.
@@ -100,6 +101,7 @@ func actionsOfBoth(correctedFile string) []twoWays {
 // rows in the audit differed. Each action that both offer must record the same rows in both ways.
 func TestActions_SameAuditRowsInBothWays(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	corrected := filepath.Join(t.TempDir(), "payload")
 	require.NoError(t, os.WriteFile(corrected, []byte("7"), 0o600))
@@ -140,6 +142,7 @@ func TestActions_SameAuditRowsInBothWays(t *testing.T) {
 // A new form of the console must join the test above.
 func TestActions_EveryFormIsCompared(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	compared := map[string]bool{"sign-out": true, "download": true} // the command has no such actions
 	// Both record a look at a provider's reason with actions.Store.LookAtErrorBody, and test that themselves.
@@ -166,6 +169,7 @@ func TestActions_EveryFormIsCompared(t *testing.T) {
 // A view that builds its own row for the audit can disagree with the other view.
 func TestActions_ViewsBuildNoAuditRow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, pattern := range []string{"*.go", "../../console/*.go"} {
 		paths, err := filepath.Glob(pattern)
@@ -183,6 +187,7 @@ func TestActions_ViewsBuildNoAuditRow(t *testing.T) {
 // The audit named only the message if one replayed message was made ready, but also its letter for a group.
 func TestActions_RunNowNamesTheLetter(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	stageLetters(t, s)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // trap is a server that counts connections and closes them. It stands in for PostgreSQL's
@@ -66,6 +67,7 @@ func (s *trap) semel(t *testing.T, variable string, args ...string) (output stri
 // The command reads the string, and does not dial the default server.
 func TestAddress_DatabaseIsRead(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db, s := pgtest.New(t), newTrap(t)
 	for _, form := range []string{`"%"`, `'%'`, " %", "%\r", "\ufeff\"%\"\r\n", "“%”"} {

@@ -6,10 +6,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestCalls_ErrorBody(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const reason = "VAT number has expired"
 	db := pgtest.New(t)

@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // ledger fills db with a call of each kind.
@@ -80,6 +81,7 @@ func TestCalls_DistantLease(t *testing.T) {
 
 func TestCalls_ListAndShow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	require.Equal(t, "no calls\n", mustRun(t, db, "calls", "list"))
@@ -205,6 +207,7 @@ func TestCalls_NotFound(t *testing.T) {
 // happens once.
 func TestCalls_FromUnknownToProcessed(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, want := range map[string]int{"-done": 1, "-not-done": 2, "-retry": 2} {
 		t.Run(strings.TrimPrefix(name, "-"), func(t *testing.T) {

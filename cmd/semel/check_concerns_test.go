@@ -11,11 +11,13 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/scenes"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A plain check judges each incident, and the doctor reports the same concerns.
 func TestCheck_Scenes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, scene := range scenes.All() {
 		t.Run(scene.Name, func(t *testing.T) {
@@ -90,6 +92,7 @@ func TestCheck_UnreadablePartDoesNotPass(t *testing.T) {
 // A part that times out loses its connection. That hid the concerns of all later parts.
 func TestCheck_LostConnectionHidesOnlyOnePart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `INSERT INTO dead_letters (consumer_id, message_id, reason) VALUES (7, gen_random_uuid(), 'permanent')`)
@@ -120,6 +123,7 @@ func TestCheck_LostConnectionHidesOnlyOnePart(t *testing.T) {
 // The warning about a stopped consumer stays until an operator retires it.
 func TestConsumer_Retire(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	scenes.StoppedSinceYesterday(t, db)

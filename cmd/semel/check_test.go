@@ -6,10 +6,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestCheck(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	require.Equal(t, "ok   pending age 0s, limit 5m0s\nok   quarantined 0, limit 0\nok   dead 0, limit 0\nok   unowned 0, limit 0\n",

@@ -14,6 +14,7 @@ import (
 // Each shell runs in a terminal, and the test presses Tab in it.
 func TestCompletion_InShells(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const compinit = "autoload -U compinit; compinit -u -D; "
 	tests := []struct {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // completions asks as the scripts do. It returns the kind of the last word, and the candidates.
@@ -29,6 +30,7 @@ func completions(t *testing.T, url string, words ...string) (kind string, candid
 
 func TestCompletion_AgreesWithHelp(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	listedFlag := regexp.MustCompile(`(?m)^  (-[a-z-]+)( \w+)?(?:\n    )?\t`)
 	for path, help := range helpTexts(t) {
@@ -121,6 +123,7 @@ func TestCompletion_Values(t *testing.T) {
 // offers the names, except those that a shell would interpret.
 func TestCompletion_Consumers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	s.exec(t, `INSERT INTO consumers (id, name) VALUES (1, 'billing'), (2, 'shipping'), (3, 'two words'), (4, '$HOME'), (5, '-yes')`)
@@ -154,6 +157,7 @@ func TestCompletion_Consumers(t *testing.T) {
 
 func TestCompletion_SilentDatabase(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // consoleVisitor is a browser before a running semel console.
@@ -82,6 +83,7 @@ func runPasswd(t *testing.T, input string, args ...string) (string, error) {
 
 func TestConsole_Users(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db, users := pgtest.New(t), filepath.Join(t.TempDir(), "users")
 	line, err := runPasswd(t, " correct horse\r\nignored\n", "ann", "-role", "act")

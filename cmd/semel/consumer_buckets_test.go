@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
@@ -167,6 +168,7 @@ func withEffects(t *testing.T) *pgtest.DB {
 
 func TestBuckets_TwoDatabases(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	topic, low, high := newSharedTopic(t), withEffects(t), withEffects(t)
 	topic.publish(50)
@@ -180,6 +182,7 @@ func TestBuckets_TwoDatabases(t *testing.T) {
 
 func TestBuckets_RefusesAStart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const (
 		register  = `INSERT INTO consumers (id, name) VALUES (consumer_id('shipping'), 'shipping');`
@@ -224,6 +227,7 @@ func TestBuckets_RefusesAStart(t *testing.T) {
 // A sink without an inbox has no database, so the range cannot be checked.
 func TestBuckets_RefusesASinkWithoutAnInbox(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	ctx, cancel := context.WithTimeout(t.Context(), deadline)
 	defer cancel()
@@ -236,6 +240,7 @@ func TestBuckets_RefusesASinkWithoutAnInbox(t *testing.T) {
 // A restore, or a name that leads to the wrong server, can change the range under a running process.
 func TestBuckets_RangeChangesDuringTheRun(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	topic, db := newSharedTopic(t), withEffects(t)
 	topic.publish(bucketCount)
@@ -251,6 +256,7 @@ func TestBuckets_RangeChangesDuringTheRun(t *testing.T) {
 // The record for which the function fails stays in the topic, and is handled once the function is repaired.
 func TestBuckets_FunctionFails(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string

@@ -91,6 +91,7 @@ func bucketFindings(t *testing.T, db *pgtest.DB, others ...*pgtest.DB) string {
 // A database is split under a backlog. The first try fails between its two commits, and the repeat completes it.
 func TestConsumerSplit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newSplitting(t)
 	s.publish(30)
@@ -139,6 +140,7 @@ func TestConsumerSplit(t *testing.T) {
 
 func TestConsumerSplit_Refuses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newSplitting(t)
 	clone := cloneOf(t, s.db)
@@ -196,6 +198,7 @@ func TestConsumerSplit_Refuses(t *testing.T) {
 // A consumer that starts in the middle of a split waits for it, and is then refused.
 func TestConsumerSplit_ConcurrentStart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newSplitting(t)
 	s.publish(10)
@@ -228,6 +231,7 @@ func TestConsumerSplit_ConcurrentStart(t *testing.T) {
 // semel recover bring back its messages from before and after the split.
 func TestConsumerSplit_EarlierBackup(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newSplitting(t)
 	backup := cloneOf(t, s.db)
@@ -265,6 +269,7 @@ func TestConsumerSplit_EarlierBackup(t *testing.T) {
 // offsets that a recovery needs, or cloning again, which would discard the other half.
 func TestConsumerSplit_BothHalvesRestored(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newSplitting(t)
 	oldOwn, oldClone := splitting{s.sharedTopic, cloneOf(t, s.db)}, cloneOf(t, s.db)
@@ -306,6 +311,7 @@ func guideSQL(t *testing.T, heading string) string {
 // After the guide's correction, the new group reads the topic again. Only the added buckets take effect.
 func TestBuckets_GuideCorrectsTheFirstRange(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	topic, db := newSharedTopic(t), withEffects(t)
 	topic.publish(24)
@@ -321,6 +327,7 @@ func TestBuckets_GuideCorrectsTheFirstRange(t *testing.T) {
 // The guide's statements remove the other half's timers, also a due one, and leave no record of them.
 func TestConsumerSplit_GuideDividesTimers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	statements := guideSQL(t, "Timers and your own rows")
 	db := pgtest.New(t)
@@ -361,6 +368,7 @@ func TestConsumerSplit_CommandLine(t *testing.T) {
 // Both halves would have shared its group, and each would have got messages of the other's accounts.
 func TestConsumerSplit_NamesTheOtherConsumers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newSplitting(t)
 	valueOf(t, s.db, `
@@ -389,6 +397,7 @@ func TestConsumerSplit_NamesTheOtherConsumers(t *testing.T) {
 // key, and the command had not warned of it.
 func TestConsumerSplit_WarnsOfEqualIDs(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newSplitting(t)
 	const warning = "must be unique across databases"

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -36,6 +37,7 @@ func withSettings(t *testing.T, db *pgtest.DB, settings string) *pgtest.DB {
 // A message passes the inbox, the dead letters, the ledger, the relay and the archive unchanged, in every query mode.
 func TestSessionSettings(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for mode, settings := range map[string]string{
 		"cache_statement": "DateStyle=German IntervalStyle=sql_standard client_encoding=LATIN1",
@@ -159,6 +161,7 @@ func requirePurges(t *testing.T, s *shop, db *pgtest.DB, event string) {
 // between runs. The program prepares none.
 func TestPgBouncer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	deadLetters(t, db)

@@ -6,10 +6,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestDLQ_DryRunPredictsTheResult(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, command := range []string{"replay", "replay -reopen", "discard", "assign -to ann"} {
 		t.Run(command, func(t *testing.T) {

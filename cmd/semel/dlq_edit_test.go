@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestDLQ_Edit(t *testing.T) {
@@ -42,6 +43,7 @@ func editFromInput(t *testing.T, s *shop, payload string, args ...string) result
 // An empty file and invalid JSON were accepted without a word, and - was a file name.
 func TestDLQ_EditWarns(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const notJSON = "warning: the message is JSON, but the new payload is not valid JSON: see byte 6\n"
 	s := newShop(t)

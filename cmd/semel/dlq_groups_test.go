@@ -7,10 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestDLQ_Groups(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	require.Equal(t, "no dead letters\n", mustRun(t, s.db, "dlq", "groups"))
@@ -50,6 +52,7 @@ func TestDLQ_OneLetterHasNoRate(t *testing.T) {
 // shown with "12.0 more a minute", although no letter was new.
 func TestDLQ_FailedTryIsNoGrowth(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	s.exec(t, `

@@ -10,10 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestDLQ_TryAndResume(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	for _, id := range []string{"m1", "m2", "m3"} {
@@ -55,6 +57,7 @@ func TestDLQ_StopFromAnotherProcess(t *testing.T) {
 // These query modes suit a pooler. They send and receive all values as text.
 func TestDLQ_RepairsInTextMode(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, mode := range []string{"exec", "simple_protocol"} {
 		t.Run(mode, func(t *testing.T) {

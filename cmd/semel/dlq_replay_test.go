@@ -19,6 +19,7 @@ import (
 
 func TestDLQ_Replay(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	s.send(t, handler.Dead, "sad", "p1")
@@ -76,6 +77,7 @@ func TestDLQ_Replay(t *testing.T) {
 
 func TestDLQ_ReplayMany(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const n = 30
 	s := newShop(t)
@@ -150,6 +152,7 @@ func TestDLQ_ReplayAfterRowWasDeleted(t *testing.T) {
 // same time (ServiceControl#4797). Its effect happens once.
 func TestDLQ_ReplayFromTwoTabsAndInABulk(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	n := services.Size(15, 60)
 	s := newShop(t)
@@ -211,6 +214,7 @@ func TestDLQ_ReplayFromTwoTabsAndInABulk(t *testing.T) {
 // dead letter both show that.
 func TestDLQ_ReplaySuperseded(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	guarded := dedup.NewStore(s.db.Schema).VersionGuard(dedup.GuardConfig{})(s.handle)

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // deadLetters inserts one dead letter for each output format, with fixed times.
@@ -62,6 +63,7 @@ func deadLetters(t *testing.T, db *pgtest.DB) {
 
 func TestDLQ(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	require.Equal(t, "no dead letters\n", mustRun(t, db, "dlq", "list"))

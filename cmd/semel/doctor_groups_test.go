@@ -27,6 +27,7 @@ import (
 // The doctor said "committed no offsets" of both, and missed a topic that outlasts the ids.
 func TestDoctor_RecordedGroups(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	quiet := slog.New(slog.DiscardHandler)

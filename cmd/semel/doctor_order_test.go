@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
@@ -25,6 +26,7 @@ import (
 // The broker is real. A small server replaces the management API, which it lacks.
 func TestDoctor_StrictOnSharedQueue(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db, quiet := pgtest.New(t), slog.New(slog.DiscardHandler)
 	queue := brokertest.NewQueue(t, brokertest.QueueConfig{DeliveryLimit: 20}).QueueAddress

@@ -14,12 +14,14 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The doctor reported 24 hours for retries that ended within 31 seconds. It
 // states the shortest and the longest time, and names the keys that retries block.
 func TestDoctor_RetryTimesAndBlockedKeys(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	fail := func(context.Context, pgx.Tx, *handler.Message) error {

@@ -16,11 +16,13 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Two consumers on a pool of 4 could hold all its connections, and the doctor said "ok".
 func TestDoctor_SharedPool(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	cfg := inbox.Config{Schema: db.Schema, Logger: slog.New(slog.DiscardHandler)}
@@ -64,6 +66,7 @@ func TestDoctor_SharedPool(t *testing.T) {
 // The doctor failed on Neon, and nothing warned of a role named semel.
 func TestDoctor_Surroundings(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	server := pgserver.New(t, "fsync = off\nfull_page_writes = off")
 	server.Exec(t, `CREATE ROLE dba LOGIN SUPERUSER PASSWORD 'dba'`)

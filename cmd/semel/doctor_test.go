@@ -71,6 +71,7 @@ func createTopic(t *testing.T, retention time.Duration) (admin *kadm.Client, nam
 // Covers ok, warning and not-checked findings as text and as JSON.
 func TestDoctor(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
@@ -92,6 +93,7 @@ func TestDoctor(t *testing.T) {
 // A healthy setup produces no advice.
 func TestDoctor_Healthy(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
@@ -106,6 +108,7 @@ func TestDoctor_Healthy(t *testing.T) {
 // others.
 func TestDoctor_MalformedSettings(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "billing", "shipping")
@@ -125,6 +128,7 @@ func TestDoctor_MalformedSettings(t *testing.T) {
 // before anything is purged, and before the consumer has started.
 func TestDoctor_TopicOutlastsRetention(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	admin, name := createTopic(t, 30*day)
@@ -162,6 +166,7 @@ func oneSpaced(text string) string { return strings.Join(strings.Fields(text), "
 // The queue's TTL exceeds the retention, and its delivery limit drops messages.
 func TestDoctor_Queues(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
@@ -197,6 +202,7 @@ func TestDoctor_Queues(t *testing.T) {
 // Unreachable brokers give exit code 1. The database checks still run.
 func TestDoctor_KafkaUnavailable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
@@ -209,6 +215,7 @@ func TestDoctor_KafkaUnavailable(t *testing.T) {
 
 func TestDoctor_PgBouncer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	through := &pgtest.DB{Schema: db.Schema, URL: db.PgBouncer(t)}
@@ -227,6 +234,7 @@ func TestDoctor_PgBouncer(t *testing.T) {
 // The connection string may be that of an application's pool.
 func TestDoctor_PoolsConnectionString(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	r := doctor(t, &pgtest.DB{Schema: db.Schema, URL: db.URL + "&pool_max_conns=8&pool_min_conns=1"}, nil)
@@ -235,6 +243,7 @@ func TestDoctor_PoolsConnectionString(t *testing.T) {
 
 func TestDoctor_SynchronousCommit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	r := doctor(t, &pgtest.DB{Schema: db.Schema, URL: db.URL + "&synchronous_commit=off"}, nil)
@@ -246,6 +255,7 @@ func TestDoctor_SynchronousCommit(t *testing.T) {
 // still run.
 func TestDoctor_NoTables(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, name := createTopic(t, 30*day)
@@ -261,6 +271,7 @@ func TestDoctor_NoTables(t *testing.T) {
 // checked.
 func TestDoctor_Operator(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
@@ -274,6 +285,7 @@ func TestDoctor_Operator(t *testing.T) {
 // absence, and advised starting a consumer that was already running.
 func TestDoctor_UnreadableConsumers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")

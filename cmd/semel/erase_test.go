@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const (
@@ -265,6 +266,7 @@ func (m *markedSchema) erase(t *testing.T, code int, flags ...string) (counts [3
 // An operator follows the advice until no match is left. The exit code tells a script of each stage.
 func TestErase_Stages(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	m := &markedSchema{DB: pgtest.New(t)}
 	m.exec(t, `INSERT INTO consumers (id, name) VALUES (consumer_id('billing'), 'billing');

@@ -8,10 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestDLQ_ListFitsTheScreen(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	s.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, owner, message_text, errors)
@@ -36,6 +38,7 @@ func TestDLQ_ListFitsTheScreen(t *testing.T) {
 // now shows the key, and a pipe keeps the released columns unless -keys asks for it.
 func TestDLQ_ListShowsTheKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	deadLetters(t, db)
@@ -55,6 +58,7 @@ func TestDLQ_ListShowsTheKey(t *testing.T) {
 
 func TestConsumer_ListIsWideInATerminal(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	term := semelInTerminal(t, badDay(t), "xterm", 120, "consumer", "list")
 
@@ -66,6 +70,7 @@ func TestConsumer_ListIsWideInATerminal(t *testing.T) {
 // An operator could not copy that id into semel show.
 func TestDLQ_ListUsesTheTerminalsWidth(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	cause := strings.Repeat("no carrier ", 8) + "at all"
@@ -102,6 +107,7 @@ func TestDLQ_ListUsesTheTerminalsWidth(t *testing.T) {
 // On 80 columns, the reason was cut to "un...e", and the message id was still not whole.
 func TestDLQ_ListWrapsToStayReadable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const id = "3f2b8c1e-5d0a-4c55-9a41-0e6f1c2d7b13"
 	s := newShop(t)
@@ -122,6 +128,7 @@ func TestDLQ_ListWrapsToStayReadable(t *testing.T) {
 // A column with a title of two letters must keep room for the ellipsis.
 func TestConsumer_ListFitsANarrowTerminal(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := withLosses(t)
 	mustRun(t, db, "consumer", "pause", "mail", "-by", "annabelle", "-why", "bad deploy", "-yes")

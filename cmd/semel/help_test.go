@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var listedCommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*)  +[A-Z]`)
@@ -40,6 +42,7 @@ func subcommands(help string) (names []string) {
 
 func TestHelp_ExitCodes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	codes := regexp.MustCompile(`\nExit codes:\n  0  .+\n  1  (.+)\n  2  (.+)\n`)
 	for path, help := range helpTexts(t) {
@@ -92,6 +95,7 @@ func TestHelp_OfACommand(t *testing.T) {
 // The value -1 only marks a flag as not given. As a default, it would look like a version.
 func TestHelp_ShowsNoMarkerAsDefault(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for path, help := range helpTexts(t) {
 		require.NotContains(t, help, "(default -1)", "semel %s -h", path)

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // oldTable returns a database with a table of handled ids. Its names need quotes.
@@ -40,6 +41,7 @@ func requireOutcome(t *testing.T, db *pgtest.DB, want handler.Outcome, msg handl
 
 func TestImport_EngineRecognisesIDs(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const lower, version8 = "0191e2a0-0000-7abc-8000-0123456789ab", "0191e2a0-0000-8abc-8000-0123456789ab"
 	upper := strings.ToUpper(lower)
@@ -69,6 +71,7 @@ func TestImport_EngineRecognisesIDs(t *testing.T) {
 // The read-only operator makes the dry run, and the application role imports.
 func TestImport_Counts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := oldTable(t, "text", `VALUES ('a'), ('b'), ('known'), ('alias'), ('dead'), ('a'), (NULL), (NULL), (' ')`)
 	requireOutcome(t, db, handler.Processed, handler.Message{ID: "known", AliasID: "alias"})
@@ -98,6 +101,7 @@ func TestImport_Counts(t *testing.T) {
 // A trigger drops the third record, so the import stops. The next run continues.
 func TestImport_ResumesBehindPgBouncer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := oldTable(t, "int", `SELECT generate_series(1, 5)`)
 	through := &pgtest.DB{Schema: db.Schema, URL: db.PgBouncer(t)}
@@ -114,6 +118,7 @@ func TestImport_ResumesBehindPgBouncer(t *testing.T) {
 // A consumer claims two ids in the opposite order to the import. Neither side fails.
 func TestImport_BesideConsumer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := oldTable(t, "uuid", `VALUES ('`+eventID(1)+`'), ('`+eventID(2)+`'), ('`+eventID(3)+`')`)
 	var out strings.Builder

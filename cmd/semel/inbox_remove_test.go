@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func (s *shop) store(t *testing.T, key string, ids ...string) {
@@ -31,6 +32,7 @@ func (s *shop) stored(t *testing.T) []inbox.Record {
 
 func TestInbox_Remove(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	s.store(t, "k", "a", "b", "c", "d")
@@ -83,6 +85,7 @@ func TestInbox_RemoveWithDeadLetters(t *testing.T) {
 // Each message is either handled, in order, or removed.
 func TestInbox_RemoveBesideAWorker(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	s.repaired.Store(true)
@@ -105,6 +108,7 @@ func TestInbox_RemoveBesideAWorker(t *testing.T) {
 
 func TestInbox_MessagesWithoutAnID(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	in := s.consumer(t, s.db.Pool)
@@ -135,6 +139,7 @@ func TestInbox_MessagesWithoutAnID(t *testing.T) {
 
 func TestInbox_Timers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	s.store(t, "k", "stored")

@@ -7,10 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestInbox(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	require.Equal(t, "the inbox is empty\n", mustRun(t, s.db, "inbox", "status"))

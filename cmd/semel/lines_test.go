@@ -43,6 +43,7 @@ func awaitOutput(t *testing.T, db *pgtest.DB, want string, args ...string) {
 // and none reports a failure.
 func TestLines_WhoWaitsForWhat(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordering := range []inbox.Ordering{inbox.PerKey, inbox.Strict, inbox.ViaInbox} {
 		t.Run(ordering.String(), func(t *testing.T) {
@@ -123,6 +124,7 @@ func TestLines_Actions(t *testing.T) {
 // Accounts delay each other for want of a setting, and semel check names that setting.
 func TestLines_CheckNamesTheSetting(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name        string

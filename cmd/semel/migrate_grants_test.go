@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // asRole creates a database role and returns db with its credentials.
@@ -42,6 +43,7 @@ func TestMigrateGrants(t *testing.T) {
 // Package internal/suite/citus runs this SQL on a cluster.
 func TestMigrateCitus(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	r := semel(t, "", "migrate", "citus", "-schema", `it's "mine"`)
 	require.Zero(t, r.code, r.stderr)
@@ -51,6 +53,7 @@ func TestMigrateCitus(t *testing.T) {
 // An operator can read everything and change nothing.
 func TestMigrateGrants_Operator(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	deadLetters(t, db)
@@ -104,6 +107,7 @@ func TestMigrateGrants_Operator(t *testing.T) {
 // The application role may replay and discard dead letters.
 func TestMigrateGrants_ApplicationDecides(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newShop(t)
 	s.send(t, handler.Dead, "a", "a1")

@@ -10,11 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
 func TestMigrate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	status := func() string {
@@ -90,6 +92,7 @@ func TestMigratePrint(t *testing.T) {
 // An older program lists newer migrations and reports whether it is compatible.
 func TestMigrateStatus_NewerSchema(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name   string

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // monitored is the URL of a command's probes and metrics.
@@ -103,6 +104,7 @@ func TestMonitor_NamesEqualTheModule(t *testing.T) {
 
 func TestMonitor_DatabaseOutage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, start := range map[string]func(*testing.T, *pgtest.DB) (*testkit.Log, monitored){
 		"Console": startMonitoredConsole,
@@ -146,6 +148,7 @@ func TestMonitor_DatabaseOutage(t *testing.T) {
 // The endpoint holds an event, so the shutdown lasts until the test has seen it.
 func TestMonitor_NotReadyDuringShutdown(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	held := make(chan struct{})
@@ -201,6 +204,7 @@ func TestMonitor_ScrapesHaveTheirOwnConnection(t *testing.T) {
 
 func TestMonitor_FailedStart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	taken, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // archiveOf returns the files of an archive, without their manifests.
@@ -28,6 +29,7 @@ func archiveOf(t *testing.T, dir string) (files []string) {
 
 func TestOutboxRestore(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	events(t, db)

@@ -9,11 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/commitlog"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/internal/testkit/slottest"
 )
 
 func TestPublishedBy(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := slottest.New(t)
 	db.Publish(t)
@@ -68,6 +70,7 @@ func TestPublishedBy(t *testing.T) {
 // the first, and the status claims of neither that Debezium has published events.
 func TestSlots_WithoutTheOutbox(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := slottest.New(t)
 	db.Exec(t, `CREATE PUBLICATION `+commitlog.Publication(db.Schema)+` FOR TABLE semel.outbox WITH (publish = 'insert')`)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -94,6 +95,7 @@ func normalize(text string) string {
 
 func TestOutbox(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	require.Equal(t, "no events\n", mustRun(t, db, "outbox", "list"))

@@ -7,6 +7,8 @@ import (
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // echoes reports whether the terminal shows typed characters.
@@ -21,6 +23,7 @@ func (term *terminal) echoes(t *testing.T) bool {
 // when a prompt appeared, so the terminal could show the answer of a script.
 func TestPasswd_InTerminal(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, again, want string

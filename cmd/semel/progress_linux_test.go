@@ -16,6 +16,7 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // terminal is a pseudo-terminal in which a program runs.
@@ -118,6 +119,7 @@ func withOldRows(t *testing.T) *pgtest.DB {
 
 func TestProgress_InTerminal(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const full = "100% [####################] "
 	db, dir := withOldRows(t), t.TempDir()
@@ -142,6 +144,7 @@ func TestProgress_InTerminal(t *testing.T) {
 
 func TestProgress_NoBar(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := withOldRows(t)
 	for kind, args := range map[string][]string{"dumb": importArgs(db), "xterm": importArgs(db, "-json")} {
@@ -157,6 +160,7 @@ func TestProgress_NoBar(t *testing.T) {
 
 func TestProgress_NarrowTerminal(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := withOldRows(t)
 	for columns, last := range map[uint16]string{32: "100% [########] 3 of 3 ids done", 24: "100% 3 of 3 ids done", 8: "100% 3 "} {
@@ -172,6 +176,7 @@ func TestProgress_NarrowTerminal(t *testing.T) {
 
 func TestProgress_Interrupted(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := withOldRows(t)
 	tx, err := db.Pool.Begin(t.Context())

@@ -6,11 +6,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The purge and the doctor warn of a retention that is shorter than a webhook provider needs.
 func TestProviderRetention_Warnings(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `
@@ -40,6 +42,7 @@ func TestProviderRetention_Warnings(t *testing.T) {
 // A webhook that was resent on day 20 ran twice.
 func TestInboxPurge_ObeysEachRetention(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `

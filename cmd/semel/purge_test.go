@@ -7,10 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestPurges(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	events(t, db)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -43,6 +44,7 @@ func transcript(t *testing.T, db *pgtest.DB, commands ...string) string {
 
 func TestRecover(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		golden   string
@@ -128,6 +130,7 @@ func TestRecover_SortsItsGaps(t *testing.T) {
 
 func TestRecover_RecordsItsDecisions(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := withLosses(t)
 	operator, application := asRole(t, db, "-operator"), asRole(t, db, "-application")
@@ -158,6 +161,7 @@ func TestRecover_OldSchema(t *testing.T) {
 
 func TestDoctor_Losses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := withLosses(t)
 	examine := func(flags ...string) (text string, code int) {
@@ -180,6 +184,7 @@ func TestDoctor_Losses(t *testing.T) {
 // goes back, but nothing moved until the resume.
 func TestRecover_NamesTheOperatorsPause(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const waits = "waits for the end of an operator's pause"
 	db := withLosses(t)

@@ -41,6 +41,7 @@ func lastError(t *testing.T, db *pgtest.DB, kind string) (text string) {
 // event for a missing topic waits. Each holds up only its own aggregate.
 func TestRelay_Kafka_Refused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	brokers := services.Kafka(t)
 	db := pgtest.New(t)
@@ -87,6 +88,7 @@ func TestRelay_Kafka_Refused(t *testing.T) {
 // type, too long for an AMQP routing key, and one has no aggregate id.
 func TestRelay_RabbitMQ_ManualRows(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	url := services.RabbitMQ(t)
 	db := pgtest.New(t)

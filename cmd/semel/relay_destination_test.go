@@ -42,6 +42,7 @@ func (p *relayProcess) awaitLog(t *testing.T, text string) {
 // Each destination got half of the events, and nothing said so.
 func TestRelay_TwoDestinations(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	broker := fakeKafka(t, "order")[0]
@@ -67,6 +68,7 @@ func TestRelay_TwoDestinations(t *testing.T) {
 // Consumers took them for new messages, and nothing said so.
 func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	toKafka := func(args ...string) func(*testing.T, string) []string {
 		return func(t *testing.T, name string) []string {

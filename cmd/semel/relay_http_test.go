@@ -19,6 +19,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -125,6 +126,7 @@ func errorOf(t *testing.T, db *pgtest.DB, aggregate string) (text string) {
 // order of its aggregate.
 func TestRelay_HTTP(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	e := newReceiver(t, signingSecret, func(_ http.ResponseWriter, r *http.Request) bool {
@@ -170,6 +172,7 @@ func oneTo(n int) (versions []string) {
 // in order. The failed aggregate continues in order after the repair.
 func TestRelay_HTTP_Failing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	elsewhere := newReceiver(t, signingSecret, nil)
 	db := pgtest.New(t)
@@ -237,6 +240,7 @@ func TestRelay_HTTP_Failing(t *testing.T) {
 // published.
 func TestRelay_HTTP_Hangs(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	repaired := make(latch)
@@ -271,6 +275,7 @@ func TestRelay_HTTP_Hangs(t *testing.T) {
 // marked as published.
 func TestRelay_HTTP_Killed(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	killed := make(latch)
 	e := newReceiver(t, signingSecret, func(_ http.ResponseWriter, r *http.Request) bool {
@@ -304,6 +309,7 @@ func TestRelay_HTTP_Killed(t *testing.T) {
 // wait until the relay has the new secret.
 func TestRelay_HTTP_SecretChanged(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	e := newReceiver(t, signingSecret, nil)
 	db := pgtest.New(t)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -42,6 +43,7 @@ func orderBroker(t *testing.T, partitions int32) (cluster *kfake.Cluster, addres
 
 func TestRelay_Kafka_Compression(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for codec, want := range map[string]kgo.CompressionCodecType{
 		"": kgo.CodecSnappy, "none": kgo.CodecNone, "gzip": kgo.CodecGzip, "lz4": kgo.CodecLz4, "zstd": kgo.CodecZstd,

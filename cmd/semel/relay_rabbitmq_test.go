@@ -24,6 +24,7 @@ import (
 // meanwhile.
 func TestRelay_RabbitMQ_ExchangeByType(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	url := services.RabbitMQ(t)
 	db := pgtest.New(t)
@@ -92,6 +93,7 @@ func TestRelay_RabbitMQ_ExchangeByType(t *testing.T) {
 // The relay publishes through the second.
 func TestRelay_RabbitMQ_Nodes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	url, db, down := services.RabbitMQ(t), pgtest.New(t), newTrap(t)
 	conn, err := amqp.Dial(url)

@@ -138,6 +138,7 @@ func requireRelayed(t *testing.T, payloads []string) {
 
 func TestRelay_Kafka(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	brokers := services.Kafka(t)
 	db := pgtest.New(t)
@@ -174,6 +175,7 @@ func TestRelay_Kafka(t *testing.T) {
 
 func TestRelay_RabbitMQ(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	url := services.RabbitMQ(t)
 	db := pgtest.New(t)
@@ -212,6 +214,7 @@ func TestRelay_RabbitMQ(t *testing.T) {
 // An event without a matching binding does not count as published.
 func TestRelay_RabbitMQ_Unroutable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	url := services.RabbitMQ(t)
 	db := pgtest.New(t)
@@ -231,6 +234,7 @@ func TestRelay_RabbitMQ_Unroutable(t *testing.T) {
 // The relay publishes to one topic of a cluster that requires SASL.
 func TestRelay_KafkaLogin(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const secret = "hunter2"
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-256", "relay", secret), kfake.SeedTopics(1, "all"))
@@ -261,6 +265,7 @@ func TestRelay_KafkaLogin(t *testing.T) {
 // statements between clients. The relay polls and prepares no statements.
 func TestRelay_PgBouncer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "all"))
 	require.NoError(t, err)
@@ -285,6 +290,7 @@ func TestRelay_PgBouncer(t *testing.T) {
 // still shuts down cleanly.
 func TestRelay_BrokerUnavailable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, args := range map[string][]string{
 		"Kafka":    {"-kafka", "127.0.0.1:1"},
@@ -313,6 +319,7 @@ func TestRelay_BrokerUnavailable(t *testing.T) {
 
 func TestRelay_Refused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	few := db.URL + map[bool]string{true: "&", false: " "}[strings.Contains(db.URL, "://")] + "pool_max_conns=2"
@@ -387,6 +394,7 @@ func TestRelay_Refused(t *testing.T) {
 // The command must leave the default lease to the relay, and keep one that is given.
 func TestRelay_Lease(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for flag, want := range map[string]int{"-batch=100": 12, "-lease=1m": 60, "-attempt-timeout=30s": 60} {
 		t.Run(flag, func(t *testing.T) {

@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestHelp(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, args := range map[string][]string{
 		"help.txt":                {"-h"},
@@ -53,6 +56,7 @@ func TestHelp(t *testing.T) {
 
 func TestCommandLine_Refused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const nowhere = "postgres://user:hunter2@127.0.0.1:1/db?sslmode=disable" // port 1 is closed
 	tests := []struct {

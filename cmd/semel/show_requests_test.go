@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // twoRequests has one key of two accounts. The key of the first has expired.
@@ -16,6 +17,7 @@ const twoRequests = `
 
 func TestShow_Requests(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), twoRequests)
@@ -31,6 +33,7 @@ func TestShow_Requests(t *testing.T) {
 
 func TestInboxPurge_Responses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), twoRequests+`; INSERT INTO consumers (id, name) VALUES (consumer_id('ledger'), 'ledger')`)

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // order4711 is handled by one consumer and dead at another, where a second message waits behind it.
@@ -40,6 +41,7 @@ const order4711 = `
 
 func TestShow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), order4711)

@@ -8,10 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgserver"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestSynchronousStandby(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	pair := pgserver.StartPair(t, pgserver.PairConfig{})
 	require.Zero(t, semel(t, pair.URL(), "migrate", "up").code)

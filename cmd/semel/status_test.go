@@ -23,12 +23,14 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/scenes"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A leased message was taken in the command, and delayed in the metrics. In each
 // incident, the command, the console and the metrics show the same counts and states.
 func TestStatus_AllViewsAgree(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	// These are the counts that each scene must show, so that three empty views cannot agree.
 	want := map[string]map[string]int{
@@ -246,6 +248,7 @@ func badDay(t *testing.T) *pgtest.DB {
 // The command status shows the concerns, the causes, the consumers and the events.
 func TestStatus(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	got := transcript(t, pgtest.New(t), "status") + transcript(t, badDay(t), "status", "status -json")
 
@@ -271,6 +274,7 @@ func TestStatus_UnreadablePartIsUnknown(t *testing.T) {
 // If the jobs could not be read, the command printed only that error, and no concern.
 func TestStatus_UnreadableJobsHideNothing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := badDay(t)
 	_, err := db.Pool.Exec(t.Context(), `ALTER TABLE dead_letter_job_results RENAME TO gone`)
@@ -287,6 +291,7 @@ func TestStatus_UnreadableJobsHideNothing(t *testing.T) {
 // The list held two connections, so it failed for a role that may have only one.
 func TestConsumer_ListNeedsOneConnection(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := badDay(t)
 	role, password := db.Schema+"_script", rand.Text()
@@ -332,6 +337,7 @@ func TestConsumer_ListSaysMore(t *testing.T) {
 // The list said "not paused" beside the condition "paused: commits are lost".
 func TestConsumer_StateAgreesWithCondition(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := withLosses(t)
 

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // An SDK hides the error of a held request. The call must join its line, and not become unknown.
@@ -76,6 +77,7 @@ func TestRateLimit_HeldQuestion(t *testing.T) {
 // A function does work that the ledger cannot see, and then meets a short hold. That work must not repeat.
 func TestRateLimit_FunctionRunsOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, tt := range map[string]struct {
 		keyTTL  time.Duration
@@ -111,6 +113,7 @@ func (sleepingHold) Breaker() ratelimit.Breaker   { return nil }
 // A process freezes while its request sleeps. Another makes the call without an operator, so the first must not send.
 func TestRateLimit_TakenOverDuringSleep(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, keyless := setup(t), calls.Options{KeyTTL: -1, Timeout: time.Minute}
 	takeOver := sleepingHold(func() {
@@ -135,6 +138,7 @@ func TestRateLimit_TakenOverDuringSleep(t *testing.T) {
 // must open and protect the backlog. After a guessed wait, every worker would lose another call.
 func TestRateLimit_CostlyRefusalsOpenTheBreaker(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, withToken := range map[string]bool{"NotStated": false, "AfterAToken": true} {
 		t.Run(name, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The provider charges, its answer is lost, and it refuses the repeat.
@@ -57,6 +58,7 @@ func TestAnswer_RetryRefused(t *testing.T) {
 // The error of the second request proves nothing about the first.
 func TestAnswer_ResentByClient(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	t.Run("Refused", func(t *testing.T) {
 		t.Parallel()
@@ -92,6 +94,7 @@ func TestAnswer_ResentByClient(t *testing.T) {
 // The ledger asks too, and keeps the key if the answer is No.
 func TestAnswer_ProviderIsAsked(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	refused, stored := reply{status: 422}, reply{status: 500, replayed: true}
 	conflict := reply{status: 409, body: `{"error":"already exists"}`}
@@ -142,6 +145,7 @@ func TestAnswer_ProviderIsAsked(t *testing.T) {
 // The attempts count, the message reaches an operator, and the breaker stays closed.
 func TestAnswer_StoredError(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name     string
@@ -175,6 +179,7 @@ func TestAnswer_StoredError(t *testing.T) {
 // A marked stored reply closes it, and an unmarked 500 still counts as an outage.
 func TestAnswer_StoredErrorAsTrial(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for marked, want := range map[bool]breaker.State{true: breaker.Closed, false: breaker.Open} {
 		b, g := setup(t), newGateway(t, reply{status: 500}, reply{status: 500, replayed: marked})

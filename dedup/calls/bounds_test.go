@@ -11,12 +11,14 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // One key is "in progress" for ever, or its failures keep the breaker open.
 // These repeats cost no attempt, so the ledger ends them and an operator decides.
 func TestBounds_ReachOperator(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, answer := range map[string]reply{"InProgress": {status: 409}, "BadGateway": {status: 502}, "NoAnswer": {}} {
 		t.Run(name, func(t *testing.T) {
@@ -35,6 +37,7 @@ func TestBounds_ReachOperator(t *testing.T) {
 // A breaker without IsFailure counts refusals too. Each trial then has a new key.
 func TestBounds_RefusalBehindBreaker(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, host := setup(t), breaker.New("bank", breaker.Config{Failures: 1, OpenFor: 1, OpenMax: 1})
 
@@ -48,6 +51,7 @@ func TestBounds_RefusalBehindBreaker(t *testing.T) {
 
 func TestBounds_Age(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name   string

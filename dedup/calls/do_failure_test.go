@@ -17,6 +17,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The provider performs the call and its answer is lost. The repeat has the
@@ -149,6 +150,7 @@ func TestDo_PanicAndGoexit(t *testing.T) {
 
 func TestDo_Timeout(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	slow := func(ctx context.Context, _ string) ([]byte, error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestDo(t *testing.T) {
@@ -119,6 +120,7 @@ func TestDo_IntentFirst(t *testing.T) {
 // A settled message makes no call.
 func TestDo_Settled(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		outcome handler.Outcome

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // consumer returns an inbox that calls the provider and records the result. It
@@ -99,6 +100,7 @@ func TestEngine_CopyWaits(t *testing.T) {
 // A shutdown in a call spends no attempt; the next process repeats it under its key.
 func TestEngine_Shutdown(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupEngine(t)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const expiredVAT = "VAT number has expired"
@@ -51,6 +52,7 @@ func TestErrorBody_FollowsTheLastAnswer(t *testing.T) {
 // The views show invalid UTF-8 as a hex dump. So the limit must not split a character of a long reason.
 func TestErrorBody_CutLeavesText(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	for body, want := range map[string]string{
@@ -67,6 +69,7 @@ func TestErrorBody_CutLeavesText(t *testing.T) {
 // A refused repeat goes to an operator, who confirms it without a result. The body must not become that result.
 func TestErrorBody_IsNoResult(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, send := setup(t), answering(t, "", expiredVAT, 502, 422)
 	for range 2 {
@@ -87,6 +90,7 @@ func TestErrorBody_IsNoResult(t *testing.T) {
 
 func TestErrorBody_Codec(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var log testkit.Log
 	keys := codectest.New("key-1")
@@ -112,6 +116,7 @@ func TestErrorBody_Codec(t *testing.T) {
 
 func TestErrorBody_EndsWithItsLetter(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name     string

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -88,6 +89,7 @@ func (r replicated) state(t *testing.T) string {
 // a call. The provider gets no request, because the failover then removes that record.
 func TestDo_SendsNothingThatAFailoverForgets(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	pair := startReplicated(t)
 	primary := pair.Primary
@@ -176,6 +178,7 @@ func (r replicated) resolveLocally(t *testing.T, d calls.Decision) {
 // ledger reports an outage, and afterwards the call has one effect and needs no operator.
 func TestDo_StandbyLeavesAndReturns(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	pair := startReplicated(t)
 	leaveAt := func(r replicated, point calls.Point, nth int) <-chan struct{} {

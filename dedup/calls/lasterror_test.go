@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func (b *testBundle) recordedError(t *testing.T) string {
@@ -23,6 +24,7 @@ func (b *testBundle) recordedError(t *testing.T) string {
 // A call without keys failed. The reason for not repeating it replaced the provider's error.
 func TestLastError_Kept(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const noKey, unclear = "the idempotency key is expired or unsupported", "the provider's answer is unclear"
 	errLookup, open := errors.New("lookup is unavailable"), &breaker.OpenError{Breaker: breaker.New("provider", breaker.Config{})}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // outcome holds the results of a Do in another goroutine.
@@ -96,6 +97,7 @@ func TestLease_ManyAtOnce(t *testing.T) {
 // After a crash, other workers wait until the lease expires.
 func TestLease_AfterACrash(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, func(cfg *calls.Config) { cfg.Lease = time.Minute })
 	thaw := b.frozen(t, calls.Options{}, nil, errReset) // stalled until the test ends
@@ -113,6 +115,7 @@ func TestLease_AfterACrash(t *testing.T) {
 // A worker takes over the lease of a stalled process. Then both get an answer.
 func TestLease_LateOwner(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	done := func(b *testBundle) calls.Func { return b.provider.call }
 	tests := []struct {
@@ -224,6 +227,7 @@ func TestLease_OperatorWins(t *testing.T) {
 // another worker may have taken over.
 func TestLease_StalledBeforeCall(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	stops := func(cfg *calls.Config) {
 		cfg.Trace = func(_ context.Context, p calls.Point, _ calls.Call) {

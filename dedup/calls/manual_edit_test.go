@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The row of a call with an unknown outcome is edited manually. The provider
@@ -15,6 +16,7 @@ import (
 // ask the provider or an operator.
 func TestManualEdit_NoBlindRepeat(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, change := range []string{
 		`sent_first_at = '9999-01-01Z'`,

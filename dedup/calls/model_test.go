@@ -56,6 +56,7 @@ func (w *modelProvider) done(msg string) bool {
 // requests, temporary refusals, stalled processes and expired keys.
 func TestModel(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	kinds := []struct {
 		name string

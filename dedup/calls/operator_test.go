@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/codectest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func (b *testBundle) store() calls.Store { return calls.NewStore(b.Schema) }
@@ -147,6 +148,7 @@ func TestResolve_Concurrent(t *testing.T) {
 // Resolve skips calls that are in progress or have a known outcome.
 func TestResolve_EligibleStates(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string

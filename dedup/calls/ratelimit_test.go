@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // answering returns a function that sends one request without the key. The provider answers with
@@ -83,6 +84,7 @@ func TestRateLimit_MeansNotDone(t *testing.T) {
 // done the work, whether the second was refused or held back.
 func TestRateLimit_AfterAnotherRequest(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, requests := range map[string]int{"Refused": 2, "Held": 3} {
 		t.Run(name, func(t *testing.T) {
@@ -110,6 +112,7 @@ func TestRateLimit_AfterAnotherRequest(t *testing.T) {
 // A provider is overloaded for hours. The ledger's bound on free repeats must not give its calls to an operator.
 func TestRateLimit_NeedsNoOperator(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, send := setup(t), answering(t, "1", "", 429)
 	for range 25 {
@@ -164,6 +167,7 @@ func TestRateLimit_KnownHoldRecordsNothing(t *testing.T) {
 // A provider without keys asks for a short wait. These calls end well if they sleep, so they must still do so.
 func TestRateLimit_ShortHold(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	keyless := calls.Options{KeyTTL: -1, Timeout: time.Minute}
 	t.Run("WithoutALine", func(t *testing.T) {

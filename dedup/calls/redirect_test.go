@@ -17,12 +17,14 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The provider charges and answers with a redirect.
 // The call goes to an operator, and a replay does not charge again.
 func TestRedirect(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, status := range []int{302, 303, 307} {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 type invoice struct{ Cents int }
@@ -73,6 +74,7 @@ func TestStep_ImpossibleArguments(t *testing.T) {
 // exist, so they keep working, and get one warning.
 func TestDo_WarnsInsideATransaction(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	type do = func(context.Context, *handler.Message) error
 	nothing := func(context.Context, pgx.Tx, invoice, bool, *handler.Message) error { return nil }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // lookup is a fake WasItDone that records its calls.
@@ -41,6 +42,7 @@ func (b *testBundle) lost(t *testing.T, o calls.Options) {
 // A key is reused only if the request must arrive before the key expires.
 func TestUnknown_KeyIsRemembered(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name  string
@@ -164,6 +166,7 @@ func TestUnknown_WasItDone(t *testing.T) {
 // stale. The message waits instead.
 func TestUnknown_NotAskedWhileInProgress(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &lookup{answer: calls.No}

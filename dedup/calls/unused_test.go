@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // callThen processes a message whose call is answered. Its handler fails with the
@@ -69,6 +70,7 @@ func (b *testBundle) purgeLater(t *testing.T) {
 // The provider had done work that nothing recorded, and no operator was told.
 func TestStep_AnsweredWithoutAnEffect(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string
@@ -122,6 +124,7 @@ func TestStep_AnsweredWithoutAnEffect(t *testing.T) {
 
 func TestStep_ReopenedLetterKeepsItsAnswer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupEngine(t)
 	in, store := b.callThen(t, passOn, handler.Permanent(errReset)), inbox.NewStore(b.Schema)

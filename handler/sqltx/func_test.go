@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -77,6 +78,7 @@ func (b *testBundle) requireState(effects int, failure string) {
 //nolint:errcheck // that is the subject of the test
 func TestFunc_IgnoredErrors(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const unsent, refused = "was not sent", "do not call or defer"
 	tests := []struct {
@@ -213,6 +215,7 @@ func TestFunc_ExecUsesTheHandlersContext(t *testing.T) {
 
 func TestFunc_Abandoned(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setup(t)
 	b.config.HandlerTimeout, b.config.WatchdogGrace = 500*time.Millisecond, 100*time.Millisecond
 
@@ -233,6 +236,7 @@ func TestFunc_Abandoned(t *testing.T) {
 
 func TestFunc_Batch(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setup(t)
 	b.config.MaxBatch = 5
 

@@ -33,6 +33,7 @@ func checkSet(t *testing.T, sql string) string {
 // once. Check passed, because it never gave the handler two messages.
 func TestCheck_SetBasedHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	t.Run("Wrong", func(t *testing.T) {
 		t.Parallel()
@@ -51,6 +52,7 @@ func TestCheck_SetBasedHandler(t *testing.T) {
 // books the rows of the earlier ones, and Check names that if the consumer uses batches.
 func TestCheck_TemporaryTable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	check := func(t *testing.T, cfg inbox.Config) string {
 		return setup(t).check(t, func(p payment) error {

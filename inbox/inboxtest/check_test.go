@@ -24,6 +24,7 @@ import (
 
 func TestCheckNew_CorrectCachePasses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var commits atomic.Int64
 	require.Empty(t, setup(t).check(t, func(p payment) error {
@@ -38,6 +39,7 @@ func TestCheckNew_CorrectCachePasses(t *testing.T) {
 // Check accused the handler of ignoring that failure.
 func TestCheck_DeferredStatement(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const cleanUp = `SELECT $1::int`
 	tests := []struct {
@@ -174,6 +176,7 @@ func TestInOrder_HoldsBesideMoreKeysThanWorkers(t *testing.T) {
 // message shares its key with the second, and the third with the fourth.
 func TestCheck_OrdersByConfigKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tens := func(msg *handler.Message) []byte { return msg.Payload[:1] }
 	require.Empty(t, setup(t).check(t, func(p payment) error { return p.exec(`UPDATE totals SET total = 100 * total + $1`) },
@@ -182,6 +185,7 @@ func TestCheck_OrdersByConfigKey(t *testing.T) {
 
 func TestCheck_ConfigKeyPanics(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	broken := inboxtest.Config(inbox.Config{Key: func(*handler.Message) []byte { panic("no customer") }})
 	require.Contains(t, setup(t).check(t, nil, inboxtest.Messages(1), broken), "Config.Key panicked: no customer")
@@ -224,6 +228,7 @@ func (a amount) Validate() error {
 // The faults of a check must reach the second pass of a Prepared handler, which has the statements.
 func TestCheck_Prepared(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	ledger, err := calls.New(b.db.Pool, calls.Config{})
@@ -266,6 +271,7 @@ func TestCheck_InvalidOptions(t *testing.T) {
 
 func TestImports_NoTestLibraryOrBrokerClient(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
 

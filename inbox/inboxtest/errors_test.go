@@ -30,6 +30,7 @@ func requireNamed(t *testing.T, tests []mistake) {
 
 func TestCheck_NamesTheSixMistakes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	requireNamed(t, []mistake{
 		{"WritesOutside", "run every write on tx\n  statement: " + insert, func(p payment) error {

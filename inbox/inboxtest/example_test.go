@@ -19,6 +19,7 @@ var t *testing.T
 
 // TestExamples runs the examples, because go test only compiles an example without an output.
 func TestExamples(test *testing.T) {
+	services.Slow(test)
 	test.Parallel()
 	services.Postgres(test)
 

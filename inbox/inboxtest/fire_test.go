@@ -13,10 +13,12 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/internal/testkit/codectest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestFire(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, codec := setup(t), codectest.New("k1")
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.db.Pool, func(tx pgx.Tx) (err error) {
@@ -51,6 +53,7 @@ func TestFire(t *testing.T) {
 // Each call fires the name's present timer, and leaves the next one. A blocked key fails the test at once.
 func TestFire_NameAndKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	set := func(ctx context.Context, tx pgx.Tx, name string) error {

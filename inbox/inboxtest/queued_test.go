@@ -17,6 +17,7 @@ import (
 
 func TestCheck_QueuedHandler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	check := func(t *testing.T, queue func(context.Context, *pgx.Batch, int, *handler.Message) error) string {
 		db := setup(t).db

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var errCrash = errors.New("the process died")
@@ -52,6 +53,7 @@ func (tx crashingTx) Commit(ctx context.Context) error {
 // The job keeps its list and replays each letter once, although every one dies again.
 func TestDrive_CrashesWhileTheGroupGrows(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const n = 12
 	b := setup(t, nil)
@@ -83,6 +85,7 @@ func TestDrive_CrashesWhileTheGroupGrows(t *testing.T) {
 
 func TestDrive_ManyDriversAndSingleReplays(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const n = 30
 	b := setup(t, nil)
@@ -150,6 +153,7 @@ func TestDrive_GivesWayToAConcurrentDecision(t *testing.T) {
 // A trigger that drops the update looked like a concurrent decision, and the driver repeated its step forever.
 func TestDrive_LetterCannotBeChanged(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, nil)
 	b.kill(t, 1, 1)
@@ -214,6 +218,7 @@ func TestDrive_RateStopAndResume(t *testing.T) {
 
 func TestDrive_StopsWhenReplaysFail(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, failure := range map[string]error{"Dead": errRefused, "WaitingForARetry": errors.New("try later")} {
 		t.Run(name, func(t *testing.T) {
@@ -239,6 +244,7 @@ func TestDrive_StopsWhenReplaysFail(t *testing.T) {
 
 func TestDrive_Try(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	later := errors.New("try later")
 	tests := []struct {
@@ -279,6 +285,7 @@ func TestDrive_Try(t *testing.T) {
 
 func TestDrive_DiscardAndAssign(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, nil)
 	b.kill(t, 1, 2)
@@ -306,6 +313,7 @@ func TestDrive_DiscardAndAssign(t *testing.T) {
 // The replays waited for another process, and the job ended as done without a failure.
 func TestDrive_TypeIsStillUnknown(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for want, cfg := range map[repair.Cause]repair.Config{
 		repair.DieAgain:  {Action: repair.Replay, Rate: 4, MaxFailures: 1},
@@ -335,6 +343,7 @@ func TestDrive_TypeIsStillUnknown(t *testing.T) {
 // A try waits for a paused consumer instead of blaming it, and gets its whole time after the resume.
 func TestDrive_TryWaitsForAPausedConsumer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, nil)
 	want := b.kill(t, 1, 4)

@@ -13,12 +13,14 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/codectest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // An edited message and its original were both handled (ServicePulse#2424).
 // The edit has one effect in the message's place, and a later copy of the original is a duplicate.
 func TestEdit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, nil)
 	b.kill(t, 1, 1)

@@ -23,6 +23,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -40,6 +41,7 @@ func TestErase_KeepsOnce(t *testing.T) {
 // The same holds in a process of release schema25, which knows nothing of erasures.
 func TestErase_KeepsOnceInSchema25(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	if *treeOfSchema25 == "" {
 		t.Skip("pass -schema25 FOLDER to build and run that release")
 	}
@@ -146,6 +148,7 @@ func TestErase_MessageForManyPeople(t *testing.T) {
 // Blanking a row that a worker or an operator still needs would lose a message, a result or an event.
 func TestErase_LeavesUnfinishedRows(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const (
 		call   = `INSERT INTO calls (consumer_id, message_id, step, state, idempotency_key, result) VALUES (1, message_id('m'), 's', %d, 'k', 'cus_1');`
@@ -183,6 +186,7 @@ func TestErase_LeavesUnfinishedRows(t *testing.T) {
 // Between the search and the blanking, an operator reopens one letter, and another customer's message replaces a second.
 func TestErase_ChecksAgainUnderTheLock(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupErase(t)
 	b.Exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state, resolved_at, payload) SELECT 1, gen_random_uuid(), 'permanent', 'discarded', now(), 'cus_1' FROM generate_series(1, 2)`)
@@ -261,6 +265,7 @@ func TestErase_WithACodec(t *testing.T) {
 // With Config.Key, a dead letter has two keys, and the event of its route has only the received one.
 func TestErase_DerivedKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupErase(t)
 	in := b.charging(t, inbox.Config{DeadLetterRoute: "dead", Key: func(msg *handler.Message) []byte { return msg.Payload }})
@@ -298,6 +303,7 @@ func TestErase_PendingCopyOfALetter(t *testing.T) {
 // A name finds its dead timer through the text of an alias. Without that text, setting the name would charge a second time.
 func TestErase_NamedTimer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupErase(t)
 	in := b.charging(t, inbox.Config{})
@@ -355,6 +361,7 @@ func TestErase_UnknownName(t *testing.T) {
 // An interrupted erasure is in the audit, and a second one does the rest. Poolers and session settings change nothing.
 func TestErase_InterruptedAndRepeated(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupErase(t)
 	b.addEvents(t, 4500, "'cus_' || n % 15")
@@ -392,6 +399,7 @@ func TestErase_InterruptedAndRepeated(t *testing.T) {
 // The application's role could blank only some tables. It must learn that before the first change.
 func TestErase_NeedsTheOwner(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupErase(t)
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A job that ended before its replays left their results uncounted for 30 days.
@@ -68,6 +69,7 @@ func (c *counting) add(ctx context.Context, tx pgx.Tx, sign int64) error {
 // The statistics do not know a new job. Each step and each check then read its whole list.
 func TestDrive_ReadsOnlyItsStep(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, nil)
 	b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -22,6 +23,7 @@ func (b *testBundle) results(t *testing.T, id int64) []int64 {
 // replay had succeeded, the failed job said that all its messages were handled.
 func TestJob_ResultNeverChanges(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, nil)
 	letters := inbox.NewStore(b.Schema)

@@ -25,6 +25,7 @@ import (
 // and no slot remains.
 func TestEngine(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "")
 	first, second := b.following(t, neverPolls()), b.relay(t, neverPolls())
@@ -51,6 +52,7 @@ func TestEngine(t *testing.T) {
 // them. The relay publishes them from the table before it follows the log.
 func TestEngine_EventsBeforeTheSlot(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "")
 	b.exec(t, insertMany, 2000)
@@ -67,6 +69,7 @@ func TestEngine_EventsBeforeTheSlot(t *testing.T) {
 // them. The next relay publishes the rest.
 func TestEngine_KilledWithinATransaction(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "")
 	first := b.following(t, shortLease())
@@ -94,6 +97,7 @@ func TestEngine_KilledWithinATransaction(t *testing.T) {
 // relay is killed. The next relay publishes the whole transaction in order.
 func TestEngine_KilledDuringALongTransaction(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "")
 	first := b.following(t, shortLease())
@@ -125,6 +129,7 @@ func (b *testBundle) awaitConfirmed(t *testing.T) {
 // WAL, and is published before its successors after an operator's retry.
 func TestEngine_FailedEvent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "")
 	cfg := neverPolls()
@@ -155,6 +160,7 @@ func TestEngine_FailedEvent(t *testing.T) {
 // other events meanwhile, and this one when it is visible, before its successor.
 func TestEngine_InvisibleCommit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "synchronous_commit = local")
 	relay := b.following(t, neverPolls())
@@ -191,6 +197,7 @@ func TestEngine_InvisibleCommit(t *testing.T) {
 // The WAL sender hangs. The relay polls until the log has caught up.
 func TestEngine_Lag(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "")
 	relay := b.following(t, neverPolls())
@@ -214,6 +221,7 @@ func TestEngine_Lag(t *testing.T) {
 // the table decides.
 func TestEngine_RowsChangedBeforeTheCommit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "")
 	b.following(t, neverPolls())
@@ -231,6 +239,7 @@ func TestEngine_RowsChangedBeforeTheCommit(t *testing.T) {
 // An operator makes a published event pending again, which the log does not show.
 func TestEngine_RepublishedManually(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "")
 	cfg := neverPolls()

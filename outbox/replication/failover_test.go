@@ -62,6 +62,7 @@ func bothEngines(t *testing.T, server *pgserver.Server, url string) map[*testBun
 // is then promoted. The relay published that event, although the failover removed its change.
 func TestFailover_UnreplicatedEvent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const (
 		ghost  = "0191e2a0-0000-7abc-8000-0123456789ab"
@@ -140,6 +141,7 @@ func TestFailover_IdleWithAStandby(t *testing.T) {
 // reading there, and published nothing until it was restarted.
 func TestFailover_OldPrimaryReadOnly(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	pair := pgserver.StartPair(t, pgserver.PairConfig{})
 	relays := bothEngines(t, pair.Primary, pair.URL())
@@ -251,6 +253,7 @@ func (b restorable) lowerSequence(t *testing.T) {
 // before the relay reconnects. The relay read on from its position, and skipped the first events.
 func TestFailover_SequencePassesTheReader(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name   string
@@ -291,6 +294,7 @@ func TestFailover_SequencePassesTheReader(t *testing.T) {
 // took the new event for that one, and published its successor first.
 func TestFailover_SeqOfAnEventInMemory(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupRestorable(t, nil)
 	sending, confirm := make(chan struct{}), make(chan struct{})

@@ -64,6 +64,7 @@ func (b *testBundle) writeLocked(ctx context.Context, aggregate string) error {
 // An operator drops the slot by ending its connection.
 func TestEngine_SlotDropped(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "")
 

@@ -51,6 +51,7 @@ func (b *testBundle) freezable(t *testing.T) (replication.Engine, *freezer) {
 // has a timeout of its own, so the slot ends and retains no more WAL.
 func TestEngine_Frozen(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const noSlot = `SELECT count(*) = 0 FROM pg_replication_slots`
 	for name, timeout := range map[string]string{"TurnedOffLater": "1s", "Off": "0", "OneDay": "1d"} {

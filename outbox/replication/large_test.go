@@ -19,6 +19,7 @@ import (
 // reads them from the table, before their successors.
 func TestEngine_UnlistedTransactions(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, settings string

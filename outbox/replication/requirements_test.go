@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/commitlog"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox/replication"
 	"github.com/semel-go/semel/schema"
 )
@@ -17,6 +18,7 @@ import (
 // The server cannot give the relay a slot. The relay names the setting and polls.
 func TestEngine_MissingSettings(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "wal_level = replica\nmax_replication_slots = 2\nmax_wal_senders = 1\nsynchronous_standby_names = '*'\nsynchronous_commit = local")
 	cfg := neverPolls()
@@ -37,6 +39,7 @@ func TestEngine_MissingSettings(t *testing.T) {
 // or it would confirm commits that no standby has.
 func TestEngine_IsNoSynchronousStandby(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "synchronous_commit = local")
 	relay := b.following(t, neverPolls())
@@ -61,6 +64,7 @@ func (b *testBundle) asRelayRole(t *testing.T) {
 // operator has run the statements that it names.
 func TestEngine_MissingRights(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "")
 	b.asRelayRole(t)
@@ -83,6 +87,7 @@ func TestEngine_MissingRights(t *testing.T) {
 // The relay's log names each statement with a role that may run it.
 func TestEngine_AdviceForTheOwner(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const foreign = `CREATE ROLE former; CREATE PUBLICATION %[1]s; ALTER PUBLICATION %[1]s OWNER TO former`
 	tests := []struct {
@@ -120,6 +125,7 @@ func TestEngine_AdviceForTheOwner(t *testing.T) {
 // Only the role of Engine.Conn may replicate.
 func TestEngine_Conn(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "")
 	own, err := pgx.ParseConfig(b.url)

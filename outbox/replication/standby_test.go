@@ -5,11 +5,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // With a synchronous standby, the slot still releases the WAL of ended transactions.
 func TestEngine_ConfirmsEndedTransactions(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, "synchronous_standby_names = 'standby'\nsynchronous_commit = local")
 	b.streaming(t)
@@ -42,6 +45,7 @@ func (b *testBundle) setStandbys(t *testing.T, names string) {
 // a standby. The relay has confirmed no position that releases the commit.
 func TestEngine_ReleasesNoWaitingCommit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct{ name, level, statement, standbys string }{
 		{name: "AnyStandby", level: "on", statement: "COMMIT", standbys: "*"},

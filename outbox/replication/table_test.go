@@ -12,6 +12,7 @@ import (
 // An operator changes the table or the publication under a running relay.
 func TestEngine_Changes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	publication := commitlog.Publication("semel")
 	tests := []struct{ name, change string }{

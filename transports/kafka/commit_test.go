@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -48,6 +49,7 @@ func TestSource_CommitsTheLowestInFlight(t *testing.T) {
 // Offsets are committed while the source runs, not only when it stops.
 func TestSource_CommitsPeriodically(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 2)
 	b.produce(t, 0, "one")
@@ -61,6 +63,7 @@ func TestSource_CommitsPeriodically(t *testing.T) {
 // A commit that is refused during a rebalance or coordinator change is retried.
 func TestSource_CommitRefused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, numbered(0, 10)...)
@@ -80,6 +83,7 @@ func TestSource_CommitRefused(t *testing.T) {
 // redelivered.
 func TestSource_LastCommitRefused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, numbered(0, 10)...)
@@ -97,6 +101,7 @@ func TestSource_LastCommitRefused(t *testing.T) {
 // back (franz-go#689).
 func TestSource_CommitLandsLate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, "one", "two")
@@ -137,6 +142,7 @@ func TestSource_CommitLandsLate(t *testing.T) {
 // order. Committed offsets never decrease or pass an unsettled record.
 func TestSource_OffsetsNeverGoBack(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const partitions, each = 3, 400
 	b := setup(t, partitions)

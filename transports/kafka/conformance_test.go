@@ -16,6 +16,7 @@ import (
 
 func TestConformance(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	suite := func(t *testing.T, newBundle func(*testing.T) *testBundle) {
 		transporttest.Run(t, func(t *testing.T) transporttest.Transport {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -50,6 +51,7 @@ func TestSource_DrainFinishes(t *testing.T) {
 // uncommitted records.
 func TestSource_CrashLosesNothing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 2, func(t *testing.T, b *testBundle) {
 		for p := range int32(2) {
@@ -86,6 +88,7 @@ func TestSource_CrashLosesNothing(t *testing.T) {
 // Run returns promptly even if the broker stays unavailable.
 func TestSource_StopWithoutBroker(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, "record")
@@ -101,6 +104,7 @@ func TestSource_StopWithoutBroker(t *testing.T) {
 // A rebalance during shutdown gives the draining source no new work.
 func TestSource_RebalanceWhileDraining(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 4)
 	for p := range int32(4) {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
@@ -15,6 +16,7 @@ import (
 // of the end (parallel-consumer#329, #409; franz-go#1042).
 func TestSource_Transactions(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		client, err := kgo.NewClient(kgo.SeedBrokers(b.brokers...), kgo.TransactionalID(b.group), kgo.DefaultProduceTopic(b.topic))
@@ -53,6 +55,7 @@ func TestSource_Transactions(t *testing.T) {
 // Compaction leaves gaps too.
 func TestSource_CompactedTopic(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	compact, fast := "compact", "0"

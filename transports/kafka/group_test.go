@@ -44,6 +44,7 @@ func (b *testBundle) frequentSource(opts ...kgo.Opt) (*kafka.Source, *log) {
 // The source finds them at its next check and logs the change.
 func TestSource_PartitionsAdded(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachProtocol(t, 1, func(t *testing.T, b *testBundle, protocol kgo.Opt) {
 		b.produce(t, 0, "old")
@@ -75,6 +76,7 @@ func (s namedSink) Consumer() string { return s.name }
 // Both warn and name each other.
 func TestSource_SharedGroup(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachProtocol(t, 2, func(t *testing.T, b *testBundle, protocol kgo.Opt) {
 		one, oneLog := b.frequentSource(protocol)
@@ -97,6 +99,7 @@ func TestSource_SharedGroup(t *testing.T) {
 // The consumer's name in a commit does not hide that its process died.
 func TestSource_SuspectsAfterNamedOwner(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, "record")
@@ -116,6 +119,7 @@ func TestSource_SuspectsAfterNamedOwner(t *testing.T) {
 // old session ended. The source waits for that end and then consumes.
 func TestSource_InstanceIDStillHeld(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	restart := func(t *testing.T, b *testBundle) {
 		t.Helper()

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
@@ -16,6 +17,7 @@ import (
 // a nil header, a repeated header (spring-kafka#1494; kafka-go#659).
 func TestSource_UnusualRecords(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	at := time.Date(2024, 2, 29, 12, 0, 0, int(789*time.Millisecond), time.UTC)
 	records := []*kgo.Record{
@@ -75,6 +77,7 @@ func TestSource_UnusualRecords(t *testing.T) {
 // recreated topic.
 func TestSource_Position(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		position := func() string {

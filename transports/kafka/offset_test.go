@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -46,6 +47,7 @@ func TestSource_StartOffset(t *testing.T) {
 // skipped to the end (franz-go#309, #1416).
 func TestSource_FellOffRetention(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		b.produce(t, 0, numbered(0, 10)...)
@@ -68,6 +70,7 @@ func TestSource_FellOffRetention(t *testing.T) {
 // During Run, retention deleted records ahead of a lagging consumer.
 func TestSource_OvertakenByRetention(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	config := b.config()
@@ -88,6 +91,7 @@ func TestSource_OvertakenByRetention(t *testing.T) {
 // committed offset. The source rereads it, so that no record is skipped.
 func TestSource_CommittedPastTheEnd(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		b.produce(t, 0, numbered(0, 5)...)
@@ -108,6 +112,7 @@ func TestSource_CommittedPastTheEnd(t *testing.T) {
 // With kgo.NoResetOffset, records are deleted before they are read. Run returns an error.
 func TestSource_NoResetOffset(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, numbered(0, 10)...)

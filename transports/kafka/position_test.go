@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/internal/brokers/kafkaowner"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
@@ -20,6 +21,7 @@ func startAtEnd() kgo.Opt { return kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd(
 // After a restart it started at the end again, and skipped the records written meanwhile.
 func TestSource_StartPositionSurvivesRestart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name   string
@@ -109,6 +111,7 @@ func TestSource_StartPositionUnavailable(t *testing.T) {
 // newer than the group's start, so none may be skipped.
 func TestSource_StartPositionOfAddedPartition(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	var n network

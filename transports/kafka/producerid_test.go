@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
@@ -18,6 +19,7 @@ import (
 // other. Publish reports an outage until then, and afterwards works with the same client.
 func TestPublisher_ProducerIDRefused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, refusal := range []*kerr.Error{kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed} {
 		t.Run(refusal.Message, func(t *testing.T) {

@@ -6,12 +6,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A shutdown ends an assignment just when it must go back to a gap. If it kept reporting,
 // its position behind the gap would close the loss, and no process would read the gap again.
 func TestAssignment_EndedBeforeItsRestart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := map[string]proof{
 		"EndedFirst":       {offset: 3},

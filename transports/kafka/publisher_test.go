@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
@@ -96,6 +97,7 @@ func TestPublisher_Topic(t *testing.T) {
 // Permanent errors differ from retryable ones and do not affect other messages.
 func TestPublisher_Permanent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	large := make([]byte, 2_000_000)
@@ -126,6 +128,7 @@ func TestPublisher_Permanent(t *testing.T) {
 // recreated topic until the process restarts.
 func TestPublisher_TopicRecreated(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		p := kafka.NewPublisher(b.producer(t, kgo.MetadataMinAge(10*time.Millisecond))).To(b.topic)
@@ -233,6 +236,7 @@ func TestPublisher_UnsafeClient(t *testing.T) {
 // error is not permanent.
 func TestPublisher_EndsWithContext(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	p := kafka.NewPublisher(b.producer(t)).To(b.topic)
@@ -286,6 +290,7 @@ func TestPublisher_KeepsOrderOfKey(t *testing.T) {
 // After a refused message, later messages with its key are not sent.
 func TestPublisher_BehindFailed(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		large := make([]byte, 2_000_000)
@@ -315,6 +320,7 @@ func TestPublisher_BehindFailed(t *testing.T) {
 // The client refuses a message that would fit its usual batch. The next one of its key must wait.
 func TestPublisher_LowerClientLimits(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const limit = 256 << 10
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
@@ -350,6 +356,7 @@ func TestPublisher_LowerClientLimits(t *testing.T) {
 // batch. Only the large message fails permanently.
 func TestPublisher_TopicSizeLimit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		topic := b.newTopic(t, 1, map[string]*string{"max.message.bytes": kadm.StringPtr("10000")})
@@ -379,6 +386,7 @@ func TestPublisher_TopicSizeLimit(t *testing.T) {
 // failed permanently. Only the large message fails.
 func TestPublisher_LargeMessageOfAnotherCall(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		topic := b.newTopic(t, 1, map[string]*string{"max.message.bytes": kadm.StringPtr("10000")})

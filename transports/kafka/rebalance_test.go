@@ -35,6 +35,7 @@ func (b *testBundle) joiningSource(t *testing.T, opts ...kgo.Opt) *kafka.Source 
 // the other three was lost too (PostHog#80897; franz-go#320).
 func TestSource_OnePartitionRevoked(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 4, func(t *testing.T, b *testBundle) {
 		for p := range int32(4) {
@@ -102,6 +103,7 @@ func awaitRevoked(t *testing.T, out map[int32][]*handler.Delivery) []int32 {
 // no effect.
 func TestSource_RevokedAndAbandoned(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 4)
 	for p := range int32(4) {
@@ -140,6 +142,7 @@ func TestSource_RevokedAndAbandoned(t *testing.T) {
 // (spring-kafka#2128).
 func TestSource_RebalanceWhileDeliverBlocks(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 4)
 	for p := range int32(4) {
@@ -169,6 +172,7 @@ func TestSource_RebalanceWhileDeliverBlocks(t *testing.T) {
 // records.
 func TestSource_Lost(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		b.produce(t, 0, numbered(0, 10)...)
@@ -262,6 +266,7 @@ func TestSource_EagerBalancer(t *testing.T) {
 // The group protocol in which the broker assigns (KIP-848).
 func TestSource_ServerSideBalancer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 4, func(t *testing.T, b *testBundle) {
 		for p := range int32(4) {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
@@ -93,6 +94,7 @@ func (b *rightsBundle) requireRefused(t *testing.T, err error, r right) {
 // the records that were in flight.
 func TestSource_Rights(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	protocols := map[string]kgo.Opt{"Classic": kgo.Balancers(kgo.CooperativeStickyBalancer()), "ServerSide": kgo.ServerSideBalancer()}
 	for name, protocol := range protocols {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -15,6 +16,7 @@ import (
 // have the same key.
 func TestSource_ReturnedKeepsOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, numbered(0, 30)...)
@@ -39,6 +41,7 @@ func TestSource_ReturnedKeepsOrder(t *testing.T) {
 
 func TestSource_ReturnedRepeatedly(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, "stubborn")
@@ -55,6 +58,7 @@ func TestSource_ReturnedRepeatedly(t *testing.T) {
 // If a sink ends a delivery twice, the second call has no effect.
 func TestSource_EndedTwice(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, "one", "two")
@@ -77,6 +81,7 @@ func TestSource_EndedTwice(t *testing.T) {
 // the window.
 func TestSource_Pause(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 2, func(t *testing.T, b *testBundle) {
 		config := b.config()
@@ -113,6 +118,7 @@ func TestSource_Pause(t *testing.T) {
 // given, also after a rebalance.
 func TestSource_PausedThroughRebalance(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 4)
 	for p := range int32(4) {

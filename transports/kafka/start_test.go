@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -86,6 +87,7 @@ func TestSource_Defaults(t *testing.T) {
 // would wait silently.
 func TestSource_BrokerUnavailableAtStart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const address = "127.0.0.1:1"
 	var logged log
@@ -105,6 +107,7 @@ func TestSource_BrokerUnavailableAtStart(t *testing.T) {
 // lost.
 func TestSource_NetworkComesBack(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, "before")
@@ -127,6 +130,7 @@ func TestSource_NetworkComesBack(t *testing.T) {
 // The source logs a missing topic and waits for it.
 func TestSource_MissingTopic(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		missing := b.topic + "-later"
@@ -216,6 +220,7 @@ func TestSource_WrongPassword(t *testing.T) {
 // end.
 func TestSource_StaticMemberTwice(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 2, func(t *testing.T, b *testBundle) {
 		b.produce(t, 0, "record")
@@ -236,6 +241,7 @@ func TestSource_StaticMemberTwice(t *testing.T) {
 // A recreated topic has different records at the same offsets, so Run ends.
 func TestSource_TopicRecreated(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, "old")

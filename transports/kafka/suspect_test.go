@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -68,6 +69,7 @@ func (b *testBundle) crash(t *testing.T, n, settled int, config kafka.SourceConf
 // a crash. Exactly as many are marked as the window allowed.
 func TestSource_SuspectsAfterCrash(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		const total, window = 1100, 10
@@ -92,6 +94,7 @@ func TestSource_SuspectsAfterCrash(t *testing.T) {
 // Records written after the crash are not suspect.
 func TestSource_SuspectsEndWithTheLog(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, numbered(0, 10)...)
@@ -107,6 +110,7 @@ func TestSource_SuspectsEndWithTheLog(t *testing.T) {
 // Because offsets have gaps, a suspect may be far past the committed offset.
 func TestSource_SuspectsBeyondGaps(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		client, err := kgo.NewClient(kgo.SeedBrokers(b.brokers...), kgo.TransactionalID(b.group), kgo.DefaultProduceTopic(b.topic))
@@ -140,6 +144,7 @@ func TestSource_SuspectsBeyondGaps(t *testing.T) {
 // suspect for the next owner.
 func TestSource_SuspectsOutliveADrain(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, numbered(0, 10)...)
@@ -164,6 +169,7 @@ func TestSource_SuspectsOutliveADrain(t *testing.T) {
 // notices the crash.
 func TestSource_SuspectsOfStaticMember(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		static := kgo.InstanceID("shipping-1")
@@ -184,6 +190,7 @@ func TestSource_SuspectsOfStaticMember(t *testing.T) {
 // Suspects are also marked with server-side assignment (KIP-848).
 func TestSource_SuspectsServerSide(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1, kfake.BrokerConfigs(map[string]string{"group.consumer.session.timeout.ms": "2000"}))
 	b.produce(t, 0, numbered(0, 10)...)
@@ -198,6 +205,7 @@ func TestSource_SuspectsServerSide(t *testing.T) {
 // first delivery.
 func TestSource_SuspectsOfNewGroup(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		b.produce(t, 0, numbered(0, 5)...)
@@ -240,6 +248,7 @@ func TestSource_SuspectsOfNewGroup(t *testing.T) {
 // Metadata from another client or a tool is no evidence of a crash.
 func TestSource_ForeignMetadataMarksNoSuspects(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for i, metadata := range []string{"", "consumer-shipping-1-2f0c", stateDrained, stateRunning + " since Monday"} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
@@ -263,6 +272,7 @@ func TestSource_ForeignMetadataMarksNoSuspects(t *testing.T) {
 // No record is delivered before the broker confirms the first commit.
 func TestSource_WaitsForFirstCommit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	b.produce(t, 0, numbered(0, 5)...)
@@ -282,6 +292,7 @@ func TestSource_WaitsForFirstCommit(t *testing.T) {
 // A clean shutdown leaves no suspects, even if no record was settled.
 func TestSource_DrainedLeavesNoSuspects(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		b.produce(t, 0, numbered(0, 10)...)
@@ -305,6 +316,7 @@ func TestSource_DrainedLeavesNoSuspects(t *testing.T) {
 // A partition that is drained during a rebalance has no suspects.
 func TestSource_RevokedLeavesNoSuspects(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name  string

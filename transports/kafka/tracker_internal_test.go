@@ -122,6 +122,7 @@ func TestTracker_LateCommit(t *testing.T) {
 // records from the committed offset on.
 func TestTracker_AnyOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for seed := range services.Size[uint64](20, 300) {
 		rng := rand.New(rand.NewPCG(seed, 1))

@@ -16,6 +16,7 @@ import (
 // With KIP-848 too, the source logs a missing topic and waits for it.
 func TestSource_MissingTopicServerSide(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		missing := b.topic + "-later"
@@ -43,6 +44,7 @@ func shortBackoff() kgo.Opt {
 // it.
 func TestSource_TopicDeleted(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		b.produce(t, 0, numbered(0, 2)...)
@@ -65,6 +67,7 @@ func TestSource_TopicDeleted(t *testing.T) {
 // so no fetch fails. Run logs that it waits. Recreating the topic ends Run.
 func TestSource_TopicDeletedBeforeRejoin(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		b.produce(t, 0, "old")

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -16,6 +17,7 @@ import (
 // and the redeliveries after a crash.
 func TestSource_WindowRecords(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, 2, func(t *testing.T, b *testBundle) {
 		config := b.config()
@@ -58,6 +60,7 @@ func TestSource_WindowIsShared(t *testing.T) {
 
 func TestSource_WindowBytes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	config := b.config()
@@ -103,6 +106,7 @@ func TestSource_WindowCommitsEarly(t *testing.T) {
 // or a reassigned partition would never be fetched.
 func TestSource_WindowPauseEndsWithAssignment(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, 1)
 	config := b.config()

@@ -3,12 +3,14 @@ package memory_test
 import (
 	"testing"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
 func TestConformance(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	transporttest.Run(t, newTransport, transporttest.Features{
 		Ordered: true, KeepsOrder: true, HeaderOrder: true, RepeatedHeaders: true, NilHeaders: true, BinaryHeaders: true, Tombstones: true,

@@ -8,12 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
 // Deliveries that are settled close together share an acknowledgement frame.
 func TestSource_AcknowledgesTogether(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const messages = 100
 	b := setup(t)
@@ -44,6 +46,7 @@ func TestSource_AcknowledgesTogether(t *testing.T) {
 // would fill up and the broker would stop sending.
 func TestSource_SlowDeliveryDoesNotDelayAcks(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const prefetch, messages = 10, 100
 	b := setup(t)
@@ -71,6 +74,7 @@ func TestSource_SlowDeliveryDoesNotDelayAcks(t *testing.T) {
 // immediately.
 func TestSource_LastDeliveryFlushesAcks(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.publish(t, text("a"), text("b"), text("c"))
@@ -96,6 +100,7 @@ func TestSource_LastDeliveryFlushesAcks(t *testing.T) {
 // another delivery exceeds the drain timeout.
 func TestSource_AcknowledgesBeforeClose(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.publish(t, text("a"), text("b"))

@@ -11,6 +11,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -124,6 +125,7 @@ func isPassive(frame []byte) bool {
 // Other brokers are not inspected, because they might create the queue.
 func TestSource_LimitsOfAnotherBroker(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.redeclare(t, false, false, amqp.Table{"x-message-ttl": 60_000})

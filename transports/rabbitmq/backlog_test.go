@@ -10,12 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
 func TestSource_Backlog(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	r := run(t, b.sourceConfig(), transporttest.SinkConfig{})
@@ -37,6 +39,7 @@ func TestSource_Backlog(t *testing.T) {
 
 func TestSource_BacklogWithoutABroker(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var isBack atomic.Bool
 	config := setup(t).sourceConfig()

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -17,6 +18,7 @@ import (
 // context ends, and Close returns immediately.
 func TestPublisher_BlackHole(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &testNetwork{silent: true}
@@ -37,6 +39,7 @@ func TestPublisher_BlackHole(t *testing.T) {
 // Close does not wait for the connect timeout.
 func TestPublisher_CloseInABlackHole(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &testNetwork{silent: true}

@@ -5,12 +5,14 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
 func TestConformance(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	shared := transporttest.Features{
 		Ordered: true, RepeatedHeaders: true, NilHeaders: true, BinaryHeaders: true,

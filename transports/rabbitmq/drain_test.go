@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -14,6 +15,7 @@ import (
 // (go-rabbitmq#151, go-rabbitmq#174; watermill-amqp).
 func TestSource_StopsInEveryBrokerState(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name  string
@@ -57,6 +59,7 @@ func TestSource_StopsInEveryBrokerState(t *testing.T) {
 
 func TestSource_DrainTimeout(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	config := b.sourceConfig()

@@ -48,6 +48,7 @@ func TestSource_UserLimitReached(t *testing.T) {
 // Only a lasting reason, such as a denied transient queue, ends Run.
 func TestSource_AmbiguousCodes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	for _, tt := range []struct {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
@@ -52,6 +53,7 @@ func publishEach(ctx context.Context, p *rabbitmq.Publisher, rounds int, exchang
 // message with the same id on another exchange.
 func TestPublisher_ExchangeOf(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	bound, unbound := b.exchange(t, "bound", true), b.exchange(t, "unbound", false)
@@ -75,6 +77,7 @@ func TestPublisher_ExchangeOf(t *testing.T) {
 // permanent. The channel stays open, and messages to other exchanges succeed.
 func TestPublisher_ExchangeMissing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	bound, missing := b.exchange(t, "bound", true), b.queue+".missing"
@@ -101,6 +104,7 @@ func TestPublisher_ExchangeMissing(t *testing.T) {
 // publisher resends those messages.
 func TestPublisher_ExchangeDeleted(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	bound, deleted := b.exchange(t, "bound", true), b.exchange(t, "deleted", true)
@@ -133,6 +137,7 @@ func TestPublisher_ExchangeDeleted(t *testing.T) {
 // it periodically, and other messages succeed in between.
 func TestPublisher_ExchangeForbidden(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	bound, forbidden := b.exchange(t, "bound", true), b.exchange(t, "forbidden", true)

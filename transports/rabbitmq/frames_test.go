@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/transporttest"
 )
 
@@ -70,6 +71,7 @@ func TestSource_HeadersBeyondFrameSize(t *testing.T) {
 // an array of more than 8,192 elements. The log must not call that an outage.
 func TestSource_UnreadableHeaders(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var network testNetwork

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -17,6 +18,7 @@ import (
 // them restores their types.
 func TestHeaders_EveryType(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	table := amqp.Table{
@@ -93,6 +95,7 @@ func TestHeaders_EveryType(t *testing.T) {
 // A client can send an x-death header of any type. It must not cause a panic.
 func TestHeaders_MalformedXDeath(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	deaths := []any{int32(3), "text", nil, []any{[]any{"deep"}}, amqp.Table{"x": []any{"\xff", time.Unix(0, 0), []byte{1}, float32(0.5)}}}
@@ -114,6 +117,7 @@ func TestHeaders_MalformedXDeath(t *testing.T) {
 // their value, and the routing headers CC and BCC.
 func TestHeaders_FromOtherTransports(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{})
@@ -151,6 +155,7 @@ func TestHeaders_FromOtherTransports(t *testing.T) {
 // Message fields map to and from AMQP properties, which other clients use.
 func TestMessage_Properties(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.publish(t, amqp.Publishing{

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -16,6 +17,7 @@ import (
 // dropped them. A short pause returns nothing, however often it happens.
 func TestSource_ShortPausesHold(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, inOrder := range []bool{false, true} {
 		b := setup(t)
@@ -57,6 +59,7 @@ func TestSource_ShortPausesHold(t *testing.T) {
 // consumer timeout. An expired hold returns them too, and another consumer gets them.
 func TestSource_HoldExpires(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name      string
@@ -140,6 +143,7 @@ func TestSource_NearLimit(t *testing.T) {
 // The warning names the limit, also for a queue that an ordered source declares.
 func TestSource_WarnsOfDeliveryLimit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.remove(t)
@@ -163,6 +167,7 @@ func TestSource_WarnsOfDeliveryLimit(t *testing.T) {
 // On a quorum queue each such return counted against the delivery limit, so there it waits.
 func TestSource_AwaitsStartedWhereReturnsCount(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.redeclare(t, false, false, amqp.Table{"x-queue-type": "quorum", "x-single-active-consumer": true})

@@ -37,6 +37,7 @@ func publishAmongOthers(t *testing.T, p *rabbitmq.Publisher, msg *handler.Messag
 // an outage. It fails permanently, and its neighbours are published once.
 func TestPublisher_AboveBrokerLimit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	limit := 16 << 20 // the broker's default

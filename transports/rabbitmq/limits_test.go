@@ -26,6 +26,7 @@ const (
 // consumes it.
 func TestSource_WarnsOfLimits(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const (
 		ttl      = "x-message-ttl"
@@ -114,6 +115,7 @@ func TestSource_WarnsOfLimits(t *testing.T) {
 // The warning is logged once in each Run, not after each reconnect.
 func TestSource_WarnsOfLimitsOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.redeclare(t, false, false, amqp.Table{"x-message-ttl": 60_000})
@@ -141,6 +143,7 @@ func TestSource_WarnsOfLimitsOnce(t *testing.T) {
 // A queue that the source declares is inspected too.
 func TestSource_WarnsOfLimitsItDeclares(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.remove(t)
@@ -161,6 +164,7 @@ func TestSource_WarnsOfLimitsItDeclares(t *testing.T) {
 // Inspecting a missing queue neither creates it nor logs anything.
 func TestSource_LimitsOfAMissingQueue(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.remove(t)
@@ -182,6 +186,7 @@ func TestSource_LimitsOfAMissingQueue(t *testing.T) {
 // text. The source logs the failed inspection once and consumes the queue.
 func TestSource_LimitsUnreadable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.remove(t)

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -40,6 +41,7 @@ func (b *testBundle) proxiedNodes(t *testing.T, n int) (nodes []*faultproxy.Prox
 // Source and publisher reach the third, and the log names each node but no password.
 func TestNodes_FailedAtStart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	nodes, urls := b.proxiedNodes(t, 3)
@@ -64,6 +66,7 @@ func TestNodes_FailedAtStart(t *testing.T) {
 // Both move on each time, and return to the first node after the last.
 func TestNodes_FailedLater(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	nodes, urls := b.proxiedNodes(t, 2)
@@ -110,6 +113,7 @@ func publishUntilConfirmed(t *testing.T, p *rabbitmq.Publisher, id string) {
 // The source uses another node, and Run ends only if all nodes refuse.
 func TestNodes_Refusal(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	t.Run("PasswordOnOne", func(t *testing.T) {
 		t.Parallel()

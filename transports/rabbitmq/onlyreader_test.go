@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -35,6 +36,7 @@ func (b *testBundle) awaitReady(t *testing.T, n int) {
 // queue kept that order. They now return in their own order, and each counts one return.
 func TestSource_OnlyReaderReturnsInOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, end := range []string{"Stop", "ExpiredHold"} {
 		t.Run(end, func(t *testing.T) {
@@ -77,6 +79,7 @@ func TestSource_OnlyReaderReturnsInOrder(t *testing.T) {
 // The source consumed again, and got the later messages first.
 func TestSource_OnlyReaderResumesInOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.publish(t, numbered(1, 2)...)
@@ -100,6 +103,7 @@ func TestSource_OnlyReaderResumesInOrder(t *testing.T) {
 // return would count against the delivery limit.
 func TestSource_OnlyReaderCollectsNothingInPause(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupQuorum(t, 0)
 	r := run(t, b.sourceConfig(), transporttest.SinkConfig{})
@@ -117,6 +121,7 @@ func TestSource_OnlyReaderCollectsNothingInPause(t *testing.T) {
 // that stops still nacks. The network changes the version in the greeting of the tests' broker.
 func TestSource_NacksWhereClosingCounts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupQuorum(t, 2)
 	l := &testNetwork{onFrame: func(payload []byte) {
@@ -180,6 +185,7 @@ func TestSource_OnlyReaderSparesBacklog(t *testing.T) {
 // on their way, the queue gets them back before the earlier ones.
 func TestSource_OnlyReaderLetsMessagesArrive(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const rounds, prefetch = 8, 4
 	b := setupQuorum(t, rounds+2*prefetch)

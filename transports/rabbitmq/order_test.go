@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -103,6 +104,7 @@ func numbered(first, last int) []amqp.Publishing {
 // return messages. Each message must be handled after all earlier ones.
 func TestSource_OrderUnderRandomFaults(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, o := range orders() {
 		t.Run(o.name, func(t *testing.T) {
@@ -262,6 +264,7 @@ func (w *worker) work() {
 // it logs an error.
 func TestSource_LogsLostOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, log := setup(t), &logBuffer{}
 	b.redeclare(t, false, false, amqp.Table{"x-queue-type": "quorum", "x-single-active-consumer": true})
@@ -300,6 +303,7 @@ func TestSource_LogsLostOrder(t *testing.T) {
 // The source warns once, but not where the broker keeps the order.
 func TestSource_WarnsOfPriorities(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name       string

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -16,6 +17,7 @@ import (
 // The properties arrive as headers, and everything leaves with its original type.
 func TestMessage_PropertiesAndNestedHeaders(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	table := amqp.Table{
@@ -48,6 +50,7 @@ func TestMessage_PropertiesAndNestedHeaders(t *testing.T) {
 // The first has the event's id and data, and the second stays as it arrived.
 func TestMessage_StructuredCloudEvent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := amqp.Publishing{ContentType: "application/cloudevents+json", Body: []byte(`{"specversion":"1.0","id":"7","source":"/shop","type":"paid","data":[1]}`)}

@@ -27,6 +27,7 @@ func publishOne(ctx context.Context, p *rabbitmq.Publisher, msg *handler.Message
 // the same id.
 func TestPublisher_Unroutable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{RoutingKey: func(msg *handler.Message) string {
@@ -66,6 +67,7 @@ func TestPublisher_Unroutable(t *testing.T) {
 // offered no way out. It names the manual's queue, which takes such events and keeps none.
 func TestPublisher_EventWithoutSubscriber(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	exchange := b.queue
@@ -92,6 +94,7 @@ func TestPublisher_EventWithoutSubscriber(t *testing.T) {
 // unknown, and the error is not permanent.
 func TestPublisher_Nack(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	_, err := b.channel.QueueDelete(b.queue, false, false, false)
@@ -111,6 +114,7 @@ func TestPublisher_Nack(t *testing.T) {
 // confirm hung for ever (amqp091-go#182).
 func TestPublisher_ConnectionLostBeforeTheConfirm(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &testNetwork{}
@@ -132,6 +136,7 @@ func TestPublisher_ConnectionLostBeforeTheConfirm(t *testing.T) {
 // The broker stops responding, and TCP reports no error.
 func TestPublisher_NoConfirm(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &testNetwork{}
@@ -153,6 +158,7 @@ func TestPublisher_NoConfirm(t *testing.T) {
 // waits and reports the state Blocked.
 func TestPublisher_Blocked(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &testNetwork{}
@@ -195,6 +201,7 @@ func TestPublisher_Blocked(t *testing.T) {
 
 func TestPublisher_BrokerUnavailable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &testNetwork{down: true}
@@ -216,6 +223,7 @@ func TestPublisher_BrokerUnavailable(t *testing.T) {
 // succeed, and the channel and connection stay open.
 func TestPublisher_ExceedsAMQPLimits(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	key := b.queue
@@ -251,6 +259,7 @@ func TestPublisher_ExceedsAMQPLimits(t *testing.T) {
 // Large payloads succeed. Values too long for a property are sent as headers.
 func TestPublisher_LargeMessage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{})
@@ -273,6 +282,7 @@ func TestPublisher_LargeMessage(t *testing.T) {
 
 func TestPublisher_Window(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const messages, window = 100, 3
 	b := setup(t)
@@ -300,6 +310,7 @@ func TestPublisher_Window(t *testing.T) {
 
 func TestPublisher_Close(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &testNetwork{}

@@ -8,6 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -45,6 +46,7 @@ func TestSource_RefusesStream(t *testing.T) {
 // source reports it and waits for a queue that it can consume.
 func TestSource_QueueReplacedByStream(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	r := run(t, b.sourceConfig(), transporttest.SinkConfig{})

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -18,6 +19,7 @@ import (
 // healthy (watermill#262, knative eventing-rabbitmq#1369).
 func TestSource_Recovers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name  string
@@ -86,6 +88,7 @@ func TestSource_Recovers(t *testing.T) {
 // unknown tag. The connection stays open.
 func TestSource_ChannelClosedByServer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &testNetwork{}
@@ -118,6 +121,7 @@ func TestSource_ChannelClosedByServer(t *testing.T) {
 // (amqp091-go#296).
 func TestSource_AnswersAfterTheChannelWasReplaced(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &testNetwork{}
@@ -145,6 +149,7 @@ func TestSource_AnswersAfterTheChannelWasReplaced(t *testing.T) {
 // broker would close the shared channel.
 func TestSource_AnswersOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.publish(t, text("a"), text("b"))
@@ -175,6 +180,7 @@ func (f sinkFunc) Deliver(ctx context.Context, d *handler.Delivery) error { retu
 // it needs to close the connection.
 func TestSource_AnswerBlocks(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &testNetwork{}
@@ -196,6 +202,7 @@ func TestSource_AnswerBlocks(t *testing.T) {
 // deleted queue. That frame has no reason, so a deletion stands in for the timeout here.
 func TestSource_CancelNamesTheConsumerTimeout(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	config := b.sourceConfig()

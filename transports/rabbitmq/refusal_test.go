@@ -12,6 +12,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -66,6 +67,7 @@ func TestSource_RefusedAtStart(t *testing.T) {
 // client library blames the password or the virtual host, but Run must go on.
 func TestSource_HandshakeCutAtStart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, cutAt := range map[string]int{"Password": 2, "VirtualHost": 4} {
 		t.Run(name, func(t *testing.T) {
@@ -94,6 +96,7 @@ func TestSource_HandshakeCutAtStart(t *testing.T) {
 // restored.
 func TestSource_RefusedLater(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	r := run(t, b.sourceConfig(), transporttest.SinkConfig{})
@@ -111,6 +114,7 @@ func TestSource_RefusedLater(t *testing.T) {
 
 func TestSource_ConnectTimeout(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	config := b.sourceConfig()
@@ -124,6 +128,7 @@ func TestSource_ConnectTimeout(t *testing.T) {
 
 func TestSource_RequestTimeout(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	l := &testNetwork{}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -17,6 +18,7 @@ import (
 // creating a user takes a second.
 func TestRights(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const secret = "s3cret"
 	url := brokertest.RabbitMQUser(t, secret, "^$", "^$", "^semel-test-")
@@ -112,6 +114,7 @@ func TestRights(t *testing.T) {
 // reports the cause.
 func TestPublisher_WrongPassword(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{URL: withUser(b.url, "guest", "s3cret-wrong")})

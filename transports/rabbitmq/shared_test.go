@@ -78,6 +78,7 @@ func TestSource_RefusesSharedQueue(t *testing.T) {
 // corrected.
 func TestSource_RefusesRecreatedSharedQueue(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	single := amqp.Table{"x-single-active-consumer": true}
@@ -105,6 +106,7 @@ func TestSource_RefusesRecreatedSharedQueue(t *testing.T) {
 // warns once. A classic queue enforces an exclusive consumer itself.
 func TestSource_TrustsOrderConfig(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const secret, trustsConfig = "s3cret", "order is unverified"
 	url := brokertest.RabbitMQUser(t, secret, "^$", "^$", "^semel-test-")
@@ -159,6 +161,7 @@ func (a *alarms) AlarmUnordered(string, error) func() {
 // of the messages ran out of order in silence. They now raise an alarm, but never for standbys.
 func TestSource_AlarmsOfCompetingConsumers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	url := brokertest.RabbitMQUser(t, "s3cret", "^$", "^$", "^semel-test-")
 	tests := []struct {
@@ -213,6 +216,7 @@ func TestSource_AlarmsOfCompetingConsumers(t *testing.T) {
 // one warns once, waits, and takes over.
 func TestSource_ExclusiveWaitsForTheOther(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const waits, tookOver = "waiting to take over the queue", "took over the queue"
 	b, log, l := setup(t), &logBuffer{}, &testNetwork{}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -44,6 +45,7 @@ func TestSource_LaterSettledKeepsEarlier(t *testing.T) {
 // (wolverine#4162).
 func TestSource_CrashesWithFullPrefetch(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const prefetch, messages, crashes = 200, 500, 5
 	b := setup(t)
@@ -86,6 +88,7 @@ func TestSource_CrashesWithFullPrefetch(t *testing.T) {
 // it is settled.
 func TestSource_BareMessage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	body := []byte{0xff, 0x00, '{'}
@@ -106,6 +109,7 @@ func TestSource_BareMessage(t *testing.T) {
 
 func TestSource_PauseRequeuesUnstarted(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.publish(t, text("running"), text("waiting"), text("offered"), text("buffered"))
@@ -141,6 +145,7 @@ func TestSource_PauseRequeuesUnstarted(t *testing.T) {
 
 func TestSource_ReturnsDoNotSpin(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.publish(t, text("hot"))
@@ -158,6 +163,7 @@ func TestSource_ReturnsDoNotSpin(t *testing.T) {
 
 func TestSource_RunsOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	r := run(t, b.sourceConfig(), transporttest.SinkConfig{})

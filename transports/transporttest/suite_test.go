@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -22,6 +23,7 @@ const plantVariable = "TRANSPORTTEST_PLANT"
 // fault, and the subtests it breaks must fail and print their sentences.
 func TestSuiteCatches(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, p := range plants() {
 		t.Run(p.name, func(t *testing.T) {
@@ -63,6 +65,7 @@ func TestSuiteSkipsUndeclaredFeatures(t *testing.T) {
 }
 
 func TestPlanted(t *testing.T) {
+	services.Slow(t)
 	name := os.Getenv(plantVariable)
 	if name == "" {
 		t.Skip("this is the child process of TestSuiteCatches")

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -57,6 +58,7 @@ func answer(t *testing.T, conn net.Conn) (status int, text string) {
 // An excessive Content-Length is rejected without waiting for the body.
 func TestBody_DeclaredTooLarge(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	p := providers()[0]
 	b := setup(t, p.preset(p.secrets[0]), webhook.Config{ReadTimeout: 100 * time.Millisecond})
@@ -98,6 +100,7 @@ func TestBody_TooLarge(t *testing.T) {
 // A stalled sender is disconnected, even if its request was already rejected.
 func TestBody_Slow(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, head string
@@ -154,6 +157,7 @@ func (broken) Read([]byte) (int, error) { return 0, errors.New("connection reset
 // framing.
 func TestBody_Chunked(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachProvider(t, func(t *testing.T, p provider) {
 		preset := p.preset(p.secrets[0])
@@ -181,6 +185,7 @@ func TestBody_Chunked(t *testing.T) {
 // next request on the connection.
 func TestBody_HTTP2(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	p := providers()[0]
 	preset := p.preset(p.secrets[0])
@@ -225,6 +230,7 @@ func TestBody_HTTP2(t *testing.T) {
 // connection.
 func TestBody_DeadlineEnds(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	p := providers()[0]
 	preset := p.preset(p.secrets[0])

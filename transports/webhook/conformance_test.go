@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 	"github.com/semel-go/semel/transports/transporttest"
 	"github.com/semel-go/semel/transports/webhook"
@@ -18,6 +19,7 @@ import (
 // requests to a queue.
 func TestConformance(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	transporttest.Run(t, func(t *testing.T) transporttest.Transport {
 		queue := memory.NewQueue("webhook")

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -50,6 +51,7 @@ func TestPublisher_Dropped(t *testing.T) {
 // relay therefore counts a failed attempt and not an outage.
 func TestPublisher_Hangs(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	e := listen(t, func(_ http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("message-id") != "evt_1" {
@@ -91,6 +93,7 @@ func TestPublisher_Hangs(t *testing.T) {
 // That is an outage for any message.
 func TestPublisher_NotConnected(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	closed := httptest.NewServer(nil)
 	closed.Close()
@@ -116,6 +119,7 @@ func TestPublisher_NotConnected(t *testing.T) {
 // A custom Transport works over TLS with HTTP/1.1 and HTTP/2.
 func TestPublisher_TLS(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, http2 := range []bool{false, true} {
 		t.Run(fmt.Sprintf("HTTP2=%t", http2), func(t *testing.T) {
@@ -139,6 +143,7 @@ func TestPublisher_TLS(t *testing.T) {
 // Connections are reused after both successes and failures.
 func TestPublisher_ConnectionReused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var connections, requests atomic.Int64
 	e := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -58,6 +59,7 @@ func TestHandler_AnswersOutcomes(t *testing.T) {
 // Retry-After, because only stored messages may be acknowledged.
 func TestHandler_StoringFails(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachProvider(t, func(t *testing.T, p provider) {
 		preset := p.preset(p.secrets[0])

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -98,6 +99,7 @@ func TestPublisher_Pause(t *testing.T) {
 
 func TestPublisher_PauseEnds(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var answers atomic.Int64
 	e := listen(t, func(w http.ResponseWriter, r *http.Request) {

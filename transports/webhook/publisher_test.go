@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -258,6 +259,7 @@ func TestPublisher_BehindFailed(t *testing.T) {
 // suggests a remedy.
 func TestPublisher_Concurrency(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	release := make(chan struct{})
 	e := listen(t, func(http.ResponseWriter, *http.Request) { <-release })
@@ -287,6 +289,7 @@ func (a fakeDeadline) Deadline() (time.Time, bool) { return a.deadline, true }
 // A hanging request does not block other requests.
 func TestPublisher_OneHangs(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	release := make(chan struct{})
 	e := listen(t, func(_ http.ResponseWriter, r *http.Request) {

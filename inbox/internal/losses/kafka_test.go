@@ -14,12 +14,14 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // After a failover, messages in memory ran before anything had looked for lost commits.
 // They overtook the messages of the gap.
 func TestTracker_UncheckedServer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name    string

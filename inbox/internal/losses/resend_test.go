@@ -137,6 +137,7 @@ func resendCases() []resendCase {
 // All consumers share one restart and one restore, so the subtests run in order.
 func TestResend_AfterRestore(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	services.Postgres(t)
 	server := pgserver.New(t, "")

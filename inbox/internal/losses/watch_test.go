@@ -21,6 +21,7 @@ import (
 // Webhooks that it had stored were lost in a restore, and the next deploy removed the only proof.
 func TestLossWatch_WithoutWork(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	services.Postgres(t)
 	server := pgserver.New(t, "")
@@ -89,6 +90,7 @@ func TestLossWatch_WithoutWork(t *testing.T) {
 // so the process never looked for the messages that it had acknowledged.
 func TestLossWatch_TableReplaced(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, way := range []string{"ProcessBatch", "Store", "StoreAll"} {
 		t.Run(way, func(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/story"
 	"github.com/semel-go/semel/transports/memory"
 	"github.com/semel-go/semel/transports/webhook"
@@ -47,6 +48,7 @@ func TestPause_UnknownConsumer(t *testing.T) {
 // the resume, although the source ignores its pause. Another consumer continues.
 func TestPause_Run(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name     string
@@ -117,6 +119,7 @@ func TestPause_Run(t *testing.T) {
 // The log, the observer and the activity each report the pause once, with its own cause.
 func TestPause_IsReported(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 	in := b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{Logger: log.Logger(slog.LevelInfo)})
@@ -144,6 +147,7 @@ func TestPause_IsReported(t *testing.T) {
 // Its shutdown returns the waiting message without using the drain time.
 func TestPause_StartAndShutdown(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, name := range []string{"NewInbox", "CheckedBeforeThePause"} {
 		t.Run(name, func(t *testing.T) {
@@ -217,6 +221,7 @@ func TestPause_HoldsQuickRetry(t *testing.T) {
 // An inbox without a run learns of the pause and of its end through its callers.
 func TestPause_Callers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	pools := map[string]func(*testing.T, *inboxkit.Bundle) *pgxpool.Pool{
 		"OneConnection": func(t *testing.T, b *inboxkit.Bundle) *pgxpool.Pool { t.Helper(); return b.NewPool(t, 1) },
@@ -313,6 +318,7 @@ func TestPause_WebhooksAndReplaysWait(t *testing.T) {
 // After the resume, a webhook that Accept would handle at once must not overtake those of the pause.
 func TestPause_WebhooksKeepTheirOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, ordering := range map[string]inbox.Ordering{"PerKey": inbox.PerKey, "Strict": inbox.Strict} {
 		t.Run(name, func(t *testing.T) {
@@ -374,6 +380,7 @@ func TestPause_HoldsThePurge(t *testing.T) {
 // A pause and a gate's outage end independently. No message tests the gate during the pause.
 func TestPause_BesideAGate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, first := range []string{"PauseEndsFirst", "GateRecoversFirst"} {
 		t.Run(first, func(t *testing.T) {
@@ -418,6 +425,7 @@ func TestPause_BesideAGate(t *testing.T) {
 // While the pause cannot be read, a paused process stays paused and a working one works.
 func TestPause_UnreadableKeepsTheLastState(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, wantErr := range map[string]error{"Paused": inbox.ErrOutage, "Working": nil} {
 		t.Run(name, func(t *testing.T) {
@@ -444,6 +452,7 @@ func TestPause_UnreadableKeepsTheLastState(t *testing.T) {
 // cause kept intake paused. Only the last cause that ends may say so.
 func TestPause_OnlyTheLastCauseLogsTheResume(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, first := range []string{"dependency recovered", "resumed by an operator"} {
 		t.Run(first, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // pauseDeadlines is a tracer for one goroutine. It notes the deadlines of the last read of the pause.
@@ -40,6 +41,7 @@ func (*pauseDeadlines) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryE
 // that queue, so it was cancelled at once, and pgx closed the connection.
 func TestPause_ReadHasItsOwnTimeout(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	var deadlines pauseDeadlines

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const losePause = `UPDATE consumers SET paused_at = NULL, paused_by = NULL, pause_reason = NULL`
@@ -30,6 +31,7 @@ func storedPause(t *testing.T, b *inboxkit.Bundle) consumerpause.State {
 // The process took the missing pause for a resume, and the bad release ran again.
 func TestPause_SurvivesARestore(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, restore string
@@ -78,6 +80,7 @@ func TestPause_SurvivesARestore(t *testing.T) {
 // A deploy follows the restore before the process has read its pause again.
 func TestPause_IsWrittenBackAtShutdown(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, name := range []string{"Run", "FlushActivity"} {
 		t.Run(name, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // purger starts a consumer that has had a round of purging, with records of 3, 10 and 30 days.
@@ -81,6 +82,7 @@ func TestPurge_OneScanServesAll(t *testing.T) {
 // consumer starts with a shorter retention, which must not reach the scan.
 func TestPurge_IgnoresRecordedSettings(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	scans, long := purger(t, b, "scans", 7*inboxkit.Day), purger(t, b, "long", 20*inboxkit.Day)
@@ -96,6 +98,7 @@ func TestPurge_IgnoresRecordedSettings(t *testing.T) {
 // consumer still served that request, and deleted records that had to stay.
 func TestPurge_RaisedRetentionHoldsARequest(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	rounds := make(map[string]func() int64)
@@ -125,6 +128,7 @@ func TestPurge_RaisedRetentionHoldsARequest(t *testing.T) {
 // A role that may not leave a request purges its own records in each round.
 func TestPurge_AloneWithoutTheGrant(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	purger(t, b, "billing", 7*inboxkit.Day)

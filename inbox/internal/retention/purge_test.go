@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // leasedAt returns the time of the latest purge lease of the consumer shipping.
@@ -38,6 +39,7 @@ func purging(t *testing.T, b *inboxkit.Bundle, pool *pgxpool.Pool, every time.Du
 // the purge.
 func TestRun_Purges(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	b.MakePurgeDue(t)
@@ -85,6 +87,7 @@ func TestRun_Purges(t *testing.T) {
 // messages. Another role may do the purging.
 func TestRun_MayNotPurge(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, right := range []string{"DELETE ON processed_messages", "UPDATE (purging_at) ON consumers", "UPDATE (purged_before) ON consumers"} {
 		t.Run(right, func(t *testing.T) {
@@ -118,6 +121,7 @@ func TestRun_MayNotPurge(t *testing.T) {
 // A purge ends with Run, even while it waits for a lock.
 func TestRun_CancelsPurge(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	b.MakePurgeDue(t)
@@ -138,6 +142,7 @@ func TestRun_CancelsPurge(t *testing.T) {
 
 func TestRun_PurgesDecisions(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 	b.MakePurgeDue(t)
@@ -153,6 +158,7 @@ func TestRun_PurgesDecisions(t *testing.T) {
 
 func TestRun_KeepsForever(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	ctx, cancel := context.WithTimeout(t.Context(), inboxkit.Deadline)
@@ -249,6 +255,7 @@ func TestPurge_KeepsTheCallsOfAFailedMismatch(t *testing.T) {
 // A resend with a new property then took effect again, instead of going to an operator.
 func TestPurge_KeepsTheAliasOfAReplay(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	prefixed := func(msg *handler.Message) (string, error) { return "shop/" + msg.ID, nil }
 	tests := map[string]struct {

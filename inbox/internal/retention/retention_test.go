@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -46,6 +47,7 @@ func (w wrappedInbox) Store(ctx context.Context, msg *handler.Message) (handler.
 // Paddle replays an event for 90 days. A process without the webhook handler purged its record after 14.
 func TestProviderRetention_OtherProcessPurges(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	stripe, paddle := webhook.Stripe(inboxkit.ProviderSecret), webhook.Paddle(inboxkit.ProviderSecret)
 	tests := []struct {
@@ -94,6 +96,7 @@ func TestProviderRetention_OtherProcessPurges(t *testing.T) {
 // A later process with a shorter need changes neither the purge, nor the check too_old, nor what the doctor reads.
 func TestProviderRetention_AllAgree(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	inboxkit.Receive(t, b.Inbox(t, inboxkit.Effect, inbox.Config{}), webhook.Paddle(inboxkit.ProviderSecret), webhook.Config{})
@@ -113,6 +116,7 @@ func TestProviderRetention_AllAgree(t *testing.T) {
 
 func TestProviderRetention_Explicit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name      string
@@ -142,6 +146,7 @@ func TestProviderRetention_Explicit(t *testing.T) {
 // A role without the new privilege receives webhooks, and its own purge keeps their records.
 func TestProviderRetention_MayNotStore(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 	pool := b.AsApplication(t)

@@ -147,6 +147,7 @@ func TestSchedule_Withdraw(t *testing.T) {
 // order, and every entry either starts or is withdrawn.
 func TestSchedule_RandomWalk(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for seed := range services.Size[uint64](5, 50) {
 		const slots = 3

@@ -23,6 +23,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/transports/memory"
 )
@@ -30,6 +31,7 @@ import (
 // Process and Run report a bad setup at start, and the error names the remedy.
 func TestStart_Refused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	unreachable, err := pgxpool.New(t.Context(), "postgres://app:hunter2@127.0.0.1:1/app?connect_timeout=1")
@@ -126,6 +128,7 @@ func TestStart_NewerSchema(t *testing.T) {
 
 func TestStart_MissingPermission(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	role := fmt.Sprintf("semel_test_%d", time.Now().UnixNano())
@@ -155,6 +158,7 @@ func TestStart_MissingPermission(t *testing.T) {
 // confirming it.
 func TestStart_SynchronousCommit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	for _, value := range []string{"on", "local", "remote_write", "remote_apply"} {
@@ -174,6 +178,7 @@ func TestStart_SynchronousCommit(t *testing.T) {
 // Ids and texts are UTF-8, so a database with another encoding is rejected.
 func TestStart_Encoding(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	b.Exec(t, `CREATE DATABASE `+b.Schema+` ENCODING 'SQL_ASCII' LOCALE 'C' TEMPLATE template0`)
@@ -211,6 +216,7 @@ func TestStart_ConsumerCollision(t *testing.T) {
 // raises no alert.
 func TestRun_StoppedWhileStarting(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	blocker, err := b.Pool.Begin(t.Context())
@@ -235,6 +241,7 @@ func TestRun_StoppedWhileStarting(t *testing.T) {
 // would miss them or find another client's, so the start check fails.
 func TestPgBouncer_PreparedStatements(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	pool := inboxkit.PoolThrough(t, b.PgBouncer(t), "&pool_min_conns=2&pool_health_check_period=50ms")
@@ -256,6 +263,7 @@ func TestPgBouncer_PreparedStatements(t *testing.T) {
 // count as an outage, never as a failed attempt.
 func TestPgBouncer_PreparedStatementsNoticedLate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	url := b.PgBouncer(t)
@@ -282,6 +290,7 @@ func TestPgBouncer_PreparedStatementsNoticedLate(t *testing.T) {
 // New rows then came before the old ones, and ViaInbox ran the newest message of a key first.
 func TestStart_SequenceIsBehind(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const inboxSequence = "inbox_messages_seq_seq"
 	tests := []struct {
@@ -333,6 +342,7 @@ func TestStart_SequenceIsBehind(t *testing.T) {
 // A consumer needs no table of activity, so a lock on one must not keep it from starting.
 func TestStart_SequenceCheckMeetsALock(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 	maintenance, err := b.Pool.Begin(t.Context())
@@ -350,6 +360,7 @@ func TestStart_SequenceCheckMeetsALock(t *testing.T) {
 // start checks pass, although they take turns on two temporary connections.
 func TestStart_ManyConsumersOnAFullPool(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const consumers = 5
 	db := pgtest.New(t)

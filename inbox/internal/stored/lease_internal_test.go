@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestDuration(t *testing.T) {
@@ -57,6 +58,7 @@ func TestTake_DueInThousandsOfYears(t *testing.T) {
 // An operator has partitioned the inbox by consumer. The first rows of two partitions have the same ctid.
 func TestTake_Partitioned(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `

@@ -160,6 +160,7 @@ func TestPlans_UpdatesOfANewConsumer(t *testing.T) {
 // A worker may read only the timers that it moves, also with plans from the time of an empty table.
 func TestPlans_AdmitTimers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, statistics := range []string{`VACUUM ANALYZE timers`, `SELECT`} {
 		db := pgtest.New(t)

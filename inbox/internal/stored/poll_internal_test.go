@@ -45,6 +45,7 @@ func (db *countingDB) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResu
 // The subtests share a private server and its polls, so they run in order.
 func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	services.Postgres(t)
 
 	const passed = 5000

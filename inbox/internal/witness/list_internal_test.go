@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // commit is a message of a simulated history. Its transaction entered the log at logged.
@@ -40,6 +41,7 @@ func history(random *rand.Rand, n int) []commit {
 // Wherever the log is cut, the few witnesses of a long history reveal it, and cover each lost message.
 func TestList_RevealsEveryCut(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for seed := range uint64(20) {
 		commits := history(rand.New(rand.NewPCG(seed, 0)), 5000)

@@ -7,11 +7,13 @@ import (
 
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
 func TestArchive(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const filled = `INSERT INTO archive_batches (id, archived_at, retain_until, first_seq, last_seq, events, object, sha256, event_ids, verified_at, done_at)
 		VALUES (gen_random_uuid(), clock_timestamp() - $1::interval, now(), 1, 9, 9, 'a/b.jsonl.gz', '', '{}', CASE WHEN $2 THEN now() END, CASE WHEN $3 THEN now() END)`

@@ -9,10 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestConnection(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	manual, err := os.ReadFile("../../../docs/operating/failover.md")
 	require.NoError(t, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -38,6 +39,7 @@ func TestSettings_Malformed(t *testing.T) {
 // A stalled batch is reported even if its timestamp is out of range.
 func TestArchive_OutOfRangeTime(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for at, want := range map[string]string{
 		"-infinity":        `for \d{4,5}d`,

@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -22,6 +23,7 @@ func handled(t *testing.T, db *pgtest.DB, consumer, id string, outcome, days int
 
 func TestPurges(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const overdue = "it has not purged for a day, and has records older than 15d"
 	tests := []struct {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -75,6 +76,7 @@ func TestReadServer(t *testing.T) {
 // and on that role in this database. Other roles are ignored.
 func TestReadServer_SynchronousCommit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	app, conn := role(t, db, "", schema.Application)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // failover returns the only finding for a primary with the given setting and clients.
@@ -105,6 +106,7 @@ func TestFailover_ReplicatedDisk(t *testing.T) {
 // No client but a standby satisfies the doctor, whether or not its role sees sync_state.
 func TestFailover_OtherWALSenders(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	pair := pgserver.StartPair(t, pgserver.PairConfig{})
 	primary := pair.Primary

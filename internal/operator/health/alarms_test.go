@@ -25,6 +25,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/scenes"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -115,6 +116,7 @@ func withoutFingerprint() inbox.Config {
 // word. The first such message is reported, also beside healthy ones.
 func TestAlarms_Untyped(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	r := newReplica(t, pgtest.New(t), inbox.Config{})
 
@@ -137,6 +139,7 @@ func TestAlarms_Untyped(t *testing.T) {
 // of that type told operators to pause the consumer.
 func TestAlarms_TypeFoundByTheFallback(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	filter := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error { return handler.Skip(ctx, tx, msg) }
@@ -158,6 +161,7 @@ func TestAlarms_TypeFoundByTheFallback(t *testing.T) {
 // person could know. Its replicas raise the alarm together, and one success ends it.
 func TestAlarms_EveryPath(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	paid, constantID := ofType("order.paid"), message(func(m *handler.Message) { m.ID = "order" })
 	tests := []struct {
@@ -205,6 +209,7 @@ func TestAlarms_EveryPath(t *testing.T) {
 
 func TestAlarms_Quiet(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	// lasting gives enough traffic for any alarm.
 	lasting := func(t *testing.T, r *replica, one traffic) {
@@ -262,6 +267,7 @@ func TestAlarms_Quiet(t *testing.T) {
 // on purpose. The end of steady successes still shows the fault.
 func TestAlarms_SteadySuccessesEnd(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	r := newReplica(t, pgtest.New(t), inbox.Config{})
 	r.gets(t, 1, ofType("OrderPaid"), time.Minute)
@@ -277,6 +283,7 @@ func TestAlarms_SteadySuccessesEnd(t *testing.T) {
 
 func TestAlarms_Unwatched(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	recorder := activity.New(activity.Config{

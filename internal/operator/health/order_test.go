@@ -15,12 +15,14 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/scenes"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A consumer had the ordering Strict, but its producer sent no keys. The messages ran out of
 // order without a word.
 func TestAlarms_Keyless(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	keyed := ofType("order.paid")
 	keyless := message(func(m *handler.Message) { m.Key = nil })
@@ -81,6 +83,7 @@ func (q sharedQueue) Run(ctx context.Context, _ handler.Sink) error {
 
 func TestAlarms_UnorderedSource(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	r := newReplica(t, pgtest.New(t), inbox.Config{Ordering: inbox.Strict})
 	queue := sharedQueue{endAlarm: make(chan func(), 1)}

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/scenes"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func endAsTypeSays(msg *handler.Message) error {
@@ -73,6 +74,7 @@ func TestRead_Panics(t *testing.T) {
 // The panics are found by their stored text, so each way of storing a failure must keep that text.
 func TestRead_PanicsOfARunningConsumer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, cfg := range map[string]inbox.Config{"Batches": {MaxBatch: 8}, "ViaInbox": {Ordering: inbox.ViaInbox}} {
 		t.Run(name, func(t *testing.T) {

@@ -49,6 +49,7 @@ func needed(state *health.State) (kinds []health.Kind) {
 // Each incident was missing from the page, or passed semel check.
 func TestRead_Scenes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, scene := range scenes.All() {
 		t.Run(scene.Name, func(t *testing.T) {
@@ -70,6 +71,7 @@ func TestRead_Scenes(t *testing.T) {
 // Failures escalate with each feature that changes how they are stored.
 func TestRead_FailingVariants(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	failure := errors.New("no carrier")
 	all := func(*handler.Message) error { return failure }
@@ -119,6 +121,7 @@ func TestRead_FailingVariants(t *testing.T) {
 // Each order asked once to wait for half an hour. semel check then advised rolling the deploy back.
 func TestRead_RequestedWaitNeedsNoPerson(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	in := scenes.NewInbox(t, b.DB, inbox.Config{}, func(*handler.Message) error { return handler.RetryAfter(30*time.Minute, errors.New("not paid yet")) })
@@ -142,6 +145,7 @@ func TestRead_RequestedWaitNeedsNoPerson(t *testing.T) {
 // More timers than any count reads must raise no concern, and hide none.
 func TestRead_BesideTimers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `INSERT INTO consumers (id, name) VALUES (consumer_id('expiry'), 'expiry');
@@ -282,6 +286,7 @@ func TestRead_StoppedOutlastsThePurge(t *testing.T) {
 
 func TestRetire_RunningAgainIsWatchedAgain(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	store := actions.NewStore(b.Schema)
@@ -304,6 +309,7 @@ func TestRetire_RunningAgainIsWatchedAgain(t *testing.T) {
 // A role with the grants of an earlier release cannot read all tables. The other parts still count.
 func TestRead_MissingPrivilegeIsUnknown(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	scenes.EveryMessageFails(t, b.DB)
@@ -324,6 +330,7 @@ func TestRead_MissingPrivilegeIsUnknown(t *testing.T) {
 // The pool has the default settings, whose prepared statements this pooler would mix up.
 func TestRead_BehindAPooler(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `
@@ -352,6 +359,7 @@ func TestRead_BehindAPooler(t *testing.T) {
 // no concern showed the quarantined events, and their alert resolved.
 func TestRead_EventsAreJudgedWithoutTheirRelays(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `

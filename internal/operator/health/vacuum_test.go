@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -16,6 +17,7 @@ import (
 // The operator's role may not see when the transaction of another role began.
 func TestRead_OldSnapshot(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	ctx, server := t.Context(), pgserver.New(t, "fsync = off\nautovacuum = off")
 	connect := func() *pgx.Conn {

@@ -140,6 +140,7 @@ func TestBacklog_TruncatedIsNeverZero(t *testing.T) {
 
 func TestBacklog_LockedTable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	var log bytes.Buffer
@@ -193,6 +194,7 @@ func TestBacklog_MissingSchema(t *testing.T) {
 
 func TestBacklog_PgBouncer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	pool, err := pgxpool.New(t.Context(), db.PgBouncer(t))
@@ -227,6 +229,7 @@ func (*limited) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData)
 // No step of a count may read much more than the limit, whatever the size of the table.
 func TestBacklog_ReadsBoundedRows(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	fill(t, db, services.Size(2_000, 50_000))
@@ -264,6 +267,7 @@ func TestBacklog_ReadsBoundedRows(t *testing.T) {
 // Deleted records have an alert of their own. They must not fire that of lost commits.
 func TestBacklog_DeletedRecords(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	exec(t, db, `INSERT INTO consumers (id, name) VALUES (consumer_id('mail'), 'mail')`)

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/metrics"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/memory"
 )
@@ -61,6 +62,7 @@ func TestProcess_Consumers(t *testing.T) {
 // decreased would look like a restart, and its rate would jump.
 func TestProcess_OpenGate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	var p metrics.Process
@@ -95,6 +97,7 @@ func TestProcess_OpenGate(t *testing.T) {
 // Two consumers share three gates. One was also added, and one belongs to a transport's list.
 func TestProcess_GatesCountOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	var gates []*breaker.Breaker
@@ -117,6 +120,7 @@ func TestProcess_GatesCountOnce(t *testing.T) {
 
 func TestProcess_RateLimitedCalls(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	var p metrics.Process
 	p.AddBreakers(func() []breaker.Stats { return []breaker.Stats{{Name: "bank", RateLimited: 7}} })

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/metrics"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/memory"
 )
@@ -31,6 +32,7 @@ func (*telemetry) Observe(context.Context, inbox.Event) {}
 // whichever parts its service has, and also on a pool of its own.
 func TestProcess_Requests(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name              string

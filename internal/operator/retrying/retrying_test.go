@@ -120,6 +120,7 @@ func TestSurvey_SearchIsLiteralInAnyCase(t *testing.T) {
 
 func TestSurvey_GivesUp(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.delay(t, "shipping", "m", 1, "order %s")
@@ -167,6 +168,7 @@ func TestRunNow_KeepsTheSearch(t *testing.T) {
 
 func TestRunNow_ReachesBeyondTheSurvey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	n := services.Size(10_500, 100_000)
 	b := setup(t)

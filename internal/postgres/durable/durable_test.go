@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const (
@@ -78,6 +79,7 @@ func (b *testBundle) beginWait(ctx context.Context, t *testing.T) <-chan error {
 // The steps share one server, because each would take a second to start its own.
 func TestBarrier(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `CREATE PUBLICATION of_another_tool`)
@@ -126,6 +128,7 @@ func TestBarrier(t *testing.T) {
 
 func TestCommit_Refused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.exec(t, `CREATE TABLE orders (id int UNIQUE DEFERRABLE INITIALLY DEFERRED)`)

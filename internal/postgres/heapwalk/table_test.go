@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/postgres/heapwalk"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -20,6 +21,7 @@ import (
 // a view. Every purge of that table returns an error that names it.
 func TestTables_NotPlain(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	shapes := map[string]string{
 		"Partitioned": `ALTER TABLE @ RENAME TO old; CREATE TABLE @ (LIKE old INCLUDING GENERATED) PARTITION BY HASH (#)`,

@@ -121,6 +121,7 @@ func writeEffect(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 // Each message gets its one effect on the new primary, without a timeout or a used attempt.
 func TestWatch_WorkResumesAfterAFrozenPrimary(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	conn, err := pgx.Connect(t.Context(), b.pair.URL())

@@ -8,6 +8,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A read-only session stands for a former primary. The next connection is writable, as that to a new primary is.
@@ -34,6 +35,7 @@ func TestPool_DropsAReadOnlyConnection(t *testing.T) {
 // connection to test the server.
 func TestWatch_IsSharedByThePartsOfAPool(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	pool := pgtest.New(t).Pool
 

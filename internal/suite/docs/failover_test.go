@@ -22,6 +22,7 @@ import (
 // again under the same ids.
 func TestLostCommits(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	database := newDatabase(t)
 	b := setup(t, database)

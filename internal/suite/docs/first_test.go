@@ -21,6 +21,7 @@ import (
 
 func TestStart_FirstProgram(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	database := newDatabase(t)
 	run := func(name string, args ...string) string {

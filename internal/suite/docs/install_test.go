@@ -24,6 +24,7 @@ var (
 // A reader who has only a clone must get the command, and must be able to build the program.
 func TestInstall_ReadmeFromAClone(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	services.SkipPlainSuite(t)
 
 	home := t.TempDir()

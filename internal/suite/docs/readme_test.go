@@ -12,12 +12,15 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The README's program skips a copy, handles a record without an id, and exits
 // cleanly on SIGTERM. Its topic and group are fixed, so it gets its own cluster.
 func TestReadme_Program(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	database := newDatabase(t)
 	b := setup(t, database)

@@ -29,6 +29,7 @@ var (
 // must match the transcript in testdata and contain the page's excerpts.
 func TestRunbook(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	services.SkipPlainSuite(t)
 
 	if _, err := exec.LookPath("psql"); err != nil {

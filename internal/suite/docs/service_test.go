@@ -35,6 +35,7 @@ func serviceProgram(t *testing.T) string {
 // SIGTERM 0.1 s after five webhooks, and has published five events when it exits.
 func TestStart_WholeService(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const poolSize = "config.MaxConns = 10"
 	broker, source := services.RabbitMQ(t), serviceProgram(t)

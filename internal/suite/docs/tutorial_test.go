@@ -40,6 +40,7 @@ var (
 // commands into three shells, uses the console's forms, and compares each output.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	if _, err := exec.LookPath("psql"); err != nil {
 		services.Missing(t, "psql is not installed")

@@ -16,6 +16,7 @@ import (
 // and its duplicate have one effect each, and no attempt is spent.
 func TestCut_Batch(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordering := range services.Sample([]inbox.Ordering{inbox.PerKey, inbox.Strict}, 1) {
 		t.Run(ordering.String(), func(t *testing.T) {

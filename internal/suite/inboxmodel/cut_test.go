@@ -19,6 +19,7 @@ import (
 // commit atomically.
 func TestCut(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	process := func(t *testing.T, b *cutBundle, msg *handler.Message, want handler.Outcome) {
 		outcome, err := b.in.Process(t.Context(), msg)

@@ -16,11 +16,13 @@ import (
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // One account is limited during a deploy, while the later messages of its key need the other account.
 func TestMixed_Lines(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	d := &drawer{}
 	v := newTheatre(t, 1).play(history{features{rateLimits, heldInInbox}, []step{

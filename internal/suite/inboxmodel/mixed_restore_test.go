@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // lastChecksLimit is the time after which a process that shuts down may give up its last checks.
@@ -26,6 +27,7 @@ const lastChecksLimit = 2 * time.Second
 // Restores around a pause as fixed histories, and a gap that only AutoRecover can close.
 func TestMixed_Restore(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	d := &drawer{}
 	sendTwo := func() step { return step{Do: send, Messages: []sent{d.plainMessage("a"), d.plainMessage("a")}} }

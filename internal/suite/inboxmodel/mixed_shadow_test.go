@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A process with Shadow receives a message, and then a process without it receives a copy. If the
@@ -17,6 +18,7 @@ import (
 // The judge took the first handover for the original, and called those two effects doubled.
 func TestJudge_ShadowAndPlainCopyInEitherOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name               string
@@ -47,6 +49,7 @@ func TestJudge_ShadowAndPlainCopyInEitherOrder(t *testing.T) {
 
 func TestJudge_ShadowExcusesOnlyItsOwnCopy(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	require.Equal(t, doubled, judgeShadowThenPlain(period{1, 5}, period{4, 5}, 3).Broken)
 	require.Equal(t, doubled, judgeShadowThenPlain(period{1, 2}, period{4, 5}, 2).Broken,

@@ -62,6 +62,7 @@ const longestHistory = 10 * time.Minute
 // run, so it plays the seed of SEMEL_TEST_SEED many times.
 func TestMixed(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	seeds := []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}
 	if text := os.Getenv(seedVariable); text != "" {
@@ -77,6 +78,7 @@ func TestMixed(t *testing.T) {
 // After a rewind, reads prove the duplicates. A message that reuses an id must still get its dead letter.
 func TestMixed_Shortcut(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	d, th := &drawer{}, newTheatre(t, 1)
 	first, reuses := d.plainMessage("a"), d.plainMessage("a")
@@ -98,6 +100,7 @@ func TestMixed_Shortcut(t *testing.T) {
 // The judge knew that only from an effect, which a superseded message does not have.
 func TestMixed_SupersededWithoutID(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	d := &drawer{}
 	newer, older := d.plainMessage("a"), d.plainMessage("a")

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // timerTables holds the service's own notes. A row of wanted commits with each successful Set or
@@ -50,6 +51,7 @@ const namedPrefix = "named "
 
 func TestMixed_Timers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	d := &drawer{}
 	m := d.plainMessage("a")
@@ -73,6 +75,7 @@ func TestMixed_Timers(t *testing.T) {
 // The manual says that a removed timer runs at once if its letter is reopened. The judge called that early.
 func TestMixed_ReopenedTimer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	h := history{Steps: []step{{Do: setTimer, Days: 20}, {Do: remove, All: true}, {Do: reopen, All: true}}}
 
@@ -82,6 +85,7 @@ func TestMixed_ReopenedTimer(t *testing.T) {
 // A dead message blocks its key, so a named timer is moved while it waits behind that, and again after it has run.
 func TestMixed_NamedTimers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	m := (&drawer{}).plainMessage("a")
 	m.SetsTimer, m.NamesTimer, m.Failures = true, true, 100
@@ -105,6 +109,7 @@ func TestMixed_NamedTimers(t *testing.T) {
 // The judge let every timer run early that was ever discarded, even before that or without a reopening.
 func TestMixed_DiscardExcusesNoEarlyTimer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, timerTables+`; INSERT INTO wanted VALUES ('a', '', now() + interval '1 day'); INSERT INTO fired VALUES ('a', '')`)

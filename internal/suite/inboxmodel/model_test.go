@@ -30,6 +30,7 @@ const modelVariable = "SEMEL_TEST_MODEL"
 // A failure prints its steps and a seed. Use -rapid.seed to reproduce it.
 func TestModel(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, value := range map[string]string{
 		"rapid.checks":     cmp.Or(os.Getenv(modelVariable), services.Size("1", "6")),

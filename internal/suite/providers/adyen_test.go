@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -27,6 +28,7 @@ const adyenKey = "6b6579"
 // Its refusal made Adyen hold up the payments behind it.
 func TestAdyen_ReportWithColonsRunsOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	in, preset := newInbox(t, pgtest.New(t)), webhook.Adyen(adyenKey)
 	hook := newHook(t, in, preset, signedAt)
@@ -48,6 +50,7 @@ func TestAdyen_ReportWithColonsRunsOnce(t *testing.T) {
 // Of all ways to divide that text into fields, only the genuine one is accepted.
 func TestAdyen_SignedTextHasOneReading(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	item := func(f []string, signature string) notice {
 		return adyenNotice(`{"pspReference":"` + f[0] + `","originalReference":"` + f[1] + `","merchantAccountCode":"` + f[2] +
@@ -91,6 +94,7 @@ func divisions(text string, n int) (all [][]string) {
 // Many of Adyen's platform webhooks have no data.id. They had no key, and so no order.
 func TestAdyenPlatform_KeyIsTheEntity(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct{ kind, data, want string }{
 		{"balancePlatform.transfer.updated", `{"id":"T1","accountHolder":{"id":"AH1"}}`, "T1"},
@@ -118,6 +122,7 @@ func TestAdyenPlatform_KeyIsTheEntity(t *testing.T) {
 // Their copies now have keys, and are still duplicates.
 func TestAdyenPlatform_OpensTheRowsOfSchema18(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	rows, err := os.ReadFile("testdata/schema18/rows.sql")
 	require.NoError(t, err)

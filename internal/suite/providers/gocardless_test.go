@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -30,6 +31,7 @@ func goCardlessEvents(count int) notice {
 
 func TestGoCardless_StoresARequestInOneTransaction(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, count := range []int{250, 2500} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
@@ -55,6 +57,7 @@ func TestGoCardless_StoresARequestInOneTransaction(t *testing.T) {
 
 func TestGoCardless_UnreadableEventSparesTheOthers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	preset := webhook.GoCardless("secret")
 	hook := newHook(t, newInbox(t, pgtest.New(t)), preset, signedAt)

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -22,6 +23,7 @@ import (
 // Checkout.com allows resends for 90 days, and other providers state no limit. Their presets kept 14 days.
 func TestPresets_BringTheirLimits(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const day = 24 * time.Hour
 	timeouts := map[string]time.Duration{"Paddle": 3 * time.Second, "Razorpay": 3 * time.Second, "Shopify": 3 * time.Second}
@@ -55,6 +57,7 @@ func TestPresets_BringTheirLimits(t *testing.T) {
 // A product with 2,048 variants has about 1.2 MB. It got status 413.
 func TestShopify_LargeProductIsHandled(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	in, preset := newInbox(t, pgtest.New(t)), webhook.Shopify("secret")
 	variant := `{"title":"` + strings.Repeat("a", 600) + `"}`
@@ -72,6 +75,7 @@ func TestShopify_LargeProductIsHandled(t *testing.T) {
 // Each preset admits the size that docs/reference/configuration.md lists, and no more.
 func TestPresets_LimitTheBody(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	limits := map[string]int64{"GitHub": 25 << 20, "Shopify": 25 << 20}
 	for _, c := range ruleCases() {

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -29,6 +30,7 @@ func mollieCall(query, form string) *http.Request {
 // sees two changes, however often each call is repeated.
 func TestMollieClassic_TwoChangesOfState(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `CREATE TABLE payments (id text PRIMARY KEY, states text[]); INSERT INTO payments VALUES ('tr_1', '{open}')`)

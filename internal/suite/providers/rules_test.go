@@ -23,6 +23,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -167,6 +168,7 @@ func (c ruleCase) withDefaults() ruleCase {
 
 func TestPresets_FollowTheSameRules(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	rules := []struct {
 		name  string

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/internal/testkit/vectors"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -18,6 +19,7 @@ func withSecrets(preset func(secrets ...string) webhook.Preset) vectorPreset {
 // The requests of each file go, in order, to an empty inbox.
 func TestProviders_Vectors(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		file   string

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -20,6 +21,7 @@ import (
 // The start warns exactly if the inbox will not learn of a refusal.
 func TestWrapper_OfTheInbox(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	in := newInbox(t, pgtest.New(t))
 	wrapper, late := struct{ webhook.Storer }{in}, &struct{ *inbox.Inbox }{}
@@ -55,6 +57,7 @@ func TestWrapper_OfTheInbox(t *testing.T) {
 // A middleware wrapped the ResponseWriter to log the status. That silently removed the time limit for a body.
 func TestWrapper_OfTheResponseWriter(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name        string

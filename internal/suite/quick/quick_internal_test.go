@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/quicklist"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const root = "../../.."
@@ -18,6 +19,7 @@ const root = "../../.."
 // Each shipped package that has tests has some in the list, and each listed test exists.
 func TestList(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	packages, err := findPackages(t.Context(), nil)
 	require.NoError(t, err)
@@ -41,6 +43,7 @@ func TestList(t *testing.T) {
 // Only TestMain can keep a plain "go test" from running the tests that are not listed.
 func TestList_PackagesWithOtherTestsHaveTestMain(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	packages, err := findPackages(t.Context(), nil)
 	require.NoError(t, err)
@@ -64,6 +67,7 @@ func TestList_PackagesWithOtherTestsHaveTestMain(t *testing.T) {
 
 func TestChoose(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const list = "./b * -TestRace # a comment\n./a\n\tTestOne\n"
 	a, b := testPackage{"./a", []string{"TestOne", "TestTwo"}}, testPackage{"./b", []string{"TestTwo", "TestRace"}}
@@ -97,6 +101,7 @@ func TestChoose(t *testing.T) {
 
 func TestReport(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const (
 		passes = `{"Action":"run","Test":"TestA"} {"Action":"output","Test":"TestA","Output":"noise\n"} {"Action":"pass","Test":"TestA"}`

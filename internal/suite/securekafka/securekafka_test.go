@@ -18,11 +18,13 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/certtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The subtests share one broker, because its start takes most of the time.
 func TestSecureKafka(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	s := newSite(t)
 	for name, test := range map[string]func(*testing.T, *testBundle){

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func withIDs(property, header, body string) amqp.Publishing {
@@ -25,6 +26,7 @@ func withIDs(property, header, body string) amqp.Publishing {
 // to an operator.
 func TestAlias_CopiedHeaders(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name   string
@@ -80,6 +82,7 @@ func TestAlias_CopiedHeaders(t *testing.T) {
 // and this release under its property. Only the first of them handles it.
 func TestAlias_BesidePreviousRelease(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onRabbitMQ, destination{})
 	r := b.start(t, effect, inbox.Config{})
@@ -117,6 +120,7 @@ func TestAlias_BesidePreviousRelease(t *testing.T) {
 // second effect, in either order.
 func TestAlias_ReplayedMismatch(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, replayFirst := range []bool{true, false} {
 		b := setupDatabase(t)

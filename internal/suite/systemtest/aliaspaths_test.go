@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func aliased(id, alias, body string) *handler.Message {
@@ -48,6 +49,7 @@ func (b *testBundle) charging(t *testing.T) (inbox.Config, *atomic.Int64) {
 // The ledger does not take the alias for the message's outcome.
 func TestAlias_OwnerCalls(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupDatabase(t)
 	cfg, charges := b.charging(t)
@@ -63,6 +65,7 @@ func TestAlias_OwnerCalls(t *testing.T) {
 // its commit. Only a replay makes the call under the property's id.
 func TestAlias_CallOfPreviousRelease(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupDatabase(t)
 	cfg, charges := b.charging(t)
@@ -86,6 +89,7 @@ func TestAlias_CallOfPreviousRelease(t *testing.T) {
 // They get the outcomes that Store gives, and keep their order.
 func TestAlias_StoreAllAndStoreTx(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, method := range []string{"StoreAll", "StoreTx"} {
 		t.Run(method, func(t *testing.T) {
@@ -130,6 +134,7 @@ func TestAlias_StoreAllAndStoreTx(t *testing.T) {
 // The first claim wins and the second finds a duplicate.
 func TestAlias_Claim(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupDatabase(t)
 	in := b.inbox(t, b.Pool, effect, inbox.Config{})
@@ -157,6 +162,7 @@ func TestAlias_Claim(t *testing.T) {
 // The message's call stays on record and is not repeated.
 func TestAlias_PurgeKeepsOwnersCall(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupDatabase(t)
 	requireOutcome(t, handler.Processed, b.inbox(t, b.Pool, effect, inbox.Config{}).Process, aliased("a1", "a0", "x"))

@@ -21,6 +21,7 @@ import (
 // still shuts down on request, and recovers when the broker responds.
 func TestBlackHole_AtStart(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onKafka, destination{})
 	tp := b.broker.(*topic)
@@ -95,6 +96,7 @@ func setupBlackHole(t *testing.T, p protocol) *blackHole {
 // outage may arrive late.
 func TestBlackHole_Recovers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachProtocol(t, func(t *testing.T, p protocol) {
 		h := setupBlackHole(t, p)

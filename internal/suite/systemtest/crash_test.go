@@ -61,6 +61,7 @@ func (b *testBundle) respawnUntil(t *testing.T, o order, done func() bool) (deat
 // (rabbitmq-website#2207). Only the crashing message becomes a dead letter.
 func TestCrash_MessageKillsTheProcess(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name        string

@@ -16,6 +16,7 @@ import (
 // showed that, and semel check said that nothing needs a person.
 func TestDeleted_WhileStopped(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupDeleted(t, 15)
 
@@ -94,6 +95,7 @@ func TestDeleted_NothingMissed(t *testing.T) {
 // A process of release schema25 reads the same table of losses. It must neither pause for the report nor close it.
 func TestSchema25_DeletedRecords(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	old, b := buildSchema25(t), setupDeleted(t, 15)
 	r := b.consume(t)

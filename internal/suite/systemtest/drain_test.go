@@ -67,6 +67,7 @@ func TestDrain_FinishedWorkIsNotRedelivered(t *testing.T) {
 // so that finished messages are not redelivered.
 func TestDrain_FinishedWorkIsNotRedeliveredWithKeys(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, func(t *testing.T, kind string) {
 		const total, passing = 600, 100

@@ -19,6 +19,7 @@ const copies = 11
 // (NServiceBus.Persistence.Sql#1496). Duplicates from a source log no warning.
 func TestDuplicates_AreQuiet(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, func(t *testing.T, kind string) {
 		b := setup(t, kind, destination{partitions: 3})
@@ -43,6 +44,7 @@ func TestDuplicates_AreQuiet(t *testing.T) {
 // Concurrent duplicates passed to Process log no warning.
 func TestDuplicates_AreQuietInProcess(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupDatabase(t)
 	in := b.inbox(t, b.Pool, effect, inbox.Config{})

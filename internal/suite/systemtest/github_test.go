@@ -29,6 +29,7 @@ import (
 // message becomes a dead letter with its bytes intact.
 func TestGitHub_CopiesAndPoison(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	t.Run("MadeUp", func(t *testing.T) {
 		t.Parallel()
@@ -152,6 +153,7 @@ func publicGitHubMessages(t *testing.T) []*handler.Message {
 // The push is accepted and handled.
 func TestGitHub_LargePush(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupDatabase(t)
 	in := b.inbox(t, b.Pool, effect, inbox.Config{})
@@ -167,6 +169,7 @@ func TestGitHub_LargePush(t *testing.T) {
 // The second is a duplicate, while another body from the same hook stays a mismatch.
 func TestGitHub_SharedDeliveryID(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, header := range []string{"X-GitHub-Hook-ID", "X-GitHub-Hook-Installation-Target-ID", "X-Unrelated"} {
 		t.Run(header, func(t *testing.T) {

@@ -23,6 +23,7 @@ import (
 // hot key is blocked and the failing key still fails.
 func TestHotKey_ColdKeysDoNotWait(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const hot, failing = 200, 50
 	cold := services.Size(40, 300)

@@ -22,6 +22,7 @@ import (
 //
 // It runs alone: under -race and beside other tests, decoding 10 MB can outlast the handler's time limit.
 func TestInput_ThroughBrokers(t *testing.T) {
+	services.Slow(t)
 	unit := services.Size(64<<10, 1<<20)
 	maxPayload := 12 * unit // RabbitMQ 4 refuses a message above 16 MB
 	large := append(append([]byte(`{"blob":"`), bytes.Repeat([]byte("x"), 10*unit)...), `"}`...)

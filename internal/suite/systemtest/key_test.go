@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
@@ -17,6 +18,7 @@ import (
 // their retries, and each customer's messages still take effect in order.
 func TestKey_ProducerSendsNone(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, want := setup(t, onRabbitMQ, destination{singleActive: true}), keyedMessages(0, 100)
 	for _, msg := range want {

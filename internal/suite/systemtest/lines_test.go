@@ -35,6 +35,7 @@ var allOrderings = []inbox.Ordering{inbox.PerKey, inbox.Strict, inbox.ViaInbox}
 // They now wait in the inbox, with all their attempts.
 func TestLines_OtherAccountsRun(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for trouble, status := range troubles {
 		for _, way := range []string{"Stored", "Timers", onKafka, onRabbitMQ} {
@@ -78,6 +79,7 @@ func TestLines_OtherAccountsRun(t *testing.T) {
 // They wait through a restart, and through a rollback of the schema.
 func TestLines_StoredOrder(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordering := range allOrderings {
 		for _, between := range []string{"Restart", "Rollback"} {
@@ -149,6 +151,7 @@ func TestLines_OrderThroughKillsAndDeploys(t *testing.T) {
 // that setting can move their keys back to a process without it, whose batches must not pass the line.
 func TestLines_DeployOfTheSetting(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusServiceUnavailable), behindHeld(6, 24)
 	queue, pay := memory.NewQueue("payments"), b.payer(t, p)
@@ -183,6 +186,7 @@ func TestLines_DeployOfTheSetting(t *testing.T) {
 // With default settings it overtakes nothing.
 func TestLines_BesideSchema25(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	binary := buildSchema25(t)
 	for _, ordering := range allOrderings {
@@ -215,6 +219,7 @@ func TestLines_BesideSchema25(t *testing.T) {
 // and all ready messages. Each effect takes two minutes of the ledger's time.
 func TestLines_BacklogOutlastsKeyTTL(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for trouble, status := range troubles {
 		t.Run(trouble, func(t *testing.T) {
@@ -246,6 +251,7 @@ func TestLines_BacklogOutlastsKeyTTL(t *testing.T) {
 // joins a line. Behind it, the call's idempotency key would expire.
 func TestLines_BegunCallWaitsForNoKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for trouble, status := range troubles {
 		t.Run(trouble, func(t *testing.T) {
@@ -273,6 +279,7 @@ func TestLines_BegunCallWaitsForNoKey(t *testing.T) {
 // had begun then waited behind the backlog. And a message that had passed one line passed all later ones.
 func TestLines_LedgerDecidesWhoPasses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const fromOtherLine = `UPDATE inbox_messages SET attempts = 0, waits_for = 'bank', needs_repeat = true, refused_for = '1 s';`
 	tests := []struct {
@@ -309,6 +316,7 @@ func TestLines_LedgerDecidesWhoPasses(t *testing.T) {
 // messages, neither from its line nor among the new arrivals.
 func TestLines_BeginFewCalls(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for trouble, status := range troubles {
 		t.Run(trouble, func(t *testing.T) {
@@ -333,6 +341,7 @@ func TestLines_BeginFewCalls(t *testing.T) {
 // The provider never accepts the first messages of a line. The others pass them.
 func TestLines_PoisonAtTheFront(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for trouble, status := range troubles {
 		t.Run(trouble, func(t *testing.T) {
@@ -361,6 +370,7 @@ func TestLines_PoisonAtTheFront(t *testing.T) {
 // A refused message moves from process to process. Its waits still add up to their bound.
 func TestLines_RefusalsAreBounded(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, p := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests)
 	cfg := inbox.Config{Retry: inbox.Retry{Attempts: 1}}
@@ -378,6 +388,7 @@ func TestLines_RefusalsAreBounded(t *testing.T) {
 // The inbox stays full. A held delivery cannot join its line, and runs when its provider recovers.
 func TestLines_FullInbox(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, p := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests)
 	b.exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES (consumer_id($1), gen_random_uuid(), now() + interval '1 day')`, consumer)
@@ -394,6 +405,7 @@ func TestLines_FullInbox(t *testing.T) {
 // A message fails after its wait. With PerKey, it then no longer holds up its key.
 func TestLines_FailureFreesTheKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests), behindHeld(1, 4)
 	pay := b.payer(t, p)
@@ -416,6 +428,7 @@ func TestLines_FailureFreesTheKey(t *testing.T) {
 // Its crashes must still add up, or it could end one process after another.
 func TestLines_SuspectKeepsItsCrashes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, p := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests)
 	_, err := b.inbox(t, b.Pool, effect, inbox.Config{}).StoreAll(t.Context(), payments("held", 1, 0))
@@ -440,6 +453,7 @@ func TestLines_SuspectKeepsItsCrashes(t *testing.T) {
 // The key service fails for the first message of a line. That message may have come from a broker, so it keeps its place.
 func TestLines_UnreadableKeepsItsPlace(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests), behindHeld(1, 3)
 	sent[0].Payload = []byte(`{"first":true}`)
@@ -458,6 +472,7 @@ func TestLines_UnreadableKeepsItsPlace(t *testing.T) {
 // It would begin all its calls, and each refused one would wait behind it.
 func TestLines_UnreadableBacklogStaysUntried(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests), payments("held", 30, 0)
 	for _, msg := range sent {
@@ -483,6 +498,7 @@ func TestLines_UnreadableBacklogStaysUntried(t *testing.T) {
 // no failure, so the later messages of its key go on waiting.
 func TestLines_UnknownTypeKeepsItsPlace(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, p, sent := setupDatabase(t), newBank(t, "held", http.StatusTooManyRequests), behindHeld(1, 3)
 	sent[0].Type = "new"
@@ -506,6 +522,7 @@ func TestLines_UnknownTypeKeepsItsPlace(t *testing.T) {
 // An operator replays dead letters while their account is held. They wait in its line, and keep their keys' order.
 func TestLines_Replays(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, ordering := range allOrderings {
 		t.Run(ordering.String(), func(t *testing.T) {

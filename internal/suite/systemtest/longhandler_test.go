@@ -170,6 +170,7 @@ func TestLongHandler_MemberStays(t *testing.T) {
 // message waits for the first member's transaction.
 func TestLongHandler_RebalanceCompletes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachProtocol(t, func(t *testing.T, p protocol) {
 		l := setupLong(t, p, directly)

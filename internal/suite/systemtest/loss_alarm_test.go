@@ -23,6 +23,7 @@ import (
 // Each case happens between two consumers, and loses no commit.
 func TestLoss_NoFalseAlarm(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name    string
@@ -121,6 +122,7 @@ func TestLoss_NoAlarmAfterASafeFailover(t *testing.T) {
 // The marks were never repeated, so a consumer that started after a restore noticed nothing.
 func TestLoss_FailedMarksAreRepeated(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, cluster := setupLossOnFake(t)
 	var failing atomic.Bool

@@ -23,6 +23,7 @@ import (
 // ran on past the gap without a word, and the later rewind broke the order.
 func TestLoss_LaggingReplica(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name      string
@@ -125,6 +126,7 @@ func TestLoss_SinceTheLastWrite(t *testing.T) {
 // a restart, and the decision holds for a consumer that starts later.
 func TestLoss_Afresh(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string
@@ -178,6 +180,7 @@ func (b *lossBundle) loseRound(t *testing.T) (r *running, restoreAgain func()) {
 
 func TestLoss_Accept(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupLoss(t)
 	r, _ := b.loseRound(t)
@@ -194,6 +197,7 @@ func TestLoss_Accept(t *testing.T) {
 // The second restore also removes the first loss and its decision.
 func TestLoss_AutoRecover(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupLoss(t)
 	b.source.AutoRecover = true

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/transports/kafka"
 )
@@ -27,6 +28,7 @@ import (
 // until a restart, so the consumer passed over the gap.
 func TestLoss_GrantsArriveLate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupLoss(t)
 	in, role := b.inboxWithRole(t)
@@ -51,6 +53,7 @@ func TestLoss_GrantsArriveLate(t *testing.T) {
 // the log said that it was not watching, and new grants needed a restart.
 func TestLoss_RoleWithoutGrants(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, privilege := range []string{"ALL", "UPDATE"} {
 		t.Run(privilege, func(t *testing.T) {
@@ -80,6 +83,7 @@ func TestLoss_RoleWithoutGrants(t *testing.T) {
 // It must still report that gap when the grants arrive.
 func TestLoss_StartsBeforeTheGrants(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupLoss(t)
 	r := b.consume(t)
@@ -105,6 +109,7 @@ func TestLoss_StartsBeforeTheGrants(t *testing.T) {
 // it runs. But after one refusal it never wrote a mark again.
 func TestLoss_MarksAreForbidden(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, cluster := setupLossOnFake(t)
 	var granted atomic.Bool
@@ -139,6 +144,7 @@ func TestLoss_MarksAreForbidden(t *testing.T) {
 // The consumer handled later messages until its next write of the offsets.
 func TestLoss_TablesReplaced(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, config := range map[string]inbox.Config{
 		"Strict":  {Ordering: inbox.Strict},
@@ -173,6 +179,7 @@ func TestLoss_TablesReplaced(t *testing.T) {
 // early. The consumer ignored the marks of the former tables, and reported nothing.
 func TestLoss_Move(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	// move copies tables after one round, and switches after some more.
 	move := func(t *testing.T, laterRounds int, tables ...string) (*lossBundle, *running) {
@@ -250,6 +257,7 @@ func (b *lossBundle) isUnwatched(t *testing.T, r *running, reason string) bool {
 // checkpoints, the consumer's name in the commits, and the check of its buckets.
 func TestLoss_WrappedSink(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupLoss(t)
 	r := b.consume(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
@@ -41,6 +42,7 @@ func (q *queue) ready(t *testing.T) int {
 // broker counts each restart. The messages move to the inbox and keep their order.
 func TestNearLimit_Restarts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const n = 12
 	b := setup(t, onRabbitMQ, destination{deliveryLimit: 20, singleActive: true})
@@ -84,6 +86,7 @@ func messagesOfOneKey(n int) []*handler.Message {
 // default ordering.
 func TestNearLimit_KeyFollows(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onRabbitMQ, destination{deliveryLimit: 20})
 	sent := messagesOfOneKey(30)
@@ -101,6 +104,7 @@ func TestNearLimit_KeyFollows(t *testing.T) {
 // it can be stored. It still ends in the dead letters.
 func TestNearLimit_CrashIsFound(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onRabbitMQ, destination{deliveryLimit: 20})
 	send(t, b.broker, &handler.Message{ID: "killer", Headers: handler.Headers{{Name: killIDHeader, Value: []byte(child.ByExit)}}})
@@ -117,6 +121,7 @@ func TestNearLimit_CrashIsFound(t *testing.T) {
 // move to the inbox before the broker drops them, and keep their order.
 func TestNearLimit_HoldsExpire(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onRabbitMQ, destination{deliveryLimit: 20, singleActive: true})
 	sent := messagesOfOneKey(12)
@@ -144,6 +149,7 @@ func TestNearLimit_HoldsExpire(t *testing.T) {
 // The second does not overtake the first.
 func TestNearLimit_FollowerIsNotStoredAtOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onRabbitMQ, destination{deliveryLimit: 20})
 	b.exec(t, `CREATE SEQUENCE inserts;

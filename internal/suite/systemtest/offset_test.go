@@ -11,12 +11,14 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Records up to 99 were done while record 50 still failed. The highest
 // offset was committed, so a restart lost record 50 (franz-go#128, #1055).
 func TestOffset_StaysAtTheLowestInFlight(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const total, failing = 100, 50
 	b := setup(t, onKafka, destination{partitions: 1})

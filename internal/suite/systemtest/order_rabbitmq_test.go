@@ -23,6 +23,7 @@ import (
 // for trials, and with them the queue, so the healthy standby never got a message.
 func TestOrder_StandbyTakesOverAtClosedGate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name        string
@@ -66,6 +67,7 @@ func TestOrder_StandbyTakesOverAtClosedGate(t *testing.T) {
 // its messages one by one, and later messages of their keys overtook them.
 func TestOrder_OnlyReader(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	queues := []struct {
 		name      string

@@ -25,6 +25,7 @@ var errFlaky = errors.New("intermittent failure")
 // has stopped.
 func TestOrder_PerKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name        string

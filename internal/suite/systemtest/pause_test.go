@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
@@ -37,6 +38,7 @@ func (r *running) awaitOperator(t *testing.T) {
 // in the topic until the resume.
 func TestPause_Kafka(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, sent := setup(t, onKafka, destination{partitions: 4}), messages(0, 60)
 	stays, leaves := b.start(t, effect, inbox.Config{}), b.start(t, effect, inbox.Config{})
@@ -63,6 +65,7 @@ func TestPause_Kafka(t *testing.T) {
 // nothing meanwhile, so the broker drops no message, and their order holds.
 func TestPause_RabbitMQDeliveryLimit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const limit = 3
 	b, sent := setup(t, onRabbitMQ, destination{deliveryLimit: limit, singleActive: true}), messagesOfOneKey(12)

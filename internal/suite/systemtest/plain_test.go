@@ -50,6 +50,7 @@ func (b *testBundle) scanInt(t *testing.T, sql string) (n int) {
 // record. It handles each of 1,000 once.
 func TestPlainJSON_Kafka(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onKafka, destination{partitions: 3})
 	topic := b.broker.(*topic)
@@ -75,6 +76,7 @@ func TestPlainJSON_Kafka(t *testing.T) {
 // an event with the prefix "ce-". The second line is a dead letter, and the event has one effect.
 func TestCloudEventHeaders_Kafka(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onKafka, destination{partitions: 1})
 	topic := b.broker.(*topic)
@@ -101,6 +103,7 @@ func TestCloudEventHeaders_Kafka(t *testing.T) {
 // letters. Their error says in one line what to set.
 func TestPlainJSON_RabbitMQ(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onRabbitMQ, destination{})
 	queue := b.broker.(*queue)

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // routes is a consumer that knows one type.
@@ -28,6 +29,7 @@ var notJSON = []byte("{\"amount\": \x00\xff\xfe 12")
 // altered in the dead letters (otel-contrib#39909; watermill#184).
 func TestPoison_KafkaDeadLettersAreUnchanged(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name   string
@@ -103,6 +105,7 @@ func TestPoison_KafkaDeadLettersAreUnchanged(t *testing.T) {
 // requeued and redelivered endlessly (wolverine#2383).
 func TestPoison_RabbitMQDeadLettersAreUnchanged(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	at := time.Unix(1_700_000_000, 0)
 	tests := []struct {

@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/provider"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // providerEnv makes the test binary a provider.
@@ -137,6 +138,7 @@ func (b *invoicing) receipts(t *testing.T) map[string][]string {
 // TestChaos_Calls also kills the clients.
 func TestProvider_EveryFaultOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	find := func(c *provider.Client, number string) func(context.Context, calls.Call) ([]byte, calls.Answer, error) {
 		return func(ctx context.Context, _ calls.Call) ([]byte, calls.Answer, error) {

@@ -187,6 +187,7 @@ func invoices(n int) []*handler.Message {
 // Two processes exceed a provider's limit. Each message has only one attempt, and none needs it.
 func TestRateLimit_TwoProcesses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, tt := range map[string]struct {
 		noKeys     bool
@@ -225,6 +226,7 @@ func TestRateLimit_TwoProcesses(t *testing.T) {
 // once slept as started, and became a dead letter call_unknown.
 func TestRateLimit_KilledDuringHold(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, sent := setupDatabase(t), invoices(3)
 	p := newLimitedProvider(t, func(p *limitedProvider, _ string) string { return map[int]string{0: "120", 1: "120"}[p.refused] })
@@ -257,6 +259,7 @@ func TestRateLimit_KilledDuringHold(t *testing.T) {
 // broker delivers it again. Later messages of its key do not overtake it.
 func TestRateLimit_ShutdownDuringWait(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, func(t *testing.T, kind string) {
 		b, sent := setup(t, kind, destination{partitions: 1}), invoices(3)
@@ -285,6 +288,7 @@ func TestRateLimit_ShutdownDuringWait(t *testing.T) {
 // and without an error that would count it as failing.
 func TestRateLimit_Process(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, place := range []string{"Prepare", "Prepared", "Handler", "Batch"} {
 		t.Run(place, func(t *testing.T) {
@@ -325,6 +329,7 @@ func TestRateLimit_Process(t *testing.T) {
 // The provider knows the key of a refused call only for a time. So that call must not wait behind the backlog.
 func TestRateLimit_RefusedMessagePassesTheBacklog(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, sent := setupDatabase(t), invoices(60)
 	p := newLimitedProvider(t, func(p *limitedProvider, _ string) string { return map[int]string{0: "0"}[p.refused] })
@@ -350,6 +355,7 @@ func TestRateLimit_RefusedMessagePassesTheBacklog(t *testing.T) {
 // The provider's reason is in the ledger, and in no other table, log or event.
 func TestErrorBody_StaysInTheLedger(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const reason = "VAT number has expired"
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

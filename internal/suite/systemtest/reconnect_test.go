@@ -24,6 +24,7 @@ import (
 // messages.
 func TestReconnect_OneEffectEach(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name  string

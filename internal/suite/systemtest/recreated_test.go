@@ -55,6 +55,7 @@ func TestRecreated_DuringABacklog(t *testing.T) {
 // that commit was meant for a deleted topic. In a mirror, records without an id would take effect twice.
 func TestRecreated_CommitOnTheNewTopic(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name, metadata, cluster string
@@ -123,6 +124,7 @@ func TestRecreated_BeforeAFailover(t *testing.T) {
 // one has kept the cluster in the rows. Both versions then share the group.
 func TestSchema25_RecreatedTopic(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	old, b := buildSchema25(t), setupLoss(t)
 	r := b.consume(t)

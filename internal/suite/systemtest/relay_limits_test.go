@@ -63,6 +63,7 @@ func limitProducer(t *testing.T, admin *kadm.Client, rate float64) (clientID str
 // spent the whole quota on copies of one batch, and the backlog never shrank.
 func TestRelay_KafkaQuota(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	// Kafka lets the bytes of ten seconds pass at once. Each later batch waits half a second.
 	const rate, batch, attempt = 100_000, 10, 200 * time.Millisecond
@@ -95,6 +96,7 @@ func TestRelay_KafkaQuota(t *testing.T) {
 // The first events were quarantined, and the client kept the refusal until a restart.
 func TestRelay_KafkaACLGrantedLater(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name    string

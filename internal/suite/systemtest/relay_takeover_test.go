@@ -43,6 +43,7 @@ func TestRelayPair_Killed(t *testing.T) {
 // During an upgrade, either release takes over from the other.
 func TestSchema25_RelayPair(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	if *treeOfSchema25 == "" {
 		t.Skip("pass -schema25 FOLDER to build and run that release")

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -20,6 +21,7 @@ import (
 // died too and gave a new one, without end.
 func TestRoute_LetterReturns(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	cfg := inbox.Config{DeadLetterRoute: "shipping.dead"}
 	poisoned := func() *handler.Message {

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/rabbitmq"
@@ -34,6 +35,7 @@ import (
 // wait, and are published without an operator when the topic is created.
 func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onKafka, destination{partitions: 3})
 	topic := b.broker.(*topic)
@@ -62,6 +64,7 @@ func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 // the partition.
 func TestRoute_DeadLetterTopicHasFewerPartitions(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onKafka, destination{partitions: 6})
 	topic := b.broker.(*topic)
@@ -92,6 +95,7 @@ func TestRoute_DeadLetterTopicHasFewerPartitions(t *testing.T) {
 // is granted.
 func TestRoute_DeadLetterTopicDenied(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const source, dead = "payments", "payments.dead"
 	as := func(user string) kgo.Opt { return kgo.SASL(plain.Auth{User: user, Pass: user}.AsMechanism()) }
@@ -134,6 +138,7 @@ func TestRoute_DeadLetterTopicDenied(t *testing.T) {
 // committed, even if later messages are settled. The next process receives it.
 func TestRoute_SourceWaitsForLetterAndEvent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onKafka, destination{})
 	topic := b.broker.(*topic)
@@ -179,6 +184,7 @@ func TestRoute_SourceWaitsForLetterAndEvent(t *testing.T) {
 // published automatically once the exchange exists.
 func TestRoute_DeadLetterExchangeMissing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t, onRabbitMQ, destination{})
 	q := b.broker.(*queue)

@@ -100,6 +100,7 @@ func (s lateSource) Run(ctx context.Context, sink handler.Sink) error {
 // then it had run that half's timers.
 func TestSourceStart_BucketsBeforeTimers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for name, run := range map[string]func(*halfBundle, context.Context, handler.Source) error{
 		"Service": (*halfBundle).runService,
@@ -140,6 +141,7 @@ func TestSourceStart_BucketsBeforeTimers(t *testing.T) {
 // A user wrapped a source to add a log line. That switched its pause and its alarms off, without a word.
 func TestSourceStart_Wrapped(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const warning = "a wrapper hides the source's methods"
 	t.Run("Kafka", func(t *testing.T) {

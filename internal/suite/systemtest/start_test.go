@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -19,6 +20,7 @@ import (
 // it. A shutdown meanwhile returns no error.
 func TestStart_BrokerUnavailable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, func(t *testing.T, kind string) {
 		b := setup(t, kind, destination{})
@@ -64,6 +66,7 @@ func TestStart_BrokerUnavailable(t *testing.T) {
 // error names the operation, the object and the remedy, but no password.
 func TestStart_DatabaseRefused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, func(t *testing.T, kind string) {
 		b := setup(t, kind, destination{})
@@ -130,6 +133,7 @@ func TestStart_DatabaseRefused(t *testing.T) {
 // that need the table stay unacknowledged until it is back.
 func TestStart_TableMissing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, table := range []string{"processed_messages", "dead_letters"} {
 		t.Run(table, func(t *testing.T) {

@@ -26,6 +26,7 @@ import (
 // and the inbox are still handled. After the fix, all failing messages succeed.
 func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	failing, healthy, stored := services.Size(150, 1000), services.Size(50, 1000), services.Size(20, 200)
 	tests := []struct {

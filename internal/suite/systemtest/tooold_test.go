@@ -62,6 +62,7 @@ func (tp *topic) reset(t *testing.T) {
 // each would have been handled a second time (wolverine#1725, NServiceBus outbox docs).
 func TestTooOld_RedeliveredAfterAPurge(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const old, young = 5, 3
 	b, tp := setupPurgedTopic(t, old, young)
@@ -105,6 +106,7 @@ func TestTooOld_WholeTopicAgain(t *testing.T) {
 // A topic with history is read from its beginning on purpose.
 func TestTooOld_Run(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const old, young = 150, 3
 	b, _ := setupPurgedTopic(t, old, young)

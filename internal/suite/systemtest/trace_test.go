@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // groupTracer records the Kafka group of each outermost step.
@@ -42,6 +43,7 @@ func (g *groupTracer) seen() map[inbox.StepKind]string {
 // consumer. Only the delivery from Kafka belongs to a group.
 func TestTrace_OnlyKafkaDeliveriesHaveAGroup(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	eachBroker(t, func(t *testing.T, kind string) {
 		b, tracer := setup(t, kind, destination{}), &groupTracer{groups: map[inbox.StepKind]string{}}

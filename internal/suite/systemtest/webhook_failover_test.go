@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -24,6 +25,7 @@ import (
 // The resend found the record and got a 200, and then the failover removed the message.
 func TestFailover_ResentWebhook(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	pair := pgserver.StartPair(t, pgserver.PairConfig{})
 	pool, err := pgxpool.New(t.Context(), pair.URL())

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -18,6 +19,7 @@ import (
 // The version guard supersedes it, also after it was stored.
 func TestWebhook_OlderState(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	standard := webhook.StandardWebhooks("ZXhhbXBsZS1zZWNyZXQtZXhhbXBsZS1zZWNyZXQtMzI=")
 	custom := webhook.HMAC(webhook.HMACConfig{
@@ -59,6 +61,7 @@ func TestWebhook_OlderState(t *testing.T) {
 // event, which carries no state.
 func TestWebhook_StripeOlderEventRuns(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string

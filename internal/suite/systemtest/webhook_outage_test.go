@@ -28,6 +28,7 @@ import (
 // each callback takes effect once.
 func TestWebhook_DatabaseUnavailable(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setupDatabase(t)
 	pool, proxy := b.through(t)
 	in := b.inbox(t, pool, effect, inbox.Config{})
@@ -133,6 +134,7 @@ func (b *testBundle) storedIDs(t *testing.T) []string {
 // asks the provider to retry.
 func TestWebhook_StoresWhileAGateIsClosed(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setupDatabase(t)
 	var up atomic.Bool
 	gate := breaker.New("invoices", breaker.Config{Failures: 1, OpenFor: 50 * time.Millisecond, OpenMax: 50 * time.Millisecond})

@@ -24,6 +24,7 @@ import (
 // Each arrives once, byte for byte.
 func TestWebhook_MadeUpPayloads(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	t.Run("GitHub", func(t *testing.T) {
 		t.Parallel()

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -26,6 +27,7 @@ import (
 // takes effect once.
 func TestWebhook_HandlerSlowerThanTheProvider(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setupDatabase(t)
 	var runs atomic.Int32
 	release := make(chan struct{})
@@ -58,6 +60,7 @@ func TestWebhook_HandlerSlowerThanTheProvider(t *testing.T) {
 // first attempt continues. The retry waits for it and is acknowledged.
 func TestWebhook_HandledWhileTheProviderWaits(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setupDatabase(t)
 	var runs atomic.Int32
 	release := make(chan struct{})
@@ -97,6 +100,7 @@ func TestWebhook_HandledWhileTheProviderWaits(t *testing.T) {
 // stored, and acknowledged.
 func TestWebhook_FailsWhileTheProviderWaits(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setupDatabase(t)
 	var fixed atomic.Bool
 	in := b.inbox(t, b.Pool, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
@@ -119,6 +123,7 @@ func TestWebhook_FailsWhileTheProviderWaits(t *testing.T) {
 // each takes effect once.
 func TestWebhook_Rotation(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setupDatabase(t)
 	in := b.inbox(t, b.Pool, effect, inbox.Config{})
 	startWorker(t, in)
@@ -140,6 +145,7 @@ func TestWebhook_Rotation(t *testing.T) {
 // provider would retry for days and then disable the endpoint.
 func TestWebhook_AcknowledgesDuplicatesAndDeadLetters(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setupDatabase(t)
 	preset := webhook.Stripe(stripeSecret)
 	in := b.inbox(t, b.Pool, effect, inbox.Config{})

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var errStock = errors.New("no stock")
@@ -42,6 +43,7 @@ func TestRecorder_AddsUpProcesses(t *testing.T) {
 // A program that only calls Process has no shutdown. Its recorder must write, and then rest.
 func TestRecorder_WritesWithoutARun(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	r := b.recorder(time.Millisecond)
@@ -55,6 +57,7 @@ func TestRecorder_WritesWithoutARun(t *testing.T) {
 
 func TestRecorder_Attend(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	r := b.recorder(time.Hour)
@@ -76,6 +79,7 @@ func TestRecorder_Attend(t *testing.T) {
 
 func TestRecorder_IdleRunKeepsWriting(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	defer b.recorder(time.Millisecond).Attend(nil)()
@@ -169,6 +173,7 @@ func TestRecorder_StoresAnyText(t *testing.T) {
 // The timer must not log after the program has finished with a recorder, nor retry forever.
 func TestRecorder_ReportsFailuresOnceWithTheNextMessage(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var log bytes.Buffer
@@ -224,6 +229,7 @@ func TestRecorder_FailedCountHidesNoOutage(t *testing.T) {
 
 func TestRecorder_CountsASharedQueueOnce(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	for _, backlog := range []map[string]int64{{"queue": 100, "topic/0": 20}, {"queue": 100, "topic/1": 3}} {

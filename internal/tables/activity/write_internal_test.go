@@ -13,10 +13,12 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestWrite_FailureLosesNothing(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	r := b.recorder(time.Hour)
@@ -108,6 +110,7 @@ func TestWrite_Purges(t *testing.T) {
 // Hundreds of idle recorders write every 10 s. Only the first write of a minute purges.
 func TestWrite_IdleRecorderPurgesOnceAMinute(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	r := b.recorder(time.Hour)
@@ -173,6 +176,7 @@ func TestWithConnection_SlowWriteGivesWay(t *testing.T) {
 // because the others had filled the pool.
 func TestWrite_RecordersOfAPoolTakeTurns(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	others := b.recorder(time.Hour).writer.connections
@@ -219,6 +223,7 @@ func (b *testBundle) queue(t *testing.T, n int) (finish func()) {
 // which cost more than its write, and so kept the pool busy.
 func TestWrite_QueueSharesTheTemporaryConnection(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var opened, closed atomic.Int32
@@ -238,6 +243,7 @@ func TestWrite_QueueSharesTheTemporaryConnection(t *testing.T) {
 // In a long queue, each write got its turn just before its deadline, and was cut off.
 func TestWrite_HasItsOwnTimeout(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	var end time.Time

@@ -86,6 +86,7 @@ func (f afterWrite) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQ
 // partition's next owner from starting.
 func TestOffsets_FormerOwnerFreezes(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	db := pgtest.New(t)
 	current, froze := newOwner(newOffsets(db.Pool, db.Schema), 0), false

@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // modeEnv makes the test binary a child. Its value is "wait", "fail" or a way to crash.
@@ -49,6 +50,7 @@ func waiting(t *testing.T) *child.Process {
 
 func TestProcess_Kill(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	p := waiting(t)
 	p.Kill()
@@ -59,6 +61,7 @@ func TestProcess_Kill(t *testing.T) {
 
 func TestProcess_Terminate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	require.NoError(t, waiting(t).Terminate(t))
 }
@@ -66,6 +69,7 @@ func TestProcess_Terminate(t *testing.T) {
 // A chaos campaign would miscount if it lost the last reports of a killed child.
 func TestProcess_OutputOutlivesTheChild(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	p := child.Spawn(t, modeEnv+"=fail")
 	require.Equal(t, "exit status 1", p.Status())
@@ -79,6 +83,7 @@ func TestProcess_OutputOutlivesTheChild(t *testing.T) {
 
 func TestExitWithParent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	p := waiting(t)
 	require.NoError(t, p.CloseInput())
@@ -88,6 +93,7 @@ func TestExitWithParent(t *testing.T) {
 
 func TestRestartUntil_EachWayToCrash(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	modes := []string{child.ByExit, child.ByStackOverflow, child.ByMapWrites, "wait"}
 	spawned := 0

@@ -12,10 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestAmbush(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	const half = "th" // the first half of frame "thirteen", without its length
 	tests := []struct {
@@ -69,6 +71,7 @@ func TestAmbush(t *testing.T) {
 // A frame split across packets counts once. An ambush at 0 never cuts.
 func TestAmbush_Counts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	p, _ := setupFramed(t)
 	conn := dial(t, p)
@@ -90,6 +93,7 @@ func TestAmbush_Counts(t *testing.T) {
 
 func TestFraming(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	postgres, amqp := faultproxy.Postgres(), faultproxy.AMQP()
 	tests := []struct {

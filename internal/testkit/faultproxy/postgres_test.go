@@ -13,11 +13,13 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The server commits, but the client receives no reply.
 func TestProxy_CutReply_Commit(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `CREATE TABLE effects (n int)`)
 	require.NoError(t, err)

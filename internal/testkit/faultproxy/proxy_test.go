@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
@@ -23,6 +24,7 @@ const waitTimeout = 10 * time.Second
 
 func TestProxy_Forwards(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	p, _ := setup(t)
 
 	big := bytes.Repeat([]byte("0123456789"), 100<<10)
@@ -39,6 +41,7 @@ func TestProxy_Forwards(t *testing.T) {
 
 func TestProxy_Cut(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	p, _ := setup(t)
 	first, second := dial(t, p), dial(t, p)
 	requireEcho(t, first)
@@ -53,6 +56,7 @@ func TestProxy_Cut(t *testing.T) {
 
 func TestProxy_Refuse(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	p, _ := setup(t)
 	old := dial(t, p)
 	requireEcho(t, old)
@@ -67,12 +71,14 @@ func TestProxy_Refuse(t *testing.T) {
 
 func TestProxy_UpstreamDown(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	requireClosed(t, dial(t, faultproxy.New(t, "127.0.0.1:1")))
 }
 
 func TestProxy_BlackHole(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	p, server := setup(t)
 
 	p.BlackHole(true)
@@ -92,6 +98,7 @@ func TestProxy_BlackHole(t *testing.T) {
 
 func TestProxy_Pause(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	p, server := setup(t)
 	conn := dial(t, p)
 	requireEcho(t, conn)
@@ -110,6 +117,7 @@ func TestProxy_Pause(t *testing.T) {
 
 func TestProxy_CutWhilePaused(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	p, server := setup(t)
 	conn := dial(t, p)
 	requireEcho(t, conn)
@@ -127,6 +135,7 @@ func TestProxy_CutWhilePaused(t *testing.T) {
 
 func TestProxy_CutReply(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	p, server := setup(t)
 	conn, other := dial(t, p), dial(t, p)
 	_, err := conn.Write([]byte("commit before\n")) // sent before the call: does not count
@@ -158,6 +167,7 @@ func TestProxy_CutReply(t *testing.T) {
 
 func TestProxy_CutReply_Withdrawn(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	p, _ := setup(t)
 
 	p.CutReply(func([]byte) bool { return true })

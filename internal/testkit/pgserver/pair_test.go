@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgserver"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // insert commits a row in the background.
@@ -27,6 +28,7 @@ func insert(url, name string) <-chan error {
 
 func TestPair(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	pair := pgserver.StartPair(t, pgserver.PairConfig{})
 	pair.Primary.Exec(t, `CREATE TABLE names (name text)`)

@@ -21,6 +21,7 @@ func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 
 func TestNew(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	one, two := pgtest.New(t), pgtest.New(t)
 
 	require.NotEqual(t, one.Schema, two.Schema)
@@ -42,6 +43,7 @@ func TestNew(t *testing.T) {
 }
 
 func TestNew_DropsItsSchema(t *testing.T) {
+	services.Slow(t)
 	// Not parallel: the last running test drops the schemas.
 	t.Setenv(services.ShelfVariable, "")
 	var name string
@@ -63,6 +65,7 @@ func TestNew_DropsItsSchema(t *testing.T) {
 
 // The last running test gives up its schema, as at the end of a process.
 func TestNew_TakesASchemaFromTheShelf(t *testing.T) {
+	services.Slow(t)
 	// Not parallel: it changes the environment. Its server is private, because other packages use the shelf too.
 	t.Setenv(services.PostgresVariable, pgserver.New(t, "").URL())
 	t.Setenv(services.ShelfVariable, "1")
@@ -90,6 +93,7 @@ func TestNew_TakesASchemaFromTheShelf(t *testing.T) {
 }
 
 func TestNew_ReusesOnlyUnchangedSchemas(t *testing.T) {
+	services.Slow(t)
 	// Not parallel: another test would take the spare schema.
 	t.Setenv(services.ShelfVariable, "")
 	pgtest.New(t) // spares are kept while a test runs
@@ -117,6 +121,7 @@ func TestNew_ReusesOnlyUnchangedSchemas(t *testing.T) {
 
 func TestNew_LockedConnection(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	tb := run(t, func(tb testing.TB) {
 		_, err := pgtest.New(tb).Pool.Exec(tb.Context(), `SELECT pg_advisory_lock(hashtext(current_schema()))`)
 		require.NoError(tb, err)
@@ -126,6 +131,7 @@ func TestNew_LockedConnection(t *testing.T) {
 
 func TestNew_LeakedConnection(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	var leaked *pgxpool.Conn
 	var pool *pgxpool.Pool
 	tb := run(t, func(tb testing.TB) {
@@ -140,6 +146,7 @@ func TestNew_LeakedConnection(t *testing.T) {
 }
 
 func TestNew_KeyValueString(t *testing.T) { // changes the environment: not parallel
+	services.Slow(t)
 	pgtest.New(t) // skips without a database
 	config, err := pgx.ParseConfig(services.Postgres(t))
 	require.NoError(t, err)

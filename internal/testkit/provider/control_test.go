@@ -9,12 +9,14 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/provider"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Maintenance begins while the provider restarts, and lasts through the next
 // restart.
 func TestKeeper_SetFaultsAcrossRestarts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := &testBundle{}
 	k := b.keeper(t, "-script", "die")
 	require.Error(t, b.post(t, "k1", invoice).err)

@@ -9,11 +9,13 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/provider"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A restarted provider remembers its invoices and keys.
 func TestKeeper_Restarts(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := &testBundle{}
 	k := b.keeper(t, "-script", "die,,die")
 
@@ -43,6 +45,7 @@ func TestKeeper_Restarts(t *testing.T) {
 
 func TestMain_Refuses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name string

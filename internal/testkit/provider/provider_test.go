@@ -16,12 +16,14 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/provider"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 const invoice = `{"number":"I-1","tax_number":"DE123456789","amount":100}`
 
 func TestProvider_UnkeyedCallsCreateSeparateInvoices(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setup(t, provider.Config{})
 
 	require.Zero(t, b.countInvoices(t, "I-1"))
@@ -39,6 +41,7 @@ func TestProvider_UnkeyedCallsCreateSeparateInvoices(t *testing.T) {
 
 func TestProvider_OneKeyOneInvoice(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setup(t, provider.Config{KeyTTL: time.Hour})
 
 	first, again := b.post(t, "k1", invoice), b.post(t, "k1", invoice)
@@ -58,6 +61,7 @@ func TestProvider_OneKeyOneInvoice(t *testing.T) {
 
 func TestProvider_ForgetsKeys(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setup(t, provider.Config{KeyTTL: time.Nanosecond})
 
 	require.NotEqual(t, b.post(t, "k1", invoice).body, b.post(t, "k1", invoice).body)
@@ -66,6 +70,7 @@ func TestProvider_ForgetsKeys(t *testing.T) {
 // An expired call has no effect and can be retried.
 func TestProvider_TooLate(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setup(t, provider.Config{
 		MaxWait: 20 * time.Millisecond,
 		Faults:  provider.Faults{Script: []provider.Fault{provider.Late, provider.Late}, LateBy: 25 * time.Millisecond},
@@ -82,6 +87,7 @@ func TestProvider_TooLate(t *testing.T) {
 
 func TestProvider_Refuses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setup(t, provider.Config{Faults: provider.Faults{Secret: "old"}})
 
 	tests := []struct {
@@ -112,6 +118,7 @@ func TestProvider_Refuses(t *testing.T) {
 
 func TestProvider_Maintenance(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setup(t, provider.Config{})
 	until := time.Now().Add(time.Minute).Format(time.RFC3339Nano)
 	require.Equal(t, http.StatusNoContent, b.do(t, http.MethodPut, "/faults", `{"until":"`+until+`"}`).status)
@@ -130,6 +137,7 @@ func TestProvider_Maintenance(t *testing.T) {
 
 func TestProvider_RefusesFaults(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setup(t, provider.Config{})
 
 	for _, body := range []string{
@@ -143,6 +151,7 @@ func TestProvider_RefusesFaults(t *testing.T) {
 // Each fault has its documented effect on the client and on the provider.
 func TestProvider_Faults(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		fault   provider.Fault
@@ -200,6 +209,7 @@ func TestProvider_Faults(t *testing.T) {
 
 func TestProvider_SendsProcessingStatus(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setup(t, provider.Config{Faults: provider.Faults{Script: []provider.Fault{provider.Silent}}})
 	heard := make(chan int, 1)
 	trace := &httptrace.ClientTrace{Got1xxResponse: func(code int, _ textproto.MIMEHeader) error {
@@ -220,6 +230,7 @@ func TestProvider_SendsProcessingStatus(t *testing.T) {
 // The same seed yields the same faults. A restart changes them.
 func TestProvider_Seed(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	chance := map[provider.Fault]float64{provider.Unavailable: 0.5}
 	statuses := func(b *testBundle) (s string) {
 		for range 20 {
@@ -247,6 +258,7 @@ func TestProvider_Seed(t *testing.T) {
 
 func TestNew_TornLine(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	path := t.TempDir() + "/ledger.jsonl"
 	whole := `{"kind":"call","number":"I-1","at":"2026-01-01T00:00:00Z"}` + "\n"
 	require.NoError(t, os.WriteFile(path, []byte(whole+`{"kind":"eff`), 0o600))

@@ -9,10 +9,12 @@ import (
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/provider"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestProvider_RefusesRepeat(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for fault, status := range map[provider.Fault]int{provider.Repeat400: 400, provider.Repeat422: 422, provider.Stored500: 500} {
 		b := setup(t, provider.Config{})
@@ -30,6 +32,7 @@ func TestProvider_RefusesRepeat(t *testing.T) {
 
 func TestProvider_ForgetsKey(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	b := setup(t, provider.Config{})
 
 	testkit.Await(t, "a second invoice under one key", func() bool {

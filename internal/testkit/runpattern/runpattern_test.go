@@ -77,6 +77,7 @@ func TestCheck_InvalidPattern(t *testing.T) {
 // The Makefile starts every test run through scripts/gotest.sh.
 func TestScript(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 	services.SkipPlainSuite(t) // the script installs gotestsum
 
 	script, err := filepath.Abs("../../../scripts/gotest.sh")

@@ -21,6 +21,7 @@ import (
 // "go test" once printed "ok" for a broken claim, because it skipped every test that needs a database.
 func TestRun(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	c := newClone(t, "./shop TestPure TestDatabase Example")
 	const noPostgres = "SEMEL_PG_BIN=/absent"
@@ -58,6 +59,7 @@ func TestRun(t *testing.T) {
 // Go's test cache does not see what TestMain reads. It must not answer for another choice of tests.
 func TestRun_Cache(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	c := newClone(t, "./shop TestPure")
 	output := func(env string) string {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Every write causes a hint. It wakes a resting reader at once, but under steady traffic the
@@ -47,6 +48,7 @@ func TestHint_KeepsBatches(t *testing.T) {
 // Another process owns most shards, so the hint must reach it through the database.
 func TestHint_ReachesOtherProcesses(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	other := listenAs(t, *b.env, b.cfg.Schema)

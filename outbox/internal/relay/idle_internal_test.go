@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // rest polls until the reader is at rest.
@@ -17,6 +19,7 @@ func (b *testBundle) rest(t *testing.T) {
 
 func TestPoll_AtRestIsOneRoundTrip(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	b.rest(t)

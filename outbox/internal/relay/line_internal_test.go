@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // tenant is the listener of a relay whose schema need not exist.
@@ -70,6 +71,7 @@ func (b *testBundle) listeningSessions(t *testing.T) (pids []int32) {
 // The relay that opened the connection stops. The others go on, until the last one closes it.
 func TestLine_IsShared(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	first := b.listen(t)
@@ -92,6 +94,7 @@ func TestLine_IsShared(t *testing.T) {
 
 func TestLine_WakesAllRelaysOfASchema(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	first := b.listen(t)
@@ -110,6 +113,7 @@ func TestLine_WakesAllRelaysOfASchema(t *testing.T) {
 
 func TestLine_Reconnects(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	tenants := []*tenant{b.listen(t), b.listen(t)}
@@ -128,6 +132,7 @@ func TestLine_Reconnects(t *testing.T) {
 // must not join its line, which would never listen to the new primary.
 func TestLine_BelongsToOneServer(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	formerPrimary := *b.env.db.server
@@ -141,6 +146,7 @@ func TestLine_BelongsToOneServer(t *testing.T) {
 // The program's own OnNotification takes all notifications, and pgx then returns nil for each.
 func TestLine_PoolHandlesItsNotifications(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	config := b.db.Pool.Config()

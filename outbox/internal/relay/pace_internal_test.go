@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // After a read reaches the byte limit, the number of requested events drops and
@@ -33,6 +35,7 @@ func TestPace_Limit(t *testing.T) {
 // than a minute.
 func TestPace_SkipDelayIsBounded(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, onlyType := range []bool{true, false} {
 		delayAfter := func(took time.Duration) time.Duration { return (&pace{took: took}).skipDelay(onlyType, time.Second) }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A lease is lost and reacquired, so one batch has confirmations from two
@@ -32,6 +34,7 @@ func TestMark_TwoEpochsOfALease(t *testing.T) {
 // locked. No result is recorded twice.
 func TestRecord_TwoEpochsAndALock(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setup(t)
 	events := b.insertEvents(t, 2)

@@ -150,6 +150,7 @@ func TestTopics_Missing(t *testing.T) {
 // Without -topics the topics are those that each consumer's group has read.
 func TestGroupTopics(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b := setupKafka(t)
 	suffix := "-" + strings.ToLower(rand.Text()[:12])

@@ -4,11 +4,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The next kill is armed only when the backlog is empty.
 func TestBacklog(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tb := setupTables(t)
 	s := newStore(tb.Pool, tb.Schema)

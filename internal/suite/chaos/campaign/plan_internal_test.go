@@ -7,10 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestPlan_SpreadsKillsEvenly(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	for _, kills := range []int{1, 20, 21, 42, 50, 300} {
 		specs := Config{Kills: kills}.withDefaults().plan()
@@ -28,6 +30,7 @@ func TestPlan_SpreadsKillsEvenly(t *testing.T) {
 // Order is checked only where it is guaranteed.
 func TestPlan_Topologies(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	two, ordered := map[wire.Broker]bool{}, map[wire.Broker]bool{}
 	for _, s := range (Config{Kills: 21}).withDefaults().plan() {
@@ -47,6 +50,7 @@ func TestPlan_Topologies(t *testing.T) {
 // active consumer.
 func TestPlan_InboxPoints(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	ahead, n := 0, 0
 	for _, s := range (Config{Kills: 1}).withDefaults().plan() {
@@ -65,6 +69,7 @@ func TestPlan_InboxPoints(t *testing.T) {
 
 func TestSummary_Err(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	passing := Result{spec: spec{broker: wire.Kafka, point: wire.AfterAck, kills: 2}, Kills: 2}
 	require.NoError(t, Summary{[]Result{passing, passing}}.Err())

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // countKills is a scenario that only counts the planned kills.
@@ -21,6 +22,7 @@ func (c *countKills) remaining() string                                     { re
 
 func TestSupervisor(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	tests := []struct {
 		name         string

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
@@ -89,6 +90,7 @@ func sentMessages() []sent {
 
 func TestCount(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	good := func(tb *tables) { tb.effects(a0, b1, a2, a3, none4, none5); tb.dead(poison6, "undecodable", bytesSent) }
 	tests := []struct {
@@ -184,6 +186,7 @@ func TestCount(t *testing.T) {
 // letter is resolved. Letters of other poison are discarded.
 func TestCount_Decisions(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	all := sentMessages()
 	all[a2].message.Type = wire.Broken

@@ -5,10 +5,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestCount_Timers(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	due := time.Now()
 	ts := timers{all: []*timer{{id: "a", notBefore: due}, {id: "cancelled", cancelled: true}}}

@@ -4,10 +4,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestTracker_IdleWhenAllSettled(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, p := newTracker(), &process{}
 	require.True(t, b.idle())
@@ -23,6 +26,7 @@ func TestTracker_IdleWhenAllSettled(t *testing.T) {
 
 func TestTracker_ReturnedNeedsRedelivery(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, p := newTracker(), &process{}
 	n := b.publish()
@@ -39,6 +43,7 @@ func TestTracker_ReturnedNeedsRedelivery(t *testing.T) {
 // A copy held at before-ack is already settled, but must be redelivered.
 func TestTracker_HeldBeforeAckNeedsRedelivery(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, killed, next := newTracker(), &process{}, &process{}
 	held, other := b.publish(), b.publish()
@@ -62,6 +67,7 @@ func TestTracker_HeldBeforeAckNeedsRedelivery(t *testing.T) {
 // A redelivery can be reported before the exit of the killed child.
 func TestTracker_RedeliveredBeforeExitEvent(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, killed, next := newTracker(), &process{}, &process{}
 	n := b.publish()
@@ -80,6 +86,7 @@ func TestTracker_RedeliveredBeforeExitEvent(t *testing.T) {
 // A killed worker's leased messages count as redelivered.
 func TestTracker_LeasedIsRedelivered(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, killed := newTracker(), &process{}
 	b.leased[killed] = 500
@@ -95,6 +102,7 @@ func TestTracker_LeasedIsRedelivered(t *testing.T) {
 // A worker of the inbox may hold a message, with its delivery not yet acknowledged.
 func TestTracker_AckedWhileHeldNeedsNoRedelivery(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, killed := newTracker(), &process{}
 	n := b.publish()
@@ -110,6 +118,7 @@ func TestTracker_AckedWhileHeldNeedsNoRedelivery(t *testing.T) {
 
 func TestTracker_HeldAfterAckNeedsNoRedelivery(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	b, killed := newTracker(), &process{}
 	n := b.publish()
