@@ -102,7 +102,7 @@ THIRD_PARTY  := internal/suite/thirdparty
 
 # with_services runs the rest of its line with the addresses of the test services.
 SERVICES_ENV = ./.services/env
-with_services = set -a && . $(SERVICES_ENV) && SEMEL_SERVICES=required && set +a &&
+with_services = set -a && . $(SERVICES_ENV) && set +a &&
 
 # These functions take a folder of any module. test_in and lint_in compile only the packages
 # in and below it. tidy_in checks the whole module, and downloads all its dependencies.

@@ -105,6 +105,7 @@ where() {
 }
 
 # write_env replaces .services/env atomically, for concurrent readers.
+# SEMEL_SERVICES=required runs the slow tests too, and fails a test that lacks a service.
 # SEMEL_SERVICES_GIVEN lets a test skip if a program is missing on this machine.
 # SEMEL_TEST_SHELF lets tests leave their emptied schemas for later ones.
 write_env() {
@@ -114,6 +115,7 @@ write_env() {
 		printf "%s='%s'\n" "$(variable "$name")" "$value"
 		! named "$name" || external=1
 	done >"$state/env.new"
+	echo SEMEL_SERVICES=required >>"$state/env.new"
 	[ -z "$external" ] || echo SEMEL_SERVICES_GIVEN=1 >>"$state/env.new"
 	named postgres || echo SEMEL_TEST_SHELF=1 >>"$state/env.new"
 	mv "$state/env.new" "$state/env"

@@ -25,7 +25,6 @@ var (
 func TestInstall_ReadmeFromAClone(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
-	services.SkipPlainSuite(t)
 
 	home := t.TempDir()
 	shop := filepath.Join(home, "shop")

@@ -30,7 +30,6 @@ var (
 func TestRunbook(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
-	services.SkipPlainSuite(t)
 
 	if _, err := exec.LookPath("psql"); err != nil {
 		services.Missing(t, "psql is not installed")

@@ -1,9 +1,7 @@
 // Command quick is "make test". It starts PostgreSQL and a Kafka in memory, runs the
-// tests that tests.txt lists, and stops the servers again. It needs only Go.
+// tests that are not marked as slow, and stops the servers again. It needs only Go.
 //
 //	go run ./internal/suite/quick [-pkg './inbox ./dlq'] [-run PATTERN] [-plant NAME] [-cover]
-//
-// It reruns nothing: a listed test has one outcome, however its goroutines are scheduled.
 package main
 
 import (
@@ -17,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/semel-go/semel/internal/testkit/runpattern"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -52,8 +51,7 @@ func run(ctx context.Context, args []string, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	plan, err := choose(listText, packages, *pattern)
-	if err != nil {
+	if _, err := runpattern.TopLevel(*pattern); err != nil {
 		return err
 	}
 	defer services.StopServers()
@@ -66,8 +64,8 @@ func run(ctx context.Context, args []string, stdout io.Writer) error {
 	}
 	defer r.close()
 
-	report := &report{out: stdout, plan: plan}
-	if err := r.runAll(ctx, plan, report); err != nil {
+	report := newReport(stdout, len(packages))
+	if err := r.test(ctx, packages, *pattern, report); err != nil {
 		return err
 	}
 	if *cover {
@@ -75,5 +73,5 @@ func run(ctx context.Context, args []string, stdout io.Writer) error {
 			return err
 		}
 	}
-	return report.conclude()
+	return report.conclude(*pattern)
 }

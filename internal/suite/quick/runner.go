@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,11 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/semel-go/semel/internal/suite/plants/overlay"
-	"github.com/semel-go/semel/internal/testkit/quicklist"
-	"github.com/semel-go/semel/internal/testkit/runpattern"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -60,7 +55,7 @@ func newRunner(ctx context.Context, plant string, cover bool) (*runner, error) {
 	if cover {
 		r.coverDir, flags = dir, append(flags, "-coverpkg="+module+"/...")
 	}
-	// A missing RabbitMQ skips its tests, also in CI. The long sizes belong to "make test-all".
+	// Slow and long tests are skipped, and so are those that lack RabbitMQ, also in CI.
 	r.env = slices.Concat(os.Environ(), []string{
 		"GOFLAGS=" + strings.Join(flags, " "), "CI=false", "SEMEL_SERVICES=", services.AllVariable + "=",
 	})
@@ -69,67 +64,37 @@ func newRunner(ctx context.Context, plant string, cover bool) (*runner, error) {
 
 func (r *runner) close() { _ = os.RemoveAll(r.dir) }
 
-// runAll tests the first package alone. That compiles the dependencies once, which concurrent
-// go commands would each compile for themselves.
-func (r *runner) runAll(ctx context.Context, p plan, report *report) error {
-	test := func(pkg testPackage) error {
-		result := r.test(ctx, pkg, p.pattern)
-		if ctx.Err() != nil {
-			return errInterrupted
-		}
-		report.add(result)
-		return nil
-	}
-	rest := p.packages[1:]
-	if err := test(p.packages[0]); err != nil || len(rest) == 0 {
-		return err
-	}
-	r.compile(ctx, rest)
-
-	var group errgroup.Group
-	group.SetLimit(min(runtime.GOMAXPROCS(0)+1, maxPackages))
-	for _, pkg := range rest {
-		group.Go(func() error { return test(pkg) })
-	}
-	return group.Wait()
-}
-
-// compile fills the build cache. It ignores errors, because "go test" reports them with their package.
-func (r *runner) compile(ctx context.Context, packages []testPackage) {
-	args := []string{"list", "-export"}
-	for _, pkg := range packages {
-		args = append(args, pkg.path)
-	}
-	_ = r.command(ctx, args...).Run()
-}
-
-func (r *runner) test(ctx context.Context, pkg testPackage, pattern string) result {
-	args := []string{
-		"test", pkg.path, "-json", "-count=1", "-vet=off", "-timeout=10m", "-parallel=" + strconv.Itoa(quicklist.Parallel),
-		"-run=" + runpattern.Within(pkg.tests, pattern),
-	}
+// test runs "go test" once, and passes its events to report. It fails if that command does.
+func (r *runner) test(ctx context.Context, packages []string, pattern string, report *report) error {
+	args := slices.Concat([]string{"test"}, packages, []string{
+		"-json", "-count=1", "-vet=off", "-timeout=10m", "-run=" + pattern,
+		"-p=" + strconv.Itoa(min(runtime.GOMAXPROCS(0)+1, maxPackages)), "-parallel=" + strconv.Itoa(services.Parallel),
+	})
 	if r.coverDir != "" { // GOCOVERDIR is for the programs that a test starts
 		args = append(args, "-exec=env GOCOVERDIR="+r.coverDir, "-test.gocoverdir="+r.coverDir)
 	}
-	var events, stderr bytes.Buffer
-	cmd := r.command(ctx, args...)
-	cmd.Stdout, cmd.Stderr = &events, &stderr
-	began := time.Now()
-	err := cmd.Run()
-	res := readEvents(pkg.path, &events)
-	res.took = time.Since(began)
-	if err != nil {
-		res.failed, res.failure = true, res.failure+stderr.String()
-	}
-	return res
-}
-
-func (r *runner) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Env = r.env
+	cmd.Env, cmd.Stderr = r.env, os.Stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // lets go remove its temporary folder
 	cmd.WaitDelay = 5 * time.Second
-	return cmd
+	events, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	failures := report.read(events)
+	exit := cmd.Wait()
+	switch {
+	case ctx.Err() != nil:
+		return errInterrupted
+	case failures != nil:
+		return failures
+	case exit != nil:
+		return fmt.Errorf("go test: %w", exit)
+	}
+	return nil
 }
 
 // printCoverage sums the statements of the shipped packages.
@@ -146,7 +111,7 @@ func (r *runner) printCoverage(ctx context.Context, out io.Writer) error {
 	for line := range strings.Lines(string(profile)) {
 		var block string
 		var statements, runs int
-		if _, err := fmt.Sscan(line, &block, &statements, &runs); err != nil || !quicklist.IsShipped("."+strings.TrimPrefix(block, module)) {
+		if _, err := fmt.Sscan(line, &block, &statements, &runs); err != nil || !isShipped(relative(block)) {
 			continue // the first line names the mode
 		}
 		all += statements

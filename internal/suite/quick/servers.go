@@ -24,11 +24,8 @@ func startServers(ctx context.Context, progress io.Writer) error {
 	if services.IsGiven(services.KafkaVariable) {
 		return nil
 	}
-	address, err := services.StartKafka(progress)
-	if err != nil {
-		return err
-	}
-	return os.Setenv(services.KafkaVariable, address)
+	_, err := services.StartKafka(progress)
+	return err
 }
 
 func pingGiven(ctx context.Context, progress io.Writer) error {

@@ -52,7 +52,6 @@ func NewRabbitMQCluster(tb testing.TB) *Cluster {
 
 func newCluster(tb testing.TB, kind string) *Cluster {
 	tb.Helper()
-	services.SkipPlainSuite(tb)
 	c := &Cluster{kind: kind, dir: tb.TempDir()}
 	if runtime.GOOS != "linux" || c.script(tb, "installed").Run() != nil {
 		services.NotInstalled(tb, "this test starts its own cluster of "+kind+", which is not installed: run 'make services-up' on Linux")

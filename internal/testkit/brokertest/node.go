@@ -49,7 +49,6 @@ func NewRabbitMQNodeWith(tb testing.TB, plugin string) *RabbitMQNode {
 
 func newRabbitMQNode(tb testing.TB, n *RabbitMQNode) *RabbitMQNode {
 	tb.Helper()
-	services.SkipPlainSuite(tb)
 	if _, err := nodeScript(tb, "installed", ""); err != nil || runtime.GOOS != "linux" {
 		services.NotInstalled(tb, "this test starts its own RabbitMQ, which is not installed: run 'make services-up' on Linux without "+services.RabbitMQVariable)
 	}

@@ -53,7 +53,6 @@ type Pair struct {
 // follows the primary. It skips the test where database tests are skipped.
 func StartPair(tb testing.TB, config PairConfig) *Pair {
 	tb.Helper()
-	services.SkipPlainSuite(tb)
 	if _, err := Programs(); err != nil && config.Programs == "" {
 		services.NotInstalled(tb, err.Error())
 	}

@@ -52,7 +52,6 @@ type Server struct {
 // Without the programs the test is skipped, or fails (see [services.NotInstalled]).
 func New(tb testing.TB, settings string) *Server {
 	tb.Helper()
-	services.SkipPlainSuite(tb)
 	bin, err := Programs()
 	if err != nil {
 		services.NotInstalled(tb, err.Error())

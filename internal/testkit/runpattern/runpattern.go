@@ -43,6 +43,22 @@ func CheckNames(pattern string, ran []string) error {
 	return errors.Join(errs...)
 }
 
+// TopLevel returns a function that reports whether "go test" starts a top-level test
+// under a pattern. The empty pattern starts every test.
+func TopLevel(pattern string) (func(test string) bool, error) {
+	var branches []func(string) bool
+	for _, branch := range split(pattern, '|') {
+		if _, err := compile(branch); err != nil {
+			return nil, fmt.Errorf("read -run %q: %w", pattern, err)
+		}
+		starts, _ := compile(split(branch, '/')[0]) // it is a part of the valid branch
+		branches = append(branches, starts)
+	}
+	return func(test string) bool {
+		return slices.ContainsFunc(branches, func(starts func(string) bool) bool { return starts(test) })
+	}, nil
+}
+
 // compile returns a function that reports whether pattern selects a test. As in
 // "go test", a slash separates the patterns for a test and its subtests.
 func compile(pattern string) (func(test string) bool, error) {

@@ -78,7 +78,6 @@ func TestCheck_InvalidPattern(t *testing.T) {
 func TestScript(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
-	services.SkipPlainSuite(t) // the script installs gotestsum
 
 	script, err := filepath.Abs("../../../scripts/gotest.sh")
 	require.NoError(t, err)

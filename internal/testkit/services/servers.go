@@ -38,8 +38,14 @@ func StartPostgres(progress io.Writer) (string, error) {
 }
 
 // StartKafka returns the address of this process's Kafka in memory, and starts it on the first
-// call. It leaves KAFKA_BROKERS unset, so tests that need a real Kafka are still skipped.
-func StartKafka(progress io.Writer) (string, error) { return ownKafka.start(progress) }
+// call. It also sets KAFKA_BROKERS, which child processes inherit.
+func StartKafka(progress io.Writer) (string, error) {
+	address, err := ownKafka.start(progress)
+	if err != nil {
+		return "", err
+	}
+	return address, os.Setenv(KafkaVariable, address)
+}
 
 // StopServers stops the servers of this process, and waits until their data is deleted.
 // Without this call, they stop just after the process.
@@ -72,7 +78,7 @@ func (s *server) start(progress io.Writer) (string, error) {
 }
 
 func (s *server) launch(progress io.Writer) (address string, err error) {
-	root, _, err := locate()
+	root, err := Root()
 	if err != nil {
 		return "", err
 	}
@@ -105,4 +111,18 @@ func (s *server) stop() {
 		_ = s.input.Close()
 		_ = s.cmd.Wait() // Ctrl-C may have ended it already
 	}
+}
+
+// Root returns the top folder of the repository, which must contain the working directory.
+func Root() (string, error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", err
+	}
+	for root := dir; root != filepath.Dir(root); root = filepath.Dir(root) {
+		if _, err := os.Stat(filepath.Join(root, "internal/testkit/services")); err == nil {
+			return root, nil
+		}
+	}
+	return "", fmt.Errorf("%s is outside Semel's repository: run the tests in their package's folder", dir)
 }

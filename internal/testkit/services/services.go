@@ -3,12 +3,11 @@
 // three, and writes these variables to .services/env.
 //
 // Without its variable, PostgreSQL is started for this process when a test first asks
-// for it. A quick test gets a Kafka in memory in the same way. Other tests that lack a
-// broker are skipped, and scripts/gotest.sh lists the reasons after a run. If CI or
+// for it, and so is a Kafka in memory. A test that lacks RabbitMQ or a program is
+// skipped, and scripts/gotest.sh lists the reasons after a run. If CI or
 // SEMEL_SERVICES=required is set, nothing is started and such tests fail.
 //
-// A plain run is "go test" without any of these variables, SEMEL_TEST_ALL or -run. It
-// must have one outcome, so it keeps to the tests of "make test". See [Run].
+// Every test runs by default. [Slow] and [Long] mark the exceptions.
 package services
 
 import (
@@ -48,10 +47,9 @@ const (
 func IsGiven(variable string) bool { return strings.TrimSpace(os.Getenv(variable)) != "" }
 
 // Postgres returns the connection string of the test database. It fails the test if it can
-// get none. It calls [SkipPlainSuite] first.
+// get none.
 func Postgres(tb testing.TB) string {
 	tb.Helper()
-	SkipPlainSuite(tb)
 	address, err := PostgresURL()
 	if err != nil {
 		tb.Fatalf("%v", err)
@@ -70,20 +68,11 @@ func PostgresURL() (string, error) {
 	return StartPostgres(io.Discard)
 }
 
-// SkipPlainSuite skips a test of a suite or a test kit in a plain run. Every kit that
-// starts a server calls it. So a suite without [Run], such as that of the docs, runs only its other tests.
-func SkipPlainSuite(tb testing.TB) {
-	tb.Helper()
-	if isPlain() && requirePackage(tb).isSuite() {
-		tb.Skipf("SKIPPED, PROVES NOTHING: name this test with -run, or use 'make test-suites'")
-	}
-}
-
-// Kafka returns the addresses of the test brokers, after one of them answered. Only the
-// quick tests are known to work on the Kafka in memory, so the others need KAFKA_BROKERS.
+// Kafka returns the addresses of the test brokers, after one of them answered. Without
+// KAFKA_BROKERS, it starts a Kafka in memory.
 func Kafka(tb testing.TB) []string {
 	tb.Helper()
-	if !IsGiven(KafkaVariable) && !required() && requirePackage(tb).isQuick(tb.Name()) {
+	if !IsGiven(KafkaVariable) && !required() {
 		address, err := StartKafka(io.Discard)
 		if err != nil {
 			tb.Fatalf("%v", err)

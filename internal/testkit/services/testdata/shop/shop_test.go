@@ -1,6 +1,7 @@
 package shop_test
 
 import (
+	"flag"
 	"fmt"
 	"net/url"
 	"os"
@@ -10,15 +11,16 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func TestPure(*testing.T) {}
+func TestPure(*testing.T) { fmt.Println("parallel", flag.Lookup("test.parallel").Value) }
 
 func TestDatabase(t *testing.T) { useDatabase(t) }
 
-func TestUnlisted(t *testing.T) { useDatabase(t) }
+func TestSlow(t *testing.T) { services.Slow(t) }
 
-func TestKafka(t *testing.T) { services.Kafka(t) }
+func TestLong(t *testing.T) { services.Long(t) }
 
 func TestKilled(t *testing.T) {
+	services.Slow(t)
 	useDatabase(t)
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 }
