@@ -280,6 +280,13 @@ test-oldest: ## run the tests of SQL on the oldest PostgreSQL
 test-released: services-up ## check that the API, commands, routes and stored data of the releases still work
 	@$(with_services) scripts/released.sh
 
+# The packages that import the kit for old releases. Their tests mostly wait for leases, so all run at once.
+UPGRADES = $(shell GOWORK=off go list -e -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/testkit\/release/ { print $$1 }')
+
+.PHONY: test-upgrades
+test-upgrades: test-setup ## build the releases from the git history, and run their processes beside new ones (RUN=)
+	@$(with_services) scripts/gotest.sh '$(UPGRADES)' -race -count=1 -timeout $(TIMEOUT) -p 5 -parallel $(PARALLEL) -run '$(or $(RUN),^TestUpgrade_)'
+
 .PHONY: lint
 lint: tools ## check style, wording, package layers and go.mod
 	@go test -count=1 ./internal/suite/words

@@ -1,24 +1,19 @@
 package idempotency_test
 
 import (
-	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/idempotency"
-	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/internal/testkit/release"
 )
 
-var treeOfSchema25 = flag.String("schema25", "", "the `folder` with the files of that release, from git archive")
-
-// These are rows for the body "a book". [TestSchema25_SideBySide] shows that release schema25 writes
+// These are rows for the body "a book". [TestUpgrade_RepeatedRequests] shows that release schema25 writes
 // the first and reads the second, which has the fingerprint of [ignoreCase].
 const (
 	rowColumns = `fingerprint, status, response`
@@ -52,13 +47,9 @@ func TestSchema25_Rows(t *testing.T) {
 }
 
 // Processes of release schema25 and of this tree get each other's repeats, with and without Fingerprint.
-func TestSchema25_SideBySide(t *testing.T) {
+func TestUpgrade_RepeatedRequests(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
-	if *treeOfSchema25 == "" {
-		t.Skip("pass -schema25 FOLDER to build and run that release")
-	}
 	old := buildSchema25(t)
 	for _, cfg := range []idempotency.Config{{Fingerprint: ignoreCase}, {}} {
 		b := setup(t)
@@ -88,13 +79,7 @@ func TestSchema25_SideBySide(t *testing.T) {
 // buildSchema25 returns a function that passes a request to a process of that release.
 func buildSchema25(t *testing.T) func(b *testBundle, key, body string) string {
 	t.Helper()
-	source, err := filepath.Abs("../internal/suite/released/testdata/schema25/requests/main.go")
-	require.NoError(t, err)
-	binary := filepath.Join(t.TempDir(), "old")
-	build := exec.CommandContext(t.Context(), "go", "-C", *treeOfSchema25, "build", "-o", binary, source)
-	build.Env = append(os.Environ(), "GOWORK=off")
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	binary := release.Schema25.Build(t, "../internal/suite/released/testdata/schema25/requests/main.go")
 
 	return func(b *testBundle, key, body string) string {
 		process := exec.CommandContext(t.Context(), binary, b.URL, b.Schema, key, body)

@@ -2,12 +2,10 @@ package inbox_test
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/release"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -25,8 +24,6 @@ const (
 	folderOfSchema18 = "../internal/suite/released/testdata/schema18/ids/"
 	rowsOfSchema18   = folderOfSchema18 + "rows.json"
 )
-
-var treeOfSchema18 = flag.String("schema18", "", "the `folder` with the files of that release, from git archive")
 
 // openSchema18 returns a database with the rows that [recordSchema18] has saved.
 func openSchema18(t *testing.T) *testBundle {
@@ -115,13 +112,9 @@ func TestSchema18_RepeatedIDs(t *testing.T) {
 
 // Processes of release schema18 and of this tree get each other's redeliveries.
 // If the file with the rows of release schema18 is missing, the test records it.
-func TestSchema18_SideBySide(t *testing.T) {
+func TestUpgrade_Redeliveries(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
-	if *treeOfSchema18 == "" {
-		t.Skip("pass -schema18 FOLDER to build and run that release")
-	}
 	old := buildSchema18(t)
 	if _, err := os.Stat(rowsOfSchema18); err != nil {
 		recordSchema18(t, old)
@@ -155,13 +148,7 @@ type oldProcess func(b *testBundle, action string, msg *handler.Message) string
 
 func buildSchema18(t *testing.T) oldProcess {
 	t.Helper()
-	source, err := filepath.Abs(folderOfSchema18 + "main.go")
-	require.NoError(t, err)
-	binary := filepath.Join(t.TempDir(), "old")
-	build := exec.CommandContext(t.Context(), "go", "-C", *treeOfSchema18, "build", "-o", binary, source)
-	build.Env = append(os.Environ(), "GOWORK=off")
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	binary := release.Schema18.Build(t, folderOfSchema18+"main.go")
 
 	return func(b *testBundle, action string, msg *handler.Message) string {
 		record, err := json.Marshal(handler.Message{Headers: msg.Headers, Payload: msg.Payload, Origin: msg.Origin})

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/release"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -165,19 +166,19 @@ func TestTimerKey_Removed(t *testing.T) {
 
 // A process of release schema25 copies only the columns that it knows. First it runs alone, then
 // beside a new one. Each timer runs once, not early, and with its key and trace.
-func TestTimerKey_Schema25(t *testing.T) {
+func TestUpgrade_KeyedTimers(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
-	if *treeOfSchema25 == "" {
-		t.Skip("pass -schema25 FOLDER to build and run that release")
-	}
 
-	const each = 100
+	const (
+		each   = 100
+		source = "../internal/suite/systemtest/testdata/timers/main.go"
+	)
+	old, current := release.Schema25.Build(t, source), release.BuildCurrent(t, source)
 	b := setup(t)
 	b.Exec(t, `CREATE TABLE fired (release text, id text, key text, trace text, due timestamptz, at timestamptz DEFAULT clock_timestamp())`)
 	ctx := handler.WithCause(t.Context(), &handler.Cause{Trace: traceHeaders})
-	for round, release := range []struct{ name, tree string }{{"old", *treeOfSchema25}, {"new", ".."}} {
-		command := exec.Command(buildProgram(t, release.tree, "timers"), b.URL, b.Schema, release.name)
+	for round, program := range []struct{ name, path string }{{"old", old}, {"new", current}} {
+		command := exec.Command(program.path, b.URL, b.Schema, program.name)
 		command.Stderr = os.Stderr
 		process, err := child.Start(command)
 		require.NoError(t, err)

@@ -2,13 +2,10 @@ package inbox_test
 
 import (
 	"context"
-	"flag"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -25,17 +22,18 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
+	"github.com/semel-go/semel/internal/testkit/release"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-var treeOfSchema25 = flag.String("schema25", "", "the `folder` with the files of that release, from git archive")
+const replicaSource = "../internal/suite/systemtest/testdata/replica/main.go"
 
 // These tests run processes with default settings, in real time.
 func TestTakeover(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
-	program := buildProgram(t, "..", "replica")
+	program := release.BuildCurrent(t, replicaSource)
 	for name, test := range map[string]func(*fleet, *testing.T){
 		"Kill": (*fleet).testKill, "Freeze": (*fleet).testFreeze, "SlowHandler": (*fleet).testSlowHandler,
 		"ExhaustedPool": (*fleet).testExhaustedPool, "Outage": (*fleet).testOutage, "Poison": (*fleet).testPoison,
@@ -48,17 +46,16 @@ func TestTakeover(t *testing.T) {
 }
 
 // During an upgrade, either release takes over from the other. The killed process decides the wait.
-func TestTakeover_Schema25(t *testing.T) {
+func TestUpgrade_Takeover(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
-	if *treeOfSchema25 == "" {
-		t.Skip("pass -schema25 FOLDER to build and run that release")
-	}
 
-	old, recent := buildProgram(t, *treeOfSchema25, "replica"), buildProgram(t, "..", "replica")
+	schema25, schema28 := release.Schema25.Build(t, replicaSource), release.Schema28.Build(t, replicaSource)
+	current := release.BuildCurrent(t, replicaSource)
 	for name, f := range map[string]*fleet{
-		"OldIsKilled": {owner: old, other: recent, lease: time.Minute},
-		"NewIsKilled": {owner: recent, other: old, lease: 10 * time.Second},
+		"FromSchema25": {owner: schema25, other: current, lease: time.Minute},
+		"ToSchema25":   {owner: current, other: schema25, lease: 10 * time.Second},
+		"FromSchema28": {owner: schema28, other: current, lease: 10 * time.Second},
+		"ToSchema28":   {owner: current, other: schema28, lease: 10 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -209,7 +206,7 @@ func (f *fleet) testPoison(t *testing.T) {
 	require.Len(t, f.sent("plain.a.poison", "attempt"), 3)
 }
 
-// fleet starts the programs of [buildProgram], and records their requests.
+// fleet starts the programs of [replicaSource], and records their requests.
 type fleet struct {
 	*testBundle
 
@@ -229,18 +226,6 @@ type replica struct {
 func (r replica) cutOff() {
 	r.database.Refuse(true)
 	r.database.Cut()
-}
-
-func buildProgram(t *testing.T, tree, name string) string {
-	t.Helper()
-	source, err := filepath.Abs("../internal/suite/systemtest/testdata/" + name + "/main.go")
-	require.NoError(t, err)
-	binary := filepath.Join(t.TempDir(), name)
-	build := exec.CommandContext(t.Context(), "go", "-C", tree, "build", "-o", binary, source)
-	build.Env = append(os.Environ(), "GOWORK=off")
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return binary
 }
 
 // put stores messages whose ids begin with "type.key".

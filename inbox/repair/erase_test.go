@@ -3,7 +3,6 @@ package repair_test
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -23,12 +22,11 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/release"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
-
-var treeOfSchema25 = flag.String("schema25", "", "the `folder` with the files of that release, from git archive")
 
 // A team erased a customer by deleting rows, and the next redelivery doubled a credit.
 // After an erasure, every kind of repeat must find its record.
@@ -39,26 +37,21 @@ func TestErase_KeepsOnce(t *testing.T) {
 }
 
 // The same holds in a process of release schema25, which knows nothing of erasures.
-func TestErase_KeepsOnceInSchema25(t *testing.T) {
+func TestUpgrade_ErasureKeepsOnce(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
-	if *treeOfSchema25 == "" {
-		t.Skip("pass -schema25 FOLDER to build and run that release")
-	}
 
-	source, binary := filepath.Join(t.TempDir(), "main.go"), filepath.Join(t.TempDir(), "old")
+	source := filepath.Join(t.TempDir(), "main.go")
 	program := strings.Replace(string(must(os.ReadFile("erase_shop_test.go"))), "package repair_test", `package main; import "os"`, 1)
 	require.NoError(t, os.WriteFile(source, []byte(program+"func main() { fmt.Print(runShop(os.Args[1], os.Args[2], os.Args[3])) }"), 0o600))
-	run := func(name string, args ...string) string {
-		cmd := exec.CommandContext(t.Context(), name, args...)
-		cmd.Env, cmd.Stderr = append(os.Environ(), "GOWORK=off"), t.Output()
+	old := release.Schema25.Build(t, source)
+
+	requireOnce(t, func(url, schema, step string) string {
+		cmd := exec.CommandContext(t.Context(), old, url, schema, step)
+		cmd.Stderr = t.Output()
 		out, err := cmd.Output()
 		require.NoError(t, err)
 		return string(out)
-	}
-	run("go", "-C", *treeOfSchema25, "build", "-o", binary, source)
-
-	requireOnce(t, func(url, schema, step string) string { return run(binary, url, schema, step) })
+	})
 }
 
 func requireOnce(t *testing.T, run func(url, schema, step string) string) {

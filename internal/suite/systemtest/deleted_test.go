@@ -93,9 +93,8 @@ func TestDeleted_NothingMissed(t *testing.T) {
 }
 
 // A process of release schema25 reads the same table of losses. It must neither pause for the report nor close it.
-func TestSchema25_DeletedRecords(t *testing.T) {
+func TestUpgrade_DeletedRecords(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	old, b := buildSchema25(t), setupDeleted(t, 15)
 	r := b.consume(t)

@@ -184,9 +184,8 @@ func TestLines_DeployOfTheSetting(t *testing.T) {
 
 // During a hold, a partition moves to a process of release schema25, which knows no lines and is not held.
 // With default settings it overtakes nothing.
-func TestLines_BesideSchema25(t *testing.T) {
+func TestUpgrade_Lines(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	binary := buildSchema25(t)
 	for _, ordering := range allOrderings {

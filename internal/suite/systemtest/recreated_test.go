@@ -2,11 +2,9 @@ package systemtest_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -20,11 +18,10 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
+	"github.com/semel-go/semel/internal/testkit/release"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 )
-
-var treeOfSchema25 = flag.String("schema25", "", "the `folder` with the files of that release, from git archive")
 
 // A topic was deleted and made again while a consumer worked on its backlog. Commits of Kafka 3.9
 // have no topic id, so the old offset landed on the new topic, and the next process skipped records.
@@ -122,9 +119,8 @@ func TestRecreated_BeforeAFailover(t *testing.T) {
 
 // During an upgrade, a process of release schema25 leaves the wrong commit. A new one mends it, because the old
 // one has kept the cluster in the rows. Both versions then share the group.
-func TestSchema25_RecreatedTopic(t *testing.T) {
+func TestUpgrade_RecreatedTopic(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	old, b := buildSchema25(t), setupLoss(t)
 	r := b.consume(t)
@@ -189,17 +185,7 @@ func (b *lossBundle) requireAllHandled(t *testing.T, r *running) {
 // buildSchema25 returns the path of a consumer of that release, or skips the test.
 func buildSchema25(t *testing.T) string {
 	t.Helper()
-	if *treeOfSchema25 == "" {
-		t.Skip("pass -schema25 FOLDER to build and run that release")
-	}
-	source, err := filepath.Abs("testdata/schema25/main.go")
-	require.NoError(t, err)
-	binary := filepath.Join(t.TempDir(), "old")
-	build := exec.CommandContext(t.Context(), "go", "-C", *treeOfSchema25, "build", "-o", binary, source)
-	build.Env = append(os.Environ(), "GOWORK=off")
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return binary
+	return release.Schema25.Build(t, "testdata/schema25/main.go")
 }
 
 // startOld runs the result of [buildSchema25]. Its handlers wait for release.

@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,17 +19,20 @@ import (
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
+	"github.com/semel-go/semel/internal/testkit/release"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
+
+const relayPairSource = "testdata/relaypair/main.go"
 
 // One of two replicas is killed. The other takes its shards and partitions.
 func TestRelayPair_Killed(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
-	binary := buildRelayReplica(t, ".")
+	binary := release.BuildCurrent(t, relayPairSource)
 	for _, engine := range []string{"poll", "log"} {
 		t.Run(engine, func(t *testing.T) {
 			t.Parallel()
@@ -41,15 +42,17 @@ func TestRelayPair_Killed(t *testing.T) {
 }
 
 // During an upgrade, either release takes over from the other.
-func TestSchema25_RelayPair(t *testing.T) {
+func TestUpgrade_RelayPair(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
-	if *treeOfSchema25 == "" {
-		t.Skip("pass -schema25 FOLDER to build and run that release")
-	}
-	old, current := buildRelayReplica(t, *treeOfSchema25), buildRelayReplica(t, ".")
-	for name, binaries := range map[string][]string{"OldKilled": {old, current}, "NewKilled": {current, old}} {
+	schema25, schema28 := release.Schema25.Build(t, relayPairSource), release.Schema28.Build(t, relayPairSource)
+	current := release.BuildCurrent(t, relayPairSource)
+	for name, binaries := range map[string][]string{
+		"FromSchema25": {schema25, current},
+		"ToSchema25":   {current, schema25},
+		"FromSchema28": {schema28, current},
+		"ToSchema28":   {current, schema28},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			startRelayPair(t, "poll", binaries...).killFirst(t)
@@ -62,7 +65,7 @@ func TestRelayPair_Frozen(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
-	binary := buildRelayReplica(t, ".")
+	binary := release.BuildCurrent(t, relayPairSource)
 	p := startRelayPair(t, "poll", binary, binary)
 	p.write(t, 50)
 	p.await(t, `SELECT count(*) > 0 FROM outbox WHERE published_at IS NOT NULL AND version > $1`, p.version-50)
@@ -83,7 +86,7 @@ func TestRelayPair_DatabaseUnavailable(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
 
-	binary := buildRelayReplica(t, ".")
+	binary := release.BuildCurrent(t, relayPairSource)
 	p := startRelayPair(t, "poll", binary, binary)
 	const epochs = `SELECT sum(epoch)::int FROM relay_leases`
 	before := p.count(t, epochs)
@@ -113,18 +116,6 @@ type relayPair struct {
 }
 
 const pairAggregates = 16
-
-func buildRelayReplica(t *testing.T, tree string) string {
-	t.Helper()
-	source, err := filepath.Abs("testdata/relaypair/main.go")
-	require.NoError(t, err)
-	binary := filepath.Join(t.TempDir(), "replica")
-	build := exec.CommandContext(t.Context(), "go", "-C", tree, "build", "-o", binary, source)
-	build.Env = append(os.Environ(), "GOWORK=off")
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return binary
-}
 
 // startRelayPair returns when both replicas publish and consume.
 func startRelayPair(t *testing.T, engine string, binaries ...string) *relayPair {

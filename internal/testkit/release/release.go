@@ -1,0 +1,116 @@
+// Package release builds programs against an earlier release of Semel, for the tests that
+// run old processes beside new ones. It takes the release's files from the git history.
+//
+// The name of such a test begins with TestUpgrade_, which is how "make test-upgrades" finds it.
+package release
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
+)
+
+// Commit is the git commit of a release.
+type Commit string
+
+// The releases that tests run, named after their schema version.
+const (
+	Schema18 Commit = "de8d662f3cb89a99f1d3a4cf686a77e43e70c3e2"
+	Schema25 Commit = "fa78e7c0bd4d6cd0320dcce387878063fb1e91d3"
+	Schema28 Commit = "2bb3642abc1bf9e3f1a442f0a2f9b69a03f7ee1c"
+)
+
+const testPrefix = "TestUpgrade_"
+
+// Build compiles the Go file source against the release, and returns the program's path.
+// It is safe for concurrent use.
+//
+// It skips the test unless -run names it, so the other targets do not repeat it. If the
+// history lacks the release, it skips the test too, but fails it in CI.
+func (c Commit) Build(tb testing.TB, source string) string {
+	tb.Helper()
+	if !strings.HasPrefix(tb.Name(), testPrefix) {
+		tb.Fatalf("no target would run this test: begin its name with %s", testPrefix)
+	}
+	if !services.Named() {
+		tb.Skipf("it builds an old release: use -run '^%s$', or 'make test-upgrades'", tb.Name())
+	}
+	root, err := services.Root()
+	require.NoError(tb, err)
+	if err := run(tb.Context(), root, "git", "cat-file", "-e", string(c)+"^{commit}"); err != nil {
+		tb.Log(err)
+		services.Unsuitable(tb, fmt.Sprintf("the git history lacks the release %.8s: use a full clone, or run 'git fetch --unshallow'", c))
+	}
+	tree, err := c.unpack(tb.Context(), root)
+	require.NoError(tb, err)
+	return build(tb, tree, source)
+}
+
+// BuildCurrent compiles the Go file source against the working tree, and returns the program's path.
+func BuildCurrent(tb testing.TB, source string) string {
+	tb.Helper()
+	return build(tb, ".", source)
+}
+
+// unpack returns the folder with the release's files. The folder stays, because Go's
+// build cache only serves packages at the same path.
+func (c Commit) unpack(ctx context.Context, root string) (string, error) {
+	releases := filepath.Join(root, ".services", "releases")
+	tree := filepath.Join(releases, string(c))
+	if exists(tree) {
+		return tree, nil
+	}
+	if err := os.MkdirAll(releases, 0o755); err != nil {
+		return "", err
+	}
+	work, err := os.MkdirTemp(releases, "unpack-")
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = os.RemoveAll(work) }()
+	archive := filepath.Join(work, "tree.tar")
+	if err := run(ctx, root, "git", "archive", "--prefix=tree/", "-o", archive, string(c)); err != nil {
+		return "", err
+	}
+	if err := run(ctx, work, "tar", "-xf", archive); err != nil {
+		return "", err
+	}
+	// The rename fails if another test has unpacked the same release meanwhile.
+	if err := os.Rename(filepath.Join(work, "tree"), tree); err != nil && !exists(tree) {
+		return "", err
+	}
+	return tree, nil
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+func build(tb testing.TB, tree, source string) string {
+	tb.Helper()
+	source, err := filepath.Abs(source)
+	require.NoError(tb, err)
+	binary := filepath.Join(tb.TempDir(), "program")
+	require.NoError(tb, run(tb.Context(), tree, "go", "build", "-o", binary, source))
+	return binary
+}
+
+// run runs a program outside the Go workspace, so that the go.mod of dir decides.
+func run(ctx context.Context, dir, program string, args ...string) error {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "GOWORK=off")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", cmd, err, out)
+	}
+	return nil
+}
