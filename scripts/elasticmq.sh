@@ -3,7 +3,7 @@
 # The command finds the address in SEMEL_TEST_SQS. Without a command, the script only installs.
 # The jars come from Maven, once, into the ignored folder .services.
 #
-#   GOWORK=off scripts/elasticmq.sh go -C transports/sqs test -run TestConformance
+#   scripts/elasticmq.sh go -C transports/sqs test -run TestConformance
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 state=$root/.services/elasticmq
