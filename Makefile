@@ -144,9 +144,10 @@ test-suites: test-setup ## run the system tests and the inbox's model; test the 
 	@$(MAKE) -j$(MODULES) -k test-suites-root test-suites-modules
 
 # The system tests often wait for brokers, so examples and bench run beside them.
+# The skipped tests belong to make test-full and test-seeds.
 .PHONY: test-suites-root test-suites-modules
 test-suites-root:
-	@$(with_services) scripts/gotest.sh '$(SUITES)' $(RACE_FLAGS) -skip '^TestMixed_FreshSeeds$$'
+	@$(with_services) scripts/gotest.sh '$(SUITES)' $(RACE_FLAGS) -skip '^TestMixed(_FreshSeeds)?$$'
 
 # The fresh seeds use all processors for minutes. System tests beside them would time out.
 .PHONY: test-seeds
@@ -166,12 +167,20 @@ test-setup: services-up
 	@scripts/tools.sh gotestsum
 
 # Long tests start servers and processes of their own, so fewer run at once.
-.PHONY: test-all
-test-all: ## run make test-full and test-suites with the long tests, and test every other module
+LONG = SEMEL_TEST_ALL=1 $(MAKE) -k TIMEOUT=$(TIMEOUT_ALL) MODULES=1 PARALLEL=4
+
+.PHONY: test-long
+test-long: ## run make test-full, test-suites and test-sqs with their long tests
 	@scripts/versions.sh fetch 15 17
-	@SEMEL_TEST_ALL=1 $(MAKE) -k test-seeds test-full test-suites test-blobstore test-sdk test-orm test-loops test-peers test-debezium \
-		test-routers test-sqs test-telemetry test-console test-migrators tidy-migrators test-install test-release \
-		TIMEOUT=$(TIMEOUT_ALL) MODULES=1 PARALLEL=4
+	@$(LONG) test-seeds test-full test-suites test-sqs
+
+.PHONY: test-all
+test-all: ## run make test-long, and test every other module
+	@$(LONG) test-long test-upgrades test-integrations test-debezium test-telemetry test-alerts \
+		test-console test-migrators test-install test-release
+
+.PHONY: test-integrations
+test-integrations: test-blobstore test-sdk test-peers test-orm test-routers test-loops ## run the six targets below, which compile other projects' libraries
 
 # Not in make test-suites or make lint: they would download and compile the AWS SDK and gRPC.
 .PHONY: test-blobstore
@@ -217,11 +226,15 @@ test-debezium: services-up ## publish 10,000 events with Debezium, configured fr
 
 # Not in make test-full or make lint: it would download Prometheus and compile two vendors' clients.
 .PHONY: test-telemetry
-test-telemetry: services-up tools ## test and lint the modules for Prometheus and OpenTelemetry, and test the alerts
+test-telemetry: services-up tools ## test and lint the modules for Prometheus and OpenTelemetry
 	@scripts/prometheus.sh
 	@for module in telemetry/prometheus telemetry/otel; do \
 		$(call check_in,$$module) && ($(with_services) $(call test_in,$$module) -parallel 4) || exit; \
 	done
+
+.PHONY: test-alerts
+test-alerts: services-up ## stage incidents, and check their alerts in a real Prometheus
+	@scripts/prometheus.sh
 	@$(with_services) SEMEL_TEST_ALERTS=1 scripts/gotest.sh ./internal/suite/alerts -count=1 -timeout $(TIMEOUT)
 
 # Not in make test-full or make lint: it would download ElasticMQ and compile the AWS SDK. Most of its tests wait.
@@ -238,16 +251,10 @@ test-migrators: services-up tools ## run the printed migrations with goose and g
 	@$(with_services) $(call test_in,$(THIRD_PARTY)/migrators) -parallel 4 -run '$(RUN)'
 	@$(call lint_in,$(THIRD_PARTY)/migrators)
 
-# Not in CI: tidying downloads the module's other libraries, and the test dependencies of all.
-.PHONY: tidy-migrators
-tidy-migrators:
-	@$(call tidy_in,$(THIRD_PARTY))
-
 .PHONY: test-install
 test-install: services-up ## install all public modules outside the checkout, and run the README's programs
 	@$(with_services) scripts/install.sh
 
-# Not in CI: it compiles the command for each platform.
 .PHONY: test-release
 test-release: services-up ## make the next release in a temporary clone, and install it (PLATFORMS=linux/amd64)
 	@$(with_services) PLATFORMS='$(PLATFORMS)' scripts/rehearse.sh

@@ -2,7 +2,7 @@
 # Manages the test services: PostgreSQL, Apache Kafka and RabbitMQ.
 #
 #   scripts/services.sh up      Start missing services, write .services/env.
-#   scripts/services.sh down    Stop the services that up started.
+#   scripts/services.sh down    Stop the services that up started, or only the named ones.
 #   scripts/services.sh env     Print .services/env.
 #   scripts/services.sh status  Print one line for each service.
 #
@@ -123,7 +123,9 @@ write_env() {
 
 down() {
 	local name
-	for name in "${services[@]}"; do
+	[ $# -gt 0 ] || set -- "${services[@]}"
+	for name in "$@"; do
+		[ -n "$(variable "$name")" ] || fail "unknown service $name: use one of ${services[*]}"
 		if alive "$name"; then
 			load_servers
 			"${name}_stop"
@@ -157,7 +159,7 @@ up | down)
 	[ -w "$state" ] || fail "$state belongs to another user: remove it, or work in a checkout of your own"
 	chmod 755 "$state" # the database's user must traverse it
 	lock
-	"$1"
+	"$@"
 	;;
 env)
 	[ -f "$state/env" ] || fail "the services are down: run scripts/services.sh up"

@@ -4,9 +4,9 @@ on:
   push:
     branches: [main]
   pull_request:
-  # New vulnerabilities are reported even while the code does not change.
+  # The nightly run adds the long stages. It also reports new vulnerabilities while the code does not change.
   schedule:
-    - cron: "17 5 * * 1"
+    - cron: "17 2 * * *"
   workflow_dispatch:
 
 permissions:
@@ -17,47 +17,85 @@ concurrency:
   group: ${{ github.workflow }}-${{ github.event.pull_request.number || github.run_id }}
   cancel-in-progress: true
 
+env:
+  # go.mod names the first patch of this version, which lacks later security fixes.
+  GO_VERSION: "1.26"
+  # Ubuntu's AppArmor rules allow the sandbox of the runner's Chrome, but not that of its Chromium.
+  CHROMIUM: google-chrome
+
 jobs:
-  check:
-    name: ${{ matrix.command }}
+  # .ci/run has the only list of the stages.
+  list:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        command:
-          # This script is the only list of the main checks.
-          - .ci/run
-          # These targets need the internet, or do not fit into the script's time limit.
-          - make test-telemetry
-          - make test-orm
-          - make test-routers
-          - make test-loops
-          - make test-console
-          - make vet-macos
-          - make lint-workflows
-          - make vuln
-    env:
-      # Ubuntu's AppArmor rules allow the sandbox of the runner's Chrome, but not that of its Chromium.
-      CHROMIUM: google-chrome
+    timeout-minutes: 5
+    outputs:
+      stages: ${{ steps.list.outputs.stages }}
     steps:
       - uses: actions/checkout@v6
         with:
-          # make test-install needs the history and the tags.
+          persist-credentials: false
+
+      - id: list
+        shell: bash
+        run: |
+          case $GITHUB_EVENT_NAME in
+          push | pull_request) stages=$(.ci/run list gate extra) ;;
+          *) stages=$(.ci/run list all) ;;
+          esac
+          echo "stages=$(jq -Rnc '[inputs]' <<<"$stages")" >>"$GITHUB_OUTPUT"
+
+  stage:
+    name: ${{ matrix.stage }}
+    needs: list
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 60 || 180 }}
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(needs.list.outputs.stages) }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          # The stages upgrades and install need the history and the tags.
           fetch-depth: 0
           persist-credentials: false
 
-      - uses: actions/setup-go@v6
+      - id: go
+        uses: actions/setup-go@v6
         with:
-          # go.mod names the first patch of this version, which lacks later security fixes.
-          go-version: "1.26"
+          go-version: ${{ env.GO_VERSION }}
           check-latest: true
-          # The jobs compile different packages, but would share one cache key.
+          # The stages compile different packages, so each has a cache of its own.
           cache: false
+
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/go-build
+            ~/go/pkg/mod
+            ~/.m2/repository
+          key: ${{ matrix.stage }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('**/go.sum', 'scripts/**') }}
+          restore-keys: ${{ matrix.stage }}-${{ steps.go.outputs.go-version }}-
 
       # The scripts take RabbitMQ 4 and the linters from conda-forge, and install the rest with apt-get and Maven.
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
 
-      - run: ${{ matrix.command }}
+      - run: .ci/run ${{ matrix.stage }}
+
+  # This is no stage, because its result depends on the day and not on the commit.
+  vuln:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ env.GO_VERSION }}
+          check-latest: true
+
+      - run: make vuln
