@@ -21,6 +21,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/aws/smithy-go/middleware"
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Option changes a client.
@@ -121,9 +123,12 @@ type Queue struct {
 	client *awssqs.Client
 }
 
-// NewQueue creates a queue.
+// NewQueue creates a queue. Without the emulator, the test is skipped, or fails (see [services.Missing]).
 func NewQueue(tb testing.TB, spec Spec) *Queue {
 	tb.Helper()
+	if !services.IsGiven("SEMEL_TEST_SQS") {
+		services.Missing(tb, "SEMEL_TEST_SQS is not set: use 'make test-sqs', which starts ElasticMQ")
+	}
 	q, name := &Queue{client: Client()}, rand.Text()
 	attributes := map[string]string{"VisibilityTimeout": strconv.Itoa(spec.Visibility)}
 	if spec.FIFO {
