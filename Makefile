@@ -221,7 +221,7 @@ test-loops: services-up tools ## test and lint the examples for other broker cli
 # Not in make test-suites: it would download and run Debezium.
 .PHONY: test-debezium
 test-debezium: services-up ## publish 10,000 events with Debezium, configured from docs/guides/debezium.md
-	@classpath=$$(scripts/debezium.sh) && $(with_services) SEMEL_TEST_DEBEZIUM="$$classpath" RERUN=0 \
+	@classpath=$$(scripts/debezium.sh) && $(with_services) SEMEL_TEST_DEBEZIUM="$$classpath" \
 		env -C examples ../scripts/gotest.sh ./orders -run '^TestDebezium$$' -count=1 -timeout $(TIMEOUT)
 
 # Not in make test-full or make lint: it would download Prometheus and compile two vendors' clients.
@@ -263,7 +263,7 @@ test-release: services-up ## make the next release in a temporary clone, and ins
 .PHONY: test-console
 test-console: services-up tools ## test the console in Chromium (CONSOLE_FLAGS=-update rewrites the pictures in docs)
 	@scripts/browser.sh
-	@$(with_services) export RERUN=0 && $(call test_in,$(THIRD_PARTY)/browser) -run '$(RUN)' -args $(CONSOLE_FLAGS)
+	@$(with_services) $(call test_in,$(THIRD_PARTY)/browser) -run '$(RUN)' -args $(CONSOLE_FLAGS)
 	@$(call check_in,$(THIRD_PARTY)/browser)
 
 .PHONY: test-budget
@@ -364,7 +364,6 @@ fuzz: ## run each fuzz target for a minute (NAME= FUZZ_FOR=1m)
 # The soak first runs, at full size, the tests that other targets scale down.
 .PHONY: soak
 soak: export SEMEL_TEST_ALL := 1
-soak: export RERUN := 0
 soak: services-up ## run under load and faults for an hour; fail on lost or doubled effects, or on leaks (SOAK_FOR=1h)
 	@$(with_services) SEMEL_TEST_OUTAGE=60s SEMEL_TEST_CHURN=2m scripts/gotest.sh ./internal/suite/systemtest -count=1 -timeout 1h \
 		-run '^Test(Outage|Churn)_'

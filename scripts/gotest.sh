@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
-# Runs "go test" with the given flags on the given packages. A failed test is
-# rerun once, alone, because parallel tests on few cores can time out. ADR 0017
-# lists the failures that count even if the rerun passes.
+# Runs "go test" with the given flags on the given packages. A failed test fails the run.
 #
 #   scripts/gotest.sh "./..." -race -count=1
-#   RERUN=0 scripts/gotest.sh ./inbox -run TestRun_Drain    without the rerun
 #
 # The run also fails if all its tests are skipped, or if an alternative of its -run pattern matches no test.
 # Its last lines say which prerequisites were missing, and for how many tests.
@@ -24,10 +21,6 @@ export GORACE="atexit_sleep_ms=0 ${GORACE:-}"
 GOFLAGS="-ldflags=-w $(go env GOFLAGS)"
 export GOFLAGS
 
-rerun=(--rerun-fails=1 --rerun-fails-max-failures=8 --rerun-fails-run-root-test --rerun-fails-abort-on-data-race
-	--rerun-fails-report "$work/again")
-[ "${RERUN:-1}" != 0 ] || rerun=(--rerun-fails=0)
-
 pattern='' previous=''
 for argument in "$@"; do
 	[ "$previous" != -run ] || pattern=$argument
@@ -37,26 +30,9 @@ done
 
 # "make lint" runs vet.
 status=0
-"$root/bin/gotestsum" --format pkgname-and-test-fails --hide-summary skipped --no-color "${rerun[@]}" \
+"$root/bin/gotestsum" --format pkgname-and-test-fails --hide-summary skipped --no-color \
 	--jsonfile "$work/events" --packages "$packages" -- -vet=off "$@" || status=$?
 [ -z "${SEMEL_TEST_EVENTS:-}" ] || cat "$work/events" >>"$SEMEL_TEST_EVENTS" # for scripts/budget.sh
-
-# failed prints the packages with a "fail" event of a test (-E) or of the whole
-# package (-vE).
-failed() { grep '"Action":"fail"' "$work/events" | grep "$1" '"Test":' | sed -E 's/.*"Package":"([^"]*)".*/\1/' | sort -u; }
-
-check_first_run() {
-	if grep -q 'PROMISE BROKEN' "$work/events"; then
-		echo "a test reported a broken promise, although its rerun passed: see the output above" >&2
-		return 1
-	fi
-	local package
-	for package in $(comm -23 <(failed -vE) <(failed -E)); do
-		echo "$package failed outside its tests: a goroutine leaked or the test binary exited" >&2
-		grep -F "\"Package\":\"$package\"" "$work/events" | grep '"Action":"output"' | grep -v '"Test":' >&2
-		return 1
-	done
-}
 
 check_pattern() {
 	go -C "$root" run ./internal/testkit/runpattern/check "${pattern:-.}" <"$work/events"
@@ -69,6 +45,5 @@ list_skips() {
 }
 
 list_skips
-[ "$status" != 0 ] || { check_first_run && check_pattern; } || status=1
-[ ! -s "$work/again" ] || sed 's/^/FLAKY /' "$work/again"
+[ "$status" != 0 ] || check_pattern || status=1
 exit "$status"

@@ -77,7 +77,6 @@ test_on() {
 	)
 	if DATABASE_URL=$(cat "$state/postgres/url") SEMEL_TEST_POSTGRES_BIN=$(postgres_bin) SEMEL_SERVICES=required SEMEL_TEST_SHELF=1 GOWORK=off \
 		scripts/gotest.sh "${packages[*]}" -count=1 -timeout 20m -parallel 4 -skip "$skip" >"$state/test.out" 2>&1; then
-		grep '^FLAKY' "$state/test.out" || true
 		say "$1" "passed: ${packages[*]#./} ($((SECONDS - began)) s)"
 	else
 		cat "$state/test.out" >&2

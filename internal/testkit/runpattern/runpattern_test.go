@@ -74,6 +74,33 @@ func TestCheck_InvalidPattern(t *testing.T) {
 	}
 }
 
+// rareFailures has a test that fails only in its first run, and one that fails its package from outside.
+const rareFailures = `package shop
+
+import (
+	"os"
+	"testing"
+)
+
+var leaked bool
+
+func TestMain(m *testing.M) {
+	m.Run()
+	if leaked {
+		println("a goroutine has leaked")
+		os.Exit(1)
+	}
+}
+
+func TestLeak(*testing.T) { leaked = true }
+
+func TestRare(t *testing.T) {
+	if os.Mkdir("has-run", 0o700) == nil {
+		t.Fatal("a rare race")
+	}
+}
+`
+
 // The Makefile starts every test run through scripts/gotest.sh.
 func TestScript(t *testing.T) {
 	t.Parallel()
@@ -85,6 +112,7 @@ func TestScript(t *testing.T) {
 	for name, text := range map[string]string{
 		"go.mod":       "module example.com/shop\n\ngo 1.26\n",
 		"skip_test.go": "package shop\n\nimport \"testing\"\n\nfunc TestBank(t *testing.T) { t.Skip(`SKIPPED, PROVES NOTHING: no bank`) }\n",
+		"rare_test.go": rareFailures,
 		"shop_test.go": "package shop\n\nimport \"testing\"\n\nfunc TestOrder(*testing.T) {}\n",
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(module, name), []byte(text), 0o600))
@@ -97,9 +125,15 @@ func TestScript(t *testing.T) {
 		return string(out), err
 	}
 
-	out, err := gotest("-run", "Test.")
+	out, err := gotest("-run", "Test[BO]")
 	require.NoError(t, err, out)
 	require.Contains(t, out, "\nSKIPPED 1, PROVES NOTHING: no bank\n")
+
+	for test, want := range map[string]string{"TestRare": "a rare race", "TestLeak": "a goroutine has leaked"} {
+		out, err = gotest("-run", test)
+		require.Error(t, err, out)
+		require.Contains(t, out, want)
+	}
 
 	for _, flags := range [][]string{{"-run", "TestOrder|TestRefund"}, {"-run=TestRefund"}} {
 		out, err = gotest(flags...)
