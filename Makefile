@@ -134,7 +134,7 @@ test: ## test the shipped packages on an embedded PostgreSQL and Kafka; needs on
 	@exec env CGO_ENABLED=$${CGO_ENABLED:-0} go run ./internal/suite/quick -pkg '$(PKG)' -run '$(RUN)' -plant '$(PLANT)' $(if $(COVER),-cover)
 
 .PHONY: test-full
-test-full: test-setup ## run all short tests of the shipped packages, with -race and real brokers; installs software (PKG= RUN=)
+test-full: test-setup ## run the quick and slow tests of the shipped packages, with -race and real brokers; installs software (PKG= RUN=)
 	@$(with_services) scripts/gotest.sh '$(or $(PKG),$(SHIPPED))' $(RACE_FLAGS) -run '$(RUN)'
 	@$(if $(PKG)$(RUN),,$(with_services) scripts/gotest.sh ./internal/suite/inboxmodel $(RACE_FLAGS) -run '^TestMixed$$')
 	@$(if $(PKG)$(RUN),,$(with_services) $(call test_in,$(EMBEDDED)))

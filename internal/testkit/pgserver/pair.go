@@ -50,7 +50,7 @@ type Pair struct {
 }
 
 // StartPair starts a pair, and removes it when the test ends. It returns once the standby
-// follows the primary. It skips the test where database tests are skipped.
+// follows the primary. Without the programs the test is skipped, or fails, as in [New].
 func StartPair(tb testing.TB, config PairConfig) *Pair {
 	tb.Helper()
 	if _, err := Programs(); err != nil && config.Programs == "" {

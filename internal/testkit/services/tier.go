@@ -33,7 +33,7 @@ func Named() bool {
 
 func flagValue(name string) string { return flag.Lookup(name).Value.String() }
 
-// AllVariable turns the long tests on if it is "1". "make test-all" sets it.
+// AllVariable turns the long tests on if it is "1". "make test-long" sets it.
 const AllVariable = "SEMEL_TEST_ALL"
 
 // All reports whether the long tests run. A test that scales uses it to choose
@@ -44,7 +44,7 @@ func All() bool { return os.Getenv(AllVariable) == "1" }
 func Long(tb testing.TB) {
 	tb.Helper()
 	if !All() {
-		tb.Skip("a long test: run 'make test-all', or set " + AllVariable + "=1")
+		tb.Skip("a long test: run 'make test-long', or set " + AllVariable + "=1")
 	}
 }
 
