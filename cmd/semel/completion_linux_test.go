@@ -52,7 +52,7 @@ func TestCompletion_InShells(t *testing.T) {
 			}
 			cmd := exec.Command(tt.shell, tt.args...)
 			cmd.Dir = dir
-			cmd.Env = []string{"TERM=dumb", "HOME=" + dir, "PATH=" + filepath.Dir(binary) + ":" + os.Getenv("PATH")}
+			cmd.Env = []string{"TERM=dumb", "HOME=" + dir, "PATH=" + filepath.Dir(briefBinary) + ":" + os.Getenv("PATH")}
 			term := startInTerminal(t, cmd, 200)
 
 			// The quotes keep the echo of a typed line from looking like its output.

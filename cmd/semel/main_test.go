@@ -24,17 +24,24 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files instead of comparing with them")
 
-// binary is the path of the program, built once for all tests.
-var binary string
+var (
+	// binary is the path of the program. It has the race detector if the tests have it.
+	binary string
+
+	// briefBinary is the program for [semel] and for completion, which start it very often. The race
+	// detector makes each start several times slower, so only the long tests use it here.
+	briefBinary string
+)
 
 func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "semel")
 	if err != nil {
 		panic(err)
 	}
-	binary = filepath.Join(dir, "semel")
-	if out, err := exec.Command("go", "build", "-race="+raceSetting(), "-ldflags=-s -w", "-buildvcs=false", "-o", binary, ".").CombinedOutput(); err != nil {
-		panic(string(out))
+	binary = build(dir, hasRaceDetector())
+	briefBinary = binary
+	if hasRaceDetector() && !services.All() {
+		briefBinary = build(filepath.Join(dir, "brief"), false)
 	}
 	// Many tests kill the program or expect it to fail, so its exit code would hide a race.
 	races := filepath.Join(dir, "race")
@@ -52,10 +59,19 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// raceSetting returns "true" if the tests were built with -race, so that the program is too.
-func raceSetting() string {
+// build compiles the program into dir, and returns its path.
+func build(dir string, race bool) string {
+	path := filepath.Join(dir, "semel")
+	out, err := exec.Command("go", "build", "-race="+strconv.FormatBool(race), "-ldflags=-s -w", "-buildvcs=false", "-o", path, ".").CombinedOutput()
+	if err != nil {
+		panic(string(out))
+	}
+	return path
+}
+
+func hasRaceDetector() bool {
 	info, _ := debug.ReadBuildInfo()
-	return strconv.FormatBool(slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}))
+	return slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
 // result is the output and exit code of a run.
@@ -89,6 +105,7 @@ func semel(t *testing.T, url string, args ...string) result {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cmd := program(ctx, url, args...)
+	cmd.Path = briefBinary
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
