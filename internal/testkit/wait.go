@@ -27,6 +27,28 @@ func Await(tb testing.TB, what string, reached func() bool) {
 	}
 }
 
+// AwaitCount waits until count returns want. It is [Await] for a backlog, which a busy machine
+// may not finish within any fixed time: it fails the test only after [Timeout] without progress.
+//
+// Progress means that the count is closer to want than ever before, so a count that only
+// goes up and down fails too. If the count may pass want, the caller limits it with min.
+func AwaitCount[N int | int64](tb testing.TB, what string, want N, count func() N) {
+	tb.Helper()
+	distance := func(n N) N { return max(want-n, n-want) }
+	got := count()
+	closest, progressAt := distance(got), time.Now()
+	for ; got != want; got = count() {
+		if distance(got) < closest {
+			closest, progressAt = distance(got), time.Now()
+		}
+		if time.Since(progressAt) >= Timeout {
+			tb.Fatal(fmt.Errorf("not reached: %s: the count is %d, want %d: no progress for %s", what, got, want, Timeout))
+			return
+		}
+		time.Sleep(pollInterval)
+	}
+}
+
 // Poll is [Await] for code without a test, or with a deadline of its own. It
 // returns an error if ctx ends before reached returns true.
 func Poll(ctx context.Context, what string, reached func() bool) error {

@@ -34,3 +34,40 @@ func TestAwait(t *testing.T) {
 		require.ErrorContains(t, f.err, "an empty queue")
 	})
 }
+
+func TestAwaitCount(t *testing.T) {
+	t.Parallel()
+
+	const want, step = 10, testkit.Timeout / 2
+	tests := []struct {
+		name      string
+		counts    []int // one for each step
+		wantSteps int
+		wantErr   string
+	}{
+		{name: "Reached", counts: []int{10}},
+		{name: "RisesSlowly", counts: []int{6, 7, 8, 9, 10}, wantSteps: 4},
+		{name: "FallsSlowly", counts: []int{14, 13, 12, 11, 10}, wantSteps: 4},
+		{name: "Stops", counts: []int{1, 2, 3, 3, 3, 10}, wantSteps: 4, wantErr: "effects: the count is 3, want 10"},
+		{name: "Flaps", counts: []int{1, 2, 1, 2, 1, 10}, wantSteps: 3, wantErr: "no progress"},
+		{name: "Overshoots", counts: []int{9, 11, 12, 10}, wantSteps: 2, wantErr: "the count is 12"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			synctest.Test(t, func(t *testing.T) {
+				f, began := &failure{TB: t}, time.Now()
+
+				testkit.AwaitCount(f, "effects", want, func() int { return tt.counts[time.Since(began)/step] })
+
+				require.Equal(t, tt.wantSteps, int(time.Since(began)/step))
+				if tt.wantErr == "" {
+					require.NoError(t, f.err)
+				} else {
+					require.ErrorContains(t, f.err, tt.wantErr)
+				}
+			})
+		})
+	}
+}
