@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -301,7 +302,7 @@ func TestWork_PoolIsClosed(t *testing.T) {
 		require.NoError(t, <-ended)
 	}
 	works(t, b.Inbox(t, effect, cfg))
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitCount(t, "stored messages", 0, func() int { return b.InboxRows(t) })
 	b.requireEffectsOnce(t, stored)
 	require.Empty(t, b.Letters(t))
 }

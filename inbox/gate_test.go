@@ -138,7 +138,7 @@ func TestGate_Work(t *testing.T) {
 
 	p.Down.Store(false)
 	works(t, in)
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitCount(t, "stored messages", 0, func() int { return b.InboxRows(t) })
 	require.Equal(t, 200, b.Count(t, `SELECT count(*) FROM effects`))
 	b.RequireNothingSpent(t, in)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -108,5 +109,6 @@ func TestReplayAll_Cancelled(t *testing.T) {
 	rest, err := store.ReplayAll(t.Context(), b.Pool, ids, inbox.ReplayAllConfig{Rate: -1})
 	require.NoError(t, err)
 	require.Len(t, rest.Begun, n-len(done.Begun))
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == n && b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitCount(t, "stored messages", 0, func() int { return b.InboxRows(t) })
+	testkit.AwaitCount(t, "effects", n, func() int { return b.Count(t, `SELECT count(*) FROM effects`) })
 }

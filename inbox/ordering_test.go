@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -142,7 +143,7 @@ func TestStrict_ManyBehind(t *testing.T) {
 	works(t, in)
 	works(t, b.Inbox(t, h.handle, inbox.Config{Ordering: inbox.Strict}))
 	fixed.Store(true)
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline+time.Duration(n)*100*time.Millisecond, tick)
+	testkit.AwaitCount(t, "stored messages", 0, func() int { return b.InboxRows(t) })
 	require.Equal(t, want, h.seen(t))
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -515,7 +516,7 @@ func TestQueued_StoredAndStrict(t *testing.T) {
 
 	works(t, in)
 
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitCount(t, "stored messages", 0, func() int { return b.InboxRows(t) })
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM (SELECT FROM effects GROUP BY left(message_id, 1)
 		HAVING string_agg(right(message_id, 1), '' ORDER BY n) = '012') AS ordered`))
 }

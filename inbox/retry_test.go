@@ -215,7 +215,7 @@ func TestRetry_ManyAtOnceSpread(t *testing.T) {
 			in := b.Inbox(t, fail, inbox.Config{QuickAttempts: 1, Retry: schedule})
 			tt.fail(t, b, in)
 			const putOff = `FROM inbox_messages WHERE attempts > 0 AND lease_owner IS NULL`
-			require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) `+putOff) == n }, deadline, tick)
+			testkit.AwaitCount(t, "postponed messages", n, func() int { return b.Count(t, `SELECT count(*) `+putOff) })
 
 			rows, err := b.Pool.Query(t.Context(), `SELECT ready_at - last_failed_at `+putOff)
 			require.NoError(t, err)

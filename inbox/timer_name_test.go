@@ -23,7 +23,7 @@ var nextMonth = inbox.Timer{Name: "renew", After: 30 * day}
 
 func (b *testBundle) awaitCount(t *testing.T, rows string, n int) {
 	t.Helper()
-	testkit.Await(t, fmt.Sprint(n, " rows in ", rows), func() bool { return b.Count(t, `SELECT count(*) FROM `+rows) == n })
+	testkit.AwaitCount(t, "rows in "+rows, n, func() int { return b.Count(t, `SELECT count(*) FROM `+rows) })
 }
 
 func (b *testBundle) loadTimer(t *testing.T, name string) *inbox.Whole {

@@ -180,7 +180,7 @@ func TestTooOld_ManyInARow(t *testing.T) {
 	}
 
 	require.Eventually(t, src.Paused.Load, deadline, tick)
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM dead_letters`) == 100 }, deadline, tick)
+	testkit.AwaitCount(t, "dead letters", 100, func() int { return b.Count(t, `SELECT count(*) FROM dead_letters`) })
 	require.Eventually(t, func() bool { return log.Has("level=ERROR", "intake paused until restart", "TooOldRun") }, deadline, tick)
 	require.Eventually(t, func() bool { return len(b.Events.Kinds(inbox.Paused)) == 1 }, deadline, tick)
 	require.ErrorIs(t, b.Events.Kinds(inbox.Paused)[0].Err, inbox.ErrTooOld)
@@ -212,7 +212,8 @@ func TestTooOld_ManyInARow(t *testing.T) {
 	for n := range all {
 		require.NoError(t, r.Sink.Deliver(t.Context(), again.Delivery(inboxkit.Old(fmt.Sprintf("evt_%d", n), 20*day), nil)))
 	}
-	require.Eventually(t, func() bool { return in.Stats().Processed == all-100 && in.Stats().Duplicates == 100 }, deadline, tick)
+	testkit.AwaitCount(t, "processed messages", all-100, func() int64 { return in.Stats().Processed })
+	testkit.AwaitCount(t, "duplicates", 100, func() int64 { return in.Stats().Duplicates })
 	r.Stop()
 	require.NoError(t, r.Wait(t))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -110,7 +111,7 @@ func TestRelay_LargeBacklog(t *testing.T) {
 	require.Never(t, func() bool { return liveHeap()-before > 40*megabyte }, time.Second, 50*time.Millisecond, "heap growth with a stalled publisher and a 400 MB backlog")
 	p.resume()
 
-	require.Eventually(t, func() bool { return relay.Stats().Kinds["order"].Sent == events }, 3*deadline, tick)
+	testkit.AwaitCount(t, "sent events", events, func() int64 { return relay.Stats().Kinds["order"].Sent })
 	p.requireAll(t, events)
 	require.Positive(t, p.heap)
 	require.Less(t, p.heap-before, 40*megabyte, "heap growth with a 400 MB backlog")
@@ -143,7 +144,7 @@ func TestRelay_LargePayloads(t *testing.T) {
 			require.Never(t, func() bool { return liveHeap()-before > 100*megabyte }, 2*time.Second, 50*time.Millisecond, "heap growth with a 160 MB backlog")
 			p.resume()
 
-			require.Eventually(t, func() bool { return relay.Stats().Kinds["order"].Sent == large*(1+small) }, deadline, tick)
+			testkit.AwaitCount(t, "sent events", large*(1+small), func() int64 { return relay.Stats().Kinds["order"].Sent })
 			p.requireAll(t, large*(1+small))
 			require.Less(t, p.heap-before, 100*megabyte)
 		})

@@ -354,7 +354,7 @@ func TestRelay_KeysUnavailable(t *testing.T) {
 				require.NotContains(t, log.String(), "circuit breaker open", "the broker did not fail")
 
 				ring.set(nil)
-				require.Eventually(t, func() bool { return relay.Stats().Kinds["order"].Sent >= int64(2*n) }, deadline, tick)
+				testkit.AwaitCount(t, "sent events", int64(2*n), func() int64 { return min(relay.Stats().Kinds["order"].Sent, int64(2*n)) })
 				require.Eventually(t, func() bool {
 					return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE published_at IS NULL`) == 0
 				}, deadline, tick)

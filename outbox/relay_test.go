@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -98,17 +99,12 @@ func (b *testBundle) relayOn(t *testing.T, pool *pgxpool.Pool, p handler.Publish
 	return &running{Relay: relay, stop: stop}
 }
 
-// awaitPublished waits until n rows are marked as published. It fails only if their number
-// stands still, because a busy machine cannot publish a long backlog within one deadline.
+// awaitPublished waits until n rows are marked as published.
 func (b *testBundle) awaitPublished(t *testing.T, n int) {
 	t.Helper()
-	for published := 0; published != n; {
-		before := published
-		require.Eventually(t, func() bool {
-			published = query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE published_at IS NOT NULL`)
-			return published != before
-		}, deadline, 10*time.Millisecond, "%d of %d events published", before, n)
-	}
+	testkit.AwaitCount(t, "published events", n, func() int {
+		return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE published_at IS NOT NULL`)
+	})
 }
 
 // requireOrder requires that the versions of each aggregate rise without a gap

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -126,7 +127,7 @@ func TestRelay_SlowTopic(t *testing.T) {
 			cfg.MaxAge = 24 * time.Hour
 			relay := b.relay(t, p, cfg)
 
-			require.Eventually(t, func() bool { return relay.Stats().Kinds["fast"].Sent == 300 }, deadline, 10*time.Millisecond)
+			testkit.AwaitCount(t, "sent events", 300, func() int64 { return relay.Stats().Kinds["fast"].Sent })
 			require.Zero(t, relay.Stats().Kinds["slow"].Sent, "the slow topic has no confirmation yet")
 			close(release)
 			b.awaitPublished(t, 5300)
@@ -173,7 +174,7 @@ func TestRelay_SlowTopicWithALongBacklog(t *testing.T) {
 
 			fast := func(version int) {
 				b.write(t, outbox.Event{AggregateType: "fast", AggregateID: "x", Type: "T", Version: int64(version)})
-				require.Eventually(t, func() bool { return relay.Stats().Kinds["fast"].Sent == int64(version) }, deadline, time.Millisecond)
+				testkit.AwaitCount(t, "sent events", int64(version), func() int64 { return relay.Stats().Kinds["fast"].Sent })
 			}
 			fast(1)
 			require.Zero(t, relay.Stats().Kinds["slow"].Sent)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -36,9 +37,9 @@ func isBad(msg *handler.Message) bool { return strings.HasPrefix(string(msg.Key)
 
 func (b *testBundle) awaitQuarantined(t *testing.T, n int) {
 	t.Helper()
-	require.Eventually(t, func() bool {
-		return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE quarantined_at IS NOT NULL`) == n
-	}, deadline, tick, "%d events in quarantine", n)
+	testkit.AwaitCount(t, "events in quarantine", n, func() int {
+		return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE quarantined_at IS NOT NULL`)
+	})
 }
 
 // So many events fail in a row that it looks like an outage, and one good

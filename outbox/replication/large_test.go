@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -101,18 +102,18 @@ func TestEngine_HugeTransaction(t *testing.T) {
 		INSERT INTO semel.outbox (id, aggregatetype, aggregateid, type, version, payload)
 		SELECT lpad(to_hex(n), 32, '0')::uuid, 'order', $3 || n % 1000, 'OrderPaid', n / 1000 % 2000 + 1, convert_to(repeat('x', 200), 'UTF8')
 		FROM generate_series($1::int, $2::int) AS n`
-	published := func(n int) func() bool {
-		return func() bool { total, _ := p.counts(); return total >= n }
-	}
+	published := func() int { total, _ := p.counts(); return total }
 
 	huge := b.begin(t)
 	_, err = huge.Exec(t.Context(), insert, 0, events-1, "bulk")
 	require.NoError(t, err)
 	b.exec(t, insert, 2*events, 2*events, "single")
-	require.Eventually(t, published(1), deadline, tick)
+	testkit.Await(t, "the single event", func() bool { return published() > 0 })
 	require.NoError(t, huge.Commit(t.Context()))
 	b.exec(t, insert, events, events, "bulk") // a successor
-	require.Eventually(t, published(events+2), 10*deadline, tick)
+	// The first of these events may have to wait until the server has decoded the whole transaction.
+	require.Eventually(t, func() bool { return published() > 1 }, 10*deadline, tick)
+	testkit.AwaitCount(t, "published events", events+2, published)
 
 	total, misplaced := p.counts()
 	require.Equal(t, events+2, total)

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -157,7 +158,12 @@ func TestSource_OffsetsNeverGoBack(t *testing.T) {
 	sink := &shuffler{commitChecker: w}
 	ended := make(chan error)
 	go func() { ended <- source.Run(ctx, sink) }()
-	require.Eventually(t, func() bool { sink.finishOne(); return w.count() == partitions*each }, deadline, time.Millisecond)
+	testkit.AwaitCount(t, "handled records", partitions*each, func() int {
+		for range 10 {
+			sink.finishOne()
+		}
+		return w.count()
+	})
 	cancel()
 	require.NoError(t, <-ended)
 

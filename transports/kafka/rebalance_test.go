@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -230,7 +231,7 @@ func TestSource_Churn(t *testing.T) {
 		one.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == partitions }, "the first source regains all partitions")
 	}
 	const total = partitions * 5 * 2 * each / 10
-	require.Eventually(t, func() bool { note(one.sink); return len(seen) == total }, deadline, tick)
+	testkit.AwaitCount(t, "handled records", total, func() int { note(one.sink); return len(seen) })
 	one.stop(t)
 	for p := range int32(partitions) {
 		require.EqualValues(t, total/partitions, b.committed(t, p))

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
@@ -183,11 +184,14 @@ func (l *ledger) giveBackNext() {
 
 func (l *ledger) await(t *testing.T, n int) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	testkit.AwaitCount(t, "messages done", n, func() int {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		return l.done >= n || len(l.faults) > 0
-	}, 2*waitTimeout, tick, "the messages up to %d are not done", n)
+		if len(l.faults) > 0 {
+			return n
+		}
+		return min(l.done, n)
+	})
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	require.Empty(t, l.faults)

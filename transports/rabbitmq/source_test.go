@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -71,14 +72,14 @@ func TestSource_CrashesWithFullPrefetch(t *testing.T) {
 		l.cut(true)
 	}
 	last := run(t, b.sourceConfig(), transporttest.SinkConfig{})
-	require.Eventually(t, func() bool {
+	testkit.AwaitCount(t, "settled messages", messages, func() int {
 		for last.sink.Out() > 0 {
 			d := last.sink.Next(t)
 			settled[d.Message.ID]++
 			d.Settled()
 		}
-		return len(settled) == messages
-	}, waitTimeout, tick, "messages were lost")
+		return len(settled)
+	})
 	last.stop(t)
 	b.requireEmpty(t)
 }

@@ -61,7 +61,7 @@ func (b *testBundle) invoices(t *testing.T) []string {
 
 func (b *testBundle) awaitInvoices(t *testing.T, n int) {
 	t.Helper()
-	testkit.Await(t, "the invoices", func() bool { return len(b.invoices(t)) >= n })
+	testkit.AwaitCount(t, "the invoices", n, func() int { return min(len(b.invoices(t)), n) })
 }
 
 func (b *testBundle) consumer(t *testing.T, h handler.Func) *inbox.Inbox {

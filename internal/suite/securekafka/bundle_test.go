@@ -163,7 +163,7 @@ func (b *testBundle) count(t *testing.T, condition string) (n int) {
 
 func (b *testBundle) awaitPublished(t *testing.T) {
 	t.Helper()
-	testkit.Await(t, "all events to be published", func() bool { return b.count(t, "published_at IS NULL") == 0 })
+	testkit.AwaitCount(t, "all events to be published", 0, func() int { return b.count(t, "published_at IS NULL") })
 }
 
 // awaitOutage waits until the relay logs an outage with this text. No event may have spent an attempt.

@@ -103,7 +103,7 @@ func TestBlackHole_Recovers(t *testing.T) {
 		h.proxy.BlackHole(false)
 		h.proxy.Resume()
 		h.awaitEffects(t, len(h.sent))
-		testkit.Await(t, "the committed offsets to reach the end", func() bool { return h.topic.left(t) == 0 })
+		testkit.AwaitCount(t, "the committed offsets to reach the end", 0, func() int { return h.topic.left(t) })
 		h.member.finish(t)
 
 		h.requireOneEffectEach(t, ids(h.sent))

@@ -3,7 +3,6 @@ package systemtest_test
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -168,17 +167,7 @@ func (r *running) finish(t *testing.T) {
 // awaitSettled waits until n deliveries were settled.
 func (r *running) awaitSettled(t *testing.T, n int) {
 	t.Helper()
-	awaitCount(t, "deliveries settled", n, func() int { return r.passed().settled })
-}
-
-// awaitCount waits until count reaches n. Each 200 get their own deadline, so a large n
-// needs no faster machine.
-func awaitCount(t *testing.T, what string, n int, count func() int) {
-	t.Helper()
-	for reached := 0; reached < n; reached += 200 {
-		next := min(reached+200, n)
-		testkit.Await(t, fmt.Sprintf("%s: %d of %d", what, next, n), func() bool { return count() >= next })
-	}
+	testkit.AwaitCount(t, "deliveries settled", n, func() int { return min(r.passed().settled, n) })
 }
 
 // consumeRest consumes the remaining messages with a new consumer, and requires
@@ -188,7 +177,7 @@ func (b *testBundle) consumeRest(t *testing.T) {
 	effects := b.count(t)
 	for b.broker.left(t) > 0 {
 		r := b.start(t, childHandler(), inbox.Config{})
-		testkit.Await(t, "nothing left", func() bool { return r.inFlight() == 0 && b.broker.left(t) == 0 })
+		testkit.AwaitCount(t, "messages left", 0, func() int { return r.inFlight() + b.broker.left(t) })
 		r.finish(t)
 	}
 	require.Equal(t, effects, b.count(t))
@@ -219,7 +208,7 @@ func (b *testBundle) effects(t *testing.T) map[string]int {
 // awaitEffects waits until there are at least n effects.
 func (b *testBundle) awaitEffects(t *testing.T, n int) {
 	t.Helper()
-	awaitCount(t, "effects", n, func() int { return b.count(t) })
+	testkit.AwaitCount(t, "effects", n, func() int { return min(b.count(t), n) })
 }
 
 // requireOneEffectEach requires exactly one effect for each name, and no

@@ -101,7 +101,7 @@ func TestChurn_MembersJoinAndLeave(t *testing.T) {
 		sent := append(load.stop(t), ids(blocked)...)
 
 		// Check before shutdown, whose commit would hide a stalled partition.
-		testkit.Await(t, "the committed offsets to reach the end", func() bool { return tp.left(t) == 0 })
+		testkit.AwaitCount(t, "the committed offsets to reach the end", 0, func() int { return tp.left(t) })
 		testkit.Await(t, "no partition to be held", func() bool { return hostSource.Stats().Held == 0 })
 		host.finish(t)
 		b.requireOneEffectEach(t, sent)

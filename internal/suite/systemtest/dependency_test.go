@@ -97,7 +97,7 @@ func TestOutage_DependencyUnavailable(t *testing.T) {
 		require.Less(t, settled, n)
 		if kind == onRabbitMQ { // unstarted messages are requeued for other consumers
 			testkit.Await(t, "the consumer to be cancelled", func() bool { return b.broker.(*queue).consumers(t) == 0 })
-			testkit.Await(t, "unstarted messages to be returned", func() bool { return b.broker.left(t) == n-settled-r.inFlight() })
+			testkit.AwaitCount(t, "unstarted messages to be returned", n-settled, func() int { return b.broker.left(t) + r.inFlight() })
 			require.Less(t, r.inFlight(), 3*workers, "only started messages stay in flight")
 		}
 		left := b.broker.left(t)
@@ -140,9 +140,7 @@ func TestOutage_DependencyUnavailable(t *testing.T) {
 
 		d.down.Store(false)
 		// Count effects, not deliveries: RabbitMQ delivers the kept messages again.
-		for done := settled; done < n; done = b.count(t) { // wait for progress, since a busy machine is slow
-			testkit.Await(t, "more effects", func() bool { return b.count(t) > done })
-		}
+		b.awaitEffects(t, n)
 		r.finish(t)
 		b.requireOneEffectEach(t, ids(sent))
 		require.Zero(t, b.broker.left(t))

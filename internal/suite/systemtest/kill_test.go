@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -26,7 +25,7 @@ func TestKill_Repeatedly(t *testing.T) {
 		for range kills {
 			before := b.count(t)
 			c := b.spawn(t, sourceSpec)
-			testkit.Await(t, "the child to make progress", func() bool { return b.count(t) > before+100 })
+			b.awaitEffects(t, before+101)
 			c.Kill()
 			require.Less(t, b.count(t), total-200, "the child was killed in the middle of its work")
 		}

@@ -135,10 +135,10 @@ func (b *testBundle) storeAndWork(t *testing.T, h handler.Func, cfg inbox.Config
 // awaitRows waits until n rows of the inbox meet a condition.
 func (b *testBundle) awaitRows(t *testing.T, n int, condition string) {
 	t.Helper()
-	testkit.Await(t, fmt.Sprintf("%d rows with %s", n, condition), func() bool {
+	testkit.AwaitCount(t, "rows with "+condition, n, func() int {
 		var found int
 		require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT count(*) FROM inbox_messages WHERE `+condition).Scan(&found))
-		return found == n
+		return found
 	})
 }
 

@@ -133,7 +133,7 @@ func (l *longHandler) requireHeld(t *testing.T) {
 // message took effect once, without a failure.
 func (l *longHandler) requireCleanFinish(t *testing.T, members ...*running) {
 	t.Helper()
-	testkit.Await(t, "the committed offsets to reach the end", func() bool { return l.topic.left(t) == 0 })
+	testkit.AwaitCount(t, "the committed offsets to reach the end", 0, func() int { return l.topic.left(t) })
 	for _, m := range members {
 		m.finish(t)
 		require.Zero(t, m.in.Stats().FailedAttempts)

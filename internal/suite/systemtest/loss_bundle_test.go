@@ -123,7 +123,7 @@ func (b *lossBundle) handleRound(t *testing.T) {
 // awaitEnd waits until the group has committed the end of the topic, and the inbox is empty.
 func (b *lossBundle) awaitEnd(t *testing.T) {
 	t.Helper()
-	testkit.Await(t, "the end of the topic", func() bool { return b.topic.left(t) == 0 })
+	testkit.AwaitCount(t, "the end of the topic", 0, func() int { return b.topic.left(t) })
 	b.await(t, `NOT EXISTS (SELECT FROM inbox_messages)`)
 }
 

@@ -62,7 +62,7 @@ func TestPlainJSON_Kafka(t *testing.T) {
 
 	b.runReadmeConsumer(t, kafka.NewSource(kafka.SourceConfig{Group: topic.Group, Topics: []string{topic.Name}}, kgo.SeedBrokers(topic.Brokers...)))
 
-	testkit.Await(t, "all settled", func() bool { return b.scanInt(t, `SELECT count(*) FROM processed_messages`) == plainMessages })
+	testkit.AwaitCount(t, "all settled", plainMessages, func() int { return b.scanInt(t, `SELECT count(*) FROM processed_messages`) })
 	require.Equal(t, plainMessages, b.scanInt(t, `SELECT count(*) FROM paid`))
 	require.Equal(t, plainMessages, b.scanInt(t, `SELECT count(DISTINCT id) FROM paid`))
 	require.Empty(t, b.allLetters(t))
@@ -113,7 +113,7 @@ func TestPlainJSON_RabbitMQ(t *testing.T) {
 
 	b.runReadmeConsumer(t, rabbitmq.NewSource(rabbitmq.SourceConfig{URL: services.RabbitMQ(t), Queue: queue.Name}))
 
-	testkit.Await(t, "all dead", func() bool { return b.scanInt(t, `SELECT count(*) FROM dead_letters`) == plainMessages })
+	testkit.AwaitCount(t, "all dead", plainMessages, func() int { return b.scanInt(t, `SELECT count(*) FROM dead_letters`) })
 	require.Zero(t, b.scanInt(t, `SELECT count(*) FROM paid`))
 	require.Regexp(t, `^.*set the property message_id, the header message-id or Config\.ID$`, b.allLetters(t)[0].Errors[0])
 }

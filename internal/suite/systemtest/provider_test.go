@@ -108,10 +108,10 @@ func (b *invoicing) work(t *testing.T, client *provider.Client, o func(invoice p
 		stop()
 		require.NoError(t, <-done)
 	}()
-	testkit.Await(t, "an empty inbox", func() bool {
+	testkit.AwaitCount(t, "stored messages", 0, func() int {
 		var n int
 		require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT count(*) FROM inbox_messages`).Scan(&n))
-		return n == 0
+		return n
 	})
 }
 

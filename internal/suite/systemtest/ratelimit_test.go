@@ -208,7 +208,7 @@ func TestRateLimit_TwoProcesses(t *testing.T) {
 			_, err = b.inbox(t, b.Pool, effect, inbox.Config{}).StoreAll(t.Context(), sent)
 
 			require.NoError(t, err)
-			testkit.Await(t, "an outcome for each message", func() bool { return b.count(t)+len(b.letters(t)) >= len(sent) })
+			testkit.AwaitCount(t, "an outcome for each message", len(sent), func() int { return min(b.count(t)+len(b.letters(t)), len(sent)) })
 			for _, r := range replicas {
 				r.Finish(t)
 				logged, _ := r.ReadLine()
@@ -249,7 +249,7 @@ func TestRateLimit_KilledDuringHold(t *testing.T) {
 		UPDATE inbox_messages SET ready_at = ready_at - interval '1 hour'`) // the leases expire
 	require.NoError(t, err)
 	child.Spawn(t, replicaEnv+"="+string(config))
-	testkit.Await(t, "an outcome for each message", func() bool { return b.count(t)+len(b.letters(t)) >= len(sent) })
+	testkit.AwaitCount(t, "an outcome for each message", len(sent), func() int { return min(b.count(t)+len(b.letters(t)), len(sent)) })
 	require.Empty(t, b.letters(t))
 	b.requireOneEffectEach(t, ids(sent))
 	require.ElementsMatch(t, ids(sent), p.accepted())

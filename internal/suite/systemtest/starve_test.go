@@ -75,7 +75,7 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 			})
 			r := b.run(t, in, kafka.NewSource(kafka.SourceConfig{Group: good.Group, Topics: topics, Logger: slog.New(slog.DiscardHandler)},
 				kgo.SeedBrokers(good.Brokers...)))
-			awaitCount(t, "the failing messages to be stored", failing, func() int { return b.waiting(t) })
+			testkit.AwaitCount(t, "the failing messages to be stored", failing, func() int { return min(b.waiting(t), failing) })
 
 			for _, msg := range all[failing+healthy:] {
 				outcome, err := in.Store(t.Context(), msg)
@@ -84,13 +84,13 @@ func TestStarve_OneTopicOrKeyAmongMany(t *testing.T) {
 			}
 			before := failures.Load()
 			send(t, good, all[failing:failing+healthy]...)
-			awaitCount(t, "the healthy messages to be handled", healthy+stored, func() int { return b.count(t) })
+			testkit.AwaitCount(t, "the healthy messages to be handled", healthy+stored, func() int { return min(b.count(t), healthy+stored) })
 			testkit.Await(t, "the failing messages to be retried", func() bool { return failures.Load() > before })
 			b.requireOneEffectEach(t, ids(all[failing:]))
 			require.Equal(t, failing, b.waiting(t), "all failing messages remain stored")
 
 			fixed.Store(true)
-			awaitCount(t, "all are handled", failing, func() int { return failing - b.waiting(t) })
+			testkit.AwaitCount(t, "waiting messages", 0, func() int { return b.waiting(t) })
 			r.finish(t)
 			b.requireOneEffectEach(t, ids(all))
 			require.Empty(t, b.letters(t))

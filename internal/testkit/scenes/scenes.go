@@ -141,7 +141,7 @@ func OneBlockingKey(t *testing.T, db *pgtest.DB) {
 		msg.Key = []byte(BlockingKey)
 	}
 	Deliver(t, in, msgs...)
-	testkit.Await(t, "129 parked messages", func() bool { return count(t, db, `SELECT count(parked_at) FROM inbox_messages`) == 129 })
+	testkit.AwaitCount(t, "129 parked messages", 129, func() int { return count(t, db, `SELECT count(parked_at) FROM inbox_messages`) })
 	exec(t, db, `UPDATE inbox_messages SET parked_at = parked_at - CASE key WHEN $1::bytea THEN interval '10 min' ELSE interval '1 h' END`, []byte(BlockingKey))
 }
 

@@ -109,11 +109,13 @@ func (b *testBundle) count(t *testing.T, rows string) (n int) {
 	return n
 }
 
-// await polls slowly, because each look at a queue is expensive for the emulator.
+// pollDelay is long, because each look at a queue is expensive for the emulator.
+const pollDelay = 100 * time.Millisecond
+
 func await(t *testing.T, what string, reached func() bool) {
 	t.Helper()
 	testkit.Await(t, what, func() bool {
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(pollDelay)
 		return reached()
 	})
 }
@@ -125,8 +127,14 @@ func (b *testBundle) isDrained(t *testing.T) bool {
 // awaitDrained waits in two steps, so that a failure says where a message is stuck.
 func (b *testBundle) awaitDrained(t *testing.T) {
 	t.Helper()
-	await(t, "an empty queue", func() bool { return b.queue.Len(t) == 0 })
-	await(t, "an empty inbox", func() bool { return b.isDrained(t) })
+	testkit.AwaitCount(t, "messages in the queue", 0, func() int {
+		time.Sleep(pollDelay)
+		return b.queue.Len(t)
+	})
+	testkit.AwaitCount(t, "messages in the queue or the inbox", 0, func() int {
+		time.Sleep(pollDelay)
+		return b.queue.Len(t) + b.count(t, "inbox_messages")
+	})
 }
 
 // requirePromise waits for all messages. Each must have one effect, in order on a FIFO queue.
