@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -260,7 +261,7 @@ func TestCrashMarks_ReplayFindsItsIDAlone(t *testing.T) {
 	}}))
 
 	require.Eventually(t, func() bool { return calls.Load() > 0 }, deadline, tick)
-	require.Never(t, func() bool { return calls.Load() > 1 }, 300*time.Millisecond, tick)
+	testkit.Never(t, "a second call", 300*time.Millisecond, func() bool { return calls.Load() > 1 })
 
 	release()
 	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == 2 }, deadline, tick)

@@ -189,7 +189,7 @@ func TestGate_DatabaseAlsoUnavailable(t *testing.T) {
 					p.Down.Store(false)
 				} else {
 					p.Down.Store(false)
-					require.Never(t, func() bool { return !in.Stats().Paused }, 200*time.Millisecond, tick)
+					testkit.Never(t, "the end of the pause", 200*time.Millisecond, func() bool { return !in.Stats().Paused })
 					proxy.Refuse(false)
 				}
 				require.NoError(t, queue.Wait(t.Context()))

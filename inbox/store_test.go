@@ -18,6 +18,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 )
@@ -442,7 +443,7 @@ func TestRoom_MaxStored(t *testing.T) {
 			}
 			require.Eventually(t, func() bool { return in.Stats().FailedAttempts == tt.failing }, deadline, tick)
 			fixed.Store(true)
-			require.Never(t, func() bool { return in.Stats().FailedAttempts > tt.failing || b.InboxRows(t) > most }, 100*time.Millisecond, 10*time.Millisecond)
+			testkit.Never(t, "a further attempt or stored message", 100*time.Millisecond, func() bool { return in.Stats().FailedAttempts > tt.failing || b.InboxRows(t) > most })
 
 			b.age(t, time.Hour)
 			require.NoError(t, q.Wait(t.Context()))

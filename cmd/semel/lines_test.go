@@ -107,7 +107,7 @@ func TestLines_Actions(t *testing.T) {
 			mustRun(t, db, "consumer", "pause", "shipping", "-why", "test", "-yes")
 			testkit.Await(t, "the pause", func() bool { return len(in.Stats().PausedBy) > 0 && in.Stats().Running == 0 })
 			provider.RetryAfter.Store(0)
-			require.Never(t, func() bool { return in.Stats().Processed > 3 }, 4*time.Second, tick)
+			testkit.Never(t, "a fourth processed message", 4*time.Second, func() bool { return in.Stats().Processed > 3 })
 			require.Equal(t, 12, linesOf(t, db)[0].Messages)
 
 			mustRun(t, db, "inbox", "remove", "-consumer", "shipping", "evt-1", "-yes")

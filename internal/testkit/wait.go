@@ -49,6 +49,19 @@ func AwaitCount[N int | int64](tb testing.TB, what string, want N, count func() 
 	}
 }
 
+// Never fails the test if happened returns true within d. A slow machine cannot cause a failure.
+//
+// Unlike require.Never, it calls happened on the test's goroutine. So a slow
+// query in happened cannot overlap the next step of the test, or its cleanup.
+func Never(tb testing.TB, what string, d time.Duration, happened func() bool) {
+	tb.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), d)
+	defer cancel()
+	if Poll(ctx, what, happened) == nil {
+		tb.Fatal(fmt.Errorf("must not happen: %s", what))
+	}
+}
+
 // Poll is [Await] for code without a test, or with a deadline of its own. It
 // returns an error if ctx ends before reached returns true.
 func Poll(ctx context.Context, what string, reached func() bool) error {

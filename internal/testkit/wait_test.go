@@ -71,3 +71,17 @@ func TestAwaitCount(t *testing.T) {
 		})
 	}
 }
+
+func TestNever(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		f, began := &failure{TB: t}, time.Now()
+		isLate := func() bool { return time.Since(began) > 3*time.Second }
+		testkit.Never(f, "a copy", 2*time.Second, isLate)
+		require.NoError(t, f.err)
+
+		testkit.Never(f, "a copy", 2*time.Second, isLate)
+		require.ErrorContains(t, f.err, "a copy")
+	})
+}

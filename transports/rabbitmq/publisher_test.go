@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -298,7 +299,7 @@ func TestPublisher_Window(t *testing.T) {
 	go func() { results <- p.Publish(context.WithoutCancel(t.Context()), msgs) }()
 
 	require.Eventually(t, func() bool { return b.ready(t) == 1+window }, waitTimeout, tick)
-	require.Never(t, func() bool { return b.ready(t) > 1+window }, 100*time.Millisecond, tick, "unconfirmed messages exceed the window")
+	testkit.Never(t, "more unconfirmed messages than the window", 100*time.Millisecond, func() bool { return b.ready(t) > 1+window })
 	l.each(func(w *testConn) { w.blockReads(false) })
 
 	for _, err := range <-results {
