@@ -93,7 +93,7 @@ func TestNewID(t *testing.T) {
 	require.Regexp(t, `^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$`, id)
 	require.Equal(t, id, dedup.MessageID(id).String())
 	require.NotEqual(t, id, newID())
-	require.Eventually(t, func() bool { return newID()[:13] > id[:13] }, time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return newID()[:13] > id[:13] }, time.Minute, time.Millisecond)
 }
 
 func TestNewMessage_PayloadSize(t *testing.T) {

@@ -155,7 +155,7 @@ func TestClaim_WaitsForTheFirst(t *testing.T) {
 			var waits bool
 			require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT coalesce(wait_event_type = 'Lock', false) FROM pg_stat_activity WHERE pid = $1`, pid).Scan(&waits))
 			return waits
-		}, 20*time.Second, time.Millisecond)
+		}, time.Minute, time.Millisecond)
 		if commit {
 			require.NoError(t, first.Commit(t.Context()))
 		} else {

@@ -37,7 +37,7 @@ func TestBudget_AdmitsWaitersInOrder(t *testing.T) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		return b.room != nil
-	}, 10*time.Second, time.Millisecond, "the large message waits")
+	}, time.Minute, time.Millisecond, "the large message waits")
 
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -9,7 +9,7 @@ import (
 )
 
 // leakTimeout is how long goroutines may take to end after the last test.
-const leakTimeout = 20 * time.Second
+const leakTimeout = Timeout
 
 // VerifyTestMain is [goleak.VerifyTestMain] for a busy machine. That function waits only half
 // a second, which a connection that is still closing can exceed. It runs the tests with [services.Run].

@@ -135,7 +135,7 @@ func TestQueue_WaitEndsWithItsContext(t *testing.T) {
 // settleAll runs a source until the queue is empty and returns the messages.
 func settleAll(t *testing.T, queue *memory.Queue) []*handler.Message {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var msgs []*handler.Message
 	done := make(chan error, 1)

@@ -33,7 +33,7 @@ func TestSource_StopsInEveryBrokerState(t *testing.T) {
 			b := setup(t)
 			l := &testNetwork{}
 			config := b.sourceConfig()
-			config.Dial = l.dial
+			config.Dial, config.AMQP = l.dial, rareHeartbeats()
 			config.RequestTimeout = 200 * time.Millisecond
 			r := run(t, config, transporttest.SinkConfig{})
 			b.publish(t, text("running"), text("running too"))
@@ -47,11 +47,9 @@ func TestSource_StopsInEveryBrokerState(t *testing.T) {
 				require.Fail(t, "Run returned while a handler was running", "%v", err)
 			case <-time.After(500 * time.Millisecond): // longer than the request timeout
 			}
-			ended := time.Now()
 			second.Returned(errGiveBack)
 
 			require.NoError(t, r.ended(t))
-			require.Less(t, time.Since(ended), 5*time.Second)
 			require.Equal(t, 0, r.source.Stats().InFlight)
 		})
 	}

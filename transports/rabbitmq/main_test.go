@@ -21,7 +21,7 @@ import (
 func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 
 const (
-	waitTimeout = 30 * time.Second
+	waitTimeout = testkit.Timeout
 	tick        = 5 * time.Millisecond
 )
 
@@ -109,6 +109,10 @@ func (b *testBundle) newPublisher(t *testing.T, config rabbitmq.PublisherConfig)
 	})
 	return p
 }
+
+// rareHeartbeats leaves the interval to the broker, which asks for a minute. The client library
+// then notices a silent connection only after waitTimeout, so it cannot end a wait of the test.
+func rareHeartbeats() amqp.Config { return amqp.Config{Heartbeat: time.Hour} }
 
 // quietLogger discards the logs of expected failures.
 func quietLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }

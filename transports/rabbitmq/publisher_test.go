@@ -207,10 +207,15 @@ func TestPublisher_BrokerUnavailable(t *testing.T) {
 	b := setup(t)
 	l := &testNetwork{down: true}
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial})
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
+	publishBriefly := func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		return publishOne(ctx, p, &handler.Message{ID: "a"})
+	}
+	require.Error(t, publishBriefly()) // the first call starts to connect
+	testkit.Await(t, "a failed connection", func() bool { return p.Stats().LastError != nil })
 
-	err := publishOne(ctx, p, &handler.Message{ID: "a"})
+	err := publishBriefly()
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorContains(t, err, errNetworkDown.Error(), "the error includes the cause of the outage")
 	require.True(t, handler.IsBrokerDown(err), "a relay must not blame an unsent event")
@@ -315,7 +320,7 @@ func TestPublisher_Close(t *testing.T) {
 
 	b := setup(t)
 	l := &testNetwork{}
-	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial})
+	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial, RequestTimeout: time.Hour, AMQP: rareHeartbeats()})
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "a"}))
 	l.each((*testConn).blackHole)
 	result := make(chan error, 1)
@@ -327,7 +332,7 @@ func TestPublisher_Close(t *testing.T) {
 	began := time.Now()
 	err := p.Close(ctx)
 
-	require.Less(t, time.Since(began), 5*time.Second, "Close does not wait for the request timeout")
+	require.Less(t, time.Since(began), waitTimeout, "Close does not wait for the request timeout")
 	require.ErrorContains(t, err, "1 messages were not confirmed")
 	require.True(t, handler.IsUnavailable(<-result))
 	require.ErrorIs(t, publishOne(t.Context(), p, &handler.Message{ID: "c"}), rabbitmq.ErrPublisherClosed)

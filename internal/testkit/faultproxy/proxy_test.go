@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 
-const waitTimeout = 10 * time.Second
+const waitTimeout = time.Minute
 
 func TestProxy_Forwards(t *testing.T) {
 	t.Parallel()

@@ -168,7 +168,8 @@ func (r *Recorder) Kinds(kind inbox.EventKind) []inbox.Event {
 	return found
 }
 
-// The timeout and polling interval for awaiting a state.
+// The timeout and polling interval for awaiting a state. Deadline stays below the inbox's default
+// timeouts of 30 seconds, so that their expiry cannot end a wait. For a backlog, use testkit.AwaitCount.
 const (
 	Deadline = 20 * time.Second
 	Tick     = 5 * time.Millisecond

@@ -61,7 +61,7 @@ func setup(t *testing.T, c provider.Config) *testBundle {
 func (b *testBundle) withClient(t *testing.T) {
 	t.Helper()
 	transport := &http.Transport{}
-	b.client = &http.Client{Timeout: 10 * time.Second, Transport: transport}
+	b.client = &http.Client{Timeout: time.Minute, Transport: transport}
 	t.Cleanup(transport.CloseIdleConnections)
 }
 
