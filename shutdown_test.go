@@ -280,7 +280,7 @@ func TestShutdown_CancelsWorkThatHangs(t *testing.T) {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	b.cfg.ShutdownTimeout = time.Second
+	b.cfg.ShutdownTimeout = testkit.ShortTimeout
 	consumer, relay := &b.cfg.Consumers[0], &b.cfg.Relays[0]
 	consumer.Config.HandlerTimeout, consumer.Config.DrainTimeout = time.Hour, time.Hour
 	consumer.Handler = func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {

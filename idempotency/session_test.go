@@ -77,7 +77,7 @@ func TestStuck_FreesItsConnection(t *testing.T) {
 	b := setup(t)
 	b.exec(t, `CREATE TABLE stock ()`)
 	pool := b.NewPool(t, 4)
-	keys := b.keysOn(t, pool, idempotency.Config{Timeout: 2 * time.Second})
+	keys := b.keysOn(t, pool, idempotency.Config{Timeout: testkit.ShortTimeout})
 	consume := b.join(t, pool, keys)
 	var apis control.APIs
 	t.Cleanup(start(t, func(ctx context.Context) error { return keys.Run(control.WithAPIs(ctx, &apis)) }))

@@ -16,6 +16,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -245,7 +246,7 @@ func TestBatch_AbandonedHandler(t *testing.T) {
 			<-release
 		}
 		return h(context.WithoutCancel(ctx), tx, msg)
-	}, inbox.Config{MaxBatch: 10, HandlerTimeout: 500 * time.Millisecond, WatchdogGrace: 10 * time.Millisecond})
+	}, inbox.Config{MaxBatch: 10, HandlerTimeout: testkit.ShortTimeout, WatchdogGrace: 10 * time.Millisecond})
 
 	processAll(t, in, distinctKeys(3)...)
 
@@ -324,7 +325,7 @@ func TestBatch_HandlerDoesNotReturn(t *testing.T) {
 					return nil
 				}
 				return effect(ctx, tx, msg)
-			}, inbox.Config{MaxBatch: 10, HandlerTimeout: 500 * time.Millisecond, WatchdogGrace: 200 * time.Millisecond, Observer: inbox.ObserverFunc(func(_ context.Context, e inbox.Event) {
+			}, inbox.Config{MaxBatch: 10, HandlerTimeout: testkit.ShortTimeout, WatchdogGrace: 200 * time.Millisecond, Observer: inbox.ObserverFunc(func(_ context.Context, e inbox.Event) {
 				if e.Kind == inbox.Stuck {
 					record(&stuck, e.Message.ID)
 				}
@@ -384,7 +385,7 @@ func TestBatch_HandlerTimeoutBoundsTheBatch(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	const each, messages = 100 * time.Millisecond, 7 // below the general limit of a second
+	const each, messages = testkit.ShortTimeout / 6, 7
 	in := setup(t).Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {
 		time.Sleep(each)
 		return nil

@@ -16,6 +16,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -115,7 +116,7 @@ func childMain(ctx context.Context) error {
 			once.Do(func() { step("running") }) // the parent stops this process here
 			return err
 		}
-		cfg := inbox.Config{Schema: schemaName, HandlerTimeout: 500 * time.Millisecond, WatchdogGrace: 500 * time.Millisecond}
+		cfg := inbox.Config{Schema: schemaName, HandlerTimeout: testkit.ShortTimeout, WatchdogGrace: 500 * time.Millisecond}
 		return processAsChild(ctx, pool, h, cfg, 1, step)
 	case childVersions:
 		step("ready")

@@ -264,7 +264,8 @@ func TestDependency_TrialEndsBadly(t *testing.T) {
 				p.Down.Store(false)
 				release := make(chan struct{})
 				var trials atomic.Int64
-				cfg := inbox.Config{Workers: 3, HandlerTimeout: 300 * time.Millisecond, WatchdogGrace: 100 * time.Millisecond, QuickAttempts: 5}
+				// On a busy machine, healthy handlers time out too. They must not run out of attempts.
+				cfg := inbox.Config{Workers: 3, HandlerTimeout: 300 * time.Millisecond, WatchdogGrace: 100 * time.Millisecond, QuickAttempts: 50}
 				if gate {
 					cfg.Gates = []*breaker.Breaker{p.Breaker}
 				}

@@ -73,7 +73,7 @@ func TestRun_DrainCancelsAndAbandons(t *testing.T) {
 		}
 		cause <- context.Cause(ctx)
 		return ctx.Err()
-	}, inbox.Config{DrainTimeout: 20 * time.Millisecond, WatchdogGrace: 20 * time.Millisecond})
+	}, inbox.Config{DrainTimeout: 20 * time.Millisecond, WatchdogGrace: testkit.ShortTimeout})
 	src := newScripted()
 	r := start(t, in, src)
 	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("polite"), nil)))
@@ -189,7 +189,7 @@ func TestRun_DrainWhilePaused(t *testing.T) {
 
 	b := setup(t)
 	proxy, pool := b.through(t, "")
-	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{StatementTimeout: 2 * time.Second})
+	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{StatementTimeout: testkit.ShortTimeout})
 	src := &inboxkit.Pausing{Scripted: newScripted()}
 	r := inboxkit.StartSource(t, in, src, src.Scripted)
 	proxy.Refuse(true)

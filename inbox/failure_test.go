@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -59,7 +60,7 @@ func TestFailure_EachAttemptHasAFreshContext(t *testing.T) {
 			return ctx.Err()
 		}
 		return effect(ctx, tx, msg)
-	}, inbox.Config{HandlerTimeout: 500 * time.Millisecond})
+	}, inbox.Config{HandlerTimeout: testkit.ShortTimeout})
 
 	outcome, err := in.Process(t.Context(), message("evt_1"))
 

@@ -210,7 +210,7 @@ func TestGate_Process(t *testing.T) {
 	services.Slow(t)
 
 	b := setup(t)
-	p := inboxkit.NewProvider(breaker.Config{OpenFor: 300 * time.Millisecond})
+	p := inboxkit.NewProvider(breaker.Config{OpenFor: testkit.ShortTimeout, OpenMax: testkit.ShortTimeout})
 	in := b.Inbox(t, p.Handle, p.Gated())
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)

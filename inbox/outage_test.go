@@ -149,11 +149,11 @@ func TestFault_ProcessDuringOutage(t *testing.T) {
 
 			b := setup(t)
 			proxy, pool := b.through(t, "")
-			in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{StatementTimeout: 2 * time.Second, LockTimeout: 200 * time.Millisecond})
+			in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{StatementTimeout: testkit.ShortTimeout, LockTimeout: 200 * time.Millisecond})
 			_, err := in.Process(t.Context(), message("evt_0"))
 			require.NoError(t, err)
 
-			ctx, cancel := context.WithTimeout(t.Context(), deadline)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
 			if kind == "Refused" {
 				proxy.Refuse(true)
@@ -267,7 +267,7 @@ func TestProbe_LockedTable(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			in := b.Inbox(t, effect, inbox.Config{StatementTimeout: 2 * time.Second, LockTimeout: 50 * time.Millisecond, Ordering: inbox.Strict})
+			in := b.Inbox(t, effect, inbox.Config{StatementTimeout: testkit.ShortTimeout, LockTimeout: 50 * time.Millisecond, Ordering: inbox.Strict})
 			requireOutcome(t, in, message("evt_0"), handler.Processed)
 			migration, err := b.Pool.Begin(t.Context())
 			require.NoError(t, err)
@@ -276,7 +276,7 @@ func TestProbe_LockedTable(t *testing.T) {
 			require.NoError(t, err)
 			runWith(t, in, msg)
 
-			require.Eventually(t, func() bool { return in.Stats().Paused }, deadline, tick)
+			testkit.Await(t, "the pause", func() bool { return in.Stats().Paused })
 			require.NoError(t, migration.Rollback(t.Context()))
 
 			require.Eventually(t, func() bool { return len(b.Events.Kinds(inbox.Settled)) == 2 }, deadline, tick)

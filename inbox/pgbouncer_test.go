@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -79,7 +80,7 @@ func TestPgBouncer_Inbox(t *testing.T) {
 			b := setup(t)
 			pool := inboxkit.PoolThrough(t, b.pgBouncerFor(t, mode), "&pool_max_conns=8&default_query_exec_mode="+mode)
 			h := &inboxkit.Blocking{Release: make(chan struct{})}
-			in := b.InboxOn(t, pool, "shipping", h.Handle, inbox.Config{Workers: 1, Lease: 3 * time.Second, DrainTimeout: time.Minute})
+			in := b.InboxOn(t, pool, "shipping", h.Handle, inbox.Config{Workers: 1, Lease: 6 * time.Second, DrainTimeout: time.Minute})
 			msgs := []*handler.Message{message("evt_1"), message("evt_2"), message("evt_3")}
 			for _, want := range []handler.Outcome{handler.Stored, handler.Duplicate} {
 				outcomes, err := in.StoreAll(t.Context(), msgs)
@@ -88,8 +89,8 @@ func TestPgBouncer_Inbox(t *testing.T) {
 			}
 			stop := works(t, in)
 
-			const later = `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL AND ready_at > stored_at + interval '7 seconds'`
-			require.Eventually(t, func() bool { return b.Count(t, later) == 2 }, deadline, tick, "the leases of waiting messages are renewed")
+			const later = `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL AND ready_at > stored_at + interval '13 seconds'`
+			testkit.Await(t, "renewed leases of the waiting messages", func() bool { return b.Count(t, later) == 2 })
 			taken := 0
 			for _, e := range b.Events.Kinds(inbox.Taken) {
 				taken += e.Messages

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -17,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -218,7 +218,7 @@ func TestReplay_DuringOutage(t *testing.T) {
 			b := setup(t)
 			proxy, pool := b.through(t, "")
 			var r inboxkit.Refusing
-			in := b.InboxOn(t, pool, "shipping", r.Handle, inbox.Config{StatementTimeout: 2 * time.Second})
+			in := b.InboxOn(t, pool, "shipping", r.Handle, inbox.Config{StatementTimeout: testkit.ShortTimeout})
 			_, err := in.Process(t.Context(), message("evt_1"))
 			require.NoError(t, err)
 			id := b.Letters(t)[0].ID
@@ -230,7 +230,7 @@ func TestReplay_DuringOutage(t *testing.T) {
 				proxy.Resume()
 				proxy.Cut()
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), deadline)
+			ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer cancel()
 			_, err = in.Replay(ctx, id)
 			require.ErrorIs(t, err, inbox.ErrOutage)

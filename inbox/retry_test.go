@@ -462,7 +462,7 @@ func TestRetry_RecordedLate(t *testing.T) {
 	in := b.Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {
 		<-fails
 		return handler.RetryAfter(time.Hour, errors.New("come back later"))
-	}, inbox.Config{Ordering: inbox.Strict, Retry: retries, StatementTimeout: 300 * time.Millisecond})
+	}, inbox.Config{Ordering: inbox.Strict, Retry: retries, StatementTimeout: testkit.ShortTimeout})
 	_, err := b.Inbox(t, effect, inbox.Config{Ordering: inbox.Strict}).Store(t.Context(), keyed("evt_1", "k"))
 	require.NoError(t, err)
 	works(t, in)
@@ -479,7 +479,7 @@ func TestRetry_RecordedLate(t *testing.T) {
 	}
 	var first int
 	require.Eventually(t, func() bool { first = waits(); return first != 0 }, deadline, tick)
-	require.Eventually(t, func() bool { second := waits(); return second != first }, deadline, tick) // the first statement timed out
+	testkit.Await(t, "the timeout of the first statement", func() bool { return waits() != first })
 	require.NoError(t, tx.Rollback(t.Context()))
 
 	require.Eventually(t, func() bool {

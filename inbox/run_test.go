@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
@@ -227,7 +228,7 @@ func TestRun_ReturnsInOrder(t *testing.T) {
 
 			b := setup(t)
 			proxy, pool := b.through(t, "")
-			in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{StatementTimeout: 2 * time.Second})
+			in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{StatementTimeout: testkit.ShortTimeout})
 			src := newScripted()
 			r := start(t, in, src)
 			proxy.Refuse(true)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -89,7 +90,7 @@ func TestFailure_StuckHandler(t *testing.T) {
 			return effect(context.WithoutCancel(ctx), tx, msg)
 		}
 		return effect(ctx, tx, msg)
-	}, inbox.Config{Workers: 1, HandlerTimeout: 500 * time.Millisecond, WatchdogGrace: 20 * time.Millisecond})
+	}, inbox.Config{Workers: 1, HandlerTimeout: testkit.ShortTimeout, WatchdogGrace: 20 * time.Millisecond})
 
 	outcome, err := in.Process(t.Context(), message("evt_1"))
 

@@ -409,7 +409,7 @@ func TestShortcut_FailedRead(t *testing.T) {
 
 	b, msgs, log := setup(t), distinctKeys(20), &testkit.Log{}
 	processAll(t, b.Inbox(t, effect, inbox.Config{MaxBatch: 100, Workers: 1}), msgs...)
-	cfg := inbox.Config{MaxBatch: 1, Workers: 4, StatementTimeout: 2 * time.Second, LockTimeout: deadline, Logger: log.Logger(slog.LevelDebug)}
+	cfg := inbox.Config{MaxBatch: 1, Workers: 4, StatementTimeout: testkit.ShortTimeout, LockTimeout: deadline, Logger: log.Logger(slog.LevelDebug)}
 	in := expectingDuplicates(b.Inbox(t, effect, cfg))
 	require.NoError(t, in.Ready(t.Context()))
 	lock := b.begin(t)

@@ -78,7 +78,6 @@ func TestRelay_ClockSkew(t *testing.T) {
 			require.InDelta(t, time.Hour, off.Abs(), float64(time.Minute), "the database's clock is off")
 			p := &recorder{ordered: true}
 			cfg := brief()
-			cfg.Lease = 5 * time.Second
 			dying, other := b.relayOn(t, dyingPool, p, cfg), b.relayOn(t, pool, p, cfg)
 			b.awaitLeases(t, 32, 32)
 			aggregates, each := 20, services.Size(2, 10)

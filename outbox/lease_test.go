@@ -23,7 +23,7 @@ import (
 // brief returns a config with short leases.
 func brief() outbox.RelayConfig {
 	cfg := quick()
-	cfg.Lease, cfg.AttemptTimeout = 2*time.Second, 200*time.Millisecond
+	cfg.Lease, cfg.AttemptTimeout = testkit.ShortTimeout, 200*time.Millisecond
 	return cfg
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -166,7 +167,7 @@ func TestRoundTrip_HangingHost(t *testing.T) {
 			if at == "Connect" {
 				url = strings.Replace(url, "http:", "https:", 1) // the handshake hangs
 			}
-			b := setupURL(t, url, httpbreaker.Config{RequestTimeout: time.Second})
+			b := setupURL(t, url, httpbreaker.Config{RequestTimeout: testkit.ShortTimeout, ConnectTimeout: testkit.Timeout})
 			for range 3 {
 				err := b.post(t)
 				require.ErrorContains(t, err, "no complete response within the timeout")
@@ -185,7 +186,7 @@ func TestRoundTrip_ConnectTimeout(t *testing.T) {
 	services.Slow(t)
 
 	url := listen(t, func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) })
-	b := setupURL(t, strings.Replace(url, "http:", "https:", 1), httpbreaker.Config{ConnectTimeout: 2 * time.Second, RequestTimeout: -1})
+	b := setupURL(t, strings.Replace(url, "http:", "https:", 1), httpbreaker.Config{ConnectTimeout: testkit.ShortTimeout, RequestTimeout: -1})
 	err := b.post(t)
 	require.ErrorContains(t, err, "handshake timeout")
 	require.True(t, isNotSent(err))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -35,7 +36,7 @@ func TestTrial_BodyIsNeverClosed(t *testing.T) {
 				return
 			}
 		}
-	}, httpbreaker.Config{Breaker: soon, RequestTimeout: 2 * time.Second})
+	}, httpbreaker.Config{Breaker: soon, RequestTimeout: testkit.ShortTimeout})
 	for range 3 {
 		require.Error(t, b.post(t))
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -225,7 +226,7 @@ func TestCalls_FromUnknownToProcessed(t *testing.T) {
 						return nil, errors.New("connection reset")
 					}
 					return []byte("7"), nil
-				}, calls.Options{KeyTTL: -1, Timeout: 2 * time.Second})
+				}, calls.Options{KeyTTL: -1, Timeout: testkit.ShortTimeout})
 				return err
 			}
 			in, err := inbox.New(s.db.Pool, "billing", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -256,7 +257,7 @@ func TestRelay_HTTP_Hangs(t *testing.T) {
 		panic(http.ErrAbortHandler)
 	})
 	writeEach(t, db, 3, "hangs")
-	p := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, "-http", e.URL, "-http-timeout", "2s")
+	p := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, "-http", e.URL, "-http-timeout", testkit.ShortTimeout.String())
 	require.Eventually(t, func() bool { return strings.Contains(errorOf(t, db, "hangs"), ": no complete response in ") }, deadline, 10*time.Millisecond, p.stderr)
 
 	writeEach(t, db, 10, "a", "b")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -159,7 +160,7 @@ func TestDo_Timeout(t *testing.T) {
 		return nil, ctx.Err()
 	}
 
-	_, err := b.doWith(t, slow, calls.Options{Timeout: 2 * time.Second})
+	_, err := b.doWith(t, slow, calls.Options{Timeout: testkit.ShortTimeout})
 
 	require.ErrorIs(t, err, calls.ErrTimeout)
 	require.ErrorIs(t, err, context.DeadlineExceeded)

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -217,7 +218,7 @@ func TestFunc_Abandoned(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 	b := setup(t)
-	b.config.HandlerTimeout, b.config.WatchdogGrace = 500*time.Millisecond, 100*time.Millisecond
+	b.config.HandlerTimeout, b.config.WatchdogGrace = testkit.ShortTimeout, 100*time.Millisecond
 
 	var stuck sync.WaitGroup
 	stuck.Add(1)

@@ -10,6 +10,10 @@ import (
 // Timeout is how long [Await] waits. It is long because other tests keep the machine busy.
 const Timeout = time.Minute
 
+// ShortTimeout is for a timeout of the product that a test lets expire, and that a healthy step
+// of the same test must beat. On a busy machine, such a step can stall for a second or two.
+const ShortTimeout = 5 * time.Second
+
 const pollInterval = 10 * time.Millisecond
 
 // Await waits until reached returns true, and fails the test after [Timeout].

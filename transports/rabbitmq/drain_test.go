@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -34,7 +35,7 @@ func TestSource_StopsInEveryBrokerState(t *testing.T) {
 			l := &testNetwork{}
 			config := b.sourceConfig()
 			config.Dial, config.AMQP = l.dial, rareHeartbeats()
-			config.RequestTimeout = 200 * time.Millisecond
+			config.RequestTimeout = testkit.ShortTimeout
 			r := run(t, config, transporttest.SinkConfig{})
 			b.publish(t, text("running"), text("running too"))
 			first, second := r.next(t, "running"), r.next(t, "running too")
@@ -45,7 +46,7 @@ func TestSource_StopsInEveryBrokerState(t *testing.T) {
 			select {
 			case err := <-r.result:
 				require.Fail(t, "Run returned while a handler was running", "%v", err)
-			case <-time.After(500 * time.Millisecond): // longer than the request timeout
+			case <-time.After(config.RequestTimeout + time.Second):
 			}
 			second.Returned(errGiveBack)
 

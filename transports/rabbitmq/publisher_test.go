@@ -141,7 +141,7 @@ func TestPublisher_NoConfirm(t *testing.T) {
 
 	b := setup(t)
 	l := &testNetwork{}
-	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial, RequestTimeout: time.Second})
+	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial, RequestTimeout: testkit.ShortTimeout})
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "a"}))
 	l.each((*testConn).blackHole)
 
@@ -149,7 +149,7 @@ func TestPublisher_NoConfirm(t *testing.T) {
 
 	require.True(t, handler.IsUnavailable(err), "%v", err)
 	if last := p.Stats().LastError; last != nil { // nil: it has connected again already
-		require.ErrorContains(t, last, "none of 1 within 1s")
+		require.ErrorContains(t, last, "none of 1 within "+testkit.ShortTimeout.String())
 	}
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "b"}), "the publisher recovers")
 	require.Equal(t, 2, l.dialled())
@@ -161,14 +161,15 @@ func TestPublisher_Blocked(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
+	const beyondTimeout = testkit.ShortTimeout * 3 / 2
 	b := setup(t)
 	l := &testNetwork{}
-	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial, RequestTimeout: time.Second})
+	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial, RequestTimeout: testkit.ShortTimeout})
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "a"}))
 	l.each(func(w *testConn) { w.inject(10, 60, append([]byte{10}, "low on mem"...)) })
 	require.Eventually(t, func() bool { return p.Stats().State == rabbitmq.Blocked }, waitTimeout, tick)
 
-	ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond) // longer than the request timeout
+	ctx, cancel := context.WithTimeout(t.Context(), beyondTimeout)
 	defer cancel()
 	err := publishOne(ctx, p, &handler.Message{ID: "b"})
 	require.ErrorIs(t, err, context.DeadlineExceeded)
@@ -193,7 +194,7 @@ func TestPublisher_Blocked(t *testing.T) {
 	select {
 	case err := <-result:
 		require.Fail(t, "the publisher did not wait", "%v", err)
-	case <-time.After(1500 * time.Millisecond):
+	case <-time.After(beyondTimeout):
 	}
 	l.each(func(w *testConn) { w.blockReads(false) })
 	require.NoError(t, <-result)

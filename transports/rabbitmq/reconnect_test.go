@@ -3,12 +3,12 @@ package rabbitmq_test
 import (
 	"context"
 	"testing"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -186,7 +186,7 @@ func TestSource_AnswerBlocks(t *testing.T) {
 	l := &testNetwork{}
 	config := b.sourceConfig()
 	config.Dial = l.dial
-	config.RequestTimeout = time.Second
+	config.RequestTimeout = testkit.ShortTimeout
 	r := run(t, config, transporttest.SinkConfig{})
 	b.publish(t, text("a"))
 	d := r.next(t, "a")

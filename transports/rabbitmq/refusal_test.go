@@ -12,6 +12,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -133,7 +134,7 @@ func TestSource_RequestTimeout(t *testing.T) {
 	b := setup(t)
 	l := &testNetwork{}
 	config := b.sourceConfig()
-	config.RequestTimeout = 500 * time.Millisecond
+	config.RequestTimeout = testkit.ShortTimeout
 	config.Dial = l.dial
 	first := true
 	config.Declare = func(ch *amqp.Channel) error {
@@ -147,7 +148,7 @@ func TestSource_RequestTimeout(t *testing.T) {
 	r := run(t, config, transporttest.SinkConfig{})
 
 	r.await(t, rabbitmq.Consuming)
-	require.ErrorContains(t, r.source.Stats().LastError, "declare the consumer's topology: no answer within 500ms")
+	require.ErrorContains(t, r.source.Stats().LastError, "declare the consumer's topology: no answer within "+config.RequestTimeout.String())
 	r.stop(t)
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -189,8 +190,8 @@ func TestBody_HTTP2(t *testing.T) {
 
 	p := providers()[0]
 	preset := p.preset(p.secrets[0])
-	const readTimeout = 100 * time.Millisecond
-	b := setup(t, preset, webhook.Config{ReadTimeout: readTimeout})
+	const readTimeout = testkit.ShortTimeout
+	b := setup(t, preset, webhook.Config{ReadTimeout: readTimeout, Timeout: testTimeout})
 	server := httptest.NewUnstartedServer(b)
 	server.EnableHTTP2 = true
 	server.StartTLS()
@@ -216,7 +217,7 @@ func TestBody_HTTP2(t *testing.T) {
 	silent, _ := io.Pipe()
 	require.Equal(t, http.StatusRequestTimeout, post(io.MultiReader(strings.NewReader("{"), silent), silent))
 	b.store.fail = func(context.Context) error {
-		passes := time.NewTimer(2 * readTimeout) // outlast the read deadline
+		passes := time.NewTimer(readTimeout + time.Second) // outlast the read deadline
 		<-passes.C
 		return nil
 	}
@@ -234,11 +235,11 @@ func TestBody_DeadlineEnds(t *testing.T) {
 
 	p := providers()[0]
 	preset := p.preset(p.secrets[0])
-	const readTimeout = 100 * time.Millisecond
-	b := setup(t, preset, webhook.Config{ReadTimeout: readTimeout})
+	const readTimeout = testkit.ShortTimeout
+	b := setup(t, preset, webhook.Config{ReadTimeout: readTimeout, Timeout: testTimeout})
 	var hungUp atomic.Bool
 	b.store.fail = func(context.Context) error {
-		passes := time.NewTimer(2 * readTimeout) // outlast the read deadline
+		passes := time.NewTimer(readTimeout + time.Second) // outlast the read deadline
 		<-passes.C
 		return nil
 	}

@@ -20,7 +20,7 @@ import (
 // Any input either takes effect or becomes an unchanged dead letter. No message
 // is lost, loops, or causes a panic.
 //
-// It runs alone: under -race and beside other tests, decoding 10 MB can outlast the handler's time limit.
+// It runs alone: under -race and beside other tests, decoding 10 MB can outlast a wait of the test.
 func TestInput_ThroughBrokers(t *testing.T) {
 	services.Slow(t)
 	unit := services.Size(64<<10, 1<<20)
@@ -81,7 +81,7 @@ func TestInput_ThroughBrokers(t *testing.T) {
 		send(t, b.broker, sent...)
 		seen := &headerRecorder{next: routes(), headers: map[string]handler.Headers{}}
 
-		r := b.start(t, seen.handle, inbox.Config{MaxPayload: maxPayload, BadID: inbox.BadIDRequire})
+		r := b.start(t, seen.handle, inbox.Config{MaxPayload: maxPayload, BadID: inbox.BadIDRequire, HandlerTimeout: 5 * waitTimeout})
 		r.awaitSettled(t, len(tests))
 		r.finish(t)
 

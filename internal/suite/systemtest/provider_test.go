@@ -38,7 +38,7 @@ func providerMain() int {
 const (
 	callTimeout = 300 * time.Millisecond
 	callLate    = 600 * time.Millisecond
-	callGrace   = 2 * time.Second
+	callGrace   = testkit.ShortTimeout
 
 	// createInvoice is the step of the call.
 	createInvoice = "create-invoice"
