@@ -155,9 +155,10 @@ func TestRelay_StoppedWhileItTakesLeases(t *testing.T) {
 	services.Slow(t)
 
 	b := setup(t)
+	b.exec(t, `CREATE SEQUENCE semel.starts`)
 	b.exec(t, `CREATE SEQUENCE semel.ends`)
 	b.exec(t, `CREATE FUNCTION semel.slowly() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
-			IF EXISTS (SELECT FROM taken WHERE owner IS NOT NULL) THEN PERFORM pg_sleep(1), nextval('ends'); END IF;
+			IF EXISTS (SELECT FROM taken WHERE owner IS NOT NULL) THEN PERFORM nextval('starts'), pg_sleep(1), nextval('ends'); END IF;
 			RETURN NULL;
 		END $$`)
 	b.exec(t, `CREATE TRIGGER slowly AFTER UPDATE ON semel.relay_leases REFERENCING NEW TABLE AS taken FOR EACH STATEMENT EXECUTE FUNCTION semel.slowly()`)
@@ -165,7 +166,7 @@ func TestRelay_StoppedWhileItTakesLeases(t *testing.T) {
 		return query[int](t, b, `SELECT count(*)::int FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND application_name = $1`, b.Schema)
 	}
 	relay := b.relay(t, &recorder{}, outbox.RelayConfig{})
-	require.Eventually(t, func() bool { return taking() == 1 }, deadline, tick)
+	testkit.Await(t, "the start of the statement", func() bool { return query[bool](t, b, `SELECT is_called FROM semel.starts`) })
 	relay.stop()
 	require.Zero(t, taking())
 	require.True(t, query[bool](t, b, `SELECT is_called FROM semel.ends`), "the statement was not cancelled")

@@ -63,7 +63,7 @@ func TestPayments_BrokenVersionGuard(t *testing.T) {
 func TestPayments_ReportsDuplicates(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
-	for range 3 {
+	for range 10 {
 		p := programtest.Start(t, program.Build(t, "no-claim"))
 
 		output, status := p.End(t)

@@ -161,10 +161,13 @@ func TestRedrive(t *testing.T) {
 			b.replica(t, b.Pool, sqs.NewSource(client, config), effect)
 			await(t, "the queue's dead letter", func() bool { return b.queue.DeadLetters.Len(t) == 1 })
 
+			await(t, "the first outcome", func() bool { return b.count(t, "effects")+b.count(t, "dead_letters") > 0 })
 			redriven.Store(true)
 			dead := b.queue.DeadLetters.Receive(t)[0]
 			b.queue.Send(t, *dead.Body, sqstest.Texts(dead.MessageAttributes))
 			b.awaitDrained(t)
+			// The queue is also empty if the message has expired twice while a slow replica still holds it.
+			await(t, "the outcomes", func() bool { return b.count(t, "effects") >= tt.effects && b.count(t, "dead_letters") >= tt.letters })
 
 			require.Equal(t, tt.effects, b.count(t, "effects"))
 			require.Equal(t, tt.letters, b.count(t, "dead_letters"))
