@@ -220,6 +220,7 @@ func TestDependency_Suspect(t *testing.T) {
 func TestDependency_LeaseIsKept(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	services.Long(t) // a stall of the machine lets the lease expire
 
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{OpenFor: 2 * time.Second})

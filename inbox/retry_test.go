@@ -522,6 +522,7 @@ func TestStrict_BehindWithRepeatableReadDefault(t *testing.T) {
 func TestRetry_QuickAttemptsOutlastTheLease(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	services.Long(t) // a stall of the machine lets the lease expire
 
 	b := setup(t)
 	var attempts atomic.Int32

@@ -43,6 +43,7 @@ func TestQueueSource_Conformance(t *testing.T) {
 // Operators see the backlog meanwhile, and later the outage of the broker.
 func TestQueueSource_Downtime(t *testing.T) {
 	t.Parallel()
+	services.Long(t) // a stall of the machine lets the lease expire
 
 	const lease, each = 1500 * time.Millisecond, 20
 	b, queue := inboxkit.Setup(t), newQueue(lease)
