@@ -131,14 +131,9 @@ func (b *testBundle) sourceOf(config kafka.SourceConfig, opts ...kgo.Opt) *kafka
 	return kafka.NewSource(config, append(all, opts...)...)
 }
 
-// shortSession is the option for a member whose session the test lets expire. On
-// the real broker it is the shortest session that Kafka allows by default.
-func (b *testBundle) shortSession() kgo.Opt {
-	if b.cluster != nil {
-		return kgo.SessionTimeout(2 * time.Second)
-	}
-	return kgo.SessionTimeout(6 * time.Second)
-}
+// shortSession is the option for a member whose session the test lets expire. It is
+// the shortest session that Kafka allows by default, and outlasts a stall of a busy machine.
+func shortSession() kgo.Opt { return kgo.SessionTimeout(6 * time.Second) }
 
 // committed returns the group's offset in a partition, -1 for none.
 func (b *testBundle) committed(t *testing.T, partition int32) int64 {

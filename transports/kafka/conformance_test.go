@@ -47,7 +47,7 @@ func (b *testBundle) member(t testing.TB) transporttest.Member {
 	var n network
 	name := rand.Text()
 	return transporttest.Member{
-		Source: b.source(n.opt(), b.shortSession(), kgo.ClientID(name)),
+		Source: b.source(n.opt(), shortSession(), kgo.ClientID(name)),
 		Abort:  n.cut,
 		Revoke: func() { b.expel(t, name) },
 	}

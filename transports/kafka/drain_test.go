@@ -58,7 +58,7 @@ func TestSource_CrashLosesNothing(t *testing.T) {
 			b.produce(t, p, numbered(0, 100)...)
 		}
 		var n network
-		dead := start(t, b.source(n.opt(), b.shortSession()), transporttest.SinkConfig{})
+		dead := start(t, b.source(n.opt(), shortSession()), transporttest.SinkConfig{})
 		out := dead.take(t, 200)
 		var unsettled []string
 		for i, d := range out {
@@ -93,7 +93,7 @@ func TestSource_StopWithoutBroker(t *testing.T) {
 	b := setup(t, 1)
 	b.produce(t, 0, "record")
 	var n network
-	r := start(t, b.source(n.opt(), b.shortSession()), transporttest.SinkConfig{})
+	r := start(t, b.source(n.opt(), shortSession()), transporttest.SinkConfig{})
 	d := r.sink.Next(t)
 	n.cut()
 	r.cancel()

@@ -139,7 +139,7 @@ func TestSource_InstanceIDStillHeld(t *testing.T) {
 	t.Run("Kfake", func(t *testing.T) {
 		t.Parallel()
 		restart(t, setup(t, 1, kfake.BrokerConfigs(map[string]string{
-			"group.consumer.session.timeout.ms": "3000", "group.consumer.heartbeat.interval.ms": "100",
+			"group.consumer.session.timeout.ms": "6000", "group.consumer.heartbeat.interval.ms": "100",
 		})))
 	})
 	t.Run("Kafka", func(t *testing.T) {

@@ -25,7 +25,7 @@ type rightsBundle struct {
 func setupRights(t *testing.T, protocol kgo.Opt) *rightsBundle {
 	t.Helper()
 	cluster, err := kfake.NewCluster(kfake.EnableSASL(), kfake.EnableACLs(),
-		kfake.GroupMinSessionTimeout(time.Second), kfake.BrokerConfigs(map[string]string{"group.consumer.session.timeout.ms": "2000"}),
+		kfake.GroupMinSessionTimeout(time.Second), kfake.BrokerConfigs(map[string]string{"group.consumer.session.timeout.ms": "6000"}),
 		kfake.Superuser("PLAIN", "admin", "admin"), kfake.User("PLAIN", "shipping", "shipping"))
 	require.NoError(t, err)
 	t.Cleanup(cluster.Close)

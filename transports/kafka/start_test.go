@@ -112,7 +112,7 @@ func TestSource_NetworkComesBack(t *testing.T) {
 	b := setup(t, 1)
 	b.produce(t, 0, "before")
 	var n network
-	r := start(t, b.source(n.opt(), b.shortSession()), transporttest.SinkConfig{})
+	r := start(t, b.source(n.opt(), shortSession()), transporttest.SinkConfig{})
 	d := r.sink.Next(t)
 	n.cut()
 	d.Settled()

@@ -55,7 +55,7 @@ func offsets(from, to int64) []int64 {
 func (b *testBundle) crash(t *testing.T, n, settled int, config kafka.SourceConfig, opts ...kgo.Opt) {
 	t.Helper()
 	var link network
-	r := start(t, b.sourceOf(config, append(opts, link.opt(), b.shortSession())...), transporttest.SinkConfig{})
+	r := start(t, b.sourceOf(config, append(opts, link.opt(), shortSession())...), transporttest.SinkConfig{})
 	out := r.take(t, n)
 	require.Equal(t, stateRunning, b.owner(t, 0), "the owner state is committed before the first delivery")
 	settle(out[:settled])
@@ -192,7 +192,7 @@ func TestSource_SuspectsServerSide(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	b := setup(t, 1, kfake.BrokerConfigs(map[string]string{"group.consumer.session.timeout.ms": "2000"}))
+	b := setup(t, 1, kfake.BrokerConfigs(map[string]string{"group.consumer.session.timeout.ms": "6000"}))
 	b.produce(t, 0, numbered(0, 10)...)
 	b.crash(t, 10, 5, b.config(), kgo.ServerSideBalancer())
 	successor := start(t, b.source(kgo.ServerSideBalancer()), transporttest.SinkConfig{})
@@ -211,7 +211,7 @@ func TestSource_SuspectsOfNewGroup(t *testing.T) {
 		b.produce(t, 0, numbered(0, 5)...)
 		b.deleteBefore(t, 0, 2)
 		var link network
-		dead := start(t, b.source(link.opt(), b.shortSession()), transporttest.SinkConfig{})
+		dead := start(t, b.source(link.opt(), shortSession()), transporttest.SinkConfig{})
 		dead.take(t, 1)
 		require.EqualValues(t, 2, b.committed(t, 0))
 		require.Equal(t, stateRunning, b.owner(t, 0))
@@ -229,7 +229,7 @@ func TestSource_SuspectsOfNewGroup(t *testing.T) {
 		atEnd := kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())
 		b.produce(t, 0, "old")
 		var link network
-		dead := start(t, b.source(atEnd, link.opt(), b.shortSession()), transporttest.SinkConfig{})
+		dead := start(t, b.source(atEnd, link.opt(), shortSession()), transporttest.SinkConfig{})
 		require.Eventually(t, func() bool { // the client does not signal that it has found the end
 			b.produce(t, 0, "new")
 			return len(dead.sink.Arrived()) > 0
