@@ -406,7 +406,7 @@ func TestDependency_RefundsStoredAttempts(t *testing.T) {
 	stop := works(t, in)
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp()`)
 	require.Eventually(t, func() bool { return b.Count(t, `SELECT attempts FROM inbox_messages`) == 1 }, deadline, tick)
-	require.EqualValues(t, 1, in.Stats().FailedAttempts)
+	testkit.Await(t, "the refund in Stats", func() bool { return in.Stats().FailedAttempts == 1 })
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE first_failed_at IS NOT NULL`))
 
 	p.Down.Store(false)

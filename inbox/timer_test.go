@@ -594,6 +594,7 @@ func TestTimers_RoleWithoutTheirTable(t *testing.T) {
 	works(t, in)
 
 	b.awaitEffect(t, "stored")
+	testkit.Await(t, "the warning", func() bool { return log.Has("timers cannot be handled") })
 	require.Len(t, log.Lines("timers cannot be handled"), 1)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -125,6 +126,7 @@ func TestRelay_Quarantine(t *testing.T) {
 			require.Equal(t, int64(1), q.Message.Version)
 			require.Equal(t, 1, q.Attempts)
 			require.ErrorIs(t, q.Err, errNo)
+			testkit.Await(t, "the count of the sent event", func() bool { return relay.Stats().Kinds["order"].Sent > 0 })
 			require.Equal(t, outbox.KindStats{Sent: 1, Failed: 1, Quarantined: 1}, relay.Stats().Kinds["order"])
 
 			broken.Store(false)
