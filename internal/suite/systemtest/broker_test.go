@@ -87,7 +87,7 @@ func (r sourceSpec) source(logger *slog.Logger) handler.Source {
 	}
 	return r.Topic.Source(kafka.SourceConfig{Logger: logger},
 		kgo.SessionTimeout(r.Session),
-		kgo.HeartbeatInterval(r.Session/6),
+		kgo.HeartbeatInterval(250*time.Millisecond),
 		kgo.RebalanceTimeout(20*time.Second),
 	)
 }

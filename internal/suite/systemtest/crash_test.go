@@ -3,7 +3,6 @@ package systemtest_test
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -89,7 +88,7 @@ func TestCrash_MessageKillsTheProcess(t *testing.T) {
 			neighbours := append(ids(all[:killer]), ids(all[killer+1:])...)
 
 			o := order{Source: b.broker.sourceSpec(), UsesConfigID: tt.header == killIDHeader}
-			o.Source.Session, o.Source.Prefetch = 1500*time.Millisecond, 50
+			o.Source.Prefetch = 50
 			deaths, alive := b.respawnUntil(t, o, func() bool { return b.count(t) >= n-1 && len(b.allLetters(t)) > 0 })
 			require.Equal(t, 3, deaths)
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -75,7 +74,7 @@ func TestOrder_PerKey(t *testing.T) {
 			}
 			start := func() *running {
 				sourceSpec := b.broker.sourceSpec()
-				sourceSpec.Exclusive, sourceSpec.Session = tt.exclusive, 1500*time.Millisecond
+				sourceSpec.Exclusive = tt.exclusive
 				in := b.inbox(t, b.Pool, failing, inbox.Config{QuickAttempts: 100})
 				return b.run(t, in, sourceSpec.source(b.logger()))
 			}

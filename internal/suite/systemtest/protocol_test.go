@@ -58,9 +58,9 @@ func (p protocol) setup(t *testing.T, partitions int32) (*testBundle, *topic) {
 
 // Group timeouts short enough for a test handler to outlast.
 const (
-	shortSession   = 1500 * time.Millisecond
+	shortSession   = testkit.ShortTimeout
 	shortHeartbeat = 150 * time.Millisecond
-	shortRebalance = 3 * time.Second
+	shortRebalance = 2 * shortSession
 )
 
 // source returns a source for tp with short timeouts. opts take precedence.
