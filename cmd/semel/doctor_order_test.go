@@ -47,13 +47,21 @@ func TestDoctor_StrictOnSharedQueue(t *testing.T) {
 	}))
 	t.Cleanup(management.Close)
 
-	testkit.Await(t, "the concern", func() bool {
+	flush := func() {
 		for _, in := range replicas {
 			require.NoError(t, in.FlushActivity(t.Context()))
 		}
+	}
+	testkit.Await(t, "the concern", func() bool {
+		flush()
 		return strings.Contains(oneSpaced(semel(t, db.URL, "check", "-schema", db.Schema).stdout), `"ledger" can get messages out of order`)
 	})
-	r := doctor(t, db, nil, "-amqp-management", management.URL, "-queues", queue.Name)
 
-	require.Contains(t, oneSpaced(r.stdout), "problem queue "+queue.Name+`, consumer "ledger": the ordering is Strict, but the queue allows competing consumers`)
+	// The doctor only warns until a replica has reported the queue's backlog, and a count of it may fail.
+	problem := "problem queue " + queue.Name + `, consumer "ledger": the ordering is Strict, but the queue allows competing consumers`
+	testkit.Await(t, problem, func() bool {
+		flush()
+		r := doctor(t, db, nil, "-amqp-management", management.URL, "-queues", queue.Name)
+		return strings.Contains(oneSpaced(r.stdout), problem)
+	})
 }
