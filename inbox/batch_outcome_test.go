@@ -124,6 +124,7 @@ func TestBatch_SlowHandlerIsNotStuck(t *testing.T) {
 		})
 		return effect(ctx, tx, msg)
 	}, inbox.Config{MaxBatch: 10, WatchdogGrace: grace})
+	inbox.BatchTime(in, time.Second)
 
 	outcomes := processAll(t, in, distinctKeys(2)...)
 

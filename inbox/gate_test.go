@@ -347,7 +347,7 @@ func TestGate_SourceThatRecalls(t *testing.T) {
 	services.Slow(t)
 
 	b := setup(t)
-	p := inboxkit.NewProvider(breaker.Config{OpenFor: 2 * time.Second, OpenMax: 2 * time.Second}) // long enough to reject all started messages
+	p := inboxkit.NewProvider(breaker.Config{OpenFor: testkit.ShortTimeout, OpenMax: testkit.ShortTimeout}) // long enough to reject all started messages
 	cfg := p.Gated()
 	cfg.Workers = 3
 	hold := make(chan struct{})

@@ -2,7 +2,6 @@ package systemtest_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,7 +19,6 @@ func TestKill_Repeatedly(t *testing.T) {
 		sent := messages(0, total)
 		send(t, b.broker, sent...)
 		sourceSpec := b.broker.sourceSpec()
-		sourceSpec.Session = 1500 * time.Millisecond
 
 		for range kills {
 			before := b.count(t)

@@ -129,7 +129,7 @@ func TestLines_OrderThroughKillsAndDeploys(t *testing.T) {
 
 				b, p, sent := setup(t, kind, destination{}), newBank(t, "held", http.StatusTooManyRequests), behindHeld(3, 27)
 				o := order{Source: b.broker.sourceSpec(), Bank: p.url, Ordering: ordering}
-				o.Source.Session, o.Source.Exclusive = 3*time.Second, true
+				o.Source.Exclusive = true
 				for i, end := range []func(*child.Process){func(c *child.Process) { c.Kill() }, func(c *child.Process) { c.Finish(t) }} {
 					send(t, b.broker, sent[9*i:][:9]...)
 					c := b.spawnFor(t, o)
