@@ -131,6 +131,14 @@ func catalogue() []plant {
 		{"order-by-created-at", []proof{
 			unit("./outbox", "TestRelay_ClockSetBack"),
 		}},
+		{"horizon-per-span", []proof{ // a later span carries the cursor past new events of an earlier one
+			unit("./outbox/internal/relay", "TestHorizon_MovesBetweenSpans"),
+			{pkg: "./internal/suite/relaymodel", test: "TestRandom", shows: "PROMISE BROKEN: reordered"},
+		}},
+		{"successor-stays-queued", []proof{ // after two kinds of outage in one batch, an event overtakes a failed one
+			unit("./outbox/internal/relay", "TestConclude_MixedOutagesKeepOrder"),
+			{pkg: "./internal/suite/relaymodel", test: "TestRandom", shows: "PROMISE BROKEN: reordered"},
+		}},
 		{"batch-with-changed-plan", []proof{ // a message that must be stored joins a batch
 			{pkg: "./inbox", test: "TestNearLimit_FollowerIsNotBatched", shows: "it follows a1 into the inbox"},
 		}},

@@ -107,6 +107,11 @@ func plants() map[string]Plant {
 		"publish-unreplicated": {{"outbox/internal/relay/table.go", "return t.barrier.Wait(ctx, found.server)", "return nil"}},
 		"two-owners":           {{"outbox/internal/relay/queries/acquire.sql", "l.owner IS NULL", "true"}},
 		"order-by-created-at":  {{"outbox/internal/relay/queries/read.sql", "ORDER BY o.seq", "ORDER BY o.created_at"}},
+		"horizon-per-span": {
+			{"outbox/internal/relay/cursor.go", "c.after, c.upTo, c.limit)", "c.after, r.horizon.Last(), c.limit)"},
+			{"outbox/internal/relay/cursor.go", "c.after, c.upTo)", "c.after, r.horizon.Last())"},
+		},
+		"successor-stays-queued": {{"outbox/internal/relay/path.go", "s.dropQueuedSuccessors(o)", "s.state.prune(stream, time.Now())"}},
 		"log-without-table": {{"outbox/internal/relay/follow.go", "return f.following &&", `f.swept = time.Now()
 			f.setFollowing(f.feed.Intact())
 			return f.following &&`}},
