@@ -47,6 +47,7 @@ func fixedSeeds() []uint64 { return []uint64{3, 4, 7, 14} }
 
 func TestRandom(t *testing.T) {
 	t.Parallel()
+	services.Slow(t)
 
 	seeds := fixedSeeds()
 	if text := os.Getenv(seedVariable); text != "" {
