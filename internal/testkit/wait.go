@@ -32,7 +32,7 @@ func Await(tb testing.TB, what string, reached func() bool) {
 }
 
 // AwaitCount waits until count returns want. It is [Await] for a backlog, which a busy machine
-// may not finish within any fixed time: it fails the test only after [Timeout] without progress.
+// may not finish within any fixed time. It fails the test only after [Timeout] without progress.
 //
 // Progress means that the count is closer to want than ever before, so a count that only
 // goes up and down fails too. If the count may pass want, the caller limits it with min.

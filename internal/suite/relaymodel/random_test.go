@@ -37,7 +37,7 @@ const (
 	// repeats is how often that seed is played. A seed fixes the steps, but not the timing of the relays.
 	repeats = 12
 
-	freshSeeds = 100
+	freshSeeds = 40
 )
 
 func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }

@@ -104,7 +104,7 @@ func (w *world) take(s step) {
 	case checkTable:
 		w.checkTable()
 	case settle:
-		w.settle()
+		testkit.AwaitCount(w.t, "unpublished events", 0, w.tendBacklog)
 		w.awaitLog()
 	default:
 		w.t.Fatalf("unknown action %d", s.do)
@@ -128,18 +128,6 @@ func (w *world) awaitLog() {
 	}
 	for _, p := range w.relays {
 		testkit.Await(w.t, "a relay that follows the log", func() bool { return p.relay.Stats().FollowsLog })
-	}
-}
-
-// settle waits until the backlog is empty. Each published event starts a new wait, so a slow
-// machine cannot fail it.
-func (w *world) settle() {
-	for left := w.tendBacklog(); left > 0; {
-		before := left
-		testkit.Await(w.t, fmt.Sprintf("progress in a backlog of %d events", left), func() bool {
-			left = w.tendBacklog()
-			return left < before
-		})
 	}
 }
 
