@@ -12,7 +12,7 @@ PARALLEL ?= 8
 # For make test-suites: 2 tests examples and bench beside the suites, and 1 after them.
 MODULES ?= 2
 
-# The time limit of one package in make test-full and test-suites, and in make test-all.
+# The time limit of one package in make test-full and test-suites, and in make test-long and test-all.
 TIMEOUT     ?= 20m
 TIMEOUT_ALL ?= 1h
 
@@ -140,19 +140,20 @@ test-full: test-setup ## run the quick and slow tests of the shipped packages, w
 	@$(if $(PKG)$(RUN),,$(with_services) $(call test_in,$(EMBEDDED)))
 
 .PHONY: test-suites
-test-suites: test-setup ## run the system tests and the inbox's model; test the docs, examples, benchmarks and test kits
+test-suites: test-setup ## run the system tests, the inbox's model and the relay's random test; test the docs, examples, benchmarks and test kits
 	@$(MAKE) -j$(MODULES) -k test-suites-root test-suites-modules
 
 # The system tests often wait for brokers, so examples and bench run beside them.
 # The skipped tests belong to make test-full and test-seeds.
 .PHONY: test-suites-root test-suites-modules
 test-suites-root:
-	@$(with_services) scripts/gotest.sh '$(SUITES)' $(RACE_FLAGS) -skip '^TestMixed(_FreshSeeds)?$$'
+	@$(with_services) scripts/gotest.sh '$(SUITES)' $(RACE_FLAGS) -skip '^TestMixed$$|_FreshSeeds$$'
 
 # The fresh seeds use all processors for minutes. System tests beside them would time out.
 .PHONY: test-seeds
 test-seeds: services-up
-	@$(with_services) SEMEL_TEST_ALL=1 scripts/gotest.sh ./internal/suite/inboxmodel $(RACE_FLAGS) -run '^TestMixed_FreshSeeds$$'
+	@$(with_services) SEMEL_TEST_ALL=1 scripts/gotest.sh './internal/suite/inboxmodel ./internal/suite/relaymodel' \
+		$(RACE_FLAGS) -p 1 -run '^Test(Mixed|Random)_FreshSeeds$$'
 
 # The examples start their own PostgreSQL and Kafka. Only RabbitMQ cannot be embedded.
 test-suites-modules:
@@ -170,14 +171,13 @@ test-setup: services-up
 LONG = SEMEL_TEST_ALL=1 $(MAKE) -k TIMEOUT=$(TIMEOUT_ALL) MODULES=1 PARALLEL=4
 
 .PHONY: test-long
-test-long: ## run make test-full, test-suites and test-sqs with their long tests
+test-long: ## run make test-full, test-suites, test-upgrades, test-sqs and test-telemetry with their long tests
 	@scripts/versions.sh fetch 15 17
-	@$(LONG) test-seeds test-full test-suites test-sqs
+	@$(LONG) test-seeds test-full test-suites test-upgrades test-sqs test-telemetry
 
 .PHONY: test-all
 test-all: ## run make test-long, and test every other module
-	@$(LONG) test-long test-upgrades test-integrations test-debezium test-telemetry test-alerts \
-		test-console test-migrators test-install test-release
+	@$(LONG) test-long test-integrations test-debezium test-alerts test-console test-migrators test-install test-release
 
 .PHONY: test-integrations
 test-integrations: test-blobstore test-sdk test-peers test-orm test-routers test-loops ## run the six targets below, which compile other projects' libraries

@@ -68,7 +68,9 @@ jobs:
           # The stages compile different packages, so each has a cache of its own.
           cache: false
 
+      # A repository has limited room for caches, so the nightly run uses none.
       - uses: actions/cache@v4
+        if: github.event_name != 'schedule'
         with:
           path: |
             ~/.cache/go-build

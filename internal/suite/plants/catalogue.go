@@ -1,7 +1,7 @@
 package main
 
 // plant names a known bug of package overlay. All its proofs must catch it.
-// CI runs only the first, which should be the quickest.
+// For each change, CI runs only the first, which should be the quickest.
 type plant struct {
 	name   string
 	proofs []proof

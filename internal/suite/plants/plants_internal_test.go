@@ -26,7 +26,7 @@ func TestCatalogue_KnowsEveryPlant(t *testing.T) {
 	require.ElementsMatch(t, overlay.Names(), known)
 }
 
-// CI runs only the first proof of each plant, so it would not notice that
+// For a change, CI runs only the first proof of each plant. So it would not notice that
 // another proof was renamed or moved.
 func TestCatalogue_ProofsExist(t *testing.T) {
 	t.Parallel()
