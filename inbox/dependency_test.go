@@ -219,7 +219,6 @@ func TestDependency_Suspect(t *testing.T) {
 // abandoned.
 func TestDependency_LeaseIsKept(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 	services.Long(t) // a stall of the machine lets the lease expire
 
 	b := setup(t)

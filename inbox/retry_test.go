@@ -521,7 +521,6 @@ func TestStrict_BehindWithRepeatableReadDefault(t *testing.T) {
 // worker takes the message meanwhile.
 func TestRetry_QuickAttemptsOutlastTheLease(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 	services.Long(t) // a stall of the machine lets the lease expire
 
 	b := setup(t)
