@@ -10,7 +10,7 @@ import (
 
 // Slow marks a test that takes more than about half a second, depends on timing, or needs
 // an installed program. A plain "go test" and "make test" skip it. It runs if it is [Named],
-// in CI, and in every other target.
+// and wherever services are required, as in the other targets.
 func Slow(tb testing.TB) {
 	tb.Helper()
 	if !required() && !All() && !Named() {
