@@ -52,7 +52,7 @@ func TestRun_BatchesAndGrowth(t *testing.T) {
 func TestRun_Queued(t *testing.T) {
 	services.Long(t)
 	services.Postgres(t)
-	services.Kafka(t)
+	services.RealKafka(t)
 	t.Parallel()
 	var stdout, stderr bytes.Buffer
 

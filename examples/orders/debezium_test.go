@@ -121,7 +121,7 @@ type debezium struct {
 
 func setupDebezium(t *testing.T) *debezium {
 	t.Helper()
-	services.Kafka(t)
+	services.RealKafka(t)
 	d := &debezium{db: slottest.New(t), dir: t.TempDir()}
 	out, err := exec.Command("go", "build", "-C", "../..", "-o", d.dir, "./cmd/semel").CombinedOutput()
 	require.NoError(t, err, "%s", out)

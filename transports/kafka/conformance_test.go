@@ -37,7 +37,7 @@ func TestConformance(t *testing.T) {
 	})
 	t.Run("Kafka", func(t *testing.T) {
 		t.Parallel()
-		brokers := services.Kafka(t)
+		brokers := services.RealKafka(t)
 		suite(t, func(t *testing.T) *testBundle { return setupOn(t, nil, brokers, 4) })
 	})
 }

@@ -145,6 +145,6 @@ func TestSource_InstanceIDStillHeld(t *testing.T) {
 	t.Run("Kafka", func(t *testing.T) {
 		t.Parallel()
 		services.Long(t) // a session lasts 45 s
-		restart(t, setupOn(t, nil, services.Kafka(t), 1))
+		restart(t, setupOn(t, nil, services.RealKafka(t), 1))
 	})
 }

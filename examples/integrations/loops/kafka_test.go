@@ -26,7 +26,7 @@ import (
 // newTopic creates a topic with one partition. Its name also serves as the group's.
 func newTopic(t *testing.T, idHeader string) (b broker, addresses []string, name string) {
 	t.Helper()
-	addresses, name = services.Kafka(t), "semel-loops-"+rand.Text()
+	addresses, name = services.RealKafka(t), "semel-loops-"+rand.Text()
 	client, err := kgo.NewClient(kgo.SeedBrokers(addresses...))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)

@@ -30,7 +30,7 @@ func TestChaos(t *testing.T) {
 	for _, broker := range config.Brokers {
 		switch broker {
 		case wire.Kafka:
-			services.Kafka(t)
+			services.RealKafka(t)
 		case wire.RabbitMQ:
 			services.RabbitMQ(t)
 		}

@@ -45,7 +45,7 @@ func killRelays(t *testing.T, config campaign.FleetConfig) {
 	if config.Broker == wire.RabbitMQ {
 		services.RabbitMQ(t)
 	} else {
-		services.Kafka(t)
+		services.RealKafka(t)
 	}
 
 	result, err := campaign.RunRelays(t.Context(), config)

@@ -106,7 +106,7 @@ func build(t *testing.T, plant string) (binary string) {
 func soak(t *testing.T, binary string, args ...string) (status int, out string) {
 	t.Helper()
 	services.Postgres(t)
-	services.Kafka(t)
+	services.RealKafka(t)
 	services.RabbitMQ(t)
 	var both bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), binary, args...)

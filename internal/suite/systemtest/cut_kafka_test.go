@@ -49,7 +49,7 @@ func TestCut_Kafka(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			brokers := services.Kafka(t)
+			brokers := services.RealKafka(t)
 			require.Len(t, brokers, 1, "the proxy supports only one broker")
 			tp := newTopic(t, destination{})
 			send(t, tp, messages(0, cutMessages)...)

@@ -63,7 +63,7 @@ type Topic struct {
 // NewTopic creates a topic on the tests' Kafka, and removes it when the test ends.
 func NewTopic(tb testing.TB, config TopicConfig) *Topic {
 	tb.Helper()
-	t, err := TopicAddress{Brokers: services.Kafka(tb), Name: uniqueName(), Group: uniqueName()}.Create(tb.Context(), config)
+	t, err := TopicAddress{Brokers: services.RealKafka(tb), Name: uniqueName(), Group: uniqueName()}.Create(tb.Context(), config)
 	if err != nil {
 		tb.Fatal(err)
 	}

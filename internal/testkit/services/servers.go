@@ -44,7 +44,7 @@ func StartKafka(progress io.Writer) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return address, os.Setenv(KafkaVariable, address)
+	return address, errors.Join(os.Setenv(fakeKafkaVariable, "1"), os.Setenv(KafkaVariable, address))
 }
 
 // StopServers stops the servers of this process, and waits until their data is deleted.

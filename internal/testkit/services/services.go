@@ -37,6 +37,9 @@ const GivenVariable = "SEMEL_SERVICES_GIVEN"
 // schemas in it, for the tests of later processes. A contributor's own database is left clean.
 const ShelfVariable = "SEMEL_TEST_SHELF"
 
+// fakeKafkaVariable is "1" if KAFKA_BROKERS names the Kafka in memory.
+const fakeKafkaVariable = "SEMEL_TEST_KFAKE"
+
 // The variables that turn a missing service into a failure.
 const (
 	requiredVariable = "SEMEL_SERVICES"
@@ -82,6 +85,16 @@ func Kafka(tb testing.TB) []string {
 	brokers := SplitBrokers(requireVariable(tb, KafkaVariable))
 	requireReachable(tb, KafkaVariable, brokers)
 	return brokers
+}
+
+// RealKafka is [Kafka] for a test that depends on the behaviour of Apache Kafka itself. The
+// Kafka in memory counts as [Missing].
+func RealKafka(tb testing.TB) []string {
+	tb.Helper()
+	if !IsGiven(KafkaVariable) || IsGiven(fakeKafkaVariable) {
+		Missing(tb, notSet(KafkaVariable))
+	}
+	return Kafka(tb)
 }
 
 // RabbitMQ returns the URL of the test broker, after it answered.

@@ -105,6 +105,16 @@ func TestKafka(t *testing.T) {
 	require.Contains(t, tb.failed, silent)
 }
 
+func TestRealKafka(t *testing.T) { // changes the environment: not parallel
+	t.Setenv(services.KafkaVariable, listen(t))
+	t.Setenv("SEMEL_TEST_KFAKE", "")
+	require.Zero(t, *run(func(tb testing.TB) { services.RealKafka(tb) }))
+
+	t.Setenv("SEMEL_TEST_KFAKE", "1")
+	tb := run(func(tb testing.TB) { services.RealKafka(tb) })
+	require.Contains(t, tb.failed+tb.skipped, "make test-full")
+}
+
 func TestRabbitMQ(t *testing.T) {
 	answering := "amqp://user:secret@" + listen(t) + "/"
 	t.Setenv(services.RabbitMQVariable, answering)
