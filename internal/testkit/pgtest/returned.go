@@ -11,8 +11,9 @@ import (
 
 // returnTimeout lets a goroutine that briefly outlives its test release its
 // connection. The pool also counts a broken connection until it is closed, for
-// which pgx allows 15 seconds.
-const returnTimeout = 30 * time.Second
+// which pgx allows 15 seconds. The inbox's default timeouts of 30 seconds must not
+// fit, because their expiry would hide a leak.
+const returnTimeout = 20 * time.Second
 
 // requireReturned fails the test unless all connections are released and
 // usable, and closes the pool. After a leak the pool stays open, because Close
