@@ -184,16 +184,9 @@ func nodeScriptPath(tb testing.TB) string {
 // root is the folder of the main module. Tests run in their package's folder, also in other modules.
 func root(tb testing.TB) string {
 	tb.Helper()
-	dir, err := os.Getwd()
+	dir, err := services.Root()
 	if err != nil {
 		tb.Fatalf("find the module: %v", err)
 	}
-	for ; ; dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "scripts", "services")); err == nil {
-			return dir
-		}
-		if dir == filepath.Dir(dir) {
-			tb.Fatalf("find the module: no scripts/services above the test's folder")
-		}
-	}
+	return dir
 }
