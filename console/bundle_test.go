@@ -97,7 +97,6 @@ func (v *visitor) get(path string) *page {
 }
 
 var (
-	tag       = regexp.MustCompile(`(?s)<template.*?</template>|<[^>]*>`)
 	anchor    = regexp.MustCompile(`(?s)<a [^>]*?href="([^"]*)"[^>]*>(.*?)</a>`)
 	postForm  = regexp.MustCompile(`(?s)<form method="post" action="([^"]*)"(.*?)</form>`)
 	hidden    = regexp.MustCompile(`<input type="hidden" name="([^"]*)" value="([^"]*)">`)
@@ -105,8 +104,20 @@ var (
 	textField = regexp.MustCompile(`(?s)<textarea[^>]*>\n(.*?)</textarea>`)
 )
 
+// textOf returns the words of markup, without its tags and templates. Under -race, a regular
+// expression would take seconds for a large page.
 func textOf(markup string) string {
-	return strings.Join(strings.Fields(html.UnescapeString(tag.ReplaceAllString(markup, ""))), " ")
+	var text strings.Builder
+	for markup != "" {
+		words, tag, _ := strings.Cut(markup, "<")
+		text.WriteString(words)
+		end := ">"
+		if strings.HasPrefix(tag, "template") {
+			end = "</template>"
+		}
+		_, markup, _ = strings.Cut(tag, end)
+	}
+	return strings.Join(strings.Fields(html.UnescapeString(text.String())), " ")
 }
 
 // says requires the status and each of the texts.
