@@ -352,6 +352,7 @@ linters:
             - "!$test"
             - "!**/internal/suite/**.go"
             - "!**/internal/testkit/**.go"
+            - "!**/internal/sqstest/*.go"
             - "!**/examples/**.go"
             - "!**/bench/**.go"
           deny:
