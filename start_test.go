@@ -136,7 +136,6 @@ func TestStart_MissingDatabaseEndsIt(t *testing.T) {
 // All these refusals fail the connect. Only those that an operator must repair end Run.
 func TestStart_RefusalOfTheServerDecides(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	tests := []struct {
 		name, code string

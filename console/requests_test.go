@@ -5,13 +5,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestMessage_Request(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	_, err := b.Pool.Exec(t.Context(), `

@@ -282,7 +282,6 @@ func TestRegister_Concurrent(t *testing.T) {
 // returns an error instead.
 func TestClaim_NoRecord(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `

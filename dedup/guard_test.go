@@ -14,7 +14,6 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // guardBundle runs guarded handlers and records the versions that ran.
@@ -76,7 +75,6 @@ func order(key string, version int64) *handler.Message {
 
 func TestVersionGuard(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setupGuard(t)
 	h := b.store.VersionGuard(dedup.GuardConfig{})(recordRun)

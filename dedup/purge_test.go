@@ -74,7 +74,6 @@ func (b *purgeBundle) watermarks(t *testing.T) []string {
 
 func TestPurge(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setupPurge(t)
 	b.add(t, "shipping", "young", 1, 29)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var messageID = [16]byte{1, 2, 3}
@@ -25,7 +24,6 @@ func letter(reason dlq.Reason, payload string, fingerprint int64) *dlq.Letter {
 // copy.
 func TestStore_AddAgainReopensTheSameLetter(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	for _, state := range []dlq.State{dlq.Open, dlq.Replaying, dlq.Resolved, dlq.Discarded} {
 		t.Run(string(state), func(t *testing.T) {

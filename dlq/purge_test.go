@@ -124,7 +124,6 @@ func TestStore_Purge(t *testing.T) {
 // A redacted letter keeps its metadata and has no payload or header values.
 func TestStore_Purge_Redacts(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	id := b.closed(t, 1, dlq.Discarded, 40)

@@ -240,7 +240,6 @@ func TestHandler_Fails(t *testing.T) {
 // savepoint also drops the callback that belongs to it.
 func TestHandler_StoredRefusal(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	var ran []string
@@ -268,7 +267,6 @@ func TestHandler_StoredRefusal(t *testing.T) {
 // no repeat runs the handler.
 func TestHandler_Codec(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	codec := codectest.New("k1")
@@ -295,7 +293,6 @@ func TestHandler_Codec(t *testing.T) {
 
 func TestHandler_DamagedResponse(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	h := b.keys(t, idempotency.Config{}).Handler(placeOrder)

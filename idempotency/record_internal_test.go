@@ -13,7 +13,6 @@ import (
 // Later releases must read this form.
 func TestStoredForm(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	const stored = `"Date"` + "\n" + `"Link" "a \"b\"" "M\xfcller"` + "\n\n" + "body\n\n\x00"
 	resp := &response{status: 201, header: http.Header{"Link": {`a "b"`, "M\xfcller"}, "Date": {}}, body: []byte("body\n\n\x00")}

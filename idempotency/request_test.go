@@ -22,7 +22,6 @@ import (
 
 func TestRequest_KeyForms(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	h := b.keys(t, idempotency.Config{}).Handler(placeOrder)

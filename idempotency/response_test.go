@@ -65,7 +65,6 @@ func TestResponse_AsWithoutKeys(t *testing.T) {
 // The headers of outer middleware belong to each request. The handler's cookies are sent once.
 func TestResponse_OuterHeadersAndCookies(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	inner := b.keys(t, idempotency.Config{}).Handler(func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx) error {

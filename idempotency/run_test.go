@@ -40,7 +40,6 @@ func start(t *testing.T, f func(context.Context) error) (stop func()) {
 // A service purges several batches of expired keys. Such a key is new again, and the others stay.
 func TestRun_PurgesInAService(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	keys := b.keys(t, idempotency.Config{})
@@ -72,7 +71,6 @@ func TestRun_PurgesInAService(t *testing.T) {
 // Without its table, a request has no effect, and both the log and Run name the remedy.
 func TestRun_NoSchema(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	keys := b.keys(t, idempotency.Config{Schema: "absent_" + rand.Text()})

@@ -134,7 +134,6 @@ func TestSerializable_OtherKeysDoNotCollide(t *testing.T) {
 
 func TestCollision_RunsAgain(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	runs, collisions := 0, 2

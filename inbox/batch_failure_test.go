@@ -32,7 +32,6 @@ func effectOfEach(ctx context.Context, tx pgx.Tx, msgs []*handler.Message) (err 
 // the next delivery would be a duplicate of a message that never ran.
 func TestBatch_CommittedClaimsSurviveCancellation(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -83,7 +83,6 @@ func TestStoredBatch_MemberHasChanged(t *testing.T) {
 // A batch of ordered rows readies the successor of each key, also that of a skipped message.
 func TestStoredBatch_ReadiesSuccessors(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN

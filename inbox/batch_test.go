@@ -400,7 +400,6 @@ func TestBatch_RecordsItsSetting(t *testing.T) {
 
 func TestProcessBatch_KeepsTheOrderOfAKey(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `ALTER TABLE effects ADD COLUMN n serial`)
@@ -416,7 +415,6 @@ func TestProcessBatch_KeepsTheOrderOfAKey(t *testing.T) {
 
 func TestProcessBatch_UnsettledMessageBlocksItsKey(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE disk_full; END $$`)

@@ -7,14 +7,12 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A redelivery with a repeated id header moves to an id of its own, and is a duplicate there.
 // That proves nothing for another message that waits for the shared id.
 func TestRepeatedID_WaiterIsNoCopyOfAMovedMessage(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	var locks idLocks
 	shared := dedup.MessageID("order-1")

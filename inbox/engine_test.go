@@ -414,7 +414,6 @@ func TestNoRecord_ClaimIsDropped(t *testing.T) {
 // for lease after lease. The worker pauses with an error until the trigger is gone.
 func TestNoRecord_ClaimOfAStoredMessageIsDropped(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, effect, inbox.Config{Ordering: inbox.ViaInbox})
@@ -432,7 +431,6 @@ func TestNoRecord_ClaimOfAStoredMessageIsDropped(t *testing.T) {
 // without the message. Store and StoreAll write a dead letter.
 func TestNoRecord_StoredRowIsDropped(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	b.trigger(t, `TRIGGER filter BEFORE INSERT ON inbox_messages`, `RETURN NULL`)

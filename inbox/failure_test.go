@@ -72,7 +72,6 @@ func TestFailure_EachAttemptHasAFreshContext(t *testing.T) {
 
 func TestFailure_Permanent(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	attempts := 0
@@ -210,7 +209,6 @@ func TestFailure_UndecodableAndUnknownType(t *testing.T) {
 
 func TestProcess_NilMessage(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	_, err := b.Inbox(t, effect, inbox.Config{}).Process(t.Context(), nil)
@@ -253,7 +251,6 @@ func TestFailure_DeadLetterAlwaysRefused(t *testing.T) {
 // names the missing part.
 func TestFailure_DeadLetterRefusedInPart(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN IF NEW.header_names IS NOT NULL THEN RAISE 'no headers' USING ERRCODE = 'data_exception'; END IF; RETURN NEW; END $$`)

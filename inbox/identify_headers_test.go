@@ -167,7 +167,6 @@ func TestMissingID_LogsHaveTheClaimedID(t *testing.T) {
 // The events of a record without an id named no cause. They name the claimed id.
 func TestMissingID_EventsHaveTheClaimedID(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
@@ -320,7 +319,6 @@ func TestDashedEvent_KeepsRecordedIdentity(t *testing.T) {
 // "ce-" headers must not turn different messages into copies, or into dead letters.
 func TestDashedEvent_DifferentMessages(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	in := setup(t).Inbox(t, effect, inbox.Config{})
 	from := func(transport string, msg *handler.Message) *handler.Message {
@@ -382,7 +380,6 @@ func (b *testBundle) interruptAfterCall(t *testing.T, msg *handler.Message, invo
 // its position must not call again under another key.
 func TestDashedEvent_InterruptedAfterCall(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, invoices := setup(t), map[string]int{}
 	in := b.Inbox(t, effect, inbox.Config{Prepare: b.invoicing(t, invoices)})

@@ -212,7 +212,6 @@ func TestIDs_UnusableAtAReusedPosition(t *testing.T) {
 // However Config.ID fails, the message becomes a dead letter.
 func TestIDs_UsersFunctionFails(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	tests := map[string]func(*handler.Message) (string, error){
 		"Error":    func(*handler.Message) (string, error) { return "x", errors.New("no order in it") },

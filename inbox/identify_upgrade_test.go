@@ -99,7 +99,6 @@ func TestSchema18_CallsKeepTheirKeys(t *testing.T) {
 // No line runs again, and none is dropped.
 func TestSchema18_RepeatedIDs(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := openSchema18(t)
 	in := b.Inbox(t, effect, inbox.Config{Retention: -1})

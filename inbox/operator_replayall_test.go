@@ -20,7 +20,6 @@ import (
 
 func TestReplayAll(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	var r inboxkit.Refusing

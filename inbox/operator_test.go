@@ -63,7 +63,6 @@ func (b *testBundle) waiting(t *testing.T) *inbox.Inbox {
 
 func TestStatus(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	store := inbox.NewStore(b.Schema)

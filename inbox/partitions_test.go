@@ -12,7 +12,6 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // partitionByHash replaces processed_messages with an empty table of four partitions.
@@ -61,7 +60,6 @@ func TestPartitions_Purge(t *testing.T) {
 // its copy. A restore of the table is still noticed as lost commits.
 func TestPartitions_Claims(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	b.partitionByHash(t)

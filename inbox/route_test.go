@@ -419,7 +419,6 @@ func TestRoute_BinaryKeyIsOneAggregate(t *testing.T) {
 // event is reduced.
 func TestRoute_RefusedInPart(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN IF 'odd' = ANY (NEW.header_names) THEN RAISE 'odd' USING ERRCODE = 'data_exception'; END IF; RETURN NEW; END $$`)

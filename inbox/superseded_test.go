@@ -49,7 +49,6 @@ func (b *testBundle) guarded(h handler.Func, cfg dedup.GuardConfig) handler.Func
 // duplicate.
 func TestEnd(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	for _, tt := range []struct{ asked, want handler.Outcome }{
 		{asked: handler.Superseded, want: handler.Superseded},

@@ -168,7 +168,6 @@ func TestTimers_SetMoveCancel(t *testing.T) {
 // replace it. A reader of the database could confirm a guess, such as an order's id.
 func TestTimers_CodecLeavesNoHashOfThePayload(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	way := b.timerWay(t, "Pgx", b.timers().WithCodec(codectest.New("k1")))
@@ -222,7 +221,6 @@ func TestTimers_Refused(t *testing.T) {
 // A time in the past must not look like an old backlog, which would call a person.
 func TestTimers_ExtremeTimes(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	for _, timer := range []inbox.Timer{
@@ -271,7 +269,6 @@ func TestTimers_InAHandler(t *testing.T) {
 // In a batch, a used id must harm no neighbour.
 func TestTimers_QueuedMeetsAUsedID(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	require.NoError(t, b.setTimer(t, inbox.Timer{ID: "used"}))
@@ -391,7 +388,6 @@ func TestTimers_NeverWaitForTheHandler(t *testing.T) {
 
 func TestTimers_AreNoBacklog(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	for i := range 20 {
@@ -412,7 +408,6 @@ func TestTimers_AreNoBacklog(t *testing.T) {
 // The timer was set long before the last purge. Neither its record nor the timer may count as old.
 func TestTimers_OutlastTheRetention(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, effect, inbox.Config{})
@@ -504,7 +499,6 @@ func TestTimers_Operator(t *testing.T) {
 // A trigger that drops rows must lose no timer, neither when it is set nor when it is due.
 func TestTimers_TriggerDropsTheRow(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `CREATE FUNCTION drop_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
@@ -521,7 +515,6 @@ func TestTimers_TriggerDropsTheRow(t *testing.T) {
 // The server refused to move a due timer, and each poll ended with that error. So other stored messages waited too.
 func TestTimers_RefusedMoveHoldsUpNoMessage(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	in := b.Inbox(t, effect, inbox.Config{QuickDelay: time.Hour, QuickMaxDelay: time.Hour, OutageMaxDelay: time.Hour})
@@ -572,7 +565,6 @@ func TestPlans_TimersWithoutStatistics(t *testing.T) {
 // A script with the grants of an earlier release must still give a working consumer.
 func TestTimers_RoleWithoutTheirTable(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, log := setup(t), &testkit.Log{}
 	role := b.Schema + "_old"
@@ -640,7 +632,6 @@ func TestPlans_OperatorBesideTimers(t *testing.T) {
 // A way back to an earlier release must lose no timer, and run none early.
 func TestTimers_MigrateDown(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, codec := setup(t), codectest.New("k1")
 	at := time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -355,7 +355,6 @@ func TestWork_TypeOfAnotherProgram(t *testing.T) {
 // A replayed message waits for a process that has a handler for its type.
 func TestReplay_TypeOfAnotherProgram(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	old := b.Inbox(t, handler.Mux(map[string]handler.Func{"order.sent": effect}, nil), inbox.Config{})

@@ -51,7 +51,6 @@ func (b *testBundle) writeEdgeCases(t *testing.T) {
 // Every column is restored unchanged.
 func TestArchive_EveryColumn(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	b.writeEdgeCases(t)

@@ -17,7 +17,6 @@ import (
 
 func TestStore_Retry(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	store := b.oneOfEach(t)

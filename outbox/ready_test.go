@@ -16,7 +16,6 @@ import (
 
 func TestRelay_Ready(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 

@@ -155,7 +155,6 @@ func TestStore_List(t *testing.T) {
 // An event comes back as it was written.
 func TestStore_Load(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	store := b.oneOfEach(t)

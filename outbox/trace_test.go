@@ -72,7 +72,6 @@ func TestWrite_TraceFromOutside(t *testing.T) {
 
 func TestWrite_TraceOfAttempt(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	const received = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	span := strings.Replace(received, "00f0", "11f0", 1)

@@ -7,14 +7,12 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A call was started and its message was then processed, so no attempt will finish the call.
 // The list of calls showed it as unknown, and the message's story as started.
 func TestFind_CallThatNoAttemptWillFinish(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	process(t, b.inbox(t, "billing", succeed, inbox.Config{}), paid("evt_1"), handler.Processed)

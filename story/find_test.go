@@ -133,7 +133,6 @@ func TestFind_EachTableKnowsKeyAndCorrelationID(t *testing.T) {
 
 func TestFind_TimerOfAMessage(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	in := b.inbox(t, "shipping", func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
@@ -146,7 +145,6 @@ func TestFind_TimerOfAMessage(t *testing.T) {
 
 func TestFind_Copies(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	in := b.inbox(t, "ledger", succeed, inbox.Config{Activity: inbox.ActivityAll})

@@ -17,7 +17,6 @@ import (
 
 func TestFind_Requests(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	keys, err := idempotency.New(b.Pool, "shop", idempotency.Config{Schema: b.Schema, Scope: func(*http.Request) string { return "ann\xff" }})

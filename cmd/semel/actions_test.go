@@ -142,7 +142,6 @@ func TestActions_SameAuditRowsInBothWays(t *testing.T) {
 // A new form of the console must join the test above.
 func TestActions_EveryFormIsCompared(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	compared := map[string]bool{"sign-out": true, "download": true} // the command has no such actions
 	// Both record a look at a provider's reason with actions.Store.LookAtErrorBody, and test that themselves.
@@ -169,7 +168,6 @@ func TestActions_EveryFormIsCompared(t *testing.T) {
 // A view that builds its own row for the audit can disagree with the other view.
 func TestActions_ViewsBuildNoAuditRow(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	for _, pattern := range []string{"*.go", "../../console/*.go"} {
 		paths, err := filepath.Glob(pattern)
@@ -187,7 +185,6 @@ func TestActions_ViewsBuildNoAuditRow(t *testing.T) {
 // The audit named only the message if one replayed message was made ready, but also its letter for a group.
 func TestActions_RunNowNamesTheLetter(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	s := newShop(t)
 	stageLetters(t, s)

@@ -327,7 +327,6 @@ func TestBuckets_GuideCorrectsTheFirstRange(t *testing.T) {
 // The guide's statements remove the other half's timers, also a due one, and leave no record of them.
 func TestConsumerSplit_GuideDividesTimers(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	statements := guideSQL(t, "Timers and your own rows")
 	db := pgtest.New(t)

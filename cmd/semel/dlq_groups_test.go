@@ -52,7 +52,6 @@ func TestDLQ_OneLetterHasNoRate(t *testing.T) {
 // shown with "12.0 more a minute", although no letter was new.
 func TestDLQ_FailedTryIsNoGrowth(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	s := newShop(t)
 	s.exec(t, `

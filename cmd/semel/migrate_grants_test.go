@@ -43,7 +43,6 @@ func TestMigrateGrants(t *testing.T) {
 // Package internal/suite/citus runs this SQL on a cluster.
 func TestMigrateCitus(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	r := semel(t, "", "migrate", "citus", "-schema", `it's "mine"`)
 	require.Zero(t, r.code, r.stderr)

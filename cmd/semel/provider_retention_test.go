@@ -42,7 +42,6 @@ func TestProviderRetention_Warnings(t *testing.T) {
 // A webhook that was resent on day 20 ran twice.
 func TestInboxPurge_ObeysEachRetention(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), `

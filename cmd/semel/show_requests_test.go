@@ -17,7 +17,6 @@ const twoRequests = `
 
 func TestShow_Requests(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	db := pgtest.New(t)
 	_, err := db.Pool.Exec(t.Context(), twoRequests)

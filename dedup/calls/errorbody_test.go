@@ -52,7 +52,6 @@ func TestErrorBody_FollowsTheLastAnswer(t *testing.T) {
 // The views show invalid UTF-8 as a hex dump. So the limit must not split a character of a long reason.
 func TestErrorBody_CutLeavesText(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	for body, want := range map[string]string{
@@ -69,7 +68,6 @@ func TestErrorBody_CutLeavesText(t *testing.T) {
 // A refused repeat goes to an operator, who confirms it without a result. The body must not become that result.
 func TestErrorBody_IsNoResult(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, send := setup(t), answering(t, "", expiredVAT, 502, 422)
 	for range 2 {
@@ -90,7 +88,6 @@ func TestErrorBody_IsNoResult(t *testing.T) {
 
 func TestErrorBody_Codec(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	var log testkit.Log
 	keys := codectest.New("key-1")

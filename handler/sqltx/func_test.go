@@ -237,7 +237,6 @@ func TestFunc_Abandoned(t *testing.T) {
 
 func TestFunc_Batch(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 	b := setup(t)
 	b.config.MaxBatch = 5
 

@@ -392,7 +392,6 @@ func TestErase_InterruptedAndRepeated(t *testing.T) {
 // The application's role could blank only some tables. It must learn that before the first change.
 func TestErase_NeedsTheOwner(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setupErase(t)
 

@@ -119,7 +119,6 @@ func TestPause_Run(t *testing.T) {
 // The log, the observer and the activity each report the pause once, with its own cause.
 func TestPause_IsReported(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 	in := b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{Logger: log.Logger(slog.LevelInfo)})

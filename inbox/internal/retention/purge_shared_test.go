@@ -82,7 +82,6 @@ func TestPurge_OneScanServesAll(t *testing.T) {
 // consumer starts with a shorter retention, which must not reach the scan.
 func TestPurge_IgnoresRecordedSettings(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	scans, long := purger(t, b, "scans", 7*inboxkit.Day), purger(t, b, "long", 20*inboxkit.Day)

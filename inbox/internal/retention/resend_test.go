@@ -7,7 +7,6 @@ import (
 
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
-	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -15,7 +14,6 @@ import (
 // Its record had been purged, so it ran again.
 func TestProviderRetention_ResendAfter89Days(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, preset := inboxkit.SetupQuiet(t), webhook.CheckoutCom(inboxkit.ProviderSecret)
 	in := b.Inbox(t, inboxkit.Effect, inbox.Config{})

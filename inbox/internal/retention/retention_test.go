@@ -96,7 +96,6 @@ func TestProviderRetention_OtherProcessPurges(t *testing.T) {
 // A later process with a shorter need changes neither the purge, nor the check too_old, nor what the doctor reads.
 func TestProviderRetention_AllAgree(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	inboxkit.Receive(t, b.Inbox(t, inboxkit.Effect, inbox.Config{}), webhook.Paddle(inboxkit.ProviderSecret), webhook.Config{})
@@ -146,7 +145,6 @@ func TestProviderRetention_Explicit(t *testing.T) {
 // A role without the new privilege receives webhooks, and its own purge keeps their records.
 func TestProviderRetention_MayNotStore(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
 	pool := b.AsApplication(t)

@@ -128,7 +128,6 @@ func TestStart_NewerSchema(t *testing.T) {
 
 func TestStart_MissingPermission(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	role := fmt.Sprintf("semel_test_%d", time.Now().UnixNano())
@@ -178,7 +177,6 @@ func TestStart_SynchronousCommit(t *testing.T) {
 // Ids and texts are UTF-8, so a database with another encoding is rejected.
 func TestStart_Encoding(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := inboxkit.SetupQuiet(t)
 	b.Exec(t, `CREATE DATABASE `+b.Schema+` ENCODING 'SQL_ASCII' LOCALE 'C' TEMPLATE template0`)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
-	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -76,7 +75,6 @@ func TestReadServer(t *testing.T) {
 // and on that role in this database. Other roles are ignored.
 func TestReadServer_SynchronousCommit(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	db := pgtest.New(t)
 	app, conn := role(t, db, "", schema.Application)

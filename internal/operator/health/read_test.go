@@ -359,7 +359,6 @@ func TestRead_BehindAPooler(t *testing.T) {
 // no concern showed the quarantined events, and their alert resolved.
 func TestRead_EventsAreJudgedWithoutTheirRelays(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	b.Exec(t, `

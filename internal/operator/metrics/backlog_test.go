@@ -267,7 +267,6 @@ func TestBacklog_ReadsBoundedRows(t *testing.T) {
 // Deleted records have an alert of their own. They must not fire that of lost commits.
 func TestBacklog_DeletedRecords(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	db := pgtest.New(t)
 	exec(t, db, `INSERT INTO consumers (id, name) VALUES (consumer_id('mail'), 'mail')`)

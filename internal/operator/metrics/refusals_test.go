@@ -15,7 +15,6 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/scenes"
-	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -23,7 +22,6 @@ import (
 // counted, and each reason has a log line that the other reasons cannot suppress.
 func TestProcess_RefusedWebhooks(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	var log testkit.Log
 	in := scenes.NewInbox(t, pgtest.New(t), inbox.Config{Activity: inbox.ActivityOff}, func(*handler.Message) error { return nil })

@@ -49,7 +49,6 @@ func TestJudge_ShadowAndPlainCopyInEitherOrder(t *testing.T) {
 
 func TestJudge_ShadowExcusesOnlyItsOwnCopy(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	require.Equal(t, doubled, judgeShadowThenPlain(period{1, 5}, period{4, 5}, 3).Broken)
 	require.Equal(t, doubled, judgeShadowThenPlain(period{1, 2}, period{4, 5}, 2).Broken,

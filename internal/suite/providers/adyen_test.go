@@ -94,7 +94,6 @@ func divisions(text string, n int) (all [][]string) {
 // Many of Adyen's platform webhooks have no data.id. They had no key, and so no order.
 func TestAdyenPlatform_KeyIsTheEntity(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	tests := []struct{ kind, data, want string }{
 		{"balancePlatform.transfer.updated", `{"id":"T1","accountHolder":{"id":"AH1"}}`, "T1"},

@@ -23,7 +23,6 @@ import (
 // Checkout.com allows resends for 90 days, and other providers state no limit. Their presets kept 14 days.
 func TestPresets_BringTheirLimits(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	const day = 24 * time.Hour
 	timeouts := map[string]time.Duration{"Paddle": 3 * time.Second, "Razorpay": 3 * time.Second, "Shopify": 3 * time.Second}
@@ -75,7 +74,6 @@ func TestShopify_LargeProductIsHandled(t *testing.T) {
 // Each preset admits the size that docs/reference/configuration.md lists, and no more.
 func TestPresets_LimitTheBody(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	limits := map[string]int64{"GitHub": 25 << 20, "Shopify": 25 << 20}
 	for _, c := range ruleCases() {

@@ -134,7 +134,6 @@ func TestAlias_StoreAllAndStoreTx(t *testing.T) {
 // The first claim wins and the second finds a duplicate.
 func TestAlias_Claim(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setupDatabase(t)
 	in := b.inbox(t, b.Pool, effect, inbox.Config{})

@@ -7,14 +7,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A type is untrusted: it may hold any bytes, or differ in each message.
 func TestNote_TypesAreBoundedAndPurged(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	r := b.recorder(time.Hour)

@@ -18,7 +18,6 @@ import (
 
 func TestWrite_FailureLosesNothing(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	r := b.recorder(time.Hour)

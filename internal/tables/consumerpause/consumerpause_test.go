@@ -17,7 +17,6 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 type testBundle struct {
@@ -86,7 +85,6 @@ func (f afterStatement) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQuery
 // Pause then reported that the consumer was paused already, and the consumer kept running.
 func TestStore_PauseDuringTheFirstStart(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	var name string
@@ -117,7 +115,6 @@ func TestStore_PauseDuringTheFirstStart(t *testing.T) {
 // An operator decides between a process's read of the restored row and its write.
 func TestStore_WriteBackYieldsToADecision(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b := setup(t)
 	lost := consumerpause.State{Since: time.Now(), By: "ann"}

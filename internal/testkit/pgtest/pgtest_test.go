@@ -121,7 +121,6 @@ func TestNew_ReusesOnlyUnchangedSchemas(t *testing.T) {
 
 func TestNew_LockedConnection(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 	tb := run(t, func(tb testing.TB) {
 		_, err := pgtest.New(tb).Pool.Exec(tb.Context(), `SELECT pg_advisory_lock(hashtext(current_schema()))`)
 		require.NoError(tb, err)
@@ -146,7 +145,6 @@ func TestNew_LeakedConnection(t *testing.T) {
 }
 
 func TestNew_KeyValueString(t *testing.T) { // changes the environment: not parallel
-	services.Slow(t)
 	pgtest.New(t) // skips without a database
 	config, err := pgx.ParseConfig(services.Postgres(t))
 	require.NoError(t, err)

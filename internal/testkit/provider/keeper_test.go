@@ -45,7 +45,6 @@ func TestKeeper_Restarts(t *testing.T) {
 
 func TestMain_Refuses(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	tests := []struct {
 		name string

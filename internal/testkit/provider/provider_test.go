@@ -41,7 +41,6 @@ func TestProvider_UnkeyedCallsCreateSeparateInvoices(t *testing.T) {
 
 func TestProvider_OneKeyOneInvoice(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 	b := setup(t, provider.Config{KeyTTL: time.Hour})
 
 	first, again := b.post(t, "k1", invoice), b.post(t, "k1", invoice)
@@ -118,7 +117,6 @@ func TestProvider_Refuses(t *testing.T) {
 
 func TestProvider_Maintenance(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 	b := setup(t, provider.Config{})
 	until := time.Now().Add(time.Minute).Format(time.RFC3339Nano)
 	require.Equal(t, http.StatusNoContent, b.do(t, http.MethodPut, "/faults", `{"until":"`+until+`"}`).status)
@@ -137,7 +135,6 @@ func TestProvider_Maintenance(t *testing.T) {
 
 func TestProvider_RefusesFaults(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 	b := setup(t, provider.Config{})
 
 	for _, body := range []string{
@@ -209,7 +206,6 @@ func TestProvider_Faults(t *testing.T) {
 
 func TestProvider_SendsProcessingStatus(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 	b := setup(t, provider.Config{Faults: provider.Faults{Script: []provider.Fault{provider.Silent}}})
 	heard := make(chan int, 1)
 	trace := &httptrace.ClientTrace{Got1xxResponse: func(code int, _ textproto.MIMEHeader) error {
@@ -258,7 +254,6 @@ func TestProvider_Seed(t *testing.T) {
 
 func TestNew_TornLine(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 	path := t.TempDir() + "/ledger.jsonl"
 	whole := `{"kind":"call","number":"I-1","at":"2026-01-01T00:00:00Z"}` + "\n"
 	require.NoError(t, os.WriteFile(path, []byte(whole+`{"kind":"eff`), 0o600))

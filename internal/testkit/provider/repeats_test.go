@@ -14,7 +14,6 @@ import (
 
 func TestProvider_RefusesRepeat(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	for fault, status := range map[provider.Fault]int{provider.Repeat400: 400, provider.Repeat422: 422, provider.Stored500: 500} {
 		b := setup(t, provider.Config{})

@@ -19,7 +19,6 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/semel-go/semel/internal/testkit/certtest"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func setClientCredentials(t *testing.T, secret, file string) {
@@ -67,7 +66,6 @@ func TestOAuth_Login(t *testing.T) { //nolint:paralleltest // sets variables
 
 // Auth0 issues a token only for an audience, which no flag could set.
 func TestOAuth_Audience(t *testing.T) { //nolint:paralleltest // sets variables
-	services.Slow(t)
 	setClientCredentials(t, "hunter2", "")
 	url := serveTokens(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.PostFormValue("audience") != "urn:shop:kafka" {

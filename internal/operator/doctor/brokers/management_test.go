@@ -219,7 +219,6 @@ func TestManagement_Address(t *testing.T) {
 // It asks the next node and stays with it; if all fail, the error names each.
 func TestManagement_Nodes(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	var failedRequests atomic.Int32
 	failed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

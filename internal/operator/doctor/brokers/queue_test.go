@@ -13,7 +13,6 @@ import (
 
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/operator/doctor/brokers"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // A message that the broker drops is lost without a dead letter.
@@ -70,7 +69,6 @@ func TestQueues_Drops(t *testing.T) {
 // doctor reports that for a queue whose single active consumer is meant to keep the order.
 func TestQueues_DelayedRetry(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	const ordered = `"x-single-active-consumer": true`
 	tests := []struct {

@@ -7,12 +7,10 @@ import (
 
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
 	"github.com/semel-go/semel/internal/testkit/provider"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestCountInvoices(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	made := func(number, id string) provider.Entry {
 		return provider.Entry{Kind: provider.Made, Number: number, ID: id}
@@ -58,7 +56,6 @@ func TestCountInvoices(t *testing.T) {
 // Call groups have their own points, and share the kills with the other groups.
 func TestPlan_Calls(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	both := append(wire.Brokers(), wire.Calls)
 	groups := len(wire.Points())*len(wire.Brokers()) + len(wire.CallPoints())
@@ -73,7 +70,6 @@ func TestPlan_Calls(t *testing.T) {
 // A campaign without any repeated call fails, because it proves nothing.
 func TestResult_CalledOnce(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	r := Result{spec: spec{broker: wire.Calls, point: wire.AfterSend}, Calls: 7, Effects: 7}
 	require.ErrorContains(t, r.err(), "after-send on calls: 7 calls for 7 effects: nothing was called twice")

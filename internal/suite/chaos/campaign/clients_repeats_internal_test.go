@@ -6,12 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/provider"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestCountRepeats(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	var entries []provider.Entry
 	for n := range callWave {

@@ -6,13 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
-	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
 
 func TestLedger_Compare(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	l := newLedger()
 	l.recordCommitted([]outbox.Event{{ID: "a1"}, {ID: "a2"}, {ID: "a3"}, {ID: "b1"}, {ID: "b2"}})
@@ -38,7 +36,6 @@ func TestLedger_Compare(t *testing.T) {
 
 func TestFleetResult(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	config := FleetConfig{Points: []wire.Point{wire.AfterSend}, Kills: 2}.withDefaults()
 	passing := FleetResult{config: config, Total: RelayCounts{Events: 9, Repeats: 3}, Kills: map[wire.Point]int{wire.AfterSend: 2}}

@@ -7,14 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // The load must include copies, both kinds of poison, and keyless messages,
 // numbered in send order.
 func TestLoad_Waves(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	l := newLoad("test", false)
 	first := map[string]int{}
@@ -59,7 +57,6 @@ func TestLoad_Waves(t *testing.T) {
 // With an operator, the load also includes broken and flaky messages.
 func TestLoad_WithOperator(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	l, types := newLoad("test", true), map[string]int{}
 	for range 10 {
@@ -77,7 +74,6 @@ func TestLoad_WithOperator(t *testing.T) {
 // A worker can lease all late messages at once, and each key has successors.
 func TestLoad_LateBatch(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	late, paid := map[string]int{}, map[string]int{}
 	for _, m := range newLoad("test", true).lateBatch(wire.Crowd) {
@@ -96,7 +92,6 @@ func TestLoad_LateBatch(t *testing.T) {
 
 func TestLoad_BarrierReachesEveryKey(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	reached := map[string]bool{}
 	l := newLoad("test", false)
@@ -111,7 +106,6 @@ func TestLoad_BarrierReachesEveryKey(t *testing.T) {
 
 func TestNumbered_CopiesOfOneMessageDiffer(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	m := newLoad("test", false).make("key-00", wire.Paid)
 	one, two := numbered(m, 1), numbered(m, 2)

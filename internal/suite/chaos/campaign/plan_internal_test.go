@@ -12,7 +12,6 @@ import (
 
 func TestPlan_SpreadsKillsEvenly(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	for _, kills := range []int{1, 20, 21, 42, 50, 300} {
 		specs := Config{Kills: kills}.withDefaults().plan()
@@ -69,7 +68,6 @@ func TestPlan_InboxPoints(t *testing.T) {
 
 func TestSummary_Err(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	passing := Result{spec: spec{broker: wire.Kafka, point: wire.AfterAck, kills: 2}, Kills: 2}
 	require.NoError(t, Summary{[]Result{passing, passing}}.Err())

@@ -10,7 +10,6 @@ import (
 
 func TestTracker_IdleWhenAllSettled(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, p := newTracker(), &process{}
 	require.True(t, b.idle())
@@ -26,7 +25,6 @@ func TestTracker_IdleWhenAllSettled(t *testing.T) {
 
 func TestTracker_ReturnedNeedsRedelivery(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, p := newTracker(), &process{}
 	n := b.publish()
@@ -43,7 +41,6 @@ func TestTracker_ReturnedNeedsRedelivery(t *testing.T) {
 // A copy held at before-ack is already settled, but must be redelivered.
 func TestTracker_HeldBeforeAckNeedsRedelivery(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, killed, next := newTracker(), &process{}, &process{}
 	held, other := b.publish(), b.publish()
@@ -67,7 +64,6 @@ func TestTracker_HeldBeforeAckNeedsRedelivery(t *testing.T) {
 // A redelivery can be reported before the exit of the killed child.
 func TestTracker_RedeliveredBeforeExitEvent(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, killed, next := newTracker(), &process{}, &process{}
 	n := b.publish()
@@ -102,7 +98,6 @@ func TestTracker_LeasedIsRedelivered(t *testing.T) {
 // A worker of the inbox may hold a message, with its delivery not yet acknowledged.
 func TestTracker_AckedWhileHeldNeedsNoRedelivery(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, killed := newTracker(), &process{}
 	n := b.publish()
@@ -118,7 +113,6 @@ func TestTracker_AckedWhileHeldNeedsNoRedelivery(t *testing.T) {
 
 func TestTracker_HeldAfterAckNeedsNoRedelivery(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	b, killed := newTracker(), &process{}
 	n := b.publish()

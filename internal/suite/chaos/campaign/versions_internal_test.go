@@ -6,12 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/suite/chaos/wire"
-	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 func TestVersions(t *testing.T) {
 	t.Parallel()
-	services.Slow(t)
 
 	v := versions{old: "old"}
 	of := func(binary string) *process { return &process{binary: binary} }

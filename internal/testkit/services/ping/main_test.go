@@ -10,7 +10,6 @@ import (
 )
 
 func TestRun_Answers(t *testing.T) { // changes the environment: not parallel
-	services.Slow(t)
 	services.Postgres(t) // sets the variable
 	var out bytes.Buffer
 
