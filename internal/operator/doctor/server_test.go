@@ -89,6 +89,7 @@ func TestReadServer_SynchronousCommit(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "on", server.SynchronousCommit, "the role's setting is for new connections")
 	require.Equal(t, []string{"ALTER ROLE " + app, "ALTER ROLE " + app + " IN DATABASE " + database}, server.CommitOff)
+	server.Fsync = true // the embedded server has it off, which is a finding of its own
 	findings := server.Durability()
 	require.Equal(t, []doctor.Level{doctor.Problem, doctor.Problem}, levels(findings))
 	require.Equal(t, "ALTER ROLE "+app+" RESET synchronous_commit", findings[0].Do)
@@ -101,6 +102,7 @@ func TestReadServer_SynchronousCommit(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "off", server.SynchronousCommit)
 	require.Empty(t, server.CommitOff, "local is not off")
+	server.Fsync = true
 	findings = server.Durability()
 	require.Equal(t, []doctor.Level{doctor.Problem}, levels(findings))
 	require.Contains(t, findings[0].Found, "on this connection")
