@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/console"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -20,6 +21,7 @@ const calm = "Nothing needs a person"
 func TestOverview_Causes(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	b := setup(t)
 	ann := b.visit(t, "ann")

@@ -28,6 +28,7 @@ import (
 func TestDoctor_RecordedGroups(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	db := pgtest.New(t)
 	quiet := slog.New(slog.DiscardHandler)

@@ -72,6 +72,7 @@ func createTopic(t *testing.T, retention time.Duration) (admin *kadm.Client, nam
 func TestDoctor(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
@@ -94,6 +95,7 @@ func TestDoctor(t *testing.T) {
 func TestDoctor_Healthy(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
@@ -109,6 +111,7 @@ func TestDoctor_Healthy(t *testing.T) {
 func TestDoctor_MalformedSettings(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "billing", "shipping")
@@ -129,6 +132,7 @@ func TestDoctor_MalformedSettings(t *testing.T) {
 func TestDoctor_TopicOutlastsRetention(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	db := pgtest.New(t)
 	admin, name := createTopic(t, 30*day)
@@ -167,6 +171,7 @@ func oneSpaced(text string) string { return strings.Join(strings.Fields(text), "
 func TestDoctor_Queues(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
@@ -203,6 +208,7 @@ func TestDoctor_Queues(t *testing.T) {
 func TestDoctor_KafkaUnavailable(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
@@ -216,6 +222,7 @@ func TestDoctor_KafkaUnavailable(t *testing.T) {
 func TestDoctor_PgBouncer(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	db := pgtest.New(t)
 	through := &pgtest.DB{Schema: db.Schema, URL: db.PgBouncer(t)}
@@ -235,6 +242,7 @@ func TestDoctor_PgBouncer(t *testing.T) {
 func TestDoctor_PoolsConnectionString(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	db := pgtest.New(t)
 	r := doctor(t, &pgtest.DB{Schema: db.Schema, URL: db.URL + "&pool_max_conns=8&pool_min_conns=1"}, nil)
@@ -256,6 +264,7 @@ func TestDoctor_SynchronousCommit(t *testing.T) {
 func TestDoctor_NoTables(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	db := pgtest.New(t)
 	_, name := createTopic(t, 30*day)
@@ -272,6 +281,7 @@ func TestDoctor_NoTables(t *testing.T) {
 func TestDoctor_Operator(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
+	pgtest.NeedFsync(t)
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
