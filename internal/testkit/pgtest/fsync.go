@@ -3,11 +3,11 @@ package pgtest
 import (
 	"os"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -32,5 +32,7 @@ func NeedFsync(tb testing.TB) {
 		_, err := conn.Exec(tb.Context(), sql)
 		require.NoError(tb, err)
 	}
-	testkit.Await(tb, "fsync", isOn)
+	for began := time.Now(); !isOn(); time.Sleep(10 * time.Millisecond) {
+		require.Less(tb, time.Since(began), timeout, "the server has not read the setting")
+	}
 }
