@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -51,10 +52,8 @@ func TestRelay_Kafka_Refused(t *testing.T) {
 	t.Cleanup(client.Close)
 	admin := kadm.NewClient(client)
 	const limit = 10_000
-	_, err = admin.CreateTopics(t.Context(), 1, 1, map[string]*string{"max.message.bytes": kadm.StringPtr(fmt.Sprint(limit))}, prefix+"narrow")
-	require.NoError(t, err)
-	_, err = admin.CreateTopics(t.Context(), 1, 1, nil, prefix+"order")
-	require.NoError(t, err)
+	require.NoError(t, brokertest.CreateTopic(t.Context(), admin, prefix+"narrow", 1, map[string]*string{"max.message.bytes": new(fmt.Sprint(limit))}))
+	require.NoError(t, brokertest.CreateTopic(t.Context(), admin, prefix+"order", 1, nil))
 	t.Cleanup(func() { _, _ = admin.DeleteTopics(context.WithoutCancel(t.Context()), prefix+"narrow", prefix+"order") })
 	bytes := make([]byte, 2_000_000) // random, so compression cannot shrink them
 	_, err = rand.Read(bytes)

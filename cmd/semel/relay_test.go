@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -148,8 +149,9 @@ func TestRelay_Kafka(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	admin := kadm.NewClient(client)
-	_, err = admin.CreateTopics(t.Context(), 3, 1, nil, topics...)
-	require.NoError(t, err)
+	for _, topic := range topics {
+		require.NoError(t, brokertest.CreateTopic(t.Context(), admin, topic, 3, nil))
+	}
 	t.Cleanup(func() { _, _ = admin.DeleteTopics(context.WithoutCancel(t.Context()), topics...) })
 
 	publishInTwoRuns(t, db, nil, "-kafka", strings.Join(brokers, ","), "-topic-prefix", prefix, "-batch", "7", "-name", "mine", "-lease", "10s")

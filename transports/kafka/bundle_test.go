@@ -97,6 +97,13 @@ func (b *testBundle) createTopic(t *testing.T, topic string, partitions int32, c
 	})
 }
 
+// deleteTopic deletes the bundle's topic, so that the test can create it again.
+func (b *testBundle) deleteTopic(t *testing.T) {
+	t.Helper()
+	require.NoError(t, brokertest.DeleteTopic(t.Context(), b.admin, b.topic))
+	b.client.PurgeTopicsFromClient(b.topic) // or the client keeps the old topic's id
+}
+
 // produce writes one record for each value to a partition, one batch.
 func (b *testBundle) produce(t *testing.T, partition int32, values ...string) {
 	t.Helper()

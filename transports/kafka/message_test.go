@@ -97,16 +97,9 @@ func TestSource_Position(t *testing.T) {
 		require.Regexp(t, `^[A-Za-z0-9_-]{22}/0/0$`, first)
 		require.Equal(t, first, position(), "another member, the same record")
 
-		_, err := b.admin.DeleteTopic(t.Context(), b.topic)
-		require.NoError(t, err)
-		require.Eventually(t, func() bool {
-			_, err := b.admin.CreateTopic(t.Context(), 1, 1, nil, b.topic)
-			return err == nil
-		}, deadline, tick)
-		require.Eventually(t, func() bool { // a broker may briefly keep the old topic, whose records are lost
-			b.client.PurgeTopicsFromClient(b.topic)
-			return b.client.ProduceSync(t.Context(), &kgo.Record{Topic: b.topic, Value: []byte("record")}).FirstErr() == nil
-		}, deadline, tick)
+		b.deleteTopic(t)
+		b.createTopic(t, b.topic, 1, nil)
+		b.produce(t, 0, "record")
 		require.NotEqual(t, first, position(), "another topic of the same name")
 	})
 }

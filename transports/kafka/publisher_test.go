@@ -139,12 +139,8 @@ func TestPublisher_TopicRecreated(t *testing.T) {
 		}
 		require.NoError(t, publish("one"))
 
-		_, err := b.admin.DeleteTopic(t.Context(), b.topic)
-		require.NoError(t, err)
-		require.Eventually(t, func() bool {
-			_, err := b.admin.CreateTopic(t.Context(), 1, 1, nil, b.topic)
-			return err == nil
-		}, deadline, tick)
+		b.deleteTopic(t)
+		b.createTopic(t, b.topic, 1, nil)
 
 		require.Eventually(t, func() bool { return publish("two") == nil }, deadline, tick)
 	})

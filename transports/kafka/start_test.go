@@ -247,11 +247,10 @@ func TestSource_TopicRecreated(t *testing.T) {
 	b.produce(t, 0, "old")
 	r := start(t, b.source(), transporttest.SinkConfig{Settle: true})
 	b.awaitCommitted(t, 0, 1)
-	_, err := b.admin.DeleteTopic(t.Context(), b.topic)
-	require.NoError(t, err)
+	b.deleteTopic(t)
 	b.createTopic(t, b.topic, 1, nil)
 
-	err = r.await(t)
+	err := r.await(t)
 	require.ErrorIs(t, err, kerr.UnknownTopicID)
 	require.ErrorContains(t, err, "the topic was deleted or recreated")
 }

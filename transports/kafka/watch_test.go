@@ -52,11 +52,10 @@ func TestSource_TopicDeleted(t *testing.T) {
 		out := r.take(t, 2)
 		out[0].Settled()
 		b.awaitCommitted(t, 0, 1)
-		_, err := b.admin.DeleteTopic(t.Context(), b.topic)
-		require.NoError(t, err)
+		b.deleteTopic(t)
 		out[1].Settled() // cannot be committed
 
-		err = r.await(t)
+		err := r.await(t)
 		require.ErrorIs(t, err, kerr.UnknownTopicID)
 		require.ErrorContains(t, err, b.topic)
 		require.ErrorContains(t, err, "the topic was deleted or recreated: restart")
@@ -82,8 +81,7 @@ func TestSource_TopicDeletedBeforeRejoin(t *testing.T) {
 		b.awaitCommitted(t, 0, 1)
 
 		source.Pause() // or failed fetches could end Run before the member rejoins
-		_, err := b.admin.DeleteTopic(t.Context(), b.topic)
-		require.NoError(t, err)
+		b.deleteTopic(t)
 		b.expel(t, "member")
 		require.Eventually(t, func() bool { return isClosed(old.Revoked) }, deadline, tick, "the member should lose its partition")
 		r.awaitStats(t, func(s kafka.SourceStats) bool { return s.Partitions == 1 }, "the member should rejoin")
@@ -92,7 +90,7 @@ func TestSource_TopicDeletedBeforeRejoin(t *testing.T) {
 		require.False(t, isClosed(r.ended), "Run should wait for the topic")
 
 		b.createTopic(t, b.topic, 1, nil)
-		err = r.await(t)
+		err := r.await(t)
 		require.ErrorIs(t, err, kerr.UnknownTopicID)
 		require.ErrorContains(t, err, "the topic was deleted or recreated: restart")
 	})
@@ -114,17 +112,15 @@ func TestSource_TopicDeletedServerSide(t *testing.T) {
 		out := r.take(t, 2)
 		out[0].Settled()
 		b.awaitCommitted(t, 0, 1)
-		_, err := b.admin.DeleteTopic(t.Context(), b.topic)
-		require.NoError(t, err)
+		b.deleteTopic(t)
 		require.Eventually(t, func() bool { return isClosed(out[1].Revoked) }, deadline, tick)
 		out[1].Settled()
 		logged.await(t, "a topic does not exist; waiting for it")
 		require.Contains(t, logged.String(), b.topic)
 
 		b.createTopic(t, b.topic, 1, nil)
-		b.client.PurgeTopicsFromClient(b.topic) // or it produces to the old one
 		b.produce(t, 0, "new")
-		err = r.await(t)
+		err := r.await(t)
 		require.ErrorIs(t, err, kerr.UnknownTopicID)
 		require.ErrorContains(t, err, "the topic was deleted or recreated: restart")
 

@@ -153,12 +153,8 @@ func TestUpgrade_RecreatedTopic(t *testing.T) {
 // recreate replaces the topic with an empty one of the same name.
 func (b *lossBundle) recreate(t *testing.T) {
 	t.Helper()
-	_, err := b.topic.Admin.DeleteTopic(t.Context(), b.topic.Name)
-	require.NoError(t, err)
-	testkit.Await(t, "the new topic", func() bool {
-		b.topic.Client.PurgeTopicsFromClient(b.topic.Name)
-		return brokertest.CreateTopic(t.Context(), b.topic.Admin, b.topic.Name, lossPartitions, nil) == nil
-	})
+	require.NoError(t, brokertest.DeleteTopic(t.Context(), b.topic.Admin, b.topic.Name))
+	require.NoError(t, brokertest.CreateTopic(t.Context(), b.topic.Admin, b.topic.Name, lossPartitions, nil))
 	b.topic.Client.PurgeTopicsFromClient(b.topic.Name)
 }
 

@@ -153,17 +153,36 @@ func CreateTopic(ctx context.Context, admin *kadm.Client, topic string, partitio
 	if _, err := admin.CreateTopic(ctx, partitions, brokersDefault, configs, topic); err != nil {
 		return fmt.Errorf("create topic %s: %w", topic, err)
 	}
+	return awaitTopic(ctx, admin, topic, func(known kadm.TopicDetail) bool {
+		return known.Err == nil && len(known.Partitions) == int(partitions) && hasLeaders(known)
+	})
+}
+
+// DeleteTopic deletes a topic and waits until it is gone. A busy broker confirms the deletion early.
+// It can still write records to the old topic after a new one with that name was created.
+func DeleteTopic(ctx context.Context, admin *kadm.Client, topic string) error {
+	if _, err := admin.DeleteTopic(ctx, topic); err != nil {
+		return fmt.Errorf("delete topic %s: %w", topic, err)
+	}
+	return awaitTopic(ctx, admin, topic, func(known kadm.TopicDetail) bool {
+		return errors.Is(known.Err, kerr.UnknownTopicOrPartition)
+	})
+}
+
+// awaitTopic waits until a broker's metadata of the topic meets a condition.
+func awaitTopic(ctx context.Context, admin *kadm.Client, topic string, isReady func(kadm.TopicDetail) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+	uncached := kadm.WithAuthorizedOps(ctx) // the client caches all other metadata for seconds
 	for {
-		topics, err := admin.ListTopics(ctx, topic)
-		if err == nil && topics[topic].Err == nil && len(topics[topic].Partitions) == int(partitions) && hasLeaders(topics[topic]) {
+		topics, err := admin.ListTopics(uncached, topic)
+		if err == nil && isReady(topics[topic]) {
 			return nil
 		}
 		select {
 		case <-time.After(10 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("wait until the broker knows topic %s: %w", topic, context.Cause(ctx))
+			return fmt.Errorf("wait until the broker has changed topic %s: %w", topic, context.Cause(ctx))
 		}
 	}
 }
