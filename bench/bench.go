@@ -130,7 +130,7 @@ func benchmarks() []benchmark {
 		{"takeover.calls_s", atMost(20), takeover(outboundCalls)},
 		{"takeover.relay_s", atMost(15), takeover(pollingRelay)},
 		{"takeover.cdc_s", atMost(15), takeover(logRelay)},
-		{"takeover.kafka_s", atMost(15), takeover(kafkaPartitions)},
+		{"takeover.kafka_s", atMost(50), takeover(kafkaPartitions)},
 		{"chain.latency_ms", atMost(60), (*bench).chainLatency},
 		{"webhook.store.vs_insert", atLeast(0.8), (*bench).webhookStore},
 		{"webhook.latency_over_bare_ms", atMost(5), (*bench).webhookLatency},

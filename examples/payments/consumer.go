@@ -47,7 +47,6 @@ func consume(ctx context.Context, c childConfig) error {
 		// With a static instance ID, a restarted process gets its partitions
 		// back without waiting for the session timeout.
 		kgo.InstanceID(c.Name),
-		kgo.SessionTimeout(6*time.Second), // the brokers' default minimum
 		kgo.HeartbeatInterval(500*time.Millisecond),
 		kgo.FetchMaxWait(250*time.Millisecond),
 	))

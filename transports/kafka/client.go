@@ -32,7 +32,7 @@ const (
 // newClient creates the client of m. It has no topics yet, so it does not join
 // the group.
 func newClient(ctx context.Context, m *member, opts []kgo.Opt) (*kgo.Client, error) {
-	all := slices.Concat(defaults(), m.sessionDefaults(), opts, []kgo.Opt{
+	all := slices.Concat(defaults(), opts, []kgo.Opt{
 		kgo.WithContext(context.WithoutCancel(ctx)), // the last commit comes after the end of ctx
 		kgo.ConsumerGroup(m.source.config.Group),
 		kgo.ConsumeTopics(),

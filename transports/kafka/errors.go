@@ -55,9 +55,6 @@ func (m *member) fetchFailed(p partition, err error) {
 		// With KIP-848 a killed process keeps its id. The client retries the join.
 		m.report.log(slog.LevelWarn, "the instance id is in use; waiting for its session to end", err,
 			slog.String("todo", "if this outlasts the group's session timeout, give every process its own kgo.InstanceID"))
-	case errors.Is(err, kerr.InvalidSessionTimeout) && m.hasShortSession:
-		m.report.logger.Info("the brokers refuse a session of 10 s; joining with 45 s")
-		m.fail(errShortSessionRefused)
 	case errors.As(err, &session) && isFatal:
 		m.fail(fmt.Errorf("join the group: %w: %s", session.Err, todo))
 	case errors.As(err, &session):

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,9 +34,6 @@ type member struct {
 	consumer string
 
 	startRule startRule
-
-	// hasShortSession is set if the source has chosen the session timeout.
-	hasShortSession bool
 
 	// partitionCounts holds the highest count seen for each topic. Only watch uses
 	// it.
@@ -88,7 +84,6 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 	m := &member{
 		source:          s,
 		sink:            sink,
-		hasShortSession: !s.needsLongSession.Load() && allowShortSession(s.opts),
 		filter:          filter{buckets: s.config.Buckets},
 		assignments:     map[partition]*assignment{},
 		partitionCounts: map[string]int{},
@@ -99,9 +94,7 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 		m.consumer = named.Consumer()
 	}
 	m.fail = func(err error) {
-		if !errors.Is(err, errShortSessionRefused) {
-			s.health.failed(err) // report it before the drain, which may be slow
-		}
+		s.health.failed(err) // report it before the drain, which may be slow
 		fail(err)
 	}
 	client, err := newClient(ctx, m, s.opts)

@@ -37,9 +37,6 @@ type Source struct {
 	paused atomic.Bool
 	health health
 
-	// needsLongSession is set once the brokers have refused shortSession.
-	needsLongSession atomic.Bool
-
 	// recommitAfter, commitEvery and watchEvery are recommitDelay, commitInterval
 	// and watchInterval, except in tests.
 	recommitAfter time.Duration
@@ -65,11 +62,9 @@ type Source struct {
 //   - a new group starts at the oldest record
 //   - fetches of at most 16 MB
 //   - a connection timeout of 10 seconds
-//   - a session timeout of 10 seconds, after which the partitions of a killed member move
 //
-// The session lasts 45 seconds with a static member id, or with a heartbeat interval above 3.3 seconds.
-// It also does if the brokers refuse 10 seconds. The source then builds a second client, which
-// your hooks see too. With kgo.ServerSideBalancer, the brokers choose the session.
+// The session timeout is the client's, 45 seconds. The partitions of a killed member wait that long.
+// With a shorter one, a single silent connection can remove a healthy member from its group.
 //
 // The source overrides options for the group, topics, commits and rebalance
 // callbacks. It rejects automatic commits, BlockRebalanceOnPoll, ConsumeRegex
@@ -115,15 +110,6 @@ func (s *Source) run(ctx context.Context, sink handler.Sink) error {
 		s.health.failed(err)
 		return err
 	}
-	err := s.runMember(ctx, sink)
-	if errors.Is(err, errShortSessionRefused) {
-		s.needsLongSession.Store(true)
-		return s.runMember(ctx, sink)
-	}
-	return err
-}
-
-func (s *Source) runMember(ctx context.Context, sink handler.Sink) error {
 	run, stop := context.WithCancelCause(control.WithGroup(ctx, s.config.Group))
 	defer stop(nil)
 	m, err := s.start(run, stop, sink)

@@ -20,8 +20,8 @@ const (
 	// deadline bounds each wait. A frozen RabbitMQ node takes more than a minute.
 	deadline = 3 * time.Minute
 
-	// standstill is the time without a new effect after which the missing ones count as lost.
-	standstill = 40 * time.Second
+	// standstill is the time without a new effect after which the missing ones count as lost. It outlasts a Kafka session.
+	standstill = time.Minute
 
 	tick = 200 * time.Millisecond
 )

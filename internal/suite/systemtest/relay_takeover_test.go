@@ -60,7 +60,7 @@ func TestUpgrade_RelayPair(t *testing.T) {
 	}
 }
 
-// A replica freezes for 30 s, so it loses its shards and partitions. Then it returns to its share.
+// A replica freezes for 55 s, so it loses its shards and partitions. Then it returns to its share.
 func TestRelayPair_Frozen(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -71,7 +71,7 @@ func TestRelayPair_Frozen(t *testing.T) {
 	p.await(t, `SELECT count(*) > 0 FROM outbox WHERE published_at IS NOT NULL AND version > $1`, p.version-50)
 
 	require.NoError(t, p.replicas[0].Signal(syscall.SIGSTOP))
-	p.writeFor(t, 30*time.Second)
+	p.writeFor(t, 55*time.Second)
 	p.awaitOwners(t, 1)
 	require.NoError(t, p.replicas[0].Signal(syscall.SIGCONT))
 
