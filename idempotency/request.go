@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -128,7 +129,8 @@ func (req *request) readBody(ctx context.Context, w http.ResponseWriter, limit i
 		return nil, err
 	case errors.Is(err, http.ErrBodyReadAfterClose):
 		return nil, errConsumed
-	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+	case errors.Is(err, os.ErrDeadlineExceeded), // also after the server's own ReadTimeout
+		err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return nil, refuse(http.StatusRequestTimeout, "The body did not arrive in time.")
 	case err != nil:
 		return nil, refuse(http.StatusBadRequest, "The body is incomplete.")

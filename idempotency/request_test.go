@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -96,6 +97,23 @@ func TestRequest_SlowBody(t *testing.T) {
 
 	b := setup(t)
 	server := listen(t, b.keys(t, idempotency.Config{Timeout: 50 * time.Millisecond}).Handler(placeOrder))
+	b.requireTimeoutOfHalfABody(t, server)
+}
+
+// The server's own ReadTimeout ended a slow upload. The answer was 400, which clients do not retry.
+func TestRequest_ServersReadTimeout(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	server := httptest.NewUnstartedServer(b.keys(t, idempotency.Config{Timeout: time.Minute}).Handler(placeOrder))
+	server.Config.ReadHeaderTimeout, server.Config.ReadTimeout = time.Minute, 50*time.Millisecond
+	server.Start()
+	defer server.Close()
+	b.requireTimeoutOfHalfABody(t, server)
+}
+
+func (b *testBundle) requireTimeoutOfHalfABody(t *testing.T, server *httptest.Server) {
+	t.Helper()
 	before := b.Pool.Stat().AcquireCount()
 	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", server.Listener.Addr().String())
 	require.NoError(t, err)
