@@ -121,7 +121,7 @@ type Header struct {
 	// Tag is the AMQP 0.9.1 type of the value ('S' text, 'l' 64-bit integer,
 	// 't' boolean, ...), 0 where there is none. Value then holds the text form.
 	//
-	// The tag '+' is reserved. It marks a header that an inbox has added for a derived key or a
+	// The tag '+' is reserved. It marks a header that Semel has added, such as a derived key or a
 	// trace. The outbox and publishers leave such headers out.
 	Tag byte
 }

@@ -429,8 +429,8 @@ const (
 	// handled again.
 	//
 	// Without a position, each delivery gets its own dead letter. The exception is one with
-	// [handler.Origin.Redelivered] whose type, key, routing key, correlation id and payload
-	// are in an open letter.
+	// [handler.Origin.Redelivered] whose type, key, routing key, correlation id, headers and payload
+	// are in an open letter. So must be SQS's MessageId, or Kafka's offset.
 	BadIDDeadLetter BadIDPolicy = iota
 
 	// BadIDPosition handles it under its position in the source (Kafka: topic

@@ -29,7 +29,7 @@ func (c *Config) withKey(msg *handler.Message) (*handler.Message, error) {
 	if len(key) == 0 || bytes.Equal(key, msg.Key) {
 		return msg, nil
 	}
-	return msgrow.WithKey(received, key), nil
+	return msgrow.WithKey(msg, key), nil
 }
 
 // checkOrder refuses a source that cannot keep the order that was asked for.

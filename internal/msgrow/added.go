@@ -10,24 +10,33 @@ import (
 // A consumer adds headers to a message for a derived key and for a trace. As headers they need no
 // columns, and older processes carry them from the inbox to a dead letter.
 //
+// The SQS source adds one too, so that a Config.ID or Config.Fingerprint over all headers does not see it.
+//
 // Their tag tells them from a producer's headers of the same name. Only AMQP has tags, and it
-// lacks this one. These values are stored, and SQL, handler and telemetry/otel repeat them.
+// lacks this one. These values are stored, and SQL, handler, telemetry/otel and transports/sqs repeat them.
 const (
 	addedTag = '+'
 
 	// WithKey puts these two first, where SQL and [handler.Headers.First] find them.
 	headerReceivedKey = "semel-received-key"
 	headerDerivedKey  = "semel-derived-key"
+
+	// headerSQSMessageID holds SQS's MessageId, which only the redeliveries of a message share.
+	headerSQSMessageID = "sqs-message-id"
 )
 
-// WithKey returns a copy of a received message with another key. [AsReceived] reverses it.
-func WithKey(received *handler.Message, key []byte) *handler.Message {
+// WithKey returns a copy of a message with another key, which replaces a key and a trace that were
+// added before. [AsReceived] reverses it.
+func WithKey(original *handler.Message, key []byte) *handler.Message {
+	received := AsReceived(original)
 	msg := *received
 	msg.Key = bytes.Clone(key)
 	msg.Headers = slices.Concat(handler.Headers{
 		{Name: headerReceivedKey, Value: received.Key, Tag: addedTag},
 		{Name: headerDerivedKey, Value: msg.Key, Tag: addedTag},
-	}, received.Headers)
+	}, original.Headers)
+	others := slices.DeleteFunc(msg.Headers[2:], IsAddedByInbox)
+	msg.Headers = msg.Headers[:2+len(others)]
 	return &msg
 }
 
@@ -89,5 +98,8 @@ func WithoutAdded(headers handler.Headers) (kept handler.Headers) {
 	}
 	return kept
 }
+
+// IsAddedByInbox reports whether h came neither from the producer nor from the source.
+func IsAddedByInbox(h handler.Header) bool { return isAdded(h) && h.Name != headerSQSMessageID }
 
 func isAdded(h handler.Header) bool { return h.Tag == addedTag }

@@ -39,4 +39,7 @@
 //
 // The source makes a header of every attribute. If it cannot read semel-body or semel-headers, it logs
 // a warning and delivers the message unchanged, without an id.
+//
+// The source also adds SQS's MessageId as the header sqs-message-id. Handlers and dead letters have it.
+// Publishers leave it out, and the inbox hides it from Config.ID, Config.Fingerprint and Config.Key.
 package sqs

@@ -16,6 +16,14 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+const (
+	// headerMessageID lets the inbox tell a redelivery from an equal message, if both lack an id.
+	headerMessageID = "sqs-message-id"
+
+	// addedTag keeps a header out of ids, fingerprints and forwarded messages. See [handler.Header.Tag].
+	addedTag = '+'
+)
+
 // message converts a received message. The inbox stores its id, key, type and payload or their
 // hashes, so these rules must not change.
 //
@@ -25,6 +33,9 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 		Payload: []byte(aws.ToString(m.Body)),
 		Headers: headersOf(m.MessageAttributes),
 		Origin:  handler.Origin{Transport: "sqs", Topic: s.name, Redelivered: receiveCount(m) > 1},
+	}
+	if m.MessageId != nil {
+		msg.Headers = append(msg.Headers, handler.Header{Name: headerMessageID, Value: []byte(*m.MessageId), Tag: addedTag})
 	}
 	if sent, err := strconv.ParseInt(m.Attributes["SentTimestamp"], 10, 64); err == nil {
 		msg.Origin.Time = time.UnixMilli(sent).UTC()

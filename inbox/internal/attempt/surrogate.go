@@ -5,10 +5,12 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
@@ -27,6 +29,7 @@ func SiblingID(surrogate dedup.ID) dedup.ID {
 }
 
 // countCopy reports whether a message whose surrogate id is taken is a copy, and counts it in its letter.
+// A copy is acknowledged and stored nowhere. So any difference makes it another message, which costs only a letter.
 func (r *Runner) countCopy(ctx context.Context, tx pgx.Tx, j *Job) (isCopy bool, err error) {
 	msg := msgrow.AsReceived(j.Message)
 	if msg.Origin.Position != "" {
@@ -40,9 +43,24 @@ func (r *Runner) countCopy(ctx context.Context, tx pgx.Tx, j *Job) (isCopy bool,
 	first, last := j.ID, j.ID
 	clear(first[siblingPrefix:])
 	copy(last[siblingPrefix:], bytes.Repeat([]byte{0xff}, len(last)))
-	tag, err := tx.Exec(ctx, r.sql("count_redelivery"), r.consumer, first, last, msg.Type, msg.Key, msg.Origin.RoutingKey, msg.CorrelationID)
+	names, values := lastingHeaders(j.Message)
+	tag, err := tx.Exec(ctx, r.sql("count_redelivery"), r.consumer, first, last, msg.Type, msg.Key, msg.Origin.RoutingKey, msg.CorrelationID,
+		names, values, deliveryCounters(), msg.Origin.Partition, msg.Origin.Offset)
 	if err != nil {
 		return false, fmt.Errorf("count a redelivery in its dead letter: %w", err)
 	}
 	return tag.RowsAffected() > 0, nil
+}
+
+// deliveryCounters names the headers that RabbitMQ's quorum queues change between two deliveries.
+func deliveryCounters() []string { return []string{"x-delivery-count", "x-acquired-count"} }
+
+// lastingHeaders returns the headers that all deliveries of a message share, in their stored form.
+func lastingHeaders(msg *handler.Message) (names []string, values [][]byte) {
+	for _, h := range msg.Headers {
+		if !msgrow.IsAddedByInbox(h) && !slices.Contains(deliveryCounters(), h.Name) {
+			names, values = append(names, h.Name), append(values, h.Value)
+		}
+	}
+	return new(msgrow.Alterations).Texts("header_names", names), values
 }

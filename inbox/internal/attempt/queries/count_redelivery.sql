@@ -1,6 +1,8 @@
 -- Counts a redelivery in an open letter with type $4, received key $5, routing key $6 and correlation id $7.
 -- Its id is between $2 and $3: those ids were made from the same body. An edit or a redaction
 -- has changed that body.
+-- Its headers have the names $8 and the values $9, in any order. Those named in $10 do not count, nor do
+-- those that an inbox has added. A Kafka record without a position still has its partition $11 and offset $12.
 -- No row: there is no such letter.
 -- Locks: the row. Index: dead_letters_consumer_id_message_id_idx, dead_letter_edits_pkey.
 UPDATE semel.dead_letters
@@ -22,6 +24,22 @@ WHERE (state = 'open') IS TRUE -- IS TRUE keeps the planner from scanning the in
             END, '') = coalesce($5::bytea, '')
             AND coalesce(d.origin_routing_key, '') = $6::text
             AND coalesce(d.correlation_id, '') = $7::text
+            AND (
+                d.origin_transport IS DISTINCT FROM 'kafka'
+                OR (coalesce(d.origin_partition, 0), coalesce(d.origin_offset, 0)) = ($11::int, $12::bigint)
+            )
+            AND coalesce(d.header_values, '{}') @> array_remove(coalesce($9::bytea[], '{}'), NULL) -- spares most letters the sort
+            AND ARRAY(
+                SELECT (h.name, h.value)
+                FROM unnest(d.header_names, d.header_values, string_to_array(d.header_tags, NULL)) AS h (name, value, tag)
+                WHERE h.name <> ALL ($10::text[])
+                    AND (coalesce(h.tag, '-') NOT IN ('+', '*') OR h.name = 'sqs-message-id') -- see msgrow.IsAddedByInbox and Mark
+                ORDER BY h.name, h.value
+            ) = ARRAY(
+                SELECT (h.name, h.value)
+                FROM unnest($8::text[], $9::bytea[]) AS h (name, value)
+                ORDER BY h.name, h.value
+            )
             AND NOT EXISTS (SELECT FROM semel.dead_letter_edits AS e WHERE e.dead_letter_id = d.id)
         LIMIT 1
     )
