@@ -19,8 +19,8 @@ import (
 func TestService_ConnectionsDoNotGrowWithTenants(t *testing.T) {
 	t.Parallel()
 
-	// Outside the pool, three connections may write activity, two may check a start, and one readiness.
-	const listening, temporary = 1, 3 + 2 + 1
+	// Outside the pool, three connections may write activity, two may check a start, one may check readiness, and one may renew leases.
+	const listening, temporary = 1, 3 + 2 + 1 + 1
 	for _, tenants := range []int{2, 12} {
 		t.Run(strconv.Itoa(tenants), func(t *testing.T) {
 			t.Parallel()

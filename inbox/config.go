@@ -143,8 +143,8 @@ type Config struct {
 	// counted. Defaults to 60 s, or to twice HandlerTimeout if that is more.
 	//
 	// If Lease is not set and HandlerTimeout is at most a minute, a message's first lease is only 10 s.
-	// It gets the full lease once it has failed, or its lease has expired. So a slow handler or an
-	// exhausted pool can cause one uncounted run. A message whose first run outlasts the 10 s
+	// It gets the full lease once it has failed, or its lease has expired. So a slow handler or a
+	// frozen process can cause one uncounted run. A message whose first run outlasts the 10 s
 	// may be shown as ready, but no other worker can take it during that transaction.
 	//
 	// A message also gets the full lease before a ledger's call without an idempotency key, unless its

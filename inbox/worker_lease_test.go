@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // Only a healthy message under default settings has the short lease. A trigger
@@ -212,6 +213,13 @@ func TestLease_CallDuringAnOutage(t *testing.T) {
 			}
 			config := b.Pool.Config()
 			config.MaxConns = 3
+			var isCutOff atomic.Bool
+			config.BeforeConnect = func(context.Context, *pgx.ConnConfig) error {
+				if isCutOff.Load() && outage.Err() == nil {
+					return errors.New("no temporary connection either")
+				}
+				return nil
+			}
 			owners, err := pgxpool.NewWithConfig(t.Context(), config)
 			require.NoError(t, err)
 			t.Cleanup(owners.Close)
@@ -222,6 +230,7 @@ func TestLease_CallDuringAnOutage(t *testing.T) {
 				require.NoError(t, err)
 				context.AfterFunc(outage, conn.Release)
 			}
+			isCutOff.Store(true)
 			b.Exec(t, `UPDATE inbox_messages SET ready_at = ready_at - interval '30 s'`)
 			b.Exec(t, `UPDATE calls SET lease_until = lease_until - interval '30 s', deadline = deadline - interval '30 s'`)
 
@@ -283,4 +292,39 @@ func TestLease_CallInTheTransaction(t *testing.T) {
 	require.Empty(t, b.Letters(t))
 	require.Equal(t, int64(1), requests.Load())
 	require.Equal(t, 1, b.Effects(t, "pays"))
+}
+
+// Two jobs kept all connections of their replica busy for 15 s, and then sent a mail without the ledger.
+// The renewals got no connection, so the other replica took both jobs and sent the mails again.
+func TestLease_OutlastsABusyPool(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	b := setup(t)
+	var begun, mails atomic.Int64
+	replica := func() *inbox.Inbox {
+		pool := b.NewPool(t, 4)
+		return b.InboxOn(t, pool, "shipping", effect, inbox.Config{Prepare: func(ctx context.Context, _ *handler.Message) error {
+			begun.Add(1)
+			var reports sync.WaitGroup
+			for range 2 {
+				reports.Go(func() { _, _ = pool.Exec(ctx, `SELECT pg_sleep(15)`) })
+			}
+			reports.Wait()
+			mails.Add(1)
+			return nil
+		}})
+	}
+	busy := replica()
+	for _, id := range []string{"job_1", "job_2"} {
+		_, err := busy.Store(t.Context(), message(id))
+		require.NoError(t, err)
+	}
+	works(t, busy)
+	testkit.Await(t, "both jobs", func() bool { return begun.Load() == 2 })
+
+	works(t, replica())
+
+	testkit.Await(t, "the end of all runs", func() bool { return b.InboxRows(t) == 0 && mails.Load() == begun.Load() })
+	require.EqualValues(t, 2, mails.Load())
 }

@@ -133,17 +133,19 @@ func (f *fleet) testSlowHandler(t *testing.T) {
 	}
 }
 
-// A process has no free connection for 30 s. Another one takes its messages, and postpones them.
+// A process has no free connection for 30 s, and can open none. Another one takes its messages, and postpones them.
 // The first must not run those that it still has in memory.
 func (f *fleet) testExhaustedPool(t *testing.T) {
 	f.put(t, "bare.a.1", "plain.a.2", "bare.a.3")
 	owner, unblock := f.startBlocked(t, 1)
 	require.NoError(t, owner.Send("exhaust"))
 	peer{owner.Process}.await(t, "exhausted")
+	owner.database.Refuse(true)
 	unblock()
 	other := f.start(t, f.other, answers(http.StatusTooEarly))
 	awaitSlowly(t, func() bool { return f.Count(t, `SELECT count(*) FROM inbox_messages WHERE attempts = 1`) == 3 })
 	other.Kill()
+	owner.database.Refuse(false)
 
 	f.put(t, "plain.a.last")
 	awaitSlowly(t, func() bool { return f.Effects(t, "plain.a.last") == 1 })

@@ -75,7 +75,7 @@ type RelayConfig struct {
 	// relay is killed, their events wait this long.
 	//
 	// Defaults to 12 s, or to 60 s if AttemptTimeout is above 5 s. The default also rises
-	// to 60 s for up to two minutes after the database or the pool has delayed the relay by 2 s.
+	// to 60 s for up to two minutes after the database has delayed the relay by 2 s.
 	// A value that you set never changes. Each renewal, after a third of the lease, updates up to 65 rows.
 	Lease time.Duration
 

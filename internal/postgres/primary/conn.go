@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/semel-go/semel/internal/postgres/perpool"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
@@ -29,6 +30,9 @@ type Conn struct {
 	share *share
 	place <-chan struct{}
 	since time.Time
+
+	// temporary is set while the holder has the spare connection of [Pool.ForLeases].
+	temporary *perpool.Temporary
 }
 
 // Explain marks a statement's error with [ErrSilent] if the connection's server was found silent.
@@ -39,12 +43,17 @@ func (c *Conn) Explain(err error) error {
 	return fmt.Errorf("%w: %w", ErrSilent, err)
 }
 
-// Release is [pgxpool.Conn.Release], or [Release] for a watched connection.
+// Release is [pgxpool.Conn.Release], or [Release] for a watched or temporary connection.
 func (c *Conn) Release() {
 	defer c.leaveShare()
-	if c.unwatch() {
+	switch {
+	case c.temporary != nil:
 		Release(c.acquired)
-	} else {
+		c.temporary.Leave()
+		c.temporary = nil
+	case c.unwatch():
+		Release(c.acquired)
+	default:
 		c.acquired.Release()
 	}
 }

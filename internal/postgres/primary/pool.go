@@ -50,6 +50,7 @@ type Pool struct {
 type common struct {
 	whole   *Pool
 	watches func() bool
+	spare   *spare
 
 	// isShared reports that several schemas have a share.
 	isShared atomic.Bool
@@ -78,7 +79,7 @@ func Watch(pool *pgxpool.Pool) *Pool {
 }
 
 func newPool(pool *pgxpool.Pool) *Pool {
-	c := &common{held: map[*Conn]hold{}, shares: map[string]func() *share{}}
+	c := &common{spare: newSpare(pool), held: map[*Conn]hold{}, shares: map[string]func() *share{}}
 	c.watches = sync.OnceValue(func() bool {
 		config := pool.Config().ConnConfig
 		return config.ValidateConnect != nil && config.ConnectTimeout > 0
@@ -89,6 +90,13 @@ func newPool(pool *pgxpool.Pool) *Pool {
 
 // Acquire is [pgxpool.Pool.Acquire].
 func (p *Pool) Acquire(ctx context.Context) (*Conn, error) {
+	if p.forLeases {
+		return p.acquireForLeases(ctx)
+	}
+	return p.acquirePooled(ctx)
+}
+
+func (p *Pool) acquirePooled(ctx context.Context) (*Conn, error) {
 	if p.IsLimited() {
 		return p.acquireInShare(ctx)
 	}

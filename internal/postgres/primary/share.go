@@ -39,12 +39,6 @@ func (p *Pool) ShareOf(schema string) *Pool {
 	return &Pool{Pool: p.Pool, common: p.common, share: p.shares[schema]}
 }
 
-// ForLeases returns p for the renewals of leases. They may use one connection beyond the share,
-// because a lease must not expire behind the slow statements of its schema.
-func (p *Pool) ForLeases() *Pool {
-	return &Pool{Pool: p.Pool, common: p.common, share: p.share, forLeases: true}
-}
-
 // Whole returns the pool without the limit of a share.
 func (p *Pool) Whole() *Pool { return p.whole }
 

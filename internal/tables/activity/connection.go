@@ -30,19 +30,16 @@ type connections struct {
 	pool    *pgxpool.Pool
 	permits chan struct{} // permits has an element for each write in progress.
 
-	mu sync.Mutex // guards the fields below
-
-	// users counts the writes that wait or are in progress.
-	users int
-
-	// temporary lasts while there are users, because a new session costs more than a write. It may be nil.
-	temporary *pgxpool.Pool
+	// temporary has a user for each write that waits or is in progress.
+	temporary *perpool.Temporary
 }
 
 var sharedConnections perpool.Shared[connections]
 
 func connectionsOf(pool *pgxpool.Pool) *connections {
-	return sharedConnections.Of(pool, func() *connections { return &connections{pool: pool, permits: make(chan struct{}, writesAtOnce)} })
+	return sharedConnections.Of(pool, func() *connections {
+		return &connections{pool: pool, permits: make(chan struct{}, writesAtOnce), temporary: perpool.NewTemporary(pool, writesAtOnce)}
+	})
 }
 
 // use waits for a permit, and then is [connections.withConnection]. Each of the two may
@@ -50,8 +47,8 @@ func connectionsOf(pool *pgxpool.Pool) *connections {
 func (c *connections) use(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
 	waiting, stopWaiting := context.WithTimeout(ctx, writeTimeout)
 	defer stopWaiting()
-	c.enter()
-	defer c.leave()
+	c.temporary.Enter()
+	defer c.temporary.Leave()
 	select {
 	case c.permits <- struct{}{}:
 		defer func() { <-c.permits }()
@@ -61,26 +58,6 @@ func (c *connections) use(ctx context.Context, f func(context.Context, *pgx.Conn
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	return c.withConnection(ctx, f)
-}
-
-func (c *connections) enter() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.users++
-}
-
-// leave closes the temporary connections after the last user.
-func (c *connections) leave() {
-	var unused *pgxpool.Pool
-	c.mu.Lock()
-	c.users--
-	if c.users == 0 {
-		unused, c.temporary = c.temporary, nil
-	}
-	c.mu.Unlock()
-	if unused != nil {
-		unused.Close()
-	}
 }
 
 // withConnection calls f on a spare connection of the pool. If there is none, or if the
@@ -97,29 +74,16 @@ func (c *connections) withConnection(ctx context.Context, f func(context.Context
 			return err
 		}
 	}
-	temporary, err := c.temporaryPool(ctx)
+	conn, err := c.temporary.Acquire(ctx)
 	if err != nil {
 		return err
 	}
-	return temporary.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
-		err := f(ctx, conn.Conn())
-		if sqlstate.Is(err, sqlstate.ReadOnly) {
-			_ = conn.Conn().Close(ctx) // the next write may reach a new primary
-		}
-		return err
-	})
-}
-
-// temporaryPool does no I/O. Only a pool runs the user's hooks, which may fetch a password or set a role.
-func (c *connections) temporaryPool(ctx context.Context) (_ *pgxpool.Pool, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.temporary == nil {
-		config := c.pool.Config()
-		config.MaxConns, config.MinConns, config.MinIdleConns = writesAtOnce, 0, 0
-		c.temporary, err = pgxpool.NewWithConfig(ctx, config)
+	defer conn.Release()
+	err = f(ctx, conn.Conn())
+	if sqlstate.Is(err, sqlstate.ReadOnly) {
+		_ = conn.Conn().Close(ctx) // the next write may reach a new primary
 	}
-	return c.temporary, err
+	return err
 }
 
 // borrow never takes the pool's last connection. It cancels f with errPoolBusy when all

@@ -208,9 +208,7 @@ func (b *testBundle) queue(t *testing.T, n int) (finish func()) {
 		writes.Go(func() error { return b.recorder(time.Hour).Flush(t.Context()) })
 	}
 	testkit.Await(t, "the waiting writes", func() bool {
-		shared.mu.Lock()
-		defer shared.mu.Unlock()
-		return shared.users == n
+		return shared.temporary.Users() == n
 	})
 	return func() {
 		<-shared.permits

@@ -1,0 +1,73 @@
+package perpool
+
+import (
+	"context"
+	"sync"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// Temporary is a few connections outside of a busy pool. They stay open while they have users,
+// because a new session costs more than a short statement. It is safe for concurrent use.
+type Temporary struct {
+	original *pgxpool.Pool
+	size     int32
+
+	mu    sync.Mutex // guards the fields below
+	users int
+	pool  *pgxpool.Pool // pool is nil until a user needs a connection.
+}
+
+// NewTemporary returns up to size connections with the settings of a pool. It does no I/O.
+func NewTemporary(original *pgxpool.Pool, size int32) *Temporary {
+	return &Temporary{original: original, size: size}
+}
+
+// Enter adds a user, who must release its connection and then call [Temporary.Leave].
+func (t *Temporary) Enter() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.users++
+}
+
+// Leave closes the connections after their last user.
+func (t *Temporary) Leave() {
+	var unused *pgxpool.Pool
+	t.mu.Lock()
+	t.users--
+	if t.users == 0 {
+		unused, t.pool = t.pool, nil
+	}
+	t.mu.Unlock()
+	if unused != nil {
+		unused.Close()
+	}
+}
+
+// Users returns the number of users that have not left.
+func (t *Temporary) Users() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.users
+}
+
+// Acquire waits for a connection. The caller must have entered.
+func (t *Temporary) Acquire(ctx context.Context) (*pgxpool.Conn, error) {
+	pool, err := t.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return pool.Acquire(ctx)
+}
+
+// open does no I/O. Only a pool runs the user's hooks, which may fetch a password or set a role.
+func (t *Temporary) open(ctx context.Context) (_ *pgxpool.Pool, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.pool == nil {
+		config := t.original.Config()
+		config.MaxConns, config.MinConns, config.MinIdleConns = t.size, 0, 0
+		t.pool, err = pgxpool.NewWithConfig(ctx, config)
+	}
+	return t.pool, err
+}

@@ -1,0 +1,94 @@
+package primary
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/internal/postgres/perpool"
+)
+
+const (
+	// spareAfter is how long a renewal waits for the pool before it also asks for the spare connection.
+	spareAfter = 500 * time.Millisecond
+
+	// A pool that hands out no connection for stuckAfter is not just busy. Its process can do no
+	// work, so its leases must expire, and let other processes take its messages and shards.
+	stuckAfter = time.Minute
+)
+
+// ForLeases returns p for the renewals of leases, because a healthy process must not lose them
+// behind its own slow statements. Its Acquire, Exec and QueryRow may use one connection beyond the
+// share. If the pool is busy, they use a temporary connection, which all parts on the pool share.
+func (p *Pool) ForLeases() *Pool {
+	return &Pool{Pool: p.Pool, common: p.common, share: p.share, forLeases: true}
+}
+
+// acquireForLeases returns a connection of the pool or the spare one, whichever comes first.
+// It keeps its place in the pool's queue, because the server may be full, or a locked schema may hold the spare.
+func (p *Pool) acquireForLeases(ctx context.Context) (*Conn, error) {
+	ctx, stopWaiting := context.WithCancel(ctx)
+	defer stopWaiting()
+	result := make(chan *Conn, 1)
+	ask := time.AfterFunc(spareAfter, func() {
+		c := p.spare.acquire(ctx)
+		if c != nil {
+			stopWaiting()
+		}
+		result <- c
+	})
+	pooled, err := p.acquirePooled(ctx)
+	if ask.Stop() {
+		return pooled, err
+	}
+	stopWaiting()
+	temporary := <-result
+	if temporary == nil {
+		return pooled, err
+	}
+	if err == nil {
+		pooled.Release()
+	}
+	return temporary, nil
+}
+
+// spare is the temporary connection for the renewals on one pool. It is safe for concurrent use.
+type spare struct {
+	pool      *pgxpool.Pool
+	temporary *perpool.Temporary
+
+	mu sync.Mutex // guards the fields below
+
+	// handedOut is the pool's count of acquired connections, which has not changed since that time.
+	handedOut int64
+	since     time.Time
+}
+
+func newSpare(pool *pgxpool.Pool) *spare {
+	return &spare{pool: pool, temporary: perpool.NewTemporary(pool, 1), handedOut: -1}
+}
+
+// acquire returns nil if the connection is not available. The pool's answer then decides.
+func (s *spare) acquire(ctx context.Context) *Conn {
+	if s.isPoolStuck() {
+		return nil
+	}
+	s.temporary.Enter()
+	conn, err := s.temporary.Acquire(ctx)
+	if err != nil {
+		s.temporary.Leave()
+		return nil
+	}
+	return &Conn{acquired: conn, temporary: s.temporary}
+}
+
+func (s *spare) isPoolStuck() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if count := s.pool.Stat().AcquireCount(); count != s.handedOut {
+		s.handedOut, s.since = count, time.Now()
+	}
+	return time.Since(s.since) >= stuckAfter
+}
