@@ -18,7 +18,7 @@ import (
 const eraseNote = `An erasure cannot be undone: read the preview first. It blanks finished rows and deletes none, so copies stay duplicates.
 A key such as cus_1 is also searched as a text. A plain word or number inside a text is only reported.
 A text matches whole words: cus_1 does not match cus_10 or cus_1-2. Case matters, except in an email address, a full name or a UUID.
-Consumers may keep running. Run the command again after an interruption.
+Consumers may keep running; -yes then waits 13 to 35 s for the activity in their memory. Run the command again after an interruption.
 The database role must own the tables. The audit records the counts, but no key or text.`
 
 var (

@@ -90,6 +90,7 @@ type ErasedRows struct {
 //
 // Erase reads every row once, in short transactions and bounded memory. It is safe beside running
 // consumers and relays, but may miss rows that they write meanwhile. It can be cancelled and repeated.
+// With Apply it waits for the activity that they have in memory, usually 13 seconds and at most 35.
 // The audit gets a decision at its start and one with the counts at its end, without keys or texts.
 //
 // The error wraps [ErrInvalid] for an unusable e, and schema.ErrForbidden if the role lacks a privilege

@@ -436,7 +436,14 @@ func setupErase(t *testing.T) *eraseBundle {
 	return &eraseBundle{Bundle: b, store: repair.NewStore(b.Schema), request: repair.Erasure{Keys: []string{"cus_1"}, By: "bob", Apply: true}}
 }
 
+// erase first hides the test's consumers, so that the erasure does not wait for their activity.
 func (b *eraseBundle) erase(t *testing.T) repair.Erased {
+	t.Helper()
+	b.Exec(t, `UPDATE consumers SET settings_at = NULL; UPDATE activity_processes SET stopped_at = now()`)
+	return b.eraseBesideProcesses(t)
+}
+
+func (b *eraseBundle) eraseBesideProcesses(t *testing.T) repair.Erased {
 	t.Helper()
 	erased, err := b.store.Erase(t.Context(), b.Pool, b.request)
 	require.NoError(t, err)

@@ -4,5 +4,6 @@
 //   - tables.go classifies every column that can hold text, and says when a row is finished.
 //   - statements.go builds the SQL from that list, and row.go judges a row that it returns.
 //   - erasure.go reads each table in pages, and blanks the matches in short transactions.
+//   - unwritten.go waits for the activity that running processes still have in memory.
 //   - report.go counts the results.
 package erasure

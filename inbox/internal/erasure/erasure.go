@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -109,7 +110,13 @@ func (r *run) eraseAll(ctx context.Context) error {
 	if err := r.record(ctx, "begun"); err != nil {
 		return err
 	}
+	began := time.Now()
 	for _, t := range r.tables {
+		if r.Apply && t.awaitsActivity {
+			if err := r.awaitActivity(ctx, began); err != nil {
+				return err
+			}
+		}
 		if err := r.eraseTable(ctx, t); err != nil {
 			return fmt.Errorf("table %s: %w", t.name, err)
 		}

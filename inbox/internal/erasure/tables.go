@@ -30,6 +30,9 @@ type table struct {
 
 	// alsoSet has the assignments that accompany those of the columns.
 	alsoSet string
+
+	// awaitsActivity is set for the first table that must be read after the processes have written their activity.
+	awaitsActivity bool
 }
 
 // role says what it means if a column names the person.
@@ -111,7 +114,7 @@ const (
 // tables lists the tables in the order in which they are read. A timer becomes a stored message, and that
 // leaves rows in later tables. Events and edits come before the dead letters, whose keys they need.
 func tables() []table {
-	return append([]table{timers(), storedMessages(), events(), edits(), records(), letters(), activity(), calls(), responses()}, smallTables()...)
+	return append([]table{timers(), storedMessages(), events(), edits(), records(), letters(), activityOfMessages(), calls(), responses()}, smallTables()...)
 }
 
 // content returns the columns that events share with messages.
@@ -232,10 +235,12 @@ func letters() table {
 		advice:   decideLetter,
 		// This refuses a replay. Its triggers blank the letter's edits, and the error bodies of its calls.
 		alsoSet: "redacted_at = coalesce(t.redacted_at, clock_timestamp())",
+		// A letter's keys lead to the activity of its message, so they must stay until that is written.
+		awaitsActivity: true,
 	}
 }
 
-func activity() table {
+func activityOfMessages() table {
 	return table{
 		name: "activity_messages", primaryKey: []string{"message_id uuid", "consumer_id int", "id bigint"}, owner: consumerName, example: "t.message_id",
 		columns: append(labels("message_type"), text("message_text").as(identity), binary("key").as(orderingKey), text("correlation_id"), text("error")),

@@ -65,7 +65,7 @@ type Config struct {
 type Recorder struct {
 	cfg Config
 
-	// interval is writeInterval, except in tests.
+	// interval is WriteInterval, except in tests.
 	interval time.Duration
 
 	writer writer
@@ -96,7 +96,7 @@ type Recorder struct {
 // New returns a recorder. It does no I/O and starts nothing.
 func New(cfg Config) *Recorder {
 	return &Recorder{
-		cfg: cfg, interval: writeInterval, runs: make(map[*run]bool), alarms: newAlarms(),
+		cfg: cfg, interval: WriteInterval, runs: make(map[*run]bool), alarms: newAlarms(),
 		writer: writer{
 			cfg: cfg, sql: sqlfiles.Load(queryFiles, cfg.Schema), id: cmp.Or(cfg.ID, uuid.New()),
 			connections: connectionsOf(cfg.Pool), lock: make(chan struct{}, 1),

@@ -11,7 +11,9 @@ import (
 )
 
 const (
-	writeInterval   = 10 * time.Second
+	// WriteInterval is how long a process keeps its activity in memory, unless a write is slow or fails.
+	WriteInterval = 10 * time.Second
+
 	shutdownTimeout = 2 * time.Second
 	backlogTimeout  = 2 * time.Second
 
