@@ -23,7 +23,7 @@ The database role must own the tables. The audit records the counts, but no key 
 
 var (
 	// errRowsLeft and errKept end an erasure whose report is printed. They only choose the exit code.
-	errRowsLeft = errors.New("rows are unfinished or unsearched")
+	errRowsLeft = errors.New("rows are unfinished, doubtful or unsearched")
 	errKept     = errors.New("columns that stay still match")
 )
 
@@ -31,7 +31,7 @@ func eraseCodes() exitCodes {
 	return exitCodes{
 		zero:         "no match is left, except for the rows listed as left unchanged",
 		one:          "-yes is missing, the command line is invalid, or the command failed or was interrupted",
-		two:          "rows are unfinished or could not be searched: follow the advice, and erase again",
+		two:          "rows are unfinished, doubtful or could not be searched: follow the advice, and erase again",
 		three:        "the only matches left are in columns that an erasure never changes",
 		twoIsFinding: true,
 	}
@@ -49,6 +49,14 @@ func erase(c *invocation) runFunc {
 	repeated(&e.Keys, "key", "the person's `key`: that of messages and timers, an aggregate id, or an API's scope")
 	repeated(&e.Texts, "text", "a `text` that names only this person, with at least 4 letters or digits")
 	repeated(&e.Only, "only", "erase only in the consumer, aggregate type or API of this `name`; required if a key is a number")
+	c.flags.Func("doubtful", "your `decision` on the matches that may be part of another person's id or name: keep or erase", func(value string) error {
+		policy, ok := map[string]repair.DoubtPolicy{"keep": repair.KeepDoubtful, "erase": repair.EraseDoubtful}[value]
+		if !ok {
+			return errors.New("use keep or erase")
+		}
+		e.Doubtful = policy
+		return nil
+	})
 	by := c.byFlag()
 	f := c.confirmFlags("counts")
 	return func(ctx context.Context) (err error) {
@@ -111,7 +119,12 @@ func erasedSections(f *confirmation, e *repair.Erased) []erasedSection {
 		blanked = "blanked"
 	}
 	return []erasedSection{
+		{"matches", "matches, with the words around them", "", e.Matches},
 		{"blanked", blanked, "", e.Blanked},
+		{
+			"doubtful", "not erased, because the match may be part of another id or name",
+			"Add those of this person with -text, and pass -doubtful keep for the rest. If all mean this person, pass -doubtful erase.", e.Doubtful,
+		},
 		{"unfinished", "not erased, because they are unfinished", "Then erase again.", e.Unfinished},
 		{"unsearched", "not searched, because they are encoded", "This command has no codec. Call repair.Store.Erase from Go, with WithCodec.", e.Unsearched},
 		{"kept", "kept, because Semel needs these columns", "They go when their rows are purged: see docs/operating/personal-data.md.", e.Kept},

@@ -294,3 +294,31 @@ func TestErase_Stages(t *testing.T) {
 	requireGolden(t, "erase.txt", session.String())
 	require.Regexp(t, `bob +erase +a person's data +- +ended: 2 blanked, 0 unfinished, 0 unsearched, 1 kept`, mustRun(t, m.DB, "audit", "list"))
 }
+
+// The manual's steps show the command's real output.
+func TestErase_StepsOfTheManual(t *testing.T) {
+	t.Parallel()
+
+	m := &markedSchema{DB: pgtest.New(t)}
+	m.exec(t, `INSERT INTO consumers (id, name) VALUES (consumer_id('billing'), 'billing');
+		INSERT INTO dead_letters (consumer_id, message_id, reason, state, resolved_at, payload)
+		SELECT consumer_id('billing'), message_id(p), 'permanent', 'discarded', now(), p::bytea
+		FROM unnest(ARRAY['{"customer":"cus_1"}', '{"note":"card of Ann Lee expired"}', '{"name":"Mary Ann Lee"}']) AS p`)
+	page, err := os.ReadFile("../../docs/operating/personal-data.md")
+	require.NoError(t, err)
+	erase := func(code int, flags ...string) (lists string) {
+		r := semel(t, m.URL, append([]string{"erase", "-schema", m.Schema, "-key", "cus_1", "-text", "Ann Lee"}, flags...)...)
+		require.Equal(t, code, r.code, r.stderr)
+		lists, _, _ = strings.Cut(r.stdout, "\nnote: ")
+		return "```text\n" + lists + "```"
+	}
+
+	require.Contains(t, string(page), erase(1))
+	erase(1, "-doubtful", "maybe", "-yes")
+	require.Contains(t, string(page), erase(0, "-doubtful", "keep", "-yes"))
+	require.Contains(t, string(page), erase(0, "-doubtful", "keep", "-yes"))
+	erase(2, "-yes")
+	erase(0, "-doubtful", "erase", "-yes")
+	m.readColumns(t)
+	require.Empty(t, m.placesOf(t, "Ann Lee"))
+}

@@ -17,11 +17,14 @@ type Erasure struct {
 	// A message that succeeds at once stores no key by default, so its calls must match as texts.
 	Keys []string
 
-	// Texts are searched as whole words in all columns. Each needs at least four letters or digits.
-	// The escapes of JSON and URLs are resolved first, but not those of XML. Accents must have the same Unicode form.
-	// Case matters, except in an email address, a name of several words, or a UUID.
-	// The characters "_-.+@" join words, so cus_1 does not match cus_10 or cus_1-2. As an exception,
-	// such an id may follow "_", as in renew_cus_1. Compressed and Base64 content cannot match.
+	// Texts are searched as whole words in all columns. Each needs at least four letters or digits,
+	// or two Chinese or Korean characters. Case matters, except in an email address, a name of several words, or a UUID.
+	//
+	// The characters "_-.+@" join words, so cus_1 does not match cus_10 or cus_1-2. Only a UUID or a
+	// long random id matches beside any punctuation. See also [Erased.Doubtful].
+	//
+	// A value is searched as it is, and with the escapes of JSON, URLs and XML resolved up to three times.
+	// Accents must have the same Unicode form. Compressed and Base64 content cannot match.
 	Texts []string
 
 	// Only leaves out the rows of other consumers, aggregate types and APIs than these. Empty means all.
@@ -38,11 +41,28 @@ type Erasure struct {
 
 	// Progress, if set, is called between transactions, with the current table and the number of all rows searched.
 	Progress func(table string, rows int64)
+
+	// Doubtful decides on the rows of [Erased.Doubtful]. Defaults to [ReportDoubtful].
+	Doubtful DoubtPolicy
 }
+
+// DoubtPolicy says how an erasure treats a match that may be part of another person's id or name.
+type DoubtPolicy int
+
+const (
+	// ReportDoubtful leaves such rows unchanged, and the erasure incomplete.
+	ReportDoubtful DoubtPolicy = iota
+
+	// KeepDoubtful says that they are about other people. They are reported in [Erased.Similar].
+	KeepDoubtful
+
+	// EraseDoubtful says that they are all about this person.
+	EraseDoubtful
+)
 
 // Erased is the result of an erasure or of its preview.
 type Erased struct {
-	// Complete reports that the erasure was applied to its end, and that Unfinished and Unsearched are empty.
+	// Complete reports that the erasure was applied to its end, and that Unfinished, Unsearched and Doubtful are empty.
 	Complete bool
 
 	// Blanked counts the rows that lost their content, or would lose it.
@@ -63,6 +83,15 @@ type Erased struct {
 
 	// Excluded counts the matching rows that [Erasure.Only] has left out.
 	Excluded []ErasedRows
+
+	// Matches is set only in a preview. It has an element for each distinct match in a table, whose
+	// only example quotes the words around it. Keep those out of logs. After 200, it only counts the rows.
+	Matches []ErasedRows
+
+	// Doubtful quotes, in the same form, the unchanged rows whose match may be part of another person's id or name.
+	// Examples are admin_user_12 for user_12, and "Mary Ann Lee" for "Ann Lee".
+	// Add the person's own to [Erasure.Texts], and decide on the rest with [Erasure.Doubtful].
+	Doubtful []ErasedRows
 }
 
 // ErasedRows counts some rows of one table.
@@ -99,6 +128,10 @@ func (s Store) Erase(ctx context.Context, db inbox.DB, e Erasure) (Erased, error
 	cfg := erasure.Config{
 		Schema: s.tables().schema, Codec: s.codec,
 		Keys: e.Keys, Texts: e.Texts, Only: e.Only, Apply: e.Apply, By: e.By, Progress: e.Progress,
+		KeepsDoubtful: e.Doubtful == KeepDoubtful, ErasesDoubtful: e.Doubtful == EraseDoubtful,
+	}
+	if e.Doubtful < ReportDoubtful || e.Doubtful > EraseDoubtful {
+		return Erased{}, fmt.Errorf("erase: %w: Doubtful is %d; it must be ReportDoubtful, KeepDoubtful or EraseDoubtful", ErrInvalid, e.Doubtful)
 	}
 	if err := cfg.Check(); err != nil {
 		return Erased{}, fmt.Errorf("erase: %w: %w", ErrInvalid, err)
@@ -106,12 +139,15 @@ func (s Store) Erase(ctx context.Context, db inbox.DB, e Erasure) (Erased, error
 	report, err := erasure.Run(ctx, db, cfg)
 	erased := Erased{
 		Blanked: rowsOf(report.Blanked), Unfinished: rowsOf(report.Unfinished), Unsearched: rowsOf(report.Unsearched),
-		Kept: rowsOf(report.Kept), Similar: rowsOf(report.Similar), Excluded: rowsOf(report.Excluded),
+		Kept: rowsOf(report.Kept), Similar: rowsOf(report.Similar), Excluded: rowsOf(report.Excluded), Doubtful: rowsOf(report.Doubtful),
+	}
+	if !e.Apply {
+		erased.Matches = rowsOf(report.Matches)
 	}
 	if err != nil {
 		return erased, fmt.Errorf("erase: %w", err)
 	}
-	erased.Complete = e.Apply && len(erased.Unfinished)+len(erased.Unsearched) == 0
+	erased.Complete = e.Apply && len(erased.Unfinished)+len(erased.Unsearched)+len(erased.Doubtful) == 0
 	return erased, nil
 }
 

@@ -302,7 +302,7 @@ func TestErase_NamedTimer(t *testing.T) {
 	in := b.charging(t, inbox.Config{})
 	set := func() error {
 		return pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
-			return inbox.NewTimers(b.Schema, "shipping").Set(t.Context(), tx, inbox.Timer{Name: "renew:cus_1", Key: []byte("cus_1"), Type: "renew", After: time.Millisecond})
+			return inbox.NewTimers(b.Schema, "shipping").Set(t.Context(), tx, inbox.Timer{Name: "renew_cus_1", Key: []byte("cus_1"), Type: "renew", After: time.Millisecond})
 		})
 	}
 	require.NoError(t, set())
@@ -413,6 +413,8 @@ func TestErase_Invalid(t *testing.T) {
 		"Punctuation":      {Texts: []string{`":"%20%20`}},
 		"NumberEverywhere": {Keys: []string{"42"}},
 		"AmountAsText":     {Texts: []string{"4200"}},
+		"OneSyllable":      {Texts: []string{"王"}},
+		"UnknownPolicy":    {Keys: []string{"cus_1"}, Doubtful: 3},
 		"EmptyOnly":        {Keys: []string{"42"}, Only: []string{""}},
 		"PersonInTheAudit": {Keys: []string{"cus_1"}, By: "request of cus_1"},
 	} {

@@ -45,6 +45,9 @@ type Config struct {
 	By                string
 	Apply             bool
 	Progress          func(table string, rows int64)
+
+	// At most one of these is set.
+	ErasesDoubtful, KeepsDoubtful bool
 }
 
 // Check returns an error if the erasure could hit other people, or would put the person into the audit.
@@ -53,7 +56,7 @@ func (c *Config) Check() error {
 	if err != nil {
 		return err
 	}
-	isOperator, _ := p.find([]byte(c.By))
+	isOperator := p.find([]byte(c.By)).strength >= doubtful
 	switch {
 	case slices.Contains(c.Only, ""):
 		return errors.New("the name of a consumer, aggregate type or API is empty")
@@ -124,8 +127,7 @@ func (r *run) eraseAll(ctx context.Context) error {
 	if len(r.unseen) > 0 && len(r.tally.Excluded) > 0 {
 		return fmt.Errorf("no row belongs to %q, but other consumers, aggregate types or APIs have matches: correct that name, or leave it out", r.unseen[0])
 	}
-	return r.record(ctx, fmt.Sprintf("ended: %d blanked, %d unfinished, %d unsearched, %d kept",
-		r.tally.Blanked.total(), r.tally.Unfinished.total(), r.tally.Unsearched.total(), r.tally.Kept.total()))
+	return r.record(ctx, "ended: "+r.tally.summary())
 }
 
 // checkDatabase finds the obstacles that would otherwise stop the erasure halfway.

@@ -12,17 +12,18 @@ func TestFind(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
-		text                   string
-		same, similar, another []string
+		text                             string
+		same, doubtful, similar, another []string
 	}{
 		{
 			text: "cus_1",
 			same: []string{
-				"cus_1", `{"customer":"cus_1"}`, "renew_cus_1", "renew:cus_1#0a1b", `"a\ncus_1"`, `"{\"a\":\"b\\ncus_1\"}"`, "no cus_1.", "'cus_1'",
+				"cus_1", `{"customer":"cus_1"}`, "renew_cus_1#0123456789012345", "renew:cus_1#0a1b", `"a\ncus_1"`, `"{\"a\":\"b\\ncus_1\"}"`, "no cus_1.", "'cus_1'",
 				"cus_1's card", "/v1/cus_1/cards", "a%3Dcus_1%26b", `cus\u005f1`, "cus_10 cus_1", "\x0a\x05cus_1\x12", "客户cus_1的", `\x00cus_1`,
 			},
-			similar: []string{"cus_1-2", "cus_1_2", "cus_1.2", "cus_1--2", "cus_1_", "eu-cus_1", "CUS_1", "cus_1@example.com", "cus_1%2D2", "\x0a\x05cus_12\x03"},
-			another: []string{"", "cus_10", "focus_1", "cus_1é", `cus_1\u0030`, "cus_", `\`, `cus_2\u12`, "100%"},
+			doubtful: []string{"admin_cus_1", "admin%5Fcus_1", "admin_cus_1#2", "cus_1%252D2"},
+			similar:  []string{"cus_1-2", "cus_1_2", "cus_1.2", "cus_1--2", "cus_1_", "eu-cus_1", "CUS_1", "cus_1@example.com", "cus_1%2D2", "\x0a\x05cus_12\x03"},
+			another:  []string{"", "cus_10", "focus_1", "cus_1é", `cus_1\u0030`, "cus_", `\`, `cus_2\u12`, "100%"},
 		},
 		{
 			text:    "ann@example.com",
@@ -32,12 +33,39 @@ func TestFind(t *testing.T) {
 		},
 		{text: "Zoë 𠮷田", same: []string{`"Zo\u00eb \ud842\udfb7\u7530"`}, similar: []string{"Zoë 𠮷田中"}},
 		{
-			text: "Zoë Müller", same: []string{"ZOË MÜLLER", "to=Zo%C3%AB+M%C3%BCller&a=1", "Dear+Zo%C3%AB+M%C3%BCller+and+Bob", "İ\xff zoë müller"},
+			text: "Zoë Müller", same: []string{"ZOË MÜLLER", "to=Zo%C3%AB+M%C3%BCller&a=1", "for+Zo%C3%AB+M%C3%BCller+and+Bob", "İ\xff zoë müller"},
 			similar: []string{"Zoë Müller-Ray", "Zoë+Müller-Ray"}, another: []string{"ZOË MÜLLERIN", "Zoe Muller"},
 		},
 		{text: "Νίκος", similar: []string{"ΝΊΚΟΣ"}},
 		{text: "éric+a@example.com", same: []string{"Éric+a@example.com"}, another: []string{"éric a@example.com"}},
 		{text: "0d809693-7a8e-4929-922e-9faca57951ba", same: []string{"0D809693-7A8E-4929-922E-9FACA57951BA"}},
+		{
+			text: "0d809693-7a8e-4929-922e-9faca57951ba",
+			same: []string{"customer-0d809693-7a8e-4929-922e-9faca57951ba", "a_0d809693-7a8e-4929-922e-9faca57951ba_2.pdf"},
+		},
+		{
+			text: "cus_NffrFeUfNV2Hib", same: []string{"eu-cus_NffrFeUfNV2Hib.2", "renew_cus_NffrFeUfNV2Hib"},
+			similar: []string{"cus_nffrfeufnv2hib"}, another: []string{"cus_NffrFeUfNV2Hib2"},
+		},
+		{text: "507f1f77bcf86cd799439011", same: []string{"user-507f1f77bcf86cd799439011"}},
+		{text: "Christopher1985", similar: []string{"jo.Christopher1985"}},
+		{text: "user_000000000012", doubtful: []string{"admin_user_000000000012"}, similar: []string{"user_000000000012-2"}},
+		{
+			text: "Ann Lee", same: []string{`{"name":"Ann Lee"}`, "card of Ann Lee expired", "Bob, Ann Lee, Cy", "Mary Ann Lee and Ann Lee", `Mary\nAnn Lee`},
+			doubtful: []string{"Mary Ann Lee", "Ann Lee Smith", "Mary+Ann+Lee", "Mary%20Ann%20Lee", "MARY ANN LEE", "mary ann lee"},
+		},
+		{
+			text:    "ann@example.com",
+			same:    []string{"next=%2F%3Fto%3Dann%2540example.com%26a", "ann%252540example.com", "&lt;ann&#64;example.com&gt;", "ann@example.com&micro=1"},
+			similar: []string{"jo%252Eann%2540example.com"}, another: []string{"ann%25252540example.com"},
+		},
+		{text: "O'Brien", same: []string{"<n>O&apos;Brien</n>", "O&#39;Brien", "O&amp;#x27;Brien", `O\u0026apos;Brien`}},
+		{text: "Brien", doubtful: []string{"O&apos;Brien"}},
+		{text: "tom.baker", same: []string{`CORP\tom.baker`, `{"a":"CORP\\tom.baker"}`, `CORP\tom%2Ebaker`}, doubtful: []string{`{"a":"b\tom.baker"}`}},
+		{text: `CORP\tom.baker`, same: []string{`CORP\tom.baker`, `"CORP\\tom.baker"`, "CORP%5Ctom.baker"}},
+		{text: "2012345", doubtful: []string{"a%2012345"}},
+		{text: "王小明", same: []string{`{"name":"王小明"}`, `\u738b\u5c0f\u660e`}, doubtful: []string{"客户王小明的订单"}},
+		{text: "김민수", same: []string{"김민수"}, doubtful: []string{"김민수님"}},
 		{text: `"id": "aBcd"`, similar: []string{`"id": "abcd"`}},
 		{text: "ann_lee", same: []string{"user ann_lee"}, similar: []string{"mary_ann_lee"}},
 		{text: "+4915112345", same: []string{"tel:+4915112345", "%2B4915112345"}, another: []string{"+49151123456"}},
@@ -46,11 +74,10 @@ func TestFind(t *testing.T) {
 	for _, tt := range tests {
 		p, err := newPerson(nil, []string{tt.text})
 		require.NoError(t, err)
-		for want, values := range map[[2]bool][]string{{true, false}: tt.same, {false, true}: tt.similar, {false, false}: tt.another} {
+		for want, values := range map[strength][]string{certain: tt.same, doubtful: tt.doubtful, similar: tt.similar, unrelated: tt.another} {
 			for _, value := range values {
-				found, similar := p.find([]byte(value))
-				if got := [2]bool{found, similar != ""}; got != want {
-					t.Errorf("%q in %q: found and similar are %v, want %v", tt.text, value, got, want)
+				if got := p.find([]byte(value)).strength; got != want {
+					t.Errorf("%q in %q: the strength is %d, want %d", tt.text, value, got, want)
 				}
 			}
 		}
@@ -67,8 +94,7 @@ func FuzzFind(f *testing.F) {
 		require.NoError(t, err)
 
 		for _, value := range [][]byte{[]byte(text), quoted} {
-			found, _ := p.find(value)
-			require.True(t, found)
+			require.Equal(t, certain, p.find(value).strength)
 		}
 	})
 }

@@ -2,6 +2,7 @@ package erasure
 
 import (
 	"cmp"
+	"fmt"
 	"hash/maphash"
 	"slices"
 )
@@ -12,6 +13,9 @@ const (
 	// maxGroups bounds a list of a report. Further rows are counted without their owner.
 	maxGroups = 1000
 
+	// maxQuotes bounds the distinct quotes of a list. Further rows are counted without their quote and owner.
+	maxQuotes = 200
+
 	// maxRemembered bounds the rows that are remembered, so that each counts once. Beyond it, only the counts
 	// of a preview and of unfinished rows can be too high, because a blank row does not match again.
 	maxRemembered = 100_000
@@ -20,6 +24,18 @@ const (
 // Report is the result of [Run]. Package repair documents its fields.
 type Report struct {
 	Blanked, Unfinished, Unsearched, Kept, Similar, Excluded Groups
+
+	// These lists have a group for each quote.
+	Matches, Doubtful Groups
+}
+
+// summary returns the counts for the audit.
+func (r *Report) summary() string {
+	text := fmt.Sprintf("%d blanked, %d unfinished, %d unsearched, %d kept", r.Blanked.total(), r.Unfinished.total(), r.Unsearched.total(), r.Kept.total())
+	if n := r.Doubtful.total(); n > 0 {
+		text += fmt.Sprintf(", %d doubtful", n)
+	}
+	return text
 }
 
 // Group counts the rows of one table and owner. It converts to repair.ErasedRows.
@@ -48,6 +64,21 @@ func (gs *Groups) add(g Group, example string) {
 	if example != "" && len(group.Examples) < maxExamples && !slices.Contains(group.Examples, example) {
 		group.Examples = append(group.Examples, example)
 	}
+}
+
+// addQuoted counts a row in the group of its quote, which is that group's only example.
+func (gs *Groups) addQuoted(r *row) {
+	compare := func(a, b Group) int { return cmp.Or(compareGroups(a, b), slices.Compare(a.Examples, b.Examples)) }
+	g := Group{Table: r.table.name, Of: r.owner, Examples: []string{r.best.quote}}
+	i, found := slices.BinarySearchFunc(*gs, g, compare)
+	if !found && len(*gs) >= maxQuotes {
+		g = Group{Table: g.Table}
+		i, found = slices.BinarySearchFunc(*gs, g, compare)
+	}
+	if !found {
+		*gs = slices.Insert(*gs, i, g)
+	}
+	(*gs)[i].Count++
 }
 
 func compareGroups(a, b Group) int {
@@ -88,7 +119,7 @@ func (t *tally) addSelected(r *row) {
 	}
 }
 
-// addSearched counts the findings of a row that no blanking removes.
+// addSearched quotes a row's match, and counts the findings that no blanking removes.
 func (t *tally) addSearched(r *row) {
 	if r.excluded {
 		t.Excluded.add(Group{Table: r.table.name, Of: r.owner}, "")
@@ -96,7 +127,10 @@ func (t *tally) addSearched(r *row) {
 	for _, name := range r.kept {
 		t.Kept.add(Group{Table: r.table.name, Column: name, Of: r.owner}, "")
 	}
-	if r.selected || !r.unsearched && r.similar == "" {
+	if r.selected && r.hasContent {
+		t.Matches.addQuoted(r)
+	}
+	if r.selected || !r.unsearched && r.best.strength == unrelated {
 		return
 	}
 	if _, followed := t.counted[maphash.String(t.seed, r.id())]; followed {
@@ -105,7 +139,10 @@ func (t *tally) addSearched(r *row) {
 	if r.unsearched {
 		t.Unsearched.add(Group{Table: r.table.name, Of: r.owner}, "")
 	}
-	if r.similar != "" {
-		t.Similar.add(Group{Table: r.table.name, Of: r.owner}, r.similar)
+	if r.best.strength == doubtful && r.hasContent {
+		t.Doubtful.addQuoted(r)
+	}
+	if r.best.strength == similar {
+		t.Similar.add(Group{Table: r.table.name, Of: r.owner}, r.best.quote)
 	}
 }

@@ -1,7 +1,6 @@
 package erasure
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -12,7 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// row is the result of searching one row. It holds none of its content.
+// row is the result of searching one row. Of its content, it holds only a quote.
 type row struct {
 	table *statements
 	key   []string
@@ -30,7 +29,7 @@ type message struct{ consumer, id string }
 
 // verdict says how a row relates to the person.
 type verdict struct {
-	// selected reports that the row is about the person, and ownsMessage that its whole message is.
+	// selected reports that the row is about the person. With ownsMessage, its whole message then is too.
 	selected, ownsMessage bool
 
 	// excluded reports that only Config.Only keeps the row from being selected.
@@ -45,8 +44,8 @@ type verdict struct {
 	// kept lists the columns that name the person and stay.
 	kept []string
 
-	// similar is a word that resembles a search text.
-	similar string
+	// best is the strongest match of all columns. A label counts only with a similar word.
+	best match
 }
 
 // id identifies the row among those of all tables.
@@ -79,7 +78,7 @@ func (r *run) each(ctx context.Context, q pgscan.Querier, t *statements, sql str
 		found.key = slices.Clone(current.key)
 		found.verdict, err = r.judge(ctx, t.columns, values, keyIDs)
 		if len(r.Only) > 0 && found.owner != "" && !slices.Contains(r.Only, found.owner) {
-			found.verdict = verdict{excluded: found.selected && found.hasContent}
+			found.verdict = verdict{excluded: found.best.strength >= doubtful && found.hasContent}
 		}
 		f(found)
 		return err
@@ -101,16 +100,35 @@ func (r *run) judge(ctx context.Context, columns []column, values, keyIDs [][]by
 		}
 		v.unsearched = v.unsearched || err != nil
 
-		named, similar := r.person.find(value)
-		if !named && (c.role != orderingKey || !r.person.hasKey(value)) {
-			v.similar = cmp.Or(v.similar, similar)
+		m := r.person.find(value)
+		if c.role == orderingKey && r.person.hasKey(value) {
+			m = match{certain, string(value)}
+		}
+		if c.role != label || m.strength == similar {
+			v.best = v.best.or(m)
+		}
+		if m.strength < doubtful {
 			continue
 		}
-		v.selected = v.selected || c.role != label
 		v.ownsMessage = v.ownsMessage || c.role == identity || c.role == orderingKey
 		if c.blank == "" && c.name != "" {
 			v.kept = append(v.kept, c.name)
 		}
 	}
+	if v.best.strength == doubtful {
+		v.best.strength = r.strengthOfDoubts()
+	}
+	v.selected = v.best.strength == certain
 	return v, nil
+}
+
+// strengthOfDoubts applies the operator's decision to a row that has only doubtful matches.
+func (c *Config) strengthOfDoubts() strength {
+	switch {
+	case c.ErasesDoubtful:
+		return certain
+	case c.KeepsDoubtful:
+		return similar
+	}
+	return doubtful
 }

@@ -1,0 +1,65 @@
+package erasure
+
+import (
+	"bytes"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/semel-go/semel/internal/display"
+)
+
+// maxContext bounds the bytes that a hit has on each side of the search text.
+const maxContext = 40
+
+// hit is an occurrence of a search text, with its neighbours.
+type hit struct{ before, text, after []byte }
+
+func hitIn(value []byte, from, to int) hit {
+	return hit{value[max(from-maxContext, 0):from], value[from:to], value[to:min(to+maxContext, len(value))]}
+}
+
+// withDecodedNeighbours reveals that cus_1%2D2 is cus_1-2, and that a%20cus_1 has a space.
+func (h hit) withDecodedNeighbours() hit { return hit{decodeAll(h.before), h.text, decodeAll(h.after)} }
+
+// isInsideAWord reports whether h is plainly part of another word, as cus_1 is of cus_10.
+// In a binary format, a neighbouring letter or digit may be a tag or a length.
+func (h hit) isInsideAWord() bool {
+	before, after := bytes.ToValidUTF8(h.before, nil), bytes.ToValidUTF8(h.after, nil)
+	return (separatesBySpace(lastRune(before)) || separatesBySpace(firstRune(after))) && display.IsText(before) && display.IsText(after)
+}
+
+// lacksSpaces reports whether h begins and ends in a script that does not show where a name ends.
+func (h hit) lacksSpaces() bool {
+	isUnspaced := func(r rune) bool {
+		return unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Thai, unicode.Hangul)
+	}
+	return isUnspaced(firstRune(h.text)) && isUnspaced(lastRune(h.text))
+}
+
+// word returns the whole word that h is part of.
+func (h hit) word() string {
+	return h.extendedBy(func(r rune) bool { return isAlphanumeric(r) || strings.ContainsRune(joiners, r) })
+}
+
+// phrase returns h with the words around it, up to the ends of its field or clause.
+func (h hit) phrase() string {
+	phrase := h.extendedBy(func(r rune) bool { return isAlphanumeric(r) || strings.ContainsRune(joiners+` :/\`, r) })
+	return strings.TrimSpace(phrase)
+}
+
+func (h hit) extendedBy(belongs func(rune) bool) string {
+	prefix := h.before[len(bytes.TrimRightFunc(h.before, belongs)):]
+	suffix := h.after[:len(h.after)-len(bytes.TrimLeftFunc(h.after, belongs))]
+	return string(prefix) + string(h.text) + string(suffix)
+}
+
+func firstRune(text []byte) rune {
+	r, _ := utf8.DecodeRune(text)
+	return r
+}
+
+func lastRune(text []byte) rune {
+	r, _ := utf8.DecodeLastRune(text)
+	return r
+}

@@ -1,0 +1,210 @@
+package erasure
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// joiners connect the parts of one word, as in cus_1-2 or jo.ann+shop@example.com.
+const joiners = "_-.+@'"
+
+var (
+	// idPattern matches a generated id, such as cus_1, cus_NffrFe or a UUID, but not a name such as mary_ann.
+	idPattern = regexp.MustCompile(`^[[:alnum:]]+[_-]([\w-]*\d|[\w-]+[A-Z])[\w-]*$`)
+
+	uuidPattern = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+
+	// longIDPattern captures the last part of an id such as cus_NffrFeUfNV2Hib.
+	longIDPattern = regexp.MustCompile(`^(?:[\w-]*[_-])?([[:alnum:]]{12,})$`)
+
+	// runPattern divides that part. A name such as Christopher1985 has few runs, and a random id has many.
+	runPattern = regexp.MustCompile(`\d+|[A-Z]+[a-z]*|[a-z]+`)
+
+	// namePattern matches a name of several words.
+	namePattern = regexp.MustCompile(`^[\pL\pM.,'’-]+( [\pL\pM.,'’-]+)+$`)
+
+	// timerPattern matches the rest of a named timer's id.
+	timerPattern = regexp.MustCompile(`^#[[:xdigit:]]{16}`)
+)
+
+// strength says how sure it is that a text names the person.
+type strength int
+
+const (
+	unrelated strength = iota
+
+	// similar is probably another word, as cus_1-2 is for cus_1. It is only reported.
+	similar
+
+	// doubtful can as well be the person as another, as "Mary Ann Lee" for "Ann Lee". An operator must decide.
+	doubtful
+
+	certain
+)
+
+// match is the result of a search. Its quote shows an operator the text with the words around it.
+type match struct {
+	strength strength
+	quote    string
+}
+
+// or returns the stronger match, and m if both are equally strong.
+func (m match) or(other match) match {
+	if other.strength > m.strength {
+		return other
+	}
+	return m
+}
+
+// kind decides which neighbours can make a search text part of another person's.
+type kind int
+
+const (
+	// otherText is, for example, an address: jo_ann@example.com is not ann@example.com.
+	otherText kind = iota
+
+	// shortID can end another id, as user_12 does admin_user_12. But renew_user_12 looks the same.
+	shortID
+
+	// randomID occurs in no other person's id.
+	randomID
+
+	// fullName can be part of a longer name.
+	fullName
+)
+
+func kindOf(text []byte) kind {
+	const minRuns = 5
+	long := longIDPattern.FindSubmatch(text)
+	switch {
+	case isNumber(string(text)):
+		return otherText
+	case uuidPattern.Match(text),
+		long != nil && bytes.ContainsAny(text, "0123456789_") && len(runPattern.FindAll(long[1], minRuns)) == minRuns:
+		return randomID
+	case idPattern.Match(text):
+		return shortID
+	case namePattern.Match(text):
+		return fullName
+	}
+	return otherText
+}
+
+// word is one spelling of a search text.
+type word struct {
+	text, lower []byte
+	kind        kind
+
+	// joiners are the characters that connect this word to a neighbour, and space is the one that separates them.
+	joiners, space string
+
+	// anyCase is not set for an id, because ids that differ in case belong to different people.
+	anyCase bool
+
+	// isPlain is set for a key that is not distinctive. Its occurrences are only reported as similar.
+	isPlain bool
+}
+
+// spellings returns a word for each reading of a text. If one has spaces, it adds the word as a web form encodes it.
+func spellings(text string) (words []word) {
+	for r := range readings([]byte(strings.TrimSpace(text))) {
+		w := word{text: r.text, lower: appendLower(nil, r.text), kind: kindOf(r.text), joiners: joiners, space: " "}
+		w.anyCase = w.kind == fullName || uuidPattern.Match(w.text) || bytes.ContainsRune(w.text, '@')
+		if w.kind == randomID {
+			w.joiners = ""
+		}
+		words = append(words, w)
+		if bytes.ContainsRune(w.text, ' ') {
+			w.text = bytes.ReplaceAll(w.text, []byte(" "), []byte("+"))
+			w.lower, w.joiners, w.space = appendLower(nil, w.text), strings.ReplaceAll(joiners, "+", ""), "+"
+			words = append(words, w)
+		}
+	}
+	return words
+}
+
+// matchAt judges the bytes of a reading that begin at from, and equal w in lower case.
+func (w *word) matchAt(r reading, from int) match {
+	raw := hitIn(r.text, from, from+len(w.text))
+	h := raw.withDecodedNeighbours()
+	s := w.judge(h)
+	if r.isUsual && s < doubtful && w.judge(raw) >= doubtful {
+		s = doubtful // only a further decoding joins the hit to its neighbour, and that is a guess
+	}
+	if r.splitsEscape(from) {
+		s = min(s, doubtful)
+	}
+	switch {
+	case s == unrelated, s == similar && w.isPlain:
+		return match{}
+	case w.isPlain:
+		return match{similar, string(h.text)}
+	case s == similar:
+		return match{s, h.word()}
+	}
+	return match{s, h.phrase()}
+}
+
+func (w *word) judge(h hit) strength {
+	switch {
+	case w.isWhole(h) && !w.mayContinue(h):
+		return certain
+	case w.isWhole(h), h.lacksSpaces():
+		return doubtful
+	case h.isInsideAWord():
+		return unrelated
+	}
+	return similar
+}
+
+// isWhole reports whether h is w as a whole word.
+func (w *word) isWhole(h hit) bool {
+	if !w.anyCase && !bytes.Equal(h.text, w.text) {
+		return false
+	}
+	// An apostrophe only joins on the left: O'Brien is not Brien, but Brien's is.
+	left := continues(h.text[0], lastRune(bytes.TrimRight(h.before, w.joiners)))
+	right := continues(h.text[len(h.text)-1], firstRune(bytes.TrimLeft(h.after, strings.TrimSuffix(w.joiners, "'"))))
+	switch {
+	case w.kind == randomID:
+		return !left && !right
+	case right, firstRune(h.after) == '_':
+		return false
+	case lastRune(h.before) == '_':
+		return w.kind == shortID
+	}
+	return !left
+}
+
+// mayContinue reports whether a whole word and its neighbour together can be another person's id or name.
+func (w *word) mayContinue(h hit) bool {
+	if w.kind == shortID {
+		return lastRune(h.before) == '_' && !timerPattern.Match(h.after)
+	}
+	if w.kind != fullName {
+		return false
+	}
+	beginsName := unicode.IsLetter // without capitals, any word may be a name
+	if bytes.ContainsFunc(h.text, unicode.IsUpper) {
+		beginsName = unicode.IsUpper
+	}
+	before, hasPrevious := bytes.CutSuffix(h.before, []byte(w.space))
+	previous := before[len(bytes.TrimRightFunc(before, isAlphanumeric)):]
+	next, hasNext := bytes.CutPrefix(h.after, []byte(w.space))
+	return hasPrevious && beginsName(firstRune(previous)) || hasNext && beginsName(firstRune(next))
+}
+
+// continues reports whether neighbour extends a word that begins or ends with the byte edge.
+func continues(edge byte, neighbour rune) bool {
+	return separatesBySpace(neighbour) || edge >= utf8.RuneSelf && isAlphanumeric(neighbour)
+}
+
+// separatesBySpace reports whether r is a letter or digit of a script with spaces between its words.
+func separatesBySpace(r rune) bool {
+	return isAlphanumeric(r) && !unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Thai)
+}
+
+func isAlphanumeric(r rune) bool { return unicode.In(r, unicode.Letter, unicode.Digit, unicode.Mark) }
