@@ -21,8 +21,8 @@
 // the messages' transactions, so its failure affects no message.
 //
 // The record of a handled message has neither key nor correlation id. A search by those
-// finds it through a failed attempt, a dead letter, an inbox row or an event. With
-// inbox.ActivityAll it finds every message within the activity's retention.
+// finds it through a failed attempt, a dead letter, an inbox row or an event. A key also finds its calls.
+// With inbox.ActivityAll it finds every message within the activity's retention.
 //
 // # Timers
 //

@@ -2,7 +2,6 @@ package story
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
 const (
@@ -82,7 +82,7 @@ func (f *finder) matchMessages(ctx context.Context) error {
 	}
 	var id string
 	var cut bool
-	args := []any{f.key, optional(f.text), keyHash(f.key), f.consumers, maxMessages + 1}
+	args := []any{f.key, optional(f.text), keyhash.Of(f.key), f.consumers, maxMessages + 1}
 	return f.each(ctx, f.sql("match_messages"), args, []any{&id, &cut}, func() {
 		f.candidates = append(f.candidates, id)
 		if cut {
@@ -123,12 +123,6 @@ func (f *finder) causes() (ids []string) {
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
-}
-
-// keyHash returns the column key_hash of the inbox, whose form never changes.
-func keyHash(key []byte) int64 {
-	id := dedup.HashID([]byte("key"), key)
-	return int64(binary.BigEndian.Uint64(id[:8]))
 }
 
 func (f *finder) limit(format string, args ...any) {

@@ -118,6 +118,10 @@ func erasedSections(f *confirmation, e *repair.Erased) []erasedSection {
 	if f.yes {
 		blanked = "blanked"
 	}
+	unsearched := "Then erase again."
+	if slices.ContainsFunc(e.Unsearched, func(r repair.ErasedRows) bool { return r.Advice == "" }) {
+		unsearched = "This command has no codec for encoded rows. Call repair.Store.Erase from Go, with WithCodec."
+	}
 	return []erasedSection{
 		{"matches", "matches, with the words around them", "", e.Matches},
 		{"blanked", blanked, "", e.Blanked},
@@ -126,7 +130,7 @@ func erasedSections(f *confirmation, e *repair.Erased) []erasedSection {
 			"Add those of this person with -text, and pass -doubtful keep for the rest. If all mean this person, pass -doubtful erase.", e.Doubtful,
 		},
 		{"unfinished", "not erased, because they are unfinished", "Then erase again.", e.Unfinished},
-		{"unsearched", "not searched, because they are encoded", "This command has no codec. Call repair.Store.Erase from Go, with WithCodec.", e.Unsearched},
+		{"unsearched", "not searched", unsearched, e.Unsearched},
 		{"kept", "kept, because Semel needs these columns", "They go when their rows are purged: see docs/operating/personal-data.md.", e.Kept},
 		{"similar", "left unchanged, because the word may mean another person", "If such a word means the same person, add it with -text.", e.Similar},
 		{"excluded", "left unchanged, because -only excludes them", "If they are about the same person, add their names with -only.", e.Excluded},
@@ -136,7 +140,7 @@ func erasedSections(f *confirmation, e *repair.Erased) []erasedSection {
 func printErased(w io.Writer, f *confirmation, e *repair.Erased) error {
 	notes := []string{
 		"compressed or Base64 content cannot match, nor can a row that does not name the person",
-		"a key can miss the calls of its messages: pass the person's data in their results with -text",
+		"a key misses the calls of messages with another key or none: pass the person's data in their results with -text",
 		"other schemas and databases, archives, backups, logs and brokers keep their copies",
 	}
 	if f.asJSON {

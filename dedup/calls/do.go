@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/provider/storedreply"
 	"github.com/semel-go/semel/internal/provider/twopass"
+	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
 // Do makes the call for one step of a message, stores the result and returns
@@ -90,6 +92,7 @@ type try struct {
 	opts       Options
 	consumerID int32
 	text       pgtype.Text
+	keyHash    int64
 	owner      pgtype.UUID
 	epoch      int64
 	lease      time.Duration
@@ -181,6 +184,7 @@ func (l *Ledger) newTry(ctx context.Context, msg *handler.Message, step string, 
 	if dedup.CheckID(msg.ID) == nil {
 		t.text = dedup.Text(msg.ID, t.call.MessageID)
 	}
+	t.keyHash = keyhash.Of(cmp.Or(cause.Message, msg).Key)
 	var err error
 	t.owner, err = newOwner()
 	if err != nil {

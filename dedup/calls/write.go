@@ -45,7 +45,7 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 		now                  pgtype.Timestamptz
 		sentFirst, deadline  pgtype.Timestamptz
 	)
-	args := []any{t.consumerID, t.call.MessageID, t.call.Step, t.text, t.owner, interval(t.lease), ends, t.call.Key}
+	args := []any{t.consumerID, t.call.MessageID, t.call.Step, t.text, t.owner, interval(t.lease), ends, t.call.Key, t.keyHash}
 	err := l.begin(bounded, t, l.sql("take"), args,
 		&msgOutcome, pgscan.Time(&now), &taken, &state, &generation, &epoch, &attempts, &key, pgscan.Time(&sentFirst), pgscan.Time(&deadline),
 		pgscan.Bytes(&t.stored.result), &t.stored.codec, &t.stored.lost)

@@ -63,5 +63,5 @@ func billMonth(ctx context.Context, tx pgx.Tx, customer string) (next time.Time,
 }
 
 func chargeLater(ctx context.Context, tx pgx.Tx, customer, period string, invoice []byte) error {
-	return inbox.NewTimers("", "charges").Set(ctx, tx, inbox.Timer{ID: customer + ":" + period, Payload: invoice})
+	return inbox.NewTimers("", "charges").Set(ctx, tx, inbox.Timer{ID: customer + ":" + period, Key: []byte(customer), Payload: invoice})
 }

@@ -14,7 +14,7 @@ type Erasure struct {
 	// and the scopes of responses. A key such as cus_1 is also searched as a text. That needs four
 	// letters or digits, with a letter and with a digit, "_" or "@". A plain word or number
 	// is only reported in [Erased.Similar], because it can occur in any person's data.
-	// A message that succeeds at once stores no key by default, so its calls must match as texts.
+	// A key also finds the calls of the messages that handlers got with it. Other calls must match as texts.
 	Keys []string
 
 	// Texts are searched as whole words in all columns. Each needs at least four letters or digits,
@@ -72,6 +72,7 @@ type Erased struct {
 	Unfinished []ErasedRows
 
 	// Unsearched counts the encoded rows of any person that the store could not decode. See [Store.WithCodec].
+	// Without [Erasure.Texts], it also counts the results of calls whose key was not recorded, with the column key_hash.
 	Unsearched []ErasedRows
 
 	// Kept counts the matches in columns that an erasure never changes, such as the scope of a response.
@@ -96,7 +97,7 @@ type Erased struct {
 
 // ErasedRows counts some rows of one table.
 type ErasedRows struct {
-	// Column is set only in [Erased.Kept]. Of names the rows' consumer, aggregate type or API, if they have one.
+	// Column is set only in [Erased.Kept] and [Erased.Unsearched]. Of names the rows' consumer, aggregate type or API, if they have one.
 	Table, Column, Of string
 
 	// Count can be too high in a preview and for unfinished rows, if the person has over 100,000 rows.
@@ -105,7 +106,7 @@ type ErasedRows struct {
 	// Examples has up to three ids, as the command semel takes them.
 	Examples []string
 
-	// Advice is set only in [Erased.Unfinished]. It is for operators, and its wording may change.
+	// Advice is set only in [Erased.Unfinished] and [Erased.Unsearched]. It is for operators, and its wording may change.
 	Advice string
 }
 

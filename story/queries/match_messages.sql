@@ -6,7 +6,7 @@
 -- grows with the table and starts JIT compilation. CASE lets the LIMIT bound the estimate,
 -- and BETWEEN with ORDER BY leaves only the right index. The hidden LIMIT keeps the
 -- planner from sorting all activity of a key, which it takes for little.
--- Locks: nothing. Index: those on key and correlation id of the four tables.
+-- Locks: nothing. Index: those on key and correlation id of the five tables.
 WITH matches AS (
     (
         SELECT 1 AS source, m.message_id, m.id AS place, $5::int AS bound
@@ -98,6 +98,18 @@ WITH matches AS (
         ) AS m
         WHERE m.key = $1
         LIMIT $5::int
+    )
+    UNION ALL
+    (
+        SELECT 9, m.message_id, -row_number() OVER (), $5::int
+        FROM (
+            SELECT m.message_id
+            FROM semel.calls AS m
+            WHERE m.key_hash = $3::bigint
+                AND m.key_hash <> 0
+            ORDER BY m.created_at DESC
+            LIMIT $5::int
+        ) AS m
     )
 ), ranked AS (
     SELECT message_id, bound, row_number() OVER (PARTITION BY source ORDER BY place DESC) AS rank

@@ -1,6 +1,7 @@
 -- Leases the call of consumer $1, message $2 and step $3 to owner $5 for $6. A
 -- new row also records the intent, with key $8 and a deadline after $7. $7 is
 -- NULL if the provider is asked before anything is sent.
+-- $9 is the hash of the message's key.
 -- Always returns one row: the message's outcome (NULL if it has none) and the
 -- call. taken is false if the call is done or leased, or the message is
 -- settled. The call's columns are NULL if another worker inserted it
@@ -19,7 +20,7 @@ WITH seen AS MATERIALIZED (
 ), taken AS (
     INSERT INTO semel.calls AS c (
         consumer_id, message_id, step, message_text, lease_owner, lease_until,
-        deadline, sent_first_at, attempts, state, idempotency_key
+        deadline, sent_first_at, attempts, state, idempotency_key, key_hash
     )
     SELECT
         $1::int, $2::uuid, $3::text, $4::text, $5::uuid, clock_timestamp() + $6::interval,
@@ -27,7 +28,7 @@ WITH seen AS MATERIALIZED (
         CASE WHEN $7::interval IS NOT NULL THEN clock_timestamp() END,
         CASE WHEN $7::interval IS NOT NULL THEN 1 ELSE 0 END,
         CASE WHEN $7::interval IS NOT NULL THEN 1 ELSE 5 END, -- started, ready
-        $8::text
+        $8::text, $9::bigint
     WHERE NOT EXISTS (
         SELECT
         FROM seen AS s
@@ -36,6 +37,7 @@ WITH seen AS MATERIALIZED (
     ON CONFLICT (consumer_id, message_id, step) DO UPDATE
     SET lease_owner = excluded.lease_owner,
         lease_until = excluded.lease_until,
+        key_hash = excluded.key_hash,
         epoch = c.epoch + 1
     WHERE c.state <> 2 -- done
       AND (c.lease_until IS NULL OR c.lease_until <= clock_timestamp())

@@ -2,12 +2,15 @@ package erasure
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
 const (
@@ -23,6 +26,9 @@ type person struct {
 	keys  []string
 	words []word
 
+	// keyByHash has the keys under their hash, in the bytes that PostgreSQL sends for it.
+	keyByHash map[string]string
+
 	// lower is a buffer for the value that is being searched.
 	lower []byte
 }
@@ -32,11 +38,12 @@ func newPerson(keys, texts []string) (*person, error) {
 	if len(keys)+len(texts) == 0 {
 		return nil, errors.New("give a key or a text")
 	}
-	p := &person{keys: keys}
+	p := &person{keys: keys, keyByHash: map[string]string{}}
 	for i, key := range keys {
 		if strings.TrimSpace(key) == "" {
 			return nil, fmt.Errorf("key %d is empty", i+1)
 		}
+		p.keyByHash[string(binary.BigEndian.AppendUint64(nil, uint64(keyhash.Of([]byte(key)))))] = key
 		for _, w := range spellings(key) {
 			w.isPlain = !isDistinctive(key)
 			p.words = append(p.words, w)
@@ -78,6 +85,20 @@ func isShortNumber(text string) bool {
 
 func (p *person) hasKey(key []byte) bool {
 	return slices.ContainsFunc(p.keys, func(own string) bool { return own == string(key) })
+}
+
+// findAs is [person.find] for a column, which may also be compared with the person's keys.
+func (p *person) findAs(r role, value []byte) match {
+	switch {
+	case r == orderingKey && p.hasKey(value):
+		return match{certain, string(value)}
+	case r != hashedKey:
+		return p.find(value)
+	}
+	if key, ok := p.keyByHash[string(value)]; ok {
+		return match{certain, key}
+	}
+	return match{}
 }
 
 // find returns the strongest match in value. The format of a value is unknown, so it searches each reading.

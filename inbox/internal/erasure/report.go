@@ -21,6 +21,8 @@ const (
 	maxRemembered = 100_000
 )
 
+const addTexts = "An older release has made these calls, so no key finds them. Add the person's data that a result may hold with -text."
+
 // Report is the result of [Run]. Package repair documents its fields.
 type Report struct {
 	Blanked, Unfinished, Unsearched, Kept, Similar, Excluded Groups
@@ -130,7 +132,7 @@ func (t *tally) addSearched(r *row) {
 	if r.selected && r.hasContent {
 		t.Matches.addQuoted(r)
 	}
-	if r.selected || !r.unsearched && r.best.strength == unrelated {
+	if r.selected || !r.unsearched && !r.needsText && r.best.strength == unrelated {
 		return
 	}
 	if _, followed := t.counted[maphash.String(t.seed, r.id())]; followed {
@@ -138,6 +140,9 @@ func (t *tally) addSearched(r *row) {
 	}
 	if r.unsearched {
 		t.Unsearched.add(Group{Table: r.table.name, Of: r.owner}, "")
+	}
+	if r.needsText {
+		t.Unsearched.add(Group{Table: r.table.name, Column: "key_hash", Of: r.owner, Advice: addTexts}, "")
 	}
 	if r.best.strength == doubtful && r.hasContent {
 		t.Doubtful.addQuoted(r)

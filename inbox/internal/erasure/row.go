@@ -41,6 +41,9 @@ type verdict struct {
 	// unsearched reports that a column is encoded, and could not be decoded.
 	unsearched bool
 
+	// needsText reports that the row's key is unknown, and that the erasure has only keys.
+	needsText bool
+
 	// kept lists the columns that name the person and stay.
 	kept []string
 
@@ -99,18 +102,18 @@ func (r *run) judge(ctx context.Context, columns []column, values, keyIDs [][]by
 			return verdict{}, err
 		}
 		v.unsearched = v.unsearched || err != nil
-
-		m := r.person.find(value)
-		if c.role == orderingKey && r.person.hasKey(value) {
-			m = match{certain, string(value)}
+		if c.role == hashedKey && string(value) == unknownKey {
+			v.needsText = len(r.Texts) == 0
 		}
+
+		m := r.person.findAs(c.role, value)
 		if c.role != label || m.strength == similar {
 			v.best = v.best.or(m)
 		}
 		if m.strength < doubtful {
 			continue
 		}
-		v.ownsMessage = v.ownsMessage || c.role == identity || c.role == orderingKey
+		v.ownsMessage = v.ownsMessage || c.role >= identity
 		if c.blank == "" && c.name != "" {
 			v.kept = append(v.kept, c.name)
 		}

@@ -50,6 +50,9 @@ const (
 
 	// orderingKey is an identity that is also compared with the person's keys.
 	orderingKey
+
+	// hashedKey is the hash of such a key, or unknownKey. It is not searched as a text.
+	hashedKey
 )
 
 // column is a value that is searched.
@@ -70,15 +73,15 @@ type column struct {
 
 func utf8Of(sql string) string { return "convert_to(" + sql + ", 'UTF8')" }
 
-// text and binary return a column that selects its row, and becomes NULL.
-func text(name string) column { return binary(name).reading(utf8Of("t." + name + "::text")) }
+// text and bytea return a column that selects its row, and becomes NULL.
+func text(name string) column { return bytea(name).reading(utf8Of("t." + name + "::text")) }
 
-func binary(name string) column {
+func bytea(name string) column {
 	return column{name: name, role: mention, value: "t." + name, blank: "NULL"}
 }
 
 func texts(name string) column {
-	return binary(name).reading(utf8Of("array_to_string(t." + name + ", chr(10))"))
+	return bytea(name).reading(utf8Of("array_to_string(t." + name + ", chr(10))"))
 }
 
 // linkedKey returns a key that is stored outside the row's own key column.
@@ -121,8 +124,8 @@ func tables() []table {
 func content(blankPayload string) []column {
 	return []column{
 		// The key id is the last header, as msgrow.Payload.Mark writes it.
-		binary("payload").becomes(blankPayload).encodedBy("CASE WHEN right(t.header_tags, 1) = '*' THEN t.header_values[cardinality(t.header_values)] END"),
-		binary("header_values").reading("CASE WHEN t.header_values IS NOT NULL THEN (SELECT string_agg(v, chr(10)::bytea) FROM unnest(t.header_values) AS v) END"),
+		bytea("payload").becomes(blankPayload).encodedBy("CASE WHEN right(t.header_tags, 1) = '*' THEN t.header_values[cardinality(t.header_values)] END"),
+		bytea("header_values").reading("CASE WHEN t.header_values IS NOT NULL THEN (SELECT string_agg(v, chr(10)::bytea) FROM unnest(t.header_values) AS v) END"),
 		texts("header_names"), text("header_tags"), text("correlation_id"), text("causation_id"), text("source"), text("content_type"),
 	}
 }
@@ -130,7 +133,7 @@ func content(blankPayload string) []column {
 // envelope returns the other columns that stored messages share with dead letters.
 func envelope() []column {
 	return []column{
-		text("message_text").as(identity), binary("raw_id").as(identity), binary("key").as(orderingKey),
+		text("message_text").as(identity), bytea("raw_id").as(identity), bytea("key").as(orderingKey),
 		linkedKey("CASE WHEN t.header_names[1] = 'semel-received-key' AND t.header_tags LIKE '+%' THEN t.header_values[1] END"),
 		texts("errors").becomes("'{}'"), text("altered"),
 		text("origin_transport"), text("origin_topic"), text("origin_position"), text("origin_exchange"), text("origin_routing_key"),
@@ -143,8 +146,8 @@ func timers() table {
 	return table{
 		name: "timers", primaryKey: messageKey(), owner: consumerName, example: "t.seq",
 		columns: []column{
-			binary("payload").encodedBy(utf8Of("t.key_id")), text("key_id"), text("message_text"), text("message_type"),
-			text("correlation_id"), text("causation_id"), binary("key").as(orderingKey), text("name"), text("traceparent"), text("tracestate"),
+			bytea("payload").encodedBy(utf8Of("t.key_id")), text("key_id"), text("message_text"), text("message_type"),
+			text("correlation_id"), text("causation_id"), bytea("key").as(orderingKey), text("name"), text("traceparent"), text("tracestate"),
 		},
 		finished: never, advice: `Cancel these timers, or use "semel inbox remove -seq N".`,
 	}
@@ -195,7 +198,7 @@ func edits() table {
 	return table{
 		name: "dead_letter_edits", primaryKey: []string{"dead_letter_id bigint", "id bigint"}, example: "t.dead_letter_id",
 		owner:    ofLetter("(SELECT c.name FROM semel.consumers AS c WHERE c.id = d.consumer_id)"),
-		columns:  append(labels("edited_by"), binary("payload").encodedBy(utf8Of("t.key_id")), text("key_id"), linkedKey(ofLetter("d.key"))),
+		columns:  append(labels("edited_by"), bytea("payload").encodedBy(utf8Of("t.key_id")), text("key_id"), linkedKey(ofLetter("d.key"))),
 		finished: ofLetter("d.state IN ('open', 'replaying')") + " IS NOT TRUE", advice: decideLetter,
 		alsoSet: "redacted = true",
 	}
@@ -243,7 +246,7 @@ func letters() table {
 func activityOfMessages() table {
 	return table{
 		name: "activity_messages", primaryKey: []string{"message_id uuid", "consumer_id int", "id bigint"}, owner: consumerName, example: "t.message_id",
-		columns: append(labels("message_type"), text("message_text").as(identity), binary("key").as(orderingKey), text("correlation_id"), text("error")),
+		columns: append(labels("message_type"), text("message_text").as(identity), bytea("key").as(orderingKey), text("correlation_id"), text("error")),
 		// If two messages have shared an id, the row may be about either.
 		message: `CASE WHEN t.outcome NOT IN ('duplicate', 'mismatch') AND NOT EXISTS (
 			SELECT FROM semel.dead_letters AS d
@@ -252,13 +255,19 @@ func activityOfMessages() table {
 	}
 }
 
+// unknownKey stands for the key of a call that an older release has made, while it has a provider's answer.
+const unknownKey = "?"
+
 func calls() table {
+	const keyHash = `CASE WHEN t.key_hash IS NOT NULL THEN int8send(nullif(t.key_hash, 0))
+		WHEN length(t.result) > 0 OR length(t.error_body) > 0 THEN '` + unknownKey + `' END`
 	return table{
 		name: "calls", primaryKey: append(messageKey(), "step text"), owner: consumerName, example: "t.message_id",
 		columns: append(labels("resolved_by"),
 			text("message_text").as(identity), text("step").kept(), text("idempotency_key").kept(),
-			binary("result").encodedBy(utf8Of("t.result_codec")), text("result_codec"),
-			binary("error_body").encodedBy(utf8Of("t.error_body_codec")), text("error_body_codec"),
+			bytea("key_hash").as(hashedKey).reading(keyHash).becomes("0"),
+			bytea("result").encodedBy(utf8Of("t.result_codec")), text("result_codec"),
+			bytea("error_body").encodedBy(utf8Of("t.error_body_codec")), text("error_body_codec"),
 			text("error").replacedBy("'erased'"), // without an error, a handler would get an empty result as a success
 		),
 		message: "t.message_id", follows: "true", advice: finishMessage, alsoSet: "error_body_at = NULL",
@@ -270,8 +279,8 @@ func responses() table {
 	return table{
 		name: "responses", primaryKey: []string{"idempotency_key text", "scope bytea", "api text"}, owner: "t.api",
 		columns: append(labels("api", "route"),
-			text("idempotency_key").kept(), binary("scope").as(orderingKey).kept(), text("response_codec"),
-			binary("response").reading("nullif(t.response, "+empty+")").becomes(empty).encodedBy(utf8Of("t.response_codec")),
+			text("idempotency_key").kept(), bytea("scope").as(orderingKey).kept(), text("response_codec"),
+			bytea("response").reading("nullif(t.response, "+empty+")").becomes(empty).encodedBy(utf8Of("t.response_codec")),
 		),
 	}
 }
@@ -281,7 +290,7 @@ func smallTables() []table {
 	return []table{
 		{
 			name: "key_versions", primaryKey: []string{"consumer_id int", "key_id uuid"}, owner: consumerName,
-			columns: append(labels("kind"), binary("key").as(orderingKey).becomes("''")),
+			columns: append(labels("kind"), bytea("key").as(orderingKey).becomes("''")),
 		},
 		{name: "decisions", primaryKey: byNumber, owner: consumerName, example: "t.id", columns: append(labels("decided_by", "db_role"), text("detail"))},
 		{

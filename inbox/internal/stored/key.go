@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
 // Last is the seq of a message that is not stored: all stored ones come before it.
@@ -17,10 +18,7 @@ const Last int64 = math.MaxInt64
 
 // KeyHash stands for a key in the table. It is NULL for an empty key.
 func KeyHash(key []byte) pgtype.Int8 {
-	if len(key) == 0 {
-		return pgtype.Int8{}
-	}
-	return pgtype.Int8{Int64: number(dedup.HashID([]byte("key"), key)), Valid: true}
+	return pgtype.Int8{Int64: keyhash.Of(key), Valid: len(key) > 0}
 }
 
 // QueueLock queues the lock of a key, if there is a key. A transaction takes it before
