@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 // errLostCommits is the cause of the interruption that waits for a decision on a loss.
@@ -178,11 +179,16 @@ func (i *intake) holdForOperator() (lift func() (staysPaused bool)) {
 }
 
 // reportLoss reports that the Kafka source of a group has stopped itself, and waits for a decision on lost commits.
-func (i *intake) reportLoss(ctx context.Context, group string, since time.Time) (end func(decided bool)) {
-	log := i.log.With(slog.String("group", group))
+func (i *intake) reportLoss(ctx context.Context, l lostcommits.Loss) (end func(decided bool)) {
+	log := i.log.With(slog.String("group", l.Source))
 	i.beginCause()
-	log.ErrorContext(ctx, "lost commits: intake paused; run semel recover")
-	cause := fmt.Errorf("%w since %s", errLostCommits, since.UTC().Format(time.RFC3339))
+	cause := fmt.Errorf("%w since %s", errLostCommits, l.Since.UTC().Format(time.RFC3339))
+	if l.NewTopicID {
+		cause = fmt.Errorf("topic %q has a new id, and may have been recreated", l.Gap.Topic)
+		log.ErrorContext(ctx, "new topic id: intake paused; run semel recover")
+	} else {
+		log.ErrorContext(ctx, "lost commits: intake paused; run semel recover")
+	}
 	endRecord := i.activity.Pause(activity.LostCommits, "", cause)
 	ended := i.reportInterruption(context.WithoutCancel(ctx), cause, nil)
 	return func(decided bool) {

@@ -28,7 +28,7 @@ func recoverCodes() exitCodes {
 // recoverCommand is semel recover with its command line.
 type recoverCommand struct {
 	*invocation
-	consumer, by        string
+	consumer, topic, by string
 	yes, accept, asJSON bool
 }
 
@@ -37,6 +37,7 @@ func recoverLosses(c *invocation) runFunc {
 	r := &recoverCommand{invocation: c}
 	c.needsDatabase()
 	c.flags.StringVar(&r.consumer, "consumer", "", "only the losses of the consumer of this `name` (default all)")
+	c.flags.StringVar(&r.topic, "topic", "", "answer for the topic of this `name`, which has a new id: -yes if it was recreated, or else -accept")
 	c.flags.BoolVar(&r.yes, "yes", false, "make the Kafka consumers go back and read the lost records again")
 	c.flags.BoolVar(&r.accept, "accept", false, "close the losses without going back: messages that are not sent again stay lost")
 	c.flags.BoolVar(&r.asJSON, "json", false, "print JSON")
@@ -90,7 +91,16 @@ func (r *recoverCommand) run(ctx context.Context, conn *pgx.Conn) error {
 
 // choose returns the losses to which the flags apply.
 func (r *recoverCommand) choose(open []lostcommits.Loss) []lostcommits.Loss {
+	// The usual answers to lost commits must not decide on a topic in doubt, which could double or skip its records.
+	open = slices.DeleteFunc(slices.Clone(open), func(l lostcommits.Loss) bool {
+		if r.topic == "" {
+			return l.State() == lostcommits.TopicInDoubt
+		}
+		return l.State() != lostcommits.TopicInDoubt || l.Gap.Topic != r.topic
+	})
 	switch {
+	case r.topic != "" && (r.yes || r.accept):
+		return open
 	case r.yes:
 		return inState(open, lostcommits.Paused)
 	case !r.accept:
@@ -136,6 +146,8 @@ func (r *recoverCommand) explainUnchanged(open []lostcommits.Loss) error {
 	switch {
 	case len(inState(open, lostcommits.Paused)) > 0:
 		return errors.New("nothing was done: add -yes to go back, or -accept to continue without the lost messages")
+	case len(inState(open, lostcommits.TopicInDoubt)) > 0:
+		return errors.New("nothing was done: name the topic with -topic, and add -yes if it was recreated, or -accept if it has kept its records")
 	case len(inState(open, lostcommits.Resend, lostcommits.Deleted)) > 0:
 		return errors.New("nothing was done: these sources cannot go back; use -accept when their messages have been sent again")
 	case r.accept && len(open) > 0:
@@ -164,6 +176,8 @@ sets them. The calls keep their keys.
 Each -accept closes one kind of a consumer's losses: first deleted records, then spans of time,
 then paused gaps.
 `
+	topicInDoubtText = `paused until you decide. If the topic was recreated, these records are unread, and -yes reads them.
+If it has kept its records, use -accept: with -yes, those without an id would take effect twice.`
 	followText = "Running consumers follow without a restart. A consumer that does not run follows when it starts.\n"
 )
 
@@ -176,16 +190,20 @@ func (r *recoverCommand) print(open, decided []lostcommits.Loss, pauses []consum
 		fmt.Fprint(r.stdout, noLossText, unnoticedText)
 		return nil
 	}
-	commits := inState(open, lostcommits.Paused, lostcommits.GoingBack, lostcommits.Resend)
+	commits := slices.DeleteFunc(slices.Clone(open), func(l lostcommits.Loss) bool { return l.Deleted || l.NewTopicID })
 	if len(commits) > 0 {
 		fmt.Fprintf(r.stdout, "the database has lost commits since %s\n", output.Time(earliestLoss(commits).Since))
 	}
-	if len(commits) < len(open) {
+	if slices.ContainsFunc(open, func(l lostcommits.Loss) bool { return l.NewTopicID }) {
+		fmt.Fprintln(r.stdout, "a Kafka topic has a new id, and may have been recreated")
+	}
+	if len(inState(open, lostcommits.Deleted)) > 0 {
 		fmt.Fprintln(r.stdout, "Kafka has deleted records before they were read")
 	}
 	left := r.stillOpen(open, decided)
 	err := errors.Join(
 		r.printGaps("paused until you decide; -yes reads these records again:", inState(left, lostcommits.Paused)),
+		r.printGaps(topicInDoubtText, inState(left, lostcommits.TopicInDoubt)),
 		r.printGaps("going back to read these records again:", inState(left, lostcommits.GoingBack)),
 		r.printSpans(inState(left, lostcommits.Resend)),
 		r.printGaps("deleted by Kafka; have these records sent again:", inState(left, lostcommits.Deleted)),
@@ -197,7 +215,7 @@ func (r *recoverCommand) print(open, decided []lostcommits.Loss, pauses []consum
 		fmt.Fprint(r.stdout, unnoticedText, repeatWarning)
 	}
 	r.printNext(open, decided)
-	r.printPauses(inState(left, lostcommits.Paused, lostcommits.GoingBack), pauses)
+	r.printPauses(inState(left, lostcommits.Paused, lostcommits.TopicInDoubt, lostcommits.GoingBack), pauses)
 	return err
 }
 
@@ -267,6 +285,8 @@ func (r *recoverCommand) printNext(open, decided []lostcommits.Loss) {
 			fmt.Fprintf(r.stdout, "%q goes back, reads %s again and continues in order\n", name, records)
 		case s.State == lostcommits.Resend:
 			fmt.Fprintf(r.stdout, "%q: the loss from %s to %s is closed\n", name, output.Time(s.Since), output.Time(s.Until))
+		case s.State == lostcommits.TopicInDoubt:
+			fmt.Fprintf(r.stdout, "%q continues at its committed offsets\n", name)
 		case s.State == lostcommits.Deleted:
 			fmt.Fprintf(r.stdout, "%q: the loss of up to %s that Kafka has deleted is closed\n", name, records)
 		case s.State == lostcommits.GoingBack:
@@ -275,7 +295,7 @@ func (r *recoverCommand) printNext(open, decided []lostcommits.Loss) {
 			fmt.Fprintf(r.stdout, "%q continues without going back: the effects of up to %s stay lost\n", name, records)
 		}
 	}
-	if len(inState(open, lostcommits.GoingBack))+len(inState(decided, lostcommits.Paused)) > 0 {
+	if len(inState(open, lostcommits.GoingBack))+len(inState(decided, lostcommits.Paused, lostcommits.TopicInDoubt)) > 0 {
 		fmt.Fprint(r.stdout, followText)
 	}
 }

@@ -219,3 +219,30 @@ func TestRecover_DeletedRecords(t *testing.T) {
 	require.NotContains(t, transcript(t, db, "check"), "deleted")
 	require.Regexp(t, `ann +accept_loss .* mail .*deleted by Kafka`, transcript(t, db, "audit list"))
 }
+
+// A topic has a new id, and its consumer cannot tell why. No view may call that lost commits, and each names both answers.
+func TestRecover_NewTopicID(t *testing.T) {
+	t.Parallel()
+
+	db := withLosses(t)
+	_, err := db.Pool.Exec(t.Context(), `DELETE FROM losses WHERE partition IS DISTINCT FROM 0; UPDATE losses SET new_topic_id = true, from_offset = 0`)
+	require.NoError(t, err)
+
+	for _, command := range []string{"check", "doctor"} {
+		require.Regexp(t, `(?s)a topic has a new id.*NAME\s+-yes.*NAME\s+-accept`, transcript(t, db, command))
+	}
+	requireGolden(t, "recover_new_topic_id.txt", transcript(t, db, "recover -accept", "recover -topic orders -accept"))
+}
+
+// The answer to lost commits must not also rewind a topic in doubt.
+func TestRecover_GoesBackToLostCommitsFirst(t *testing.T) {
+	t.Parallel()
+
+	db := withLosses(t)
+	_, err := db.Pool.Exec(t.Context(), `UPDATE losses SET new_topic_id = true WHERE partition = 0`)
+	require.NoError(t, err)
+
+	require.Contains(t, mustRun(t, db, "recover", "-yes"), "reads 1 record again")
+	require.Equal(t, 2, strings.Count(transcript(t, db, "recover -yes", "recover -topic other -yes"), "nothing was done"))
+	require.Contains(t, mustRun(t, db, "recover", "-topic", "orders", "-yes"), "reads 40 records again")
+}

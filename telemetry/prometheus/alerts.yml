@@ -22,7 +22,7 @@ groups:
           or (max by (job, consumer) (semel_backlog_losses) > 0 unless on (job) semel_backlog_up{table="concerns"})
         labels: {severity: critical}
         annotations:
-          summary: A failover or a restore has lost commits of {{ $labels.consumer }}.
+          summary: A failover or a restore has lost commits of {{ $labels.consumer }}, or its topic has a new id.
           action: >-
             Run "semel recover". It shows the lost messages, and how to get them back.
 

@@ -219,6 +219,7 @@ func (a *assignment) add(f *kgo.FetchPartition, id topicID, foreign []bool) (exp
 		a.member.proofs.proveSoon()
 	}
 	a.topicID = id
+	a.proof.landmarks.offer(f.Records[0])
 	a.suspects.logEnds(f.HighWatermark)
 	for i, r := range f.Records {
 		if foreign != nil && foreign[i] {

@@ -49,13 +49,16 @@
 //
 // Older brokers, such as Kafka 3.9, take commits by the topic's name. So the last commit of that Run
 // can land on the new topic. The next source finds in the inbox's database that this offset belongs
-// to the deleted topic, and reads the new one from its start. It keeps a commit without a source's
+// to the deleted topic, and reads the new one from its start. But a topic can also get a new id and keep its
+// records, so the source first compares one record. If it cannot, the group pauses for semel recover.
+//
+// The source keeps a commit without a source's
 // metadata, such as an operator's, and one that was mirrored from another cluster. If only releases
 // before schema 26 have read the former topic, its cluster is unknown. The source then keeps the
 // commit too, and logs an error.
 //
-// A copy of a topic looks recreated if it keeps the cluster's id and the commits' metadata. Its
-// records without an id would take effect again, so set the group's offsets with Kafka's tools.
+// A copy of a topic looks recreated if it keeps the cluster's id and the commits' metadata, but not
+// the records' times and offsets. Its records without an id would take effect again, so set the group's offsets with Kafka's tools.
 //
 // That check needs topic ids and the table partition_offsets, but not the group of marks. Without
 // them, as in shadow mode or without an inbox, the source skips the new records before that

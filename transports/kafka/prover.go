@@ -61,7 +61,9 @@ type proof struct {
 	// foreign is [lostcommits.Progress.Foreign].
 	foreign int64
 
-	deleted deletions
+	deleted   deletions
+	landmarks landmarks
+	evidence  lostcommits.Evidence
 
 	// unwatched is set if the assignment delivers without a check; see [lostcommits.Unwatched].
 	unwatched bool
@@ -248,6 +250,7 @@ func (p *prover) sync(ctx context.Context) error {
 		a.follow(verdicts[i], positions[i], partitions[i].Deleted)
 	}
 	p.member.commits.commitSoon()
+	p.examineAll(ctx, assignments, partitions, verdicts)
 	return nil
 }
 
@@ -270,6 +273,7 @@ func (a *assignment) progress() (p lostcommits.Progress, position commitPoint, o
 	p = lostcommits.Progress{
 		Partition: lostcommits.Partition{Topic: a.partition.topic, TopicID: a.proof.topicID, Number: a.partition.id},
 		Resumes:   a.proof.resumes && !a.proof.admits(),
+		Evidence:  a.proof.evidence,
 		Known:     a.proof.known,
 		Foreign:   a.proof.foreign,
 		Server:    a.proof.server,
@@ -281,6 +285,7 @@ func (a *assignment) progress() (p lostcommits.Progress, position commitPoint, o
 		p.Offset, position = settled.offset.Offset, settled
 	}
 	p.Deleted = a.proof.deleted.reached(p.Offset)
+	p.Landmark = a.proof.landmarks.before(p.Offset)
 	return p, position, a.proof.offset != unknown && !a.proof.interrupted && !a.proof.rewound
 }
 
@@ -322,7 +327,7 @@ func (a *assignment) follow(v lostcommits.Verdict, position commitPoint, deleted
 	case lostcommits.Restart:
 		a.proof.offset, a.proof.rewound = v.Offset, true
 		a.interrupt()
-	case lostcommits.Wait:
+	case lostcommits.Wait, lostcommits.Examine:
 	}
 	if a.proof.unwatched { // the watch has begun, but the deliveries in flight are bound to no server
 		a.interrupt()

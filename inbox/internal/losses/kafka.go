@@ -105,7 +105,11 @@ func (k *Tracker) Close() {
 // logChanges logs the losses that have opened or closed since the last Sync.
 func (k *Tracker) logChanges(ctx context.Context, open []lostcommits.Loss) {
 	for _, l := range lacking(open, k.open) {
-		k.logOf(l).ErrorContext(ctx, "the database has lost commits of acknowledged messages")
+		if l.NewTopicID {
+			k.logOf(l).ErrorContext(ctx, "the topic has a new id, and may have been recreated")
+		} else {
+			k.logOf(l).ErrorContext(ctx, "the database has lost commits of acknowledged messages")
+		}
 	}
 	for _, l := range lacking(k.open, open) {
 		k.logOf(l).InfoContext(ctx, "lost commits are read again or accepted")
@@ -128,7 +132,7 @@ func (k *Tracker) logOf(l lostcommits.Loss) *slog.Logger {
 func (k *Tracker) reportInterruption(ctx context.Context) {
 	switch i := slices.IndexFunc(k.open, lostcommits.Loss.Pauses); {
 	case i >= 0 && k.endInterruption == nil:
-		k.endInterruption = k.cfg.ReportPause(ctx, k.Group.Name, k.open[i].Since)
+		k.endInterruption = k.cfg.ReportPause(ctx, k.open[i])
 	case i < 0 && k.endInterruption != nil:
 		k.resume(true)
 	}

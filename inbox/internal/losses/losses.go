@@ -35,7 +35,7 @@ type Config struct {
 	Explain func(error) error
 
 	// ReportPause is called when a Kafka group begins to wait for a decision, and its result when the wait ends.
-	ReportPause func(ctx context.Context, group string, since time.Time) (end func(decided bool))
+	ReportPause func(ctx context.Context, cause lostcommits.Loss) (end func(decided bool))
 }
 
 // Watch finds the spans of time that must be sent again, and reports them until an operator

@@ -66,6 +66,9 @@ func lossDetail(l lostcommits.Loss) string {
 		if l.Deleted {
 			return "deleted by Kafka: " + place
 		}
+		if l.NewTopicID {
+			return "new topic id: " + place
+		}
 		return place
 	}
 	const layout = "2006-01-02 15:04:05Z"

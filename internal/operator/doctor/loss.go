@@ -36,6 +36,10 @@ func lossFinding(s lostcommits.Summary) Finding {
 		f.Found = fmt.Sprintf("the database has lost the effects of up to %s, handled since %s", records, since)
 		f.Why = "the consumer is paused until an operator decides"
 		f.Do = "read the output of semel recover, then add -yes to read the records again"
+	case lostcommits.TopicInDoubt:
+		f.Found = "a topic has a new id, so these records may be unread: " + s.Place()
+		f.Why = "the consumer is paused until an operator decides"
+		f.Do = "if the topic was recreated, run semel recover -topic NAME -yes; if it has kept its records, run semel recover -topic NAME -accept"
 	case lostcommits.GoingBack:
 		f.Level = Warning
 		f.Found = fmt.Sprintf("up to %s, lost since %s, must still be read again", records, since)

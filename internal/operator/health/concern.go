@@ -115,7 +115,14 @@ type Concern struct {
 }
 
 // IsLoss reports whether effects of acknowledged messages are missing, and a person must act.
-func (c *Concern) IsLoss() bool { return c.Kind == LostCommits || c.Kind == Resend }
+func (c *Concern) IsLoss() bool {
+	return c.Kind == LostCommits && !c.IsTopicInDoubt() || c.Kind == Resend
+}
+
+// IsTopicInDoubt reports whether a person must say if a Kafka topic was recreated.
+func (c *Concern) IsTopicInDoubt() bool {
+	return c.Loss != nil && c.Loss.State == lostcommits.TopicInDoubt
+}
 
 // Compare orders concerns by urgency. Within a severity, lost commits come first. Blocked keys
 // follow, because a single decision frees their messages. Then come growing and large concerns.

@@ -1,6 +1,10 @@
 package health
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
 
 // Overview is a state with its concerns, as the console's first page and semel status show it.
 type Overview struct {
@@ -56,6 +60,8 @@ func (c *Summary) Condition() string {
 		return "does not run"
 	case c.Stopped():
 		return "may not run"
+	case len(c.Losses) == 1 && c.Losses[0].State == lostcommits.TopicInDoubt:
+		return "paused: a topic has a new id"
 	case c.has(LostCommits):
 		return "paused: commits are lost"
 	case len(c.Losses) > 0:

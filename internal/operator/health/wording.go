@@ -22,6 +22,10 @@ func lost(c *Consumer, l *lostcommits.Summary) Concern {
 		found.Kind = LostCommits
 		found.Summary = fmt.Sprintf("%s has paused: the database has lost the effects of up to %s", c.quoted(), display.Count(l.Left, "Kafka record"))
 		found.Action = recoverAction
+	case lostcommits.TopicInDoubt:
+		found.Kind, found.Unit = LostCommits, "in doubt"
+		found.Summary = fmt.Sprintf("%s has paused: a topic has a new id, so these records may be unread: %s", c.quoted(), l.Place())
+		found.Action = "if the topic was recreated, run semel recover -topic NAME -yes; if it has kept its records, run semel recover -topic NAME -accept"
 	case lostcommits.GoingBack:
 		found.Kind = GoingBack
 		found.Summary = fmt.Sprintf("%s goes back to lost commits, and reads up to %s again", c.quoted(), display.Count(l.Left, "Kafka record"))

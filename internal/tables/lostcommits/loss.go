@@ -29,6 +29,10 @@ type Loss struct {
 	// pauses nothing, and can only be accepted. Since and Until are the time of its discovery.
 	Deleted bool
 
+	// NewTopicID is set if no commit is lost, but the topic may have been recreated. The gap is then
+	// either unread, or was handled under the former id. Since and Until are the time of its discovery.
+	NewTopicID bool
+
 	// The lost commits were made after Since and before Until. Both are bounds, so the
 	// span may also hold commits that have survived.
 	Since, Until time.Time
@@ -91,4 +95,4 @@ func (l Loss) IsOpen() bool {
 }
 
 // Pauses reports whether l keeps the consumers of its Kafka group paused.
-func (l Loss) Pauses() bool { return l.IsOpen() && l.State() == Paused }
+func (l Loss) Pauses() bool { return l.IsOpen() && (l.State() == Paused || l.State() == TopicInDoubt) }

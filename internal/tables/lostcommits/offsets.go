@@ -45,7 +45,7 @@ type Offsets struct {
 type Group struct {
 	Name string
 
-	// AutoRecover decides each loss of the group with [GoBack].
+	// AutoRecover decides each loss of the group's commits with [GoBack].
 	AutoRecover bool
 
 	// Buckets is the range that the source delivers.
@@ -166,7 +166,7 @@ func (o *Offsets) readRows(ctx context.Context, db DB, s *state) error {
 	var p Partition
 	var r row
 	s.rows = make(map[Partition]row)
-	targets := []any{&p.Topic, &p.TopicID, &p.Number, &r.First, &r.Offset, pgscan.FiniteTime(&r.writtenAt), &r.cluster}
+	targets := []any{&p.Topic, &p.TopicID, &p.Number, &r.First, &r.Offset, pgscan.FiniteTime(&r.writtenAt), &r.cluster, &r.landmark.Offset, &r.landmark.Hash}
 	return pgscan.Each(ctx, db, targets, func() { s.rows[p] = r }, o.Store.sql("offsets"), dedup.ConsumerID(o.Consumer), o.Group.Name)
 }
 
@@ -174,12 +174,12 @@ func (o *Offsets) readRows(ctx context.Context, db DB, s *state) error {
 func (o *Offsets) noteLosses(ctx context.Context, db DB, s *state, partitions []Progress) error {
 	noted := false
 	for _, p := range partitions {
-		if !s.hasLost(p) || s.hasNoted(p) {
+		l, r, ok := s.unnotedLoss(p)
+		if !ok {
 			continue
 		}
-		r := s.rowOf(p)
-		gap := &Gap{Partition: p.Partition, From: r.Offset, To: p.Known.Offset}
-		if err := o.Store.Note(ctx, db, Loss{Consumer: o.Consumer, Source: o.Group.Name, Gap: gap, Since: r.writtenAt, Until: s.now}); err != nil {
+		l.Consumer, l.Source, l.Since, l.Until = o.Consumer, o.Group.Name, r.writtenAt, s.now
+		if err := o.Store.Note(ctx, db, l); err != nil {
 			return err
 		}
 		// A missing row must come back, because the next owner may not know where it began.
@@ -218,6 +218,9 @@ func (o *Offsets) autoRecover(ctx context.Context, db DB, s *state) error {
 		return nil
 	}
 	for _, l := range s.losses {
+		if l.NewTopicID { // going back could repeat effects
+			continue
+		}
 		if _, err := o.Store.Decide(ctx, db, l.ID, GoBack, "AutoRecover"); err != nil {
 			return err
 		}
@@ -231,18 +234,22 @@ type rowColumns struct {
 	clusters         []string
 	numbers          []int32
 	firsts, offsets  []int64
+
+	landmarkOffsets, landmarkHashes []int64
 }
 
 func (c *rowColumns) add(p Progress, at Checkpoint) {
 	c.topics, c.topicIDs, c.numbers = append(c.topics, p.Topic), append(c.topicIDs, p.TopicID), append(c.numbers, p.Number)
 	c.firsts, c.offsets = append(c.firsts, at.First), append(c.offsets, at.Offset)
 	c.clusters = append(c.clusters, p.Cluster)
+	c.landmarkOffsets, c.landmarkHashes = append(c.landmarkOffsets, p.Landmark.Offset), append(c.landmarkHashes, p.Landmark.Hash)
 }
 
 func (o *Offsets) write(ctx context.Context, db DB, c rowColumns, at time.Time) error {
 	if len(c.topics) == 0 {
 		return nil
 	}
-	_, err := db.Exec(ctx, o.Store.sql("advance"), dedup.ConsumerID(o.Consumer), o.Group.Name, at, c.topics, c.topicIDs, c.numbers, c.firsts, c.offsets, c.clusters)
+	_, err := db.Exec(ctx, o.Store.sql("advance"), dedup.ConsumerID(o.Consumer), o.Group.Name, at,
+		c.topics, c.topicIDs, c.numbers, c.firsts, c.offsets, c.clusters, c.landmarkOffsets, c.landmarkHashes)
 	return err
 }

@@ -45,7 +45,7 @@ func (o *owner) sync(t *testing.T, offset int64) lostcommits.Step {
 	verdicts, open, err := o.Sync(t.Context(), []lostcommits.Progress{o.Progress})
 	require.NoError(t, err)
 	v := verdicts[0]
-	if v.Step != lostcommits.Wait {
+	if v.Step != lostcommits.Wait && v.Step != lostcommits.Examine {
 		o.Known, o.Offset, o.Server = v.Checkpoint, v.Offset, v.Server
 	}
 	o.open = open
@@ -247,6 +247,7 @@ func TestOffsets_RecreatedTopic(t *testing.T) {
 			require.NoError(t, err)
 			o := newOwner(newOffsets(db.Pool, db.Schema), 0)
 			o.TopicID, o.Cluster, o.Resumes = "new", "here", !tt.byOperator
+			o.Evidence = lostcommits.OtherLog
 
 			step := o.sync(t, 32)
 
@@ -254,6 +255,24 @@ func TestOffsets_RecreatedTopic(t *testing.T) {
 			require.Equal(t, tt.wantRestart, o.Offset == 0)
 		})
 	}
+}
+
+// A topic has kept its log under a new id, and the last commit had failed. The former row proves the records after it.
+func TestOffsets_SameLogBeyondTheCommit(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	former, next := newOwner(newOffsets(db.Pool, db.Schema), 0), newOwner(newOffsets(db.Pool, db.Schema), 0)
+	former.Cluster = "here"
+	former.sync(t, 0)
+	former.sync(t, 40)
+	next.TopicID, next.Cluster, next.Resumes = "new", "here", true
+	require.Equal(t, lostcommits.Examine, next.sync(t, 32))
+
+	next.Evidence = lostcommits.SameLog
+
+	require.Equal(t, lostcommits.Restart, next.sync(t, 32))
+	require.EqualValues(t, 40, next.Offset)
 }
 
 // Owners that follow each other find the same deleted offsets. Each is reported once, and a handled one never.

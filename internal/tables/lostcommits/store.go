@@ -38,7 +38,7 @@ func NewStore(schemaName string) Store {
 	return Store{sql: sqlfiles.Load(queries, schemaName), consumers: dedup.NewStore(schemaName), ranges: buckets.NewStore(schemaName)}
 }
 
-// Note records the Consumer, Source, Gap, Deleted, Since and Until of l. It may be repeated if l
+// Note records the Consumer, Source, Gap, Deleted, NewTopicID, Since and Until of l. It may be repeated if l
 // has an ID or a gap. The database draws a missing ID.
 //
 // It also registers the consumer, because a restore may have removed its name.
@@ -55,7 +55,7 @@ func (s Store) Note(ctx context.Context, db DB, l Loss) error {
 		gap.from, deleted = gap.to, l.Gap.To-l.Gap.From
 	}
 	_, err := db.Exec(ctx, s.sql("note"), l.ID, dedup.ConsumerID(l.Consumer), l.Source, l.Since, l.Until,
-		gap.topic, gap.topicID, gap.number, gap.from, gap.to, deleted)
+		gap.topic, gap.topicID, gap.number, gap.from, gap.to, deleted, l.NewTopicID)
 	if err != nil {
 		return fmt.Errorf("note lost commits: %w", err)
 	}
@@ -95,7 +95,7 @@ func scanLoss(row pgx.CollectableRow) (Loss, error) {
 	var gap gapColumns
 	var reached, deleted int64
 	var decidedAt pgtype.Timestamptz
-	err := row.Scan(&l.ID, &l.Consumer, &l.Source, &gap.topic, &gap.topicID, &gap.number, &gap.from, &gap.to, &reached, &deleted,
+	err := row.Scan(&l.ID, &l.Consumer, &l.Source, &gap.topic, &gap.topicID, &gap.number, &gap.from, &gap.to, &reached, &deleted, &l.NewTopicID,
 		pgscan.FiniteTime(&l.Since), pgscan.FiniteTime(&l.Until), pgscan.FiniteTime(&l.NoticedAt),
 		&l.Decision, &l.DecidedBy, pgscan.Time(&decidedAt))
 	if err == nil && gap.topic != nil {

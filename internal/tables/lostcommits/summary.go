@@ -14,6 +14,9 @@ const (
 	// Paused is a gap without a decision. Its consumers take no messages.
 	Paused State = "paused"
 
+	// TopicInDoubt is Paused for a topic with a new id; see [Loss.NewTopicID].
+	TopicInDoubt State = "new_topic_id"
+
 	// GoingBack is a gap that its consumers have not finished reading again.
 	GoingBack State = "going_back"
 
@@ -31,6 +34,8 @@ func (l Loss) State() State {
 		return Deleted
 	case l.Gap == nil:
 		return Resend
+	case l.Decision == Undecided && l.NewTopicID:
+		return TopicInDoubt
 	case l.Decision == Undecided:
 		return Paused
 	}

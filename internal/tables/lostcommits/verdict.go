@@ -26,6 +26,12 @@ type Progress struct {
 	// the commit of an operator or another client.
 	Resumes bool
 
+	// Evidence answers the verdict [Examine].
+	Evidence Evidence
+
+	// Landmark, if set, replaces that of the row.
+	Landmark Landmark
+
 	// Known is the latest checkpoint of the row. Its offset is at most Offset.
 	Known Checkpoint
 
@@ -69,6 +75,10 @@ const (
 	// Restart means that the owner must drop its records, and start unchecked at the verdict's offset.
 	Restart
 
+	// Examine means that the owner must look for the verdict's landmark, and report the [Evidence].
+	// The verdict's offset is that of the former topic id.
+	Examine
+
 	// Unwatched means that the owner may commit the verdict's offset and deliver, although no
 	// row was compared or written. Only a [Tracker] gives it.
 	Unwatched
@@ -78,7 +88,8 @@ const (
 type Verdict struct {
 	Step Step
 	Checkpoint
-	Server durable.Server
+	Server   durable.Server
+	Landmark Landmark
 
 	// Unproven is set with [Continue] if there was no row to compare with [Progress.Foreign].
 	// The database may be new on purpose, so that is no proof of a loss.
@@ -108,6 +119,7 @@ type state struct {
 type row struct {
 	Checkpoint
 	writtenAt time.Time
+	landmark  Landmark
 
 	// cluster is empty if only an older release has written the row.
 	cluster string
@@ -128,52 +140,26 @@ func (s *state) inherit(partitions []Progress) []Progress {
 // judge decides on one partition. A loss of p must be noted already.
 func (s *state) judge(p Progress) Verdict {
 	r := s.rowOf(p)
-	formerCluster, ofFormerTopic := s.resumesFormerTopic(p)
-	isUnclear := ofFormerTopic && formerCluster == ""
+	former, ofFormerTopic := s.resumesFormerTopic(p)
+	hasNewID := s.hasNewTopicID(p)
 	switch {
+	case hasNewID && p.Evidence == 0: // also during a pause, so that one decision covers all partitions
+		return Verdict{Step: Examine, Checkpoint: former.Checkpoint, Landmark: former.landmark}
 	case p.isChecked() && (s.isPaused() || s.hasLost(p) || !p.Server.Is(s.server)):
 		return Verdict{Step: Restart, Checkpoint: p.Known} // nothing proves the later records
 	case s.isPaused():
 		return Verdict{Step: Wait}
 	case !p.isChecked() && s.hasGap(p.Partition) && r.Offset < p.Offset:
 		return Verdict{Step: Restart, Checkpoint: r.Checkpoint}
-	case ofFormerTopic && !isUnclear && formerCluster == p.Cluster:
+	case hasNewID && p.Evidence == SameLog && p.Offset < former.Offset:
+		return Verdict{Step: Restart, Checkpoint: former.Checkpoint} // only the commit of these records is missing
+	case hasNewID && p.Evidence == OtherLog:
 		return Verdict{Step: Restart, Checkpoint: s.rows[p.Partition].Checkpoint, Recreated: true} // offset 0 without a row
 	}
 	return Verdict{
 		Step: Continue, Checkpoint: Checkpoint{First: r.First, Offset: p.Offset}, Server: s.server,
-		Unproven: p.Foreign > p.Known.Offset, Recreated: isUnclear,
+		Unproven: p.Foreign > p.Known.Offset, Recreated: ofFormerTopic && former.cluster == "",
 	}
-}
-
-// resumesFormerTopic reports whether p starts at a commit that was meant for an earlier topic of
-// its name, and returns that topic's cluster. Older brokers take commits by name, so a late one
-// can land on a recreated topic.
-//
-// A source writes each offset to its topic's row before it commits it. So a commit is misplaced
-// if only the former topic's row covers it. A mirror in another cluster looks the same, but its
-// commits are valid: reading it again would repeat the records whose position is their id.
-// That cannot be undone, so a commit also stays if the former cluster is unknown.
-func (s *state) resumesFormerTopic(p Progress) (cluster string, ok bool) {
-	own := s.rows[p.Partition]
-	hasAdvanced := own.Offset > own.First
-	if !p.Resumes || hasAdvanced || p.Offset <= own.Offset {
-		return "", false
-	}
-	former, ok := s.formerRow(p.Partition)
-	return former.cluster, ok && former.First <= p.Offset && p.Offset <= former.Offset
-}
-
-// formerRow returns the latest row of p under another topic id. It returns false if there is none,
-// or if the brokers have only begun or ceased to send topic ids.
-func (s *state) formerRow(p Partition) (latest row, ok bool) {
-	for other, r := range s.rows {
-		isNamesake := other != p && other.Topic == p.Topic && other.Number == p.Number
-		if isNamesake && r.writtenAt.After(latest.writtenAt) {
-			latest, ok = r, other.hasTopicID() && p.hasTopicID()
-		}
-	}
-	return latest, ok
 }
 
 // rowOf returns the row of p. It replaces a missing row with the one that was written first.
@@ -189,6 +175,19 @@ func (s *state) rowOf(p Progress) row {
 }
 
 func (s *state) hasLost(p Progress) bool { return s.rowOf(p).Offset < p.Known.Offset }
+
+// unnotedLoss returns the loss of p if no process has noted it yet, and the row at which its gap begins.
+func (s *state) unnotedLoss(p Progress) (l Loss, r row, ok bool) {
+	switch {
+	case s.hasLost(p) && !s.hasNoted(p):
+		r = s.rowOf(p)
+		return Loss{Gap: &Gap{Partition: p.Partition, From: r.Offset, To: p.Known.Offset}}, r, true
+	case p.Evidence == NoEvidence && s.hasNewTopicID(p):
+		r = row{Checkpoint: s.rows[p.Partition].Checkpoint, writtenAt: s.now} // offset 0 without a row
+		return Loss{Gap: &Gap{Partition: p.Partition, From: r.Offset, To: p.Offset}, NewTopicID: true}, r, true
+	}
+	return Loss{}, row{}, false
+}
 
 // hasNoted reports whether an open loss covers all that p has lost.
 func (s *state) hasNoted(p Progress) bool {

@@ -3,7 +3,7 @@
 -- Locks: nothing. The table has a few rows for each incident. Index: partition_offsets_pkey.
 SELECT
     l.id, coalesce(c.name, l.consumer_id::text), l.source,
-    l.topic, l.topic_id, l.partition, l.from_offset, l.to_offset, coalesce(o.next_offset, l.from_offset, 0), l.deleted,
+    l.topic, l.topic_id, l.partition, l.from_offset, l.to_offset, coalesce(o.next_offset, l.from_offset, 0), l.deleted, l.new_topic_id,
     timestamptz_send(l.lost_since), timestamptz_send(l.lost_until), timestamptz_send(l.noticed_at),
     coalesce(l.decision, ''), coalesce(l.decided_by, ''), timestamptz_send(l.decided_at)
 FROM semel.losses AS l

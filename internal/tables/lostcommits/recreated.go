@@ -1,0 +1,60 @@
+package lostcommits
+
+// A topic gets a new id when it is recreated. On clusters with ZooKeeper, it can also get one and keep
+// its records. Reading such a topic again would repeat each record whose position is its id, and
+// continuing in a recreated one would skip records. So the owner looks for evidence in the log,
+// and an operator decides if there is none.
+
+// Landmark identifies a record that the group has passed. The zero value is none.
+type Landmark struct{ Offset, Hash int64 }
+
+// Evidence is the result of comparing a partition's log with that of its former topic id.
+type Evidence int8
+
+// The results. The zero value means that the log was not examined.
+const (
+	// SameLog means that the log has the landmark, or no record before the former row's offset.
+	SameLog Evidence = iota + 1
+
+	// OtherLog means that the log has another record in its place, or ends before the commit.
+	OtherLog
+
+	// NoEvidence means that no landmark is known, or that its offset has no record any more.
+	NoEvidence
+)
+
+// hasNewTopicID reports whether p resumes a former topic of its own cluster, and no operator was asked yet.
+func (s *state) hasNewTopicID(p Progress) bool {
+	former, ok := s.resumesFormerTopic(p)
+	return ok && former.cluster != "" && former.cluster == p.Cluster && !s.hasGap(p.Partition)
+}
+
+// resumesFormerTopic reports whether p starts at a commit that was meant for an earlier topic of
+// its name, and returns that topic's row. Older brokers take commits by name, so a late one
+// can land on a recreated topic.
+//
+// A source writes each offset to its topic's row before it commits it. So a commit may be misplaced
+// if only the former topic's row covers it. A mirror in another cluster looks the same, but its
+// commits are valid: reading it again would repeat the records whose position is their id.
+// That cannot be undone, so a commit also stays if the former cluster is unknown.
+func (s *state) resumesFormerTopic(p Progress) (former row, ok bool) {
+	own := s.rows[p.Partition]
+	hasAdvanced := own.Offset > own.First
+	if !p.Resumes || hasAdvanced || p.Offset <= own.Offset {
+		return row{}, false
+	}
+	former, ok = s.formerRow(p.Partition)
+	return former, ok && former.First <= p.Offset && p.Offset <= former.Offset
+}
+
+// formerRow returns the latest row of p under another topic id. It returns false if there is none,
+// or if the brokers have only begun or ceased to send topic ids.
+func (s *state) formerRow(p Partition) (latest row, ok bool) {
+	for other, r := range s.rows {
+		isNamesake := other != p && other.Topic == p.Topic && other.Number == p.Number
+		if isNamesake && r.writtenAt.After(latest.writtenAt) {
+			latest, ok = r, other.hasTopicID() && p.hasTopicID()
+		}
+	}
+	return latest, ok
+}

@@ -1,0 +1,137 @@
+package kafka
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/semel-go/semel/internal/tables/lostcommits"
+)
+
+// This file tells a recreated topic from one that only has a new id. The row of each partition
+// keeps the hash of a recent record, its landmark. A recreated topic has another record at that offset.
+
+// landmarks chooses the landmarks of an assignment. It hashes at most one record for each write of the row.
+type landmarks struct {
+	// next is a fetched record. It replaces passed once the group's offset is beyond it.
+	passed, next lostcommits.Landmark
+}
+
+func (l *landmarks) offer(r *kgo.Record) {
+	if l.next.Hash == 0 {
+		l.next = landmarkOf(r)
+	}
+}
+
+// before returns the latest landmark before offset, or the zero value.
+func (l *landmarks) before(offset int64) lostcommits.Landmark {
+	if l.next.Hash != 0 && l.next.Offset < offset {
+		l.passed, l.next = l.next, lostcommits.Landmark{}
+	}
+	return l.passed
+}
+
+// landmarkOf hashes a record's time, key and value. The result is stored, so its form must not change.
+func landmarkOf(r *kgo.Record) lostcommits.Landmark {
+	hash := sha256.New()
+	fmt.Fprintf(hash, "%d %q", r.Timestamp.UnixMilli(), r.Key)
+	hash.Write(r.Value)
+	return lostcommits.Landmark{Offset: r.Offset, Hash: int64(binary.BigEndian.Uint64(hash.Sum(nil)))}
+}
+
+// examine compares the log of a partition with its commit, and with the landmark of its former topic id.
+func examine(ctx context.Context, client *kgo.Client, p partition, committed int64, v lostcommits.Verdict) (lostcommits.Evidence, error) {
+	former := v.Landmark
+	first, firstErr := listOffsets(ctx, client, []partition{p}, logStart)
+	end, endErr := listOffsets(ctx, client, []partition{p}, logEnd)
+	switch err := errors.Join(firstErr, endErr); {
+	case err != nil:
+		return 0, err
+	case former.Hash != 0 && first[p] <= former.Offset && former.Offset < end[p]:
+		return compareRecord(ctx, client, p, former)
+	case end[p] < committed:
+		return lostcommits.OtherLog, nil
+	case first[p] >= v.Offset:
+		return lostcommits.SameLog, nil
+	}
+	return lostcommits.NoEvidence, nil
+}
+
+func compareRecord(ctx context.Context, client *kgo.Client, p partition, former lostcommits.Landmark) (lostcommits.Evidence, error) {
+	records, err := fetchBatch(ctx, client, p, former.Offset)
+	switch {
+	case err != nil:
+		return 0, fmt.Errorf("fetch offset %d of %s/%d: %w", former.Offset, p.topic, p.id, err)
+	case len(records) == 0 || records[0].Offset != former.Offset: // compaction has removed it
+		return lostcommits.NoEvidence, nil
+	case landmarkOf(records[0]) == former:
+		return lostcommits.SameLog, nil
+	}
+	return lostcommits.OtherLog, nil
+}
+
+// fetchBatch returns a few records from offset on. It does not move the client's position.
+func fetchBatch(ctx context.Context, client *kgo.Client, p partition, offset int64) ([]*kgo.Record, error) {
+	id, leader, err := findLeader(ctx, client, p)
+	if err != nil {
+		return nil, err
+	}
+	asked := kmsg.NewFetchRequestTopicPartition()
+	asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = p.id, offset, partitionBytes
+	req := kmsg.NewPtrFetchRequest()
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
+	resp, err := req.RequestWith(ctx, leader)
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 { // as under a quota
+		return nil, errors.Join(errors.New("the broker's answer lacks the partition"), kerr.ErrorForCode(resp.ErrorCode))
+	}
+	opts := kgo.ProcessFetchPartitionOpts{Topic: p.topic, Partition: p.id, Offset: offset, KeepControlRecords: true}
+	fetched, _ := kgo.ProcessFetchPartition(opts, &resp.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+	return fetched.Records, fetched.Err
+}
+
+func findLeader(ctx context.Context, client *kgo.Client, p partition) (topicID, *kgo.Broker, error) {
+	metadata, err := requestMetadata(ctx, client, []string{p.topic})
+	if err != nil {
+		return topicID{}, nil, err
+	}
+	for _, topic := range metadata.Topics {
+		for _, known := range topic.Partitions {
+			if known.Partition == p.id && known.Leader >= 0 {
+				return topic.TopicID, client.Broker(int(known.Leader)), nil
+			}
+		}
+	}
+	return topicID{}, nil, kerr.LeaderNotAvailable
+}
+
+// examineAll answers each verdict [lostcommits.Examine]. After a failure, the next round asks again.
+func (p *prover) examineAll(ctx context.Context, assignments []*assignment, partitions []lostcommits.Progress, verdicts []lostcommits.Verdict) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	for i, a := range assignments {
+		if verdicts[i].Step != lostcommits.Examine {
+			continue
+		}
+		evidence, err := examine(ctx, p.member.client, a.partition, partitions[i].Offset, verdicts[i])
+		if err != nil {
+			p.member.report.warn("a topic with a new id is not examined yet; retrying", err)
+			continue
+		}
+		a.mu.Lock()
+		a.proof.evidence = evidence
+		if evidence == lostcommits.SameLog { // an idle partition gets no other
+			a.proof.landmarks.passed = verdicts[i].Landmark
+		}
+		a.mu.Unlock()
+		p.proveSoon()
+	}
+}
