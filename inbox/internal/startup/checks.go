@@ -141,6 +141,10 @@ func (c *Checks) checkSequences(ctx context.Context, conn *pgxpool.Conn) error {
 	}
 	var findings, repairs []string
 	for _, s := range all {
+		if s.Reorders() {
+			c.cfg.Logger.ErrorContext(ctx, "a sequence has a CACHE above 1: its rows lose their order",
+				slog.String("table", s.Table), slog.String("todo", sequences.Uncache(s.Name)))
+		}
 		if s.Behind() {
 			findings, repairs = append(findings, s.String()), append(repairs, s.Repair)
 		}

@@ -337,6 +337,19 @@ func TestStart_SequenceIsBehind(t *testing.T) {
 	}
 }
 
+// A cached sequence lets a later message of a key overtake. The consumer names the repair, and starts.
+func TestStart_CachedSequence(t *testing.T) {
+	t.Parallel()
+
+	b, log := inboxkit.SetupQuiet(t), &testkit.Log{}
+	b.Exec(t, `ALTER SEQUENCE inbox_messages_seq_seq CACHE 20`)
+	defer b.Exec(t, `ALTER SEQUENCE inbox_messages_seq_seq CACHE 1`)
+
+	inboxkit.RequireOutcome(t, b.Inbox(t, inboxkit.Effect, inbox.Config{Logger: log.Logger(slog.LevelError)}), inboxkit.Message("evt_1"), handler.Processed)
+
+	require.Len(t, log.Lines("lose their order", "inbox_messages_seq_seq CACHE 1"), 1)
+}
+
 // A consumer needs no table of activity, so a lock on one must not keep it from starting.
 func TestStart_SequenceCheckMeetsALock(t *testing.T) {
 	t.Parallel()

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -17,7 +18,7 @@ const (
 	sequenceTimeout = 10 * time.Second
 )
 
-// Sequences reports the sequences that are behind their tables, and those that the role
+// Sequences reports the sequences that are behind their tables or lose their order, and those that the role
 // may not read. Otherwise it returns no finding.
 func Sequences(ctx context.Context, db DB, schemaName string) []Finding {
 	var all []sequences.Sequence
@@ -31,6 +32,13 @@ func Sequences(ctx context.Context, db DB, schemaName string) []Finding {
 	var findings []Finding
 	var unreadable []string
 	for _, s := range all {
+		if s.Reorders() {
+			findings = append(findings, Finding{
+				Check: sequenceCheck, Object: s.Table, Level: Problem, Found: fmt.Sprintf("the sequence of %s has CACHE %d", s.Table, s.Cache),
+				Why: "each session draws its own range of values, so later rows overtake earlier ones",
+				Do:  "run " + sequences.Uncache(s.Name),
+			})
+		}
 		switch {
 		case s.Behind():
 			findings = append(findings, Finding{

@@ -37,3 +37,28 @@ func TestSequences(t *testing.T) {
 	exec(`REVOKE SELECT ON inbox_messages_seq_seq FROM ` + name)
 	require.Equal(t, []doctor.Level{doctor.NotChecked}, levels(doctor.Sequences(t.Context(), operator, db.Schema)))
 }
+
+// A DBA gave the sequences a cache. Events were then published as 1, 3, 2, 4, and no check said why.
+func TestSequences_Cached(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	exec := func(sql string) {
+		_, err := db.Pool.Exec(t.Context(), sql)
+		require.NoError(t, err)
+	}
+	for _, name := range []string{"inbox_messages_seq_seq", "timers_seq_seq", "outbox_seq_seq", "activity_messages_id_seq"} {
+		exec(`ALTER SEQUENCE ` + name + ` CACHE 20`)
+	}
+	_, operator := role(t, db, "", schema.Operator)
+
+	findings := doctor.Sequences(t.Context(), operator, db.Schema)
+
+	require.Equal(t, []doctor.Level{doctor.Problem, doctor.Problem, doctor.Problem}, levels(findings))
+	require.Equal(t, "the sequence of outbox has CACHE 20", findings[2].Found)
+	for _, f := range findings {
+		exec(strings.TrimPrefix(f.Do, "run "))
+	}
+	require.Empty(t, doctor.Sequences(t.Context(), operator, db.Schema))
+	exec(`ALTER SEQUENCE activity_messages_id_seq CACHE 1`)
+}

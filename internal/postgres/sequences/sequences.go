@@ -1,4 +1,4 @@
-// Package sequences finds the sequences of a schema that are behind their tables.
+// Package sequences finds the sequences of a schema that are behind their tables, or that sessions cache.
 //
 // Logical replication copies rows but no sequences, and so do some restores. New rows then
 // come before the old ones, or collide with them.
@@ -32,6 +32,9 @@ type column struct {
 
 	// rows is the clause that selects the rows to compare.
 	rows string
+
+	// orders is set if the values decide the order of messages, events, replays or changes.
+	orders bool
 }
 
 // columns lists all such columns of the schema.
@@ -40,16 +43,16 @@ func columns() []column {
 	// not copied is behind nearly all rows.
 	const sample = "LIMIT 200000"
 	return []column{
-		{table: Inbox, name: "seq", rows: sample},
-		{table: "timers", name: "seq"},
-		{table: "dead_letters", name: "id"},
-		{table: "dead_letter_changes", name: "seq"},
-		{table: "dead_letter_edits", name: "id", rows: sample},
+		{table: Inbox, name: "seq", orders: true, rows: sample},
+		{table: "timers", name: "seq", orders: true},
+		{table: "dead_letters", name: "id", orders: true},
+		{table: "dead_letter_changes", name: "seq", orders: true},
+		{table: "dead_letter_edits", name: "id", orders: true, rows: sample},
 		{table: "dead_letter_jobs", name: "id"},
 		{table: "decisions", name: "id"},
 		{table: "activity_messages", name: "id", rows: sample},
 		// As for the relay, only pending events count: an operator may restart this sequence.
-		{table: "outbox", name: "seq", rows: "WHERE published_at IS NULL AND next_attempt_at IS NULL AND quarantined_at IS NULL AND discarded_at IS NULL"},
+		{table: "outbox", name: "seq", orders: true, rows: "WHERE published_at IS NULL AND next_attempt_at IS NULL AND quarantined_at IS NULL AND discarded_at IS NULL"},
 	}
 }
 
@@ -69,12 +72,23 @@ type Sequence struct {
 	// Repair is the statement that moves the sequence past all rows.
 	Repair string
 
+	// Cache is the number of values that a session draws at once.
+	Cache int64
+
+	orders bool
+
 	// query selects Drawn and Highest.
 	query string
 }
 
 // Behind reports whether the sequence is known to be behind its table.
 func (s Sequence) Behind() bool { return s.Drawn.Valid && s.Drawn.Int64 < s.Highest }
+
+// Reorders reports whether a later row can get a lower value, from the cache of another session, where that matters.
+func (s Sequence) Reorders() bool { return s.orders && s.Cache > 1 }
+
+// Uncache returns the statement that ends the caching of a sequence, whose name must be quoted.
+func Uncache(name string) string { return "ALTER SEQUENCE " + name + " CACHE 1" }
 
 // String describes a sequence that is behind.
 func (s Sequence) String() string {
@@ -122,10 +136,13 @@ func find(ctx context.Context, tx pgx.Tx, sql sqlfiles.Set, schemaName string) (
 		var i int
 		var name string
 		var readable bool
-		if err := row.Scan(&i, &name, &readable); err != nil {
+		var cache int64
+		if err := row.Scan(&i, &name, &readable, &cache); err != nil {
 			return Sequence{}, err
 		}
-		return all[i].sequence(schemaName, name, readable), nil
+		s := all[i].sequence(schemaName, name, readable)
+		s.Cache, s.orders = cache, all[i].orders
+		return s, nil
 	})
 }
 

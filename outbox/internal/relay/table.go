@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/sequences"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -41,6 +43,7 @@ type identity struct {
 // inspection holds the columns of queries/table.sql.
 type inspection struct {
 	otherSequence string // otherSequence is used by writers, and the reader does not see it.
+	isCached      bool   // isCached is set if each writer draws its own range of the sequence.
 	beyond        bool   // beyond is set if a ready event has a higher seq than the sequence.
 }
 
@@ -51,8 +54,12 @@ func openTable(ctx context.Context, env *env) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
+	own := pgx.Identifier{t.cfg.Schema, "outbox_seq_seq"}.Sanitize()
+	if found.isCached { // ALTER SEQUENCE changes the identity, so a running relay comes here too
+		t.log.ErrorContext(ctx, "a sequence has a CACHE above 1: its rows lose their order",
+			slog.String("table", "outbox"), slog.String("todo", sequences.Uncache(own)))
+	}
 	if found.otherSequence != "" {
-		own := pgx.Identifier{t.cfg.Schema, "outbox_seq_seq"}.Sanitize()
 		return nil, fmt.Errorf("the outbox table was replaced and uses the sequence %[1]s, but relays read %[2]s: "+
 			"run ALTER SEQUENCE %[2]s RENAME TO outbox_seq_before_%[3]d; ALTER SEQUENCE %[1]s RENAME TO outbox_seq_seq", found.otherSequence, own, id.oid)
 	}
@@ -105,7 +112,7 @@ func (t *table) watch(ctx context.Context) error {
 
 func (t *table) inspect(ctx context.Context) (found inspection, id identity, err error) {
 	b := &pgx.Batch{}
-	b.Queue(t.sql("table"), t.cfg.Schema).QueryRow(func(row pgx.Row) error { return row.Scan(&found.otherSequence, &found.beyond) })
+	b.Queue(t.sql("table"), t.cfg.Schema).QueryRow(func(row pgx.Row) error { return row.Scan(&found.otherSequence, &found.beyond, &found.isCached) })
 	id, err = t.sendAndIdentify(ctx, b)
 	if err != nil {
 		return found, id, fmt.Errorf("inspect the outbox table: %w", err)
