@@ -93,7 +93,7 @@ func TestPublisher_LateRecordDelaysOnlyItsKey(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	done := make(chan []error, 1)
-	go func() { done <- p.Publish(ctx, []*handler.Message{keyed("1", "a"), keyed("2", "b")}) }()
+	go func() { done <- p.Publish(ctx, []*handler.Message{keyed("1", "a"), {ID: "2", Key: []byte("order-2")}}) }()
 	b.consume(t, other, 1)
 	cancel()
 

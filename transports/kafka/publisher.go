@@ -30,7 +30,7 @@ var (
 )
 
 // ErrBehindFailed is returned for a message that was not sent because an
-// earlier message in the call failed. Both have the same key and topic. The
+// earlier message in the call failed. Both have the same key. The
 // error is not permanent.
 var ErrBehindFailed = errors.New("an earlier message of its key failed")
 
@@ -106,8 +106,8 @@ func (p *Publisher) routed(topic string, route func(*handler.Message) string) *P
 func (p *Publisher) KeepsOrder() bool { return true }
 
 // Publish sends msgs and waits for the brokers' confirmations until ctx ends.
-// Messages with the same key and topic are written in the order of msgs. If one
-// fails, the later ones fail with [ErrBehindFailed].
+// Messages with the same key are written in the order of msgs. If one fails, the later
+// ones fail with [ErrBehindFailed]. So each change of a key's topic takes a round trip.
 //
 // Keep kgo.ProducerBatchMaxBytes within max.message.bytes of each topic. If a topic
 // refuses a batch, a message can overtake an earlier one of its key at that moment.
@@ -130,12 +130,24 @@ func (p *Publisher) KeepsOrder() bool { return true }
 // for that record's confirmation, and writes no copy. If the publisher has sent
 // another record of the key since, the retry is written again, so that it comes last.
 func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
-	c := &publishing{Publisher: p, msgs: msgs, errs: make([]error, len(msgs)), failed: make(map[orderKey]bool)}
-	c.topics, c.earlier = make([]string, len(msgs)), make([]*relayhint.Sent, len(msgs))
+	topics := make([]string, len(msgs))
 	for i, msg := range msgs {
 		if msg != nil {
-			c.topics[i] = p.route(msg)
-			c.earlier[i] = p.lateAnswers.Find(msg, c.topics[i])
+			topics[i] = p.route(msg)
+		}
+	}
+	if isOneTopic(topics) {
+		return p.publish(ctx, msgs, topics)
+	}
+	return p.publishApart(ctx, msgs, topics)
+}
+
+func (p *Publisher) publish(ctx context.Context, msgs []*handler.Message, topics []string) []error {
+	c := &publishing{Publisher: p, msgs: msgs, topics: topics, errs: make([]error, len(msgs)), failed: make(map[string]bool)}
+	c.earlier = make([]*relayhint.Sent, len(msgs))
+	for i, msg := range msgs {
+		if msg != nil {
+			c.earlier[i] = p.lateAnswers.Find(msg, topics[i])
 		}
 	}
 
@@ -152,7 +164,7 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 	return c.errs
 }
 
-// publishing is one call of Publish.
+// publishing is one call of Publish, or one group of [Publisher.publishApart].
 type publishing struct {
 	*Publisher
 	msgs []*handler.Message
@@ -166,14 +178,11 @@ type publishing struct {
 	noProducerID error
 
 	// failed holds the keys whose later messages must not be sent.
-	failed map[orderKey]bool
+	failed map[string]bool
 
 	// recreated lists the topics whose cached id the broker no longer knows.
 	recreated []string
 }
-
-// orderKey identifies the records that must stay in order.
-type orderKey struct{ topic, key string }
 
 // answer is the client's result for the message at index i.
 type answer struct {
@@ -185,7 +194,7 @@ type answer struct {
 // splitByEarlier returns the indexes of the messages. Those in waiting have a key with a
 // record of an earlier call.
 func (c *publishing) splitByEarlier() (free, waiting []int) {
-	waits := map[orderKey]bool{}
+	waits := map[string]bool{}
 	for i, r := range c.earlier {
 		if r != nil {
 			waits[c.keyAt(i)] = true
@@ -201,12 +210,12 @@ func (c *publishing) splitByEarlier() (free, waiting []int) {
 	return free, waiting
 }
 
-func (c *publishing) keyAt(i int) orderKey { return orderKey{c.topics[i], string(c.msgs[i].Key)} }
+func (c *publishing) keyAt(i int) string { return string(c.msgs[i].Key) }
 
 // send publishes the messages at these indexes.
 func (c *publishing) send(ctx context.Context, indexes []int) {
 	for len(indexes) > 0 {
-		now, later := c.splitByRefusals(indexes)
+		now, later := c.splitByPredecessors(indexes)
 		rest, retryAlone := c.round(ctx, now, shared)
 		for _, i := range retryAlone {
 			c.round(ctx, []int{i}, exclusive)
@@ -216,18 +225,24 @@ func (c *publishing) send(ctx context.Context, indexes []int) {
 	}
 }
 
-// splitByRefusals leaves only the first message of each key in now, if its topic has lately refused a batch.
-func (c *publishing) splitByRefusals(indexes []int) (now, later []int) {
-	taken := map[orderKey]bool{}
+// splitByPredecessors returns in later the messages that need the confirmation of their key's previous one.
+// The client keeps the order only within a partition, and not while its topic refuses batches.
+func (c *publishing) splitByPredecessors(indexes []int) (now, later []int) {
+	if isOneTopic(c.topics) && !c.refusals.isRecent(c.topics[0]) {
+		return indexes, nil
+	}
+	topicOf, waits := map[string]string{}, map[string]bool{}
 	for _, i := range indexes {
-		hasKey := c.msgs[i] != nil && len(c.msgs[i].Key) > 0
-		if hasKey && taken[c.keyAt(i)] {
-			later = append(later, i)
+		if c.msgs[i] == nil || len(c.msgs[i].Key) == 0 {
+			now = append(now, i)
 			continue
 		}
-		now = append(now, i)
-		if hasKey && c.refusals.isRecent(c.topics[i]) {
-			taken[c.keyAt(i)] = true
+		key, topic := c.keyAt(i), c.topics[i]
+		previous, hasPrevious := topicOf[key]
+		if waits[key] || hasPrevious && (previous != topic || c.refusals.isRecent(topic)) {
+			waits[key], later = true, append(later, i)
+		} else {
+			topicOf[key], now = topic, append(now, i)
 		}
 	}
 	return now, later
@@ -266,7 +281,7 @@ func (c *publishing) prepare(ctx context.Context, i int) *kgo.Record {
 	r, err := c.record(msg, c.topics[i])
 	switch {
 	case err != nil:
-	case len(r.Key) > 0 && c.failed[orderKeyOf(r)]:
+	case len(r.Key) > 0 && c.failed[string(r.Key)]:
 		err = publishError(msg, ErrBehindFailed)
 	case c.lateAnswers.TakeConfirmation(c.earlier[i]):
 		return nil
@@ -277,7 +292,7 @@ func (c *publishing) prepare(ctx context.Context, i int) *kgo.Record {
 	default:
 		return r
 	}
-	c.fail(i, r, err)
+	c.fail(i, err)
 	return nil
 }
 
@@ -306,7 +321,7 @@ func (c *publishing) collect(ctx context.Context, answers <-chan answer, sent in
 				c.recreated = append(c.recreated, got.record.Topic)
 			}
 			if got.err != nil {
-				c.fail(got.i, got.record, c.errs[got.i])
+				c.fail(got.i, c.errs[got.i])
 			}
 		case <-ctx.Done():
 			c.abandon(ctx, answers)
@@ -335,14 +350,12 @@ func (c *publishing) abandon(ctx context.Context, answers <-chan answer) {
 	}()
 }
 
-func (c *publishing) fail(i int, r *kgo.Record, err error) {
+func (c *publishing) fail(i int, err error) {
 	c.errs[i] = err
-	if r != nil {
-		c.failed[orderKeyOf(r)] = true
+	if c.msgs[i] != nil {
+		c.failed[c.keyAt(i)] = true
 	}
 }
-
-func orderKeyOf(r *kgo.Record) orderKey { return orderKey{r.Topic, string(r.Key)} }
 
 // errUnanswered marks a message whose confirmation is pending.
 var errUnanswered = errors.New("unanswered")

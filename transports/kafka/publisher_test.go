@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -429,4 +430,48 @@ func TestPublisher_AfterRefusedBatch(t *testing.T) {
 	for i, r := range b.consume(t, topic, 3) {
 		require.Equal(t, strconv.Itoa(i+1), string(r.Value))
 	}
+}
+
+// Each event type had a topic. An order's first event was too large or had no route, and its second one was published.
+func TestPublisher_KeyAcrossTopics(t *testing.T) {
+	t.Parallel()
+
+	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
+		narrow := b.newTopic(t, 1, map[string]*string{"max.message.bytes": kadm.StringPtr("10000")})
+		client := b.producer(t, kgo.ProducerBatchCompression(kgo.NoCompression()))
+		p := kafka.NewPublisher(client).Route(func(m *handler.Message) string { return m.Type })
+		event := func(key, topic string, size int) *handler.Message {
+			return &handler.Message{ID: key + topic, Type: topic, Key: []byte(key), Payload: make([]byte, size)}
+		}
+
+		errs := p.Publish(t.Context(), []*handler.Message{
+			event("large", narrow, 20_000), event("large", b.topic, 1),
+			event("unrouted", "", 1), event("unrouted", b.topic, 1),
+			event("good", narrow, 1), event("good", b.topic, 1),
+		})
+
+		for i, want := range []error{kerr.MessageTooLarge, kafka.ErrBehindFailed, kafka.ErrNoTopic, kafka.ErrBehindFailed, nil, nil} {
+			require.ErrorIs(t, errs[i], want, "message %d", i)
+		}
+		require.Equal(t, "good", string(b.consume(t, b.topic, 1)[0].Key))
+	})
+}
+
+// A key that changes its topic must not wait for another key's record, which gets no answer.
+func TestPublisher_KeyAcrossTopicsBesideAMissingOne(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, 1)
+	other := b.newTopic(t, 1, nil)
+	p := kafka.NewPublisher(b.producer(t, kgo.UnknownTopicRetries(-1), kgo.MetadataMinAge(tick))).Route(func(m *handler.Message) string { return m.Type })
+	ctx, cancel := context.WithCancel(t.Context())
+	var call sync.WaitGroup
+	defer call.Wait()
+	defer cancel()
+
+	call.Go(func() {
+		p.Publish(ctx, []*handler.Message{{Type: "missing", Key: []byte("a")}, {Type: b.topic, Key: []byte("b")}, {Type: other, Key: []byte("b")}})
+	})
+
+	require.Equal(t, "b", string(b.consume(t, other, 1)[0].Key))
 }

@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"math"
 	"sync"
 	"time"
@@ -188,7 +189,23 @@ func (s *sender) send(batch []*event) []error {
 			answers[i], published = published[0], published[1:]
 		}
 	}
+	s.logOvertaking(batch, answers)
 	return answers
+}
+
+// logOvertaking reports the first event that the publisher has confirmed behind a failure of its aggregate.
+// That breaks the contract of [handler.OrderedPublisher], and the relay cannot undo it.
+func (s *sender) logOvertaking(batch []*event, answers []error) {
+	failed := make(map[blocked.Aggregate]string)
+	for i, e := range batch {
+		if answers[i] != nil {
+			failed[e.aggregate] = e.msg.ID
+		} else if id, ok := failed[e.aggregate]; ok {
+			s.log.Error("the publisher confirmed an event behind a failed one: its aggregate is out of order",
+				slog.String("event_id", e.msg.ID), slog.String("failed_event_id", id))
+			return
+		}
+	}
 }
 
 // validate decodes payloads within half of the attempt timeout, and calls the user's
