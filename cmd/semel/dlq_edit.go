@@ -47,7 +47,7 @@ func dlqEdit(c *invocation) runFunc {
 		if err != nil {
 			return err
 		}
-		p := proposal[int64]{will: fmt.Sprintf("replace the payload by %d bytes, keep the original, and replay", len(payload)), did: "edited and queued for replay"}
+		p := proposal[int64]{will: fmt.Sprintf("replace the payload by %d bytes, keep the original, and replay under the same id and key", len(payload)), did: "edited and queued for replay"}
 		applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
 			if l.Encoded {
 				return false, fmt.Errorf("the payload of dead letter %d is encoded under key id %q: edit it in a program that has the codec", l.ID, l.KeyID)

@@ -15,7 +15,7 @@ var billingTimers = inbox.NewTimers("", "billing")
 
 // scheduleRenewal sets or moves the timer. Call it after each write of renews_at.
 func scheduleRenewal(ctx context.Context, tx pgx.Tx, customer string, at time.Time) error {
-	err := billingTimers.Set(ctx, tx, inbox.Timer{Name: "renew:" + customer, Key: []byte(customer), At: at, Type: "renew"})
+	err := billingTimers.Set(ctx, tx, inbox.Timer{Name: "renew:" + customer, Key: []byte(customer), At: at, Type: "renew", Payload: []byte(customer)})
 	if errors.Is(err, inbox.ErrTimerDue) {
 		return nil // renew will read the new date
 	}
@@ -23,7 +23,7 @@ func scheduleRenewal(ctx context.Context, tx pgx.Tx, customer string, at time.Ti
 }
 
 func renew(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-	customer := string(msg.Key)
+	customer := string(msg.Payload)
 	var active, due bool
 	var at time.Time
 	err := tx.QueryRow(ctx, `SELECT active, renews_at <= now(), renews_at FROM subscriptions WHERE customer = $1 FOR UPDATE`,

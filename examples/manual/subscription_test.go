@@ -70,3 +70,23 @@ func TestSubscription(t *testing.T) {
 	})
 	require.Equal(t, 1, count("invoices WHERE id = 2 AND charged"))
 }
+
+// An operator corrected the customer in a dead letter. A replay keeps the old key, so the samples must not read that.
+func TestSamples_ReadThePayload(t *testing.T) {
+	t.Parallel()
+
+	services.Postgres(t)
+	db := inboxtest.Database(t, `CREATE TABLE subscriptions AS SELECT 'ann' AS customer, false AS active, now() AS renews_at;
+		CREATE TABLE invoices AS SELECT 'in_1' AS id, 'OPEN' AS status`)
+	edited := func(payload string) *handler.Message {
+		return &handler.Message{Key: []byte("old"), Payload: []byte(payload)}
+	}
+
+	require.NoError(t, pgx.BeginFunc(t.Context(), db.Pool, func(tx pgx.Tx) error {
+		return errors.Join(renew(t.Context(), tx, edited("ann")), invoicePaid(t.Context(), tx, edited(`{"data":{"object":{"id":"in_1"}}}`)))
+	}))
+
+	var status string
+	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT status FROM invoices`).Scan(&status))
+	require.Equal(t, "PAID", status)
+}

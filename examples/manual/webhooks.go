@@ -2,6 +2,7 @@ package manual
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"time"
 
@@ -14,8 +15,13 @@ import (
 )
 
 func invoicePaid(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-	// For Stripe, the key is the id of the event's object.
-	_, err := tx.Exec(ctx, `UPDATE invoices SET status = 'PAID' WHERE id = $1`, string(msg.Key))
+	var event struct {
+		Data struct{ Object struct{ ID string } }
+	}
+	if err := json.Unmarshal(msg.Payload, &event); err != nil {
+		return handler.Permanent(err)
+	}
+	_, err := tx.Exec(ctx, `UPDATE invoices SET status = 'PAID' WHERE id = $1`, event.Data.Object.ID)
 	return err
 }
 
