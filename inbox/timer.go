@@ -243,6 +243,9 @@ func (ts Timers) setArgs(ctx context.Context, t *Timer) ([]any, error) {
 	consumer, id, key := dedup.ConsumerID(ts.consumer), dedup.MessageID(text), stored.KeyHash(t.Key)
 	correlation, causation := causeOf(cause, t.Name)
 	traceparent, tracestate := traceOf(cause)
+	if traceparent != "" && cause.Trace != nil && ts.recurs(cause, t) {
+		tracestate = onlyLinked
+	}
 	const roundUp = time.Microsecond - 1 // the database drops nanoseconds
 	return []any{
 		consumer, ts.consumer, id.String(), text,
@@ -302,6 +305,19 @@ func causeOf(cause *handler.Cause, name string) (correlation, causation string) 
 		return cause.Message.CorrelationID, causation
 	}
 	return causation, causation
+}
+
+// onlyLinked is the tracestate of a timer whose run begins a new trace. Otherwise a monthly
+// renewal would be one trace for years. It is stored, and telemetry/otel repeats it.
+const onlyLinked = "semel=link"
+
+// recurs reports whether t is the next run of the timer that is being handled: it has the same name or type.
+func (ts Timers) recurs(cause *handler.Cause, t *Timer) bool {
+	running := cause.Message
+	if running == nil || running.Origin.Transport != producers.Timer || cause.Consumer != ts.consumer {
+		return false
+	}
+	return t.Type != "" && running.Type == t.Type || t.Name != "" && producers.TimerName(running.ID) == t.Name
 }
 
 // traceOf returns the valid part of the attempt's trace context, or else of the received one.

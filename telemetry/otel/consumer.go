@@ -105,6 +105,9 @@ func (t *Telemetry) parentOf(ctx context.Context, kind inbox.StepKind, c context
 	if kind == inbox.StepCall && ambient.IsValid() {
 		return ctx, linksTo(c.sent, c.created)
 	}
+	if c.isRecurring() {
+		return trace.ContextWithSpanContext(ctx, trace.SpanContext{}), linksTo(c.stored, ambient)
+	}
 	parent := c.stored
 	if !parent.IsValid() && t.joinsProducer(c) {
 		parent = c.sent

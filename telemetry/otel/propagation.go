@@ -23,6 +23,9 @@ type contexts struct {
 	stored trace.SpanContext
 }
 
+// isRecurring reports whether a timer was set by its own previous run. It repeats a constant of the library's inbox.
+func (c contexts) isRecurring() bool { return c.stored.TraceState().Get("semel") == "link" }
+
 func contextsOf(headers handler.Headers) contexts {
 	received, added := splitTraces(headers)
 	c := contexts{sent: extract(received), created: extractCloudEvent(headers), stored: extract(added)}

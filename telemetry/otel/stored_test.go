@@ -205,3 +205,37 @@ POST
           handle billing, 1
 `)
 }
+
+// A renewal set its own name again, month after month, and all its runs were one trace.
+func TestTrace_RecurringTimer(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, semelotel.Config{})
+	in := b.inbox(t, "billing", func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		next, ok := map[string]inbox.Timer{
+			"a":        {Name: "renew:ann", Type: "renew", Payload: []byte("january")},
+			"january":  {Name: "renew:ann", Type: "renew", Payload: []byte("february")},
+			"february": {ID: "charge:ann", Type: "charge"},
+		}[string(msg.Payload)]
+		if !ok {
+			return nil
+		}
+		return inbox.NewTimers(b.Schema, "billing").Set(ctx, tx, next)
+	}, inbox.Config{})
+
+	b.post(t, in, "a", "")
+	start(t, in.Work)
+
+	b.requireTraces(t, `
+POST
+  process bank, stored
+    process bank, processed
+      handle billing, 1
+        process, processed
+          handle billing, 1
+process, processed -> handle billing
+  handle billing, 1
+    process, processed
+      handle billing, 1
+`)
+}
