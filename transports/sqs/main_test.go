@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -30,7 +31,7 @@ const hour = 3600
 var errReturned = errors.New("returned")
 
 func newSource(config sqs.SourceConfig, options ...sqstest.Option) *sqs.Source {
-	config.WaitTime, config.Logger = cmp.Or(config.WaitTime, time.Second), slog.New(slog.DiscardHandler)
+	config.WaitTime, config.Logger = cmp.Or(config.WaitTime, time.Second), cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
 	return sqs.NewSource(sqstest.Client(options...), config)
 }
 
@@ -81,3 +82,23 @@ func await(t *testing.T, what string, reached func() bool) {
 }
 
 func always(string) bool { return true }
+
+// logBuffer collects a source's log. It is safe for concurrent use.
+type logBuffer struct {
+	mu   sync.Mutex // guards text
+	text strings.Builder
+}
+
+func (l *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
+
+func (l *logBuffer) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(line)
+}
+
+func (l *logBuffer) count(part string) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Count(l.text.String(), part)
+}

@@ -70,10 +70,10 @@ func (q queue) attributes(ctx context.Context, names ...types.QueueAttributeName
 
 // receive outlasts ctx. SQS can still give messages to a cancelled poll, and they would
 // stay hidden for a whole visibility timeout.
-func (q queue) receive(ctx context.Context, n int, wait, visibility time.Duration) ([]types.Message, error) {
+func (q queue) receive(ctx context.Context, attemptID string, n int, wait, visibility time.Duration) ([]types.Message, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait+requestTimeout)
 	defer cancel()
-	out, err := q.client.ReceiveMessage(ctx, &awssqs.ReceiveMessageInput{
+	in := &awssqs.ReceiveMessageInput{
 		QueueUrl:              &q.url,
 		MaxNumberOfMessages:   int32(n),
 		WaitTimeSeconds:       seconds(wait),
@@ -84,7 +84,11 @@ func (q queue) receive(ctx context.Context, n int, wait, visibility time.Duratio
 			types.MessageSystemAttributeNameSentTimestamp,
 			types.MessageSystemAttributeNameMessageGroupId,
 		},
-	})
+	}
+	if isFIFO(q.url) {
+		in.ReceiveRequestAttemptId = &attemptID
+	}
+	out, err := q.client.ReceiveMessage(ctx, in)
 	if err != nil {
 		return nil, err
 	}

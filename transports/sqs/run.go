@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"context"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -9,6 +10,9 @@ import (
 
 	"github.com/semel-go/semel/handler"
 )
+
+// longVisibility is the timeout above which the source warns.
+const longVisibility = 5 * time.Minute
 
 // run is one call of [Source.Run]. It receives messages, and gives those of each receive to a [lease].
 type run struct {
@@ -26,6 +30,8 @@ type run struct {
 
 	// helping and leasing count the goroutines of help and of the leases.
 	helping, leasing sync.WaitGroup
+
+	failed unansweredReceives
 
 	// pollsEnded is closed after the run's last receive.
 	pollsEnded chan struct{}
@@ -68,6 +74,10 @@ func (r *run) poll(ctx context.Context) error {
 func (r *run) readSettings(ctx context.Context) (err error) {
 	if r.settings == (settings{}) && r.source.awaitResume(ctx) {
 		r.settings, err = r.source.queue.settings(ctx)
+		if r.settings.visibility > longVisibility {
+			r.source.health.log.WarnContext(ctx, "the queue's visibility timeout is long: after a crash, messages and their FIFO groups wait for it",
+				slog.Duration("timeout", r.settings.visibility), slog.String("todo", "set it to 30 s; the source renews it for slow handlers"))
+		}
 	}
 	return err
 }
@@ -81,13 +91,16 @@ func (r *run) receive(ctx context.Context) (full bool, err error) {
 	if !r.source.awaitResume(ctx) {
 		return false, ctx.Err()
 	}
-	asked := time.Now()
-	received, err := r.source.queue.receive(ctx, r.batch, r.source.config.WaitTime, r.settings.visibility)
+	asked := r.failed.next(r.settings.visibility)
+	received, err := r.source.queue.receive(ctx, asked.id, r.batch, r.source.config.WaitTime, r.settings.visibility)
+	if err != nil && classify(err) != invalid { // SQS may refuse the repeat itself
+		r.failed.add(asked)
+	}
 	r.room.Release(int64(r.batch - len(received)))
 	if len(received) == 0 {
 		return false, err
 	}
-	r.startLease(ctx, received, asked)
+	r.startLease(ctx, received, asked.began)
 	full = len(received) == r.batch
 	if full && r.helpers.TryAcquire(1) {
 		r.helping.Go(func() { r.help(ctx) })

@@ -1,0 +1,45 @@
+package sqs
+
+import (
+	"crypto/rand"
+	"sync"
+	"time"
+)
+
+// attemptLifetime is how long SQS remembers the id of a receive.
+const attemptLifetime = 5 * time.Minute
+
+// attempt is one receive, which may take several requests.
+type attempt struct {
+	id    string
+	began time.Time
+}
+
+// unansweredReceives holds the failed receives of a run. SQS may have hidden their messages, which
+// blocks those FIFO groups for a whole visibility timeout. A repeat under the same id gets them.
+//
+// Each receive first takes one, so there are never more than concurrent receives. It is safe for concurrent use.
+type unansweredReceives struct {
+	mu       sync.Mutex // guards attempts
+	attempts []attempt
+}
+
+func (u *unansweredReceives) add(a attempt) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.attempts = append(u.attempts, a)
+}
+
+// next returns a receive whose messages may still be hidden, or else a new one.
+func (u *unansweredReceives) next(visibility time.Duration) attempt {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for len(u.attempts) > 0 {
+		oldest := u.attempts[0]
+		u.attempts = u.attempts[1:]
+		if time.Since(oldest.began) < min(visibility, attemptLifetime) {
+			return oldest
+		}
+	}
+	return attempt{id: rand.Text(), began: time.Now()}
+}
