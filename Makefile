@@ -293,6 +293,8 @@ UPGRADES = $(shell GOWORK=off go list -e -f '{{.ImportPath}} {{.TestImports}} {{
 .PHONY: test-upgrades
 test-upgrades: test-setup ## build the releases from the git history, and run their processes beside new ones (RUN=)
 	@$(with_services) scripts/gotest.sh '$(UPGRADES)' -race -count=1 -timeout $(TIMEOUT) -p 5 -parallel $(PARALLEL) -run '$(or $(RUN),^TestUpgrade_)'
+	@$(if $(RUN),,$(with_services) cd transports/sqs && ../../scripts/elasticmq.sh \
+		../../scripts/gotest.sh ./internal/systemtest -race -count=1 -timeout $(TIMEOUT) -run '^TestUpgrade_')
 
 .PHONY: lint
 lint: tools ## check style, wording, package layers and go.mod

@@ -10,7 +10,7 @@ import (
 // A consumer adds headers to a message for a derived key and for a trace. As headers they need no
 // columns, and older processes carry them from the inbox to a dead letter.
 //
-// The SQS source adds one too, so that a Config.ID or Config.Fingerprint over all headers does not see it.
+// The SQS source adds AWS's fields the same way, so that a Config.ID or Config.Fingerprint over all headers does not see them.
 //
 // Their tag tells them from a producer's headers of the same name. Only AMQP has tags, and it
 // lacks this one. These values are stored, and SQL, handler, telemetry/otel and transports/sqs repeat them.
@@ -35,7 +35,7 @@ func WithKey(original *handler.Message, key []byte) *handler.Message {
 		{Name: headerReceivedKey, Value: received.Key, Tag: addedTag},
 		{Name: headerDerivedKey, Value: msg.Key, Tag: addedTag},
 	}, original.Headers)
-	others := slices.DeleteFunc(msg.Headers[2:], IsAddedByInbox)
+	others := slices.DeleteFunc(msg.Headers[2:], isAddedByInbox)
 	msg.Headers = msg.Headers[:2+len(others)]
 	return &msg
 }
@@ -99,7 +99,11 @@ func WithoutAdded(headers handler.Headers) (kept handler.Headers) {
 	return kept
 }
 
-// IsAddedByInbox reports whether h came neither from the producer nor from the source.
-func IsAddedByInbox(h handler.Header) bool { return isAdded(h) && h.Name != headerSQSMessageID }
+// IsOfDelivery reports whether h was added for one delivery, so that a redelivery may lack it or have another value.
+func IsOfDelivery(h handler.Header) bool { return isAdded(h) && h.Name != headerSQSMessageID }
+
+func isAddedByInbox(h handler.Header) bool {
+	return isAdded(h) && (h.Name == headerReceivedKey || h.Name == headerDerivedKey || IsTrace(h))
+}
 
 func isAdded(h handler.Header) bool { return h.Tag == addedTag }

@@ -38,8 +38,8 @@ type SourceConfig struct {
 
 	// UnwrapEventBridge reads an EventBridge event, also inside an unwrapped SNS envelope.
 	// Its detail becomes the payload. Its id, detail-type, source and time apply unless
-	// headers give these fields. The headers eventbridge-account, eventbridge-region and
-	// eventbridge-resource hold those fields, and others are dropped. A producer that puts an
+	// headers give these fields. The headers eventbridge-account, eventbridge-region, eventbridge-resource and
+	// eventbridge-replay-name hold those fields, and others are dropped. A producer that puts an
 	// event again gets a new id. So may a replay from an archive, or a copy in another region.
 	//
 	// A body that is no such event stays unchanged.
@@ -81,7 +81,7 @@ func (c SourceConfig) validate() error {
 	return errors.Join(errs...)
 }
 
-// PublisherConfig configures a [Publisher]. Exactly one of its fields must be set.
+// PublisherConfig configures a [Publisher]. Either QueueURL or QueueURLOf must be set.
 type PublisherConfig struct {
 	// QueueURL is the queue of all messages. The URL of a FIFO queue ends in ".fifo".
 	QueueURL string
@@ -89,6 +89,11 @@ type PublisherConfig struct {
 	// QueueURLOf returns the queue of each message. It must be safe for concurrent use,
 	// and must not change the message.
 	QueueURLOf func(*handler.Message) string
+
+	// TenantOf returns the message group for a standard queue, by which SQS's fair queues tell tenants apart.
+	// An empty result sets none, and one that SQS would refuse is hashed like a key. It is not
+	// called for a FIFO queue, whose group is the key. It must be safe for concurrent use. Defaults to no group.
+	TenantOf func(*handler.Message) string
 }
 
 func (c PublisherConfig) validate() error {

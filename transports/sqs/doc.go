@@ -40,6 +40,17 @@
 // The source makes a header of every attribute. If it cannot read semel-body or semel-headers, it logs
 // a warning and delivers the message unchanged, without an id.
 //
-// The source also adds SQS's MessageId as the header sqs-message-id. Handlers and dead letters have it.
-// Publishers leave it out, and the inbox hides it from Config.ID, Config.Fingerprint and Config.Key.
+// # AWS's fields
+//
+// The source adds these headers, if AWS has set their fields:
+//
+//	sqs-message-id           MessageId
+//	sqs-group-id             MessageGroupId
+//	sqs-sender-id            SenderId
+//	sqs-receive-count        ApproximateReceiveCount
+//	sqs-trace-header         AWSTraceHeader, of X-Ray
+//	eventbridge-replay-name  replay-name, with UnwrapEventBridge
+//
+// Handlers and dead letters have them. They can differ between copies, so publishers leave them out,
+// and the inbox hides them from Config.ID, Config.Fingerprint, Config.Key and version guards.
 package sqs

@@ -62,6 +62,9 @@ func unwrapEventBridge(msg *handler.Message) envelope {
 		DetailType string `json:"detail-type"`
 		Detail     json.RawMessage
 		Resources  []string
+
+		// A value of another type must not keep the event from being unwrapped.
+		ReplayName json.RawMessage `json:"replay-name"`
 	}
 	err := json.Unmarshal(msg.Payload, &e)
 	isEvent := e.ID != "" && e.Source != "" && e.DetailType != "" && e.Detail != nil
@@ -72,6 +75,9 @@ func unwrapEventBridge(msg *handler.Message) envelope {
 	addHeaders(msg, "eventbridge-account", e.Account)
 	addHeaders(msg, "eventbridge-region", e.Region)
 	addHeaders(msg, "eventbridge-resource", e.Resources...)
+	var replay string
+	_ = json.Unmarshal(e.ReplayName, &replay)
+	addField(msg, "eventbridge-replay-name", replay)
 	return envelope{id: e.ID, kind: e.DetailType, source: e.Source, contentType: "application/json", time: e.Time}
 }
 

@@ -16,13 +16,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-const (
-	// headerMessageID lets the inbox tell a redelivery from an equal message, if both lack an id.
-	headerMessageID = "sqs-message-id"
-
-	// addedTag keeps a header out of ids, fingerprints and forwarded messages. See [handler.Header.Tag].
-	addedTag = '+'
-)
+// addedTag keeps a header out of ids, fingerprints and forwarded messages. See [handler.Header.Tag].
+const addedTag = '+'
 
 // message converts a received message. The inbox stores its id, key, type and payload or their
 // hashes, so these rules must not change.
@@ -34,9 +29,11 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 		Headers: headersOf(m.MessageAttributes),
 		Origin:  handler.Origin{Transport: "sqs", Topic: s.name, Redelivered: receiveCount(m) > 1},
 	}
-	if m.MessageId != nil {
-		msg.Headers = append(msg.Headers, handler.Header{Name: headerMessageID, Value: []byte(*m.MessageId), Tag: addedTag})
-	}
+	addField(msg, "sqs-message-id", aws.ToString(m.MessageId)) // by this, the inbox recognizes a redelivery without an id
+	addField(msg, "sqs-group-id", m.Attributes["MessageGroupId"])
+	addField(msg, "sqs-sender-id", m.Attributes["SenderId"])
+	addField(msg, "sqs-receive-count", m.Attributes["ApproximateReceiveCount"])
+	addField(msg, "sqs-trace-header", m.Attributes["AWSTraceHeader"])
 	if sent, err := strconv.ParseInt(m.Attributes["SentTimestamp"], 10, 64); err == nil {
 		msg.Origin.Time = time.UnixMilli(sent).UTC()
 	}
@@ -63,6 +60,13 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 		msg.ID = cmp.Or(msg.ID, aws.ToString(m.MessageId))
 	}
 	return msg
+}
+
+// addField passes one of AWS's own fields to the handler, if it is set.
+func addField(msg *handler.Message, name, value string) {
+	if value != "" {
+		msg.Headers = append(msg.Headers, handler.Header{Name: name, Value: []byte(value), Tag: addedTag})
+	}
 }
 
 func headersOf(attributes map[string]types.MessageAttributeValue) (headers handler.Headers) {

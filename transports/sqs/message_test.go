@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/transports/sqs"
@@ -36,7 +38,7 @@ func TestMessage(t *testing.T) {
 		payload             string // defaults to the body
 		headers             texts
 	}{
-		{name: "GroupIsKey", fifo: true, body: "x", key: "group"},
+		{name: "GroupIsKey", fifo: true, body: "x", key: "group", headers: texts{"sqs-group-id": "group", "sqs-receive-count": "1"}},
 		{name: "HeaderBeforeGroup", fifo: true, body: "x", attributes: texts{"message-key": "k"}, key: "k"},
 		{name: "SNSNotAskedFor", body: notification("x", "")},
 		{name: "EventBridgeNotAskedFor", body: event},
@@ -63,6 +65,11 @@ func TestMessage(t *testing.T) {
 			name: "EventBridgeInSNS", config: both, body: notification(event, ""),
 			id: "eb-1", kind: "order.paid", payload: `{"cents": 9007199254740993}`, time: "2026-01-02T03:04:05Z",
 		},
+		{
+			name: "Replayed", config: both, body: `{"replay-name":"may",` + event[1:], id: "eb-1", kind: "order.paid",
+			payload: `{"cents": 9007199254740993}`, headers: texts{"eventbridge-replay-name": "may"},
+		},
+		{name: "OddReplayName", config: both, body: `{"replay-name":5,` + event[1:], id: "eb-1", kind: "order.paid", payload: `{"cents": 9007199254740993}`},
 		{name: "UnknownEncoding", body: "x", attributes: texts{"message-id": "evt_1", "semel-body": "zip"}, headers: texts{"semel-body": "zip"}},
 		{name: "BrokenBase64", body: "!", attributes: texts{"message-id": "evt_1", "semel-body": "base64"}},
 		{name: "NotEmpty", body: "x", attributes: texts{"message-id": "evt_1", "semel-body": "empty"}},
@@ -88,4 +95,22 @@ func TestMessage(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMessage_TraceHeader(t *testing.T) {
+	t.Parallel()
+
+	const root = "Root=1-00000001-000000000000000000000002"
+	q := sqstest.NewQueue(t, sqstest.Spec{Visibility: hour})
+	_, err := sqstest.Client().SendMessage(t.Context(), &awssqs.SendMessageInput{
+		QueueUrl: &q.URL, MessageBody: new("x"),
+		MessageSystemAttributes: map[string]types.MessageSystemAttributeValue{"AWSTraceHeader": {DataType: new("String"), StringValue: new(root)}},
+	})
+	require.NoError(t, err)
+
+	sink, _ := consume(t, newSource(sqs.SourceConfig{QueueURL: q.URL}))
+
+	msg := sink.Next(t).Message
+	require.Equal(t, [][]byte{[]byte(root)}, msg.Headers.All("sqs-trace-header"))
+	require.Empty(t, msg.WriteHeaders(), "a publisher passes none of AWS's fields on")
 }

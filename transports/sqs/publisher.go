@@ -111,6 +111,11 @@ func (p *Publisher) prepare(msg *handler.Message) *outgoing {
 	if err == nil {
 		m.entry, m.size, err = encode(msg, isFIFO(m.queueURL))
 	}
+	if p.config.TenantOf != nil && !isFIFO(m.queueURL) {
+		if tenant := p.config.TenantOf(msg); tenant != "" {
+			m.entry.MessageGroupId = new(groupID([]byte(tenant), ""))
+		}
+	}
 	m.err = handler.Permanent(err)
 	return m
 }

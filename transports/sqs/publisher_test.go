@@ -3,6 +3,7 @@ package sqs_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"testing"
@@ -186,4 +187,33 @@ func TestPublisher_TooLarge(t *testing.T) {
 	require.Equal(t, []string{"sent", "permanent", "permanent", "permanent", "permanent", "sent"}, verdicts(results))
 	require.ErrorIs(t, results[3], handler.ErrPayloadTooLarge)
 	require.ErrorIs(t, results[4], handler.ErrPayloadTooLarge)
+}
+
+// Only a standard queue takes its group from the tenant. On both kinds, each message of a key costs a request.
+func TestPublisher_TenantOf(t *testing.T) {
+	t.Parallel()
+
+	sqstest.EachKind(t, func(t *testing.T, fifo bool) {
+		q := sqstest.NewQueue(t, sqstest.Spec{FIFO: fifo})
+		var groups []string
+		client := sqstest.Client(sqstest.Intercept(func(
+			in *awssqs.SendMessageBatchInput, next func() (*awssqs.SendMessageBatchOutput, error),
+		) (*awssqs.SendMessageBatchOutput, error) {
+			groups = append(groups, fmt.Sprintf("%.10s", aws.ToString(in.Entries[0].MessageGroupId)))
+			return next()
+		}))
+		p := sqs.NewPublisher(client, sqs.PublisherConfig{QueueURL: q.URL, TenantOf: func(msg *handler.Message) string { return msg.Source }})
+		msgs := numbered(3)
+		for i, tenant := range []string{"acme", "", "Müller & Co"} {
+			msgs[i].Key, msgs[i].Source = []byte("order"), tenant
+		}
+
+		require.NoError(t, errors.Join(p.Publish(t.Context(), msgs)...))
+
+		want := []string{"acme", "", "semel-key-"}
+		if fifo {
+			want = []string{"order", "order", "order"}
+		}
+		require.Equal(t, want, groups)
+	})
 }

@@ -83,6 +83,8 @@ func (q queue) receive(ctx context.Context, attemptID string, n int, wait, visib
 			types.MessageSystemAttributeNameApproximateReceiveCount,
 			types.MessageSystemAttributeNameSentTimestamp,
 			types.MessageSystemAttributeNameMessageGroupId,
+			types.MessageSystemAttributeNameAWSTraceHeader,
+			types.MessageSystemAttributeNameSenderId,
 		},
 	}
 	if isFIFO(q.url) {

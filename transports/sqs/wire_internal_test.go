@@ -3,6 +3,7 @@ package sqs
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -49,7 +50,7 @@ func FuzzWire(f *testing.F) {
 		})
 		require.Equal(t, sent.Payload, got.Payload)
 		require.Equal(t, value, string(got.Key))
-		require.ElementsMatch(t, sent.WriteHeaders(), got.Headers)
+		require.ElementsMatch(t, sent.WriteHeaders(), slices.DeleteFunc(got.Headers, func(h handler.Header) bool { return h.Tag == addedTag }))
 	})
 }
 

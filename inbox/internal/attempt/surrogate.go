@@ -58,7 +58,7 @@ func deliveryCounters() []string { return []string{"x-delivery-count", "x-acquir
 // lastingHeaders returns the headers that all deliveries of a message share, in their stored form.
 func lastingHeaders(msg *handler.Message) (names []string, values [][]byte) {
 	for _, h := range msg.Headers {
-		if !msgrow.IsAddedByInbox(h) && !slices.Contains(deliveryCounters(), h.Name) {
+		if !msgrow.IsOfDelivery(h) && !slices.Contains(deliveryCounters(), h.Name) {
 			names, values = append(names, h.Name), append(values, h.Value)
 		}
 	}

@@ -37,6 +37,12 @@ const testPrefix = "TestUpgrade_"
 // history lacks the release, it skips the test too, but fails it in CI.
 func (c Commit) Build(tb testing.TB, source string) string {
 	tb.Helper()
+	return c.BuildIn(tb, ".", source)
+}
+
+// BuildIn is [Commit.Build] for another module of the release, such as transports/sqs.
+func (c Commit) BuildIn(tb testing.TB, module, source string) string {
+	tb.Helper()
 	if !strings.HasPrefix(tb.Name(), testPrefix) {
 		tb.Fatalf("no target would run this test: begin its name with %s", testPrefix)
 	}
@@ -51,7 +57,7 @@ func (c Commit) Build(tb testing.TB, source string) string {
 	}
 	tree, err := c.unpack(tb.Context(), root)
 	require.NoError(tb, err)
-	return build(tb, tree, source)
+	return build(tb, filepath.Join(tree, module), source)
 }
 
 // BuildCurrent compiles the Go file source against the working tree, and returns the program's path.

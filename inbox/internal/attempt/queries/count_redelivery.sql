@@ -33,7 +33,7 @@ WHERE (state = 'open') IS TRUE -- IS TRUE keeps the planner from scanning the in
                 SELECT (h.name, h.value)
                 FROM unnest(d.header_names, d.header_values, string_to_array(d.header_tags, NULL)) AS h (name, value, tag)
                 WHERE h.name <> ALL ($10::text[])
-                    AND (coalesce(h.tag, '-') NOT IN ('+', '*') OR h.name = 'sqs-message-id') -- see msgrow.IsAddedByInbox and Mark
+                    AND (coalesce(h.tag, '-') NOT IN ('+', '*') OR h.name = 'sqs-message-id') -- see msgrow.IsOfDelivery and Mark
                 ORDER BY h.name, h.value
             ) = ARRAY(
                 SELECT (h.name, h.value)

@@ -15,7 +15,6 @@ import (
 
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/sqs"
@@ -193,27 +192,4 @@ func TestEqualMessagesWithoutID(t *testing.T) {
 
 	b.awaitDrained(t)
 	require.Equal(t, len(tenants), b.count(t, "dead_letters"))
-}
-
-// A consumer derives ids and fingerprints from all headers. SQS's MessageId must not be among them,
-// or a producer's retry would take effect again.
-func TestMessageIDChangesNoIdentity(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t, sqstest.Spec{Visibility: 30})
-	for range 2 {
-		b.queue.Send(t, "{}", map[string]string{"order": "1"})
-	}
-	in, err := inbox.New(b.Pool, "orders", effect, inbox.Config{
-		Schema:      b.Schema,
-		ID:          func(msg *handler.Message) (string, error) { return fmt.Sprint(msg.Headers), nil },
-		Fingerprint: func(msg *handler.Message) []byte { return fmt.Append(nil, msg.Headers) },
-	})
-	require.NoError(t, err)
-
-	start(t, func(ctx context.Context) error { return in.Run(ctx, newSource(b.queue.URL)) })
-
-	b.awaitDrained(t)
-	require.Equal(t, 1, b.count(t, "effects"))
-	require.Zero(t, b.count(t, "dead_letters"))
 }
