@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 var (
@@ -209,6 +210,7 @@ func (g guard) admit(ctx context.Context, tx pgx.Tx, msg *handler.Message) (runs
 	if cause == nil {
 		return false, errors.New("check message version: context has no consumer; outside an inbox, use handler.WithCause")
 	}
+	twopass.NoteEntity(ctx, entity)
 	if keyed, ok := tx.(keyedTx); ok {
 		tx = keyed.ForKey(entity)
 	}

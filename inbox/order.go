@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/provider/twopass"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
@@ -30,6 +31,26 @@ func (c *Config) withKey(msg *handler.Message) (*handler.Message, error) {
 		return msg, nil
 	}
 	return msgrow.WithKey(msg, key), nil
+}
+
+// withEntityCheck warns once if a version guard takes an SQS group for its entity, although Config.Key
+// gives another key. EventBridge sends all events to one group, so one order would supersede another.
+func (t *task) withEntityCheck(ctx context.Context) context.Context {
+	if t.Message.Origin.Transport != "sqs" || msgrow.KeyHeaders(t.Message) == nil {
+		return ctx
+	}
+	if _, hasOwnKey := t.Message.Headers.First(handler.HeaderKey); hasOwnKey {
+		return ctx
+	}
+	in, group := t.in, msgrow.AsReceived(t.Message).Key
+	return twopass.WithEntityCheck(ctx, func(entity []byte) {
+		if bytes.Equal(entity, group) {
+			in.logged.groupAsEntity.Do(func() {
+				in.log().WarnContext(ctx, "a version guard takes the SQS group for its entity: messages of different keys supersede each other",
+					slog.String("todo", "set GuardConfig.Entity"))
+			})
+		}
+	})
 }
 
 // checkOrder refuses a source that cannot keep the order that was asked for.

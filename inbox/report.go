@@ -189,7 +189,7 @@ func (in *Inbox) log() *slog.Logger { return in.cfg.Logger.With(slog.String("con
 // logLimits limits the log lines that every message could cause.
 type logLimits struct {
 	fullDisk, untyped, heldInMemory pace.Throttle
-	missingID                       sync.Once
+	missingID, groupAsEntity        sync.Once
 }
 
 // FlushActivity writes the recorded activity without waiting for the next periodic write.

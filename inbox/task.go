@@ -159,7 +159,7 @@ func (t *task) begin(ctx context.Context) context.Context {
 		ctx, t.span.end = t.traceMessage(ctx)
 	}
 	t.span.began = time.Now()
-	return ctx
+	return t.withEntityCheck(ctx)
 }
 
 // endSpan tells the tracer the task's result. A second call does nothing.

@@ -53,13 +53,28 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 		event = unwrapEventBridge(msg)
 	}
 	msg.ReadHeaders()
+	hasOwnID := msg.ID != ""
 	// The id that was given nearest to the producer is shared by the most copies.
 	event.fill(msg)
 	notification.fill(msg)
 	if s.config.FallBackToMessageID {
 		msg.ID = cmp.Or(msg.ID, aws.ToString(m.MessageId))
 	}
+	if !hasOwnID && msg.ID != "" {
+		s.warnOfIgnoredID(ctx, msg)
+	}
 	return msg
+}
+
+// warnOfIgnoredID reports once that AWS's id has won over a CloudEvent's ce-id, which the inbox
+// reads only if a message has no id. These ids are stored, so their order cannot change.
+func (s *Source) warnOfIgnoredID(ctx context.Context, msg *handler.Message) {
+	if _, ok := msg.Headers.First("ce-id"); ok {
+		s.health.ignoredIDLog.Do(func() {
+			s.health.log.WarnContext(ctx, "AWS's id wins over the attribute ce-id: a producer's retry takes effect again",
+				slog.String("todo", "send the attribute message-id, or return ce-source and ce-id from inbox.Config.ID"))
+		})
+	}
 }
 
 // addField passes one of AWS's own fields to the handler, if it is set.

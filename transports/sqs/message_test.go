@@ -114,3 +114,36 @@ func TestMessage_TraceHeader(t *testing.T) {
 	require.Equal(t, [][]byte{[]byte(root)}, msg.Headers.All("sqs-trace-header"))
 	require.Empty(t, msg.WriteHeaders(), "a publisher passes none of AWS's fields on")
 }
+
+// An event with ce-id was sent twice. AWS's ids won, so it took effect twice, and no log line said why.
+func TestMessage_WarnsOfAnIgnoredID(t *testing.T) {
+	t.Parallel()
+
+	event := map[string]string{"ce-id": "1", "ce-source": "/shop"}
+	tests := []struct {
+		name, body string
+		attributes map[string]string
+		config     sqs.SourceConfig
+		warnings   int
+	}{
+		{name: "MessageID", body: "x", attributes: event, config: sqs.SourceConfig{FallBackToMessageID: true}, warnings: 1},
+		{name: "SNS", body: notification("x", `"ce-id":{"Type":"String","Value":"1"}`), config: sqs.SourceConfig{UnwrapSNS: true}, warnings: 1},
+		{name: "NoIDOfAWS", body: "x", attributes: event},
+		{name: "Remedy", body: "x", attributes: map[string]string{"ce-id": "1", "message-id": "1"}, config: sqs.SourceConfig{FallBackToMessageID: true}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			q, log := sqstest.NewQueue(t, sqstest.Spec{Visibility: hour}), &logBuffer{}
+			tt.config.QueueURL, tt.config.Logger = q.URL, log.logger()
+			sink, _ := consume(t, newSource(tt.config))
+			for range 2 {
+				q.Send(t, tt.body, tt.attributes)
+				sink.Next(t)
+			}
+
+			require.Equal(t, tt.warnings, log.count("Config.ID"))
+		})
+	}
+}

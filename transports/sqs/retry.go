@@ -28,6 +28,7 @@ type health struct {
 	failing map[*retry]error
 
 	failureLog, lossLog, formatLog throttle
+	ignoredIDLog                   sync.Once
 }
 
 // outage returns the error of a request that keeps failing, or nil.

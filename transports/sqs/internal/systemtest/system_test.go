@@ -3,6 +3,7 @@ package systemtest_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -14,7 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel"
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/sqs"
@@ -192,4 +196,40 @@ func TestEqualMessagesWithoutID(t *testing.T) {
 
 	b.awaitDrained(t)
 	require.Equal(t, len(tenants), b.count(t, "dead_letters"))
+}
+
+// Three orders arrived in EventBridge's one group, with falling times. The guard took the group for the entity, and skipped two in silence.
+func TestGuardOfAFixedGroup(t *testing.T) {
+	t.Parallel()
+
+	orderOf := func(msg *handler.Message) []byte { return msg.Payload }
+	tests := []struct {
+		name              string
+		key, entity       func(*handler.Message) []byte
+		effects, warnings int
+	}{
+		{name: "WithoutEntity", key: orderOf, effects: 1, warnings: 1},
+		{name: "WithEntity", key: orderOf, entity: orderOf, effects: 3},
+		{name: "GroupIsTheKey", effects: 1},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, log := setup(t, sqstest.Spec{FIFO: true, Visibility: 30}), &testkit.Log{}
+			for order := 3; order > 0; order-- {
+				b.queue.Send(t, fmt.Sprintf(`{"id":"%[1]d","source":"s","detail-type":"t","time":"2026-01-0%[1]dT00:00:00Z","detail":%[1]d}`, order), nil)
+			}
+			guard := dedup.NewStore(b.Schema).VersionGuard(dedup.GuardConfig{Entity: tt.entity, Version: dedup.ByTime})
+			in, err := inbox.New(b.Pool, "orders", guard(effect), inbox.Config{Schema: b.Schema, Workers: 1, Key: tt.key, Logger: log.Logger(slog.LevelWarn)})
+			require.NoError(t, err)
+			source := sqs.NewSource(sqstest.Client(), sqs.SourceConfig{QueueURL: b.queue.URL, WaitTime: time.Second, UnwrapEventBridge: true})
+
+			start(t, func(ctx context.Context) error { return in.Run(ctx, source) })
+
+			b.awaitDrained(t)
+			require.Equal(t, tt.effects, b.count(t, "effects"))
+			require.Len(t, log.Lines("GuardConfig.Entity"), tt.warnings)
+		})
+	}
 }
