@@ -204,9 +204,11 @@ func (tx *transaction) leaveTogether(ctx context.Context) result.Result {
 	r, b := tx.runner, &pgx.Batch{}
 	r.rows.QueueLockAll(b, keys)
 	r.queueRemoval(b, parts)
-	for _, p := range parts {
-		r.rows.QueueNext(b, p.Row.Key, &p.readied)
-	}
+	stored.QueueWithIndexes(b, func() {
+		for _, p := range parts {
+			r.rows.QueueNext(b, p.Row.Key, &p.readied)
+		}
+	})
 	tx.limit(r.cfg.StatementTimeout)
 	defer tx.limit(0)
 	if err := tx.SendBatch(context.WithoutCancel(ctx), b).Close(); err != nil || !parts[0].removed {

@@ -94,7 +94,7 @@ func (r *Runner) queueAfterClaim(b *pgx.Batch, p *part) {
 		r.queueLeaseCheck(b, p)
 		r.queueLineCheck(b, p.Job, &p.checks)
 		if p.Row != nil && !p.Ordered { // an ordered row keeps its key's place until the handler has run
-			r.rows.QueueRemoveTaken(b, p.Row, &p.removed)
+			stored.QueueWithIndexes(b, func() { r.rows.QueueRemoveTaken(b, p.Row, &p.removed) })
 		}
 	}
 }

@@ -68,8 +68,10 @@ func (tx *transaction) recordOutcome(ctx context.Context, p *part) error {
 	b := &pgx.Batch{}
 	if p.Ordered {
 		r.rows.QueueLock(b, p.Row.Key)
-		r.rows.QueueRemoveTaken(b, p.Row, &p.removed)
-		r.rows.QueueNext(b, p.Row.Key, &p.readied)
+		stored.QueueWithIndexes(b, func() {
+			r.rows.QueueRemoveTaken(b, p.Row, &p.removed)
+			r.rows.QueueNext(b, p.Row.Key, &p.readied)
+		})
 	}
 	if p.Replay != nil {
 		r.letters.QueueResolve(b, p.Replay.ID)

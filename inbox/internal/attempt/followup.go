@@ -9,6 +9,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
 // followUp finishes a message without a claim, in a transaction of its own.
@@ -68,9 +69,9 @@ func (r *Runner) removeSettled(ctx context.Context, tx pgx.Tx, j *Job) (readied 
 	removal, rest := &pgx.Batch{}, &pgx.Batch{}
 	if j.Ordered {
 		r.rows.QueueLock(removal, j.Row.Key)
-		r.rows.QueueNext(rest, j.Row.Key, &readied)
+		stored.QueueWithIndexes(rest, func() { r.rows.QueueNext(rest, j.Row.Key, &readied) })
 	}
-	r.rows.QueueRemoveTaken(removal, j.Row, &removed)
+	stored.QueueWithIndexes(removal, func() { r.rows.QueueRemoveTaken(removal, j.Row, &removed) })
 	switch {
 	case j.Replay == nil:
 	case j.Plan.FollowUp == result.RemoveSkipped:

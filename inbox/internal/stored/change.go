@@ -66,15 +66,22 @@ func (t *Table) QueueRemoveAllTaken(b *pgx.Batch, rows []*Row, removed func()) {
 	for i, r := range rows {
 		ids[i], seqs[i] = pgtype.UUID{Bytes: r.ID, Valid: true}, r.Seq
 	}
-	// A session keeps the plan that it made while the inbox was small, and would scan a later backlog.
-	// The handlers that share the transaction get their own setting back.
-	b.Queue("select set_config('semel_saved.enable_seqscan', current_setting('enable_seqscan'), true), set_config('enable_seqscan', 'off', true)")
-	b.Queue(t.sql("remove_places"), t.consumer, ids, seqs).Exec(func(tag pgconn.CommandTag) error {
-		if tag.RowsAffected() == int64(len(rows)) {
-			removed()
-		}
-		return nil
+	QueueWithIndexes(b, func() {
+		b.Queue(t.sql("remove_places"), t.consumer, ids, seqs).Exec(func(tag pgconn.CommandTag) error {
+			if tag.RowsAffected() == int64(len(rows)) {
+				removed()
+			}
+			return nil
+		})
 	})
+}
+
+// QueueWithIndexes keeps the statements that queue adds from scanning the inbox. A session keeps
+// the plan that it made while the inbox was small, and would scan a later backlog.
+// The handlers that share the transaction get their own setting back. Calls must not nest.
+func QueueWithIndexes(b *pgx.Batch, queue func()) {
+	b.Queue("select set_config('semel_saved.enable_seqscan', current_setting('enable_seqscan'), true), set_config('enable_seqscan', 'off', true)")
+	queue()
 	b.Queue("select set_config('enable_seqscan', current_setting('semel_saved.enable_seqscan'), true)")
 }
 

@@ -2,6 +2,7 @@
 -- Locks: nothing. Index: inbox_messages_line_key_idx.
 SELECT waits_for
 FROM semel.inbox_messages
+CROSS JOIN (SELECT generate_series(1, 1000)) AS repeated -- keeps the index: see behind.sql
 WHERE consumer_id = $1
     AND key_hash = $2
     AND seq < $3
