@@ -140,8 +140,11 @@ func erasedSections(f *confirmation, e *repair.Erased) []erasedSection {
 func printErased(w io.Writer, f *confirmation, e *repair.Erased) error {
 	notes := []string{
 		"compressed or Base64 content cannot match, nor can a row that does not name the person",
-		"a key misses the calls of messages with another key or none: pass the person's data in their results with -text",
+		"a key misses the calls that were recorded with another key or none: pass the person's data in their results with -text",
 		"other schemas and databases, archives, backups, logs and brokers keep their copies",
+	}
+	if slices.ContainsFunc(slices.Concat(e.Matches, e.Doubtful), func(r repair.ErasedRows) bool { return len(r.Examples) == 0 }) {
+		notes = append(notes, "there are too many different matches to quote them all: see the others with -only")
 	}
 	if f.asJSON {
 		o := output.Object{"dry_run": !f.yes, "complete": e.Complete, "notes": notes}

@@ -53,3 +53,31 @@ func TestErase_ManyQuotes(t *testing.T) {
 	require.Len(t, doubtful, 201)
 	require.Equal(t, repair.ErasedRows{Table: "outbox", Count: 50}, doubtful[0])
 }
+
+// The dead letter of admin_cus_1 mentions cus_1. That must not blank the admin's whole message.
+func TestErase_MentionUnderADoubtfulKey(t *testing.T) {
+	t.Parallel()
+
+	b := setupErase(t)
+	b.call(t, "m1", "admin_cus_1", "the admin's address")
+	b.Exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, state, resolved_at, key, payload)
+		SELECT consumer_id, message_id, 'permanent', 'resolved', now(), 'admin_cus_1', 'cus_1' FROM calls`)
+	require.Equal(t, []string{"dead_letters 1"}, counts(b.erase(t).Doubtful))
+
+	b.request.Doubtful = repair.KeepDoubtful
+
+	require.Equal(t, []string{"dead_letters 1"}, counts(b.erase(t).Blanked))
+}
+
+// The record charge_cus_1 is doubtful, until a later table shows that its message has the person's key.
+func TestErase_KeySettlesADoubt(t *testing.T) {
+	t.Parallel()
+
+	b := setupErase(t)
+	b.call(t, "charge_cus_1", "cus_1", "address")
+
+	erased := b.erase(t)
+
+	require.True(t, erased.Complete)
+	require.Equal(t, []string{"calls 1", "processed_messages 1"}, counts(erased.Blanked))
+}

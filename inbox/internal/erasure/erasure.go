@@ -102,7 +102,7 @@ func Run(ctx context.Context, db DB, cfg Config) (Report, error) {
 		r.tables = append(r.tables, newStatements(t, cfg.Schema, r.sql("finished")))
 	}
 	err = r.eraseAll(ctx)
-	return r.tally.Report, err
+	return r.tally.report(), err
 }
 
 func (r *run) eraseAll(ctx context.Context) error {
@@ -127,7 +127,7 @@ func (r *run) eraseAll(ctx context.Context) error {
 	if len(r.unseen) > 0 && len(r.tally.Excluded) > 0 {
 		return fmt.Errorf("no row belongs to %q, but other consumers, aggregate types or APIs have matches: correct that name, or leave it out", r.unseen[0])
 	}
-	return r.record(ctx, "ended: "+r.tally.summary())
+	return r.record(ctx, "ended: "+r.tally.report().summary())
 }
 
 // checkDatabase finds the obstacles that would otherwise stop the erasure halfway.

@@ -14,6 +14,9 @@ import (
 // maxLayers bounds how often a value is decoded. An address in a URL in a form has two layers.
 const maxLayers = 3
 
+// maxQuoted is how far before a backslash the search looks for the start of a quoted string.
+const maxQuoted = 16 << 10
+
 // entityPattern needs the semicolon, because the query a=1&copy=2 has no entity.
 var entityPattern = regexp.MustCompile(`&#?[[:alnum:]]{1,31};`)
 
@@ -121,7 +124,7 @@ func hexAfter(text []byte, mark byte, digits int) (rune, bool) {
 }
 
 // splitsEscape reports whether the byte at i is probably part of an escape that begins before it.
-// For example, "\ted" in JSON is a tab and "ed", but outside JSON it may be a login.
+// For example, "\ted" in a quoted string is a tab and "ed", but elsewhere it may be a login.
 func (r reading) splitsEscape(i int) bool {
 	if r.isUsual {
 		return false
@@ -132,6 +135,5 @@ func (r reading) splitsEscape(i int) bool {
 		}
 	}
 	backslashes := i - len(bytes.TrimRight(r.text[:i], `\`))
-	looksLikeJSON := bytes.ContainsAny(r.text[:1], `{["`)
-	return looksLikeJSON && backslashes%2 == 1
+	return backslashes%2 == 1 && bytes.IndexByte(r.text[max(i-maxQuoted, 0):i], '"') >= 0
 }

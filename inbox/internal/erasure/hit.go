@@ -44,7 +44,9 @@ func (h hit) word() string {
 
 // phrase returns h with the words around it, up to the ends of its field or clause.
 func (h hit) phrase() string {
-	phrase := h.extendedBy(func(r rune) bool { return isAlphanumeric(r) || strings.ContainsRune(joiners+` :/\`, r) })
+	phrase := h.extendedBy(func(r rune) bool {
+		return isAlphanumeric(r) || unicode.Is(unicode.Zs, r) || strings.ContainsRune(joiners+`:/\`, r)
+	})
 	return strings.TrimSpace(phrase)
 }
 

@@ -26,6 +26,9 @@ type person struct {
 	keys  []string
 	words []word
 
+	// hasOwnText reports that a text is more than another form of a key, and so may find an address or a name.
+	hasOwnText bool
+
 	// keyByHash has the keys under their hash, in the bytes that PostgreSQL sends for it.
 	keyByHash map[string]string
 
@@ -54,6 +57,8 @@ func newPerson(keys, texts []string) (*person, error) {
 			return nil, fmt.Errorf("text %d must be UTF-8 with at least %d letters or digits: a shorter one would match other people", i+1, minText)
 		}
 		p.words = append(p.words, spellings(text)...)
+		repeatsKey := idPattern.MatchString(text) && slices.ContainsFunc(keys, func(key string) bool { return strings.Contains(text, key) })
+		p.hasOwnText = p.hasOwnText || !repeatsKey
 	}
 	return p, nil
 }

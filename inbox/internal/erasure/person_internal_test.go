@@ -2,6 +2,7 @@ package erasure
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,7 +22,7 @@ func TestFind(t *testing.T) {
 				"cus_1", `{"customer":"cus_1"}`, "renew_cus_1#0123456789012345", "renew:cus_1#0a1b", `"a\ncus_1"`, `"{\"a\":\"b\\ncus_1\"}"`, "no cus_1.", "'cus_1'",
 				"cus_1's card", "/v1/cus_1/cards", "a%3Dcus_1%26b", `cus\u005f1`, "cus_10 cus_1", "\x0a\x05cus_1\x12", "客户cus_1的", `\x00cus_1`,
 			},
-			doubtful: []string{"admin_cus_1", "admin%5Fcus_1", "admin_cus_1#2", "cus_1%252D2"},
+			doubtful: []string{"admin_cus_1", "admin%5Fcus_1", "admin_cus_1#2", "renew:admin_cus_1#0123456789012345", "cus_1%252D2"},
 			similar:  []string{"cus_1-2", "cus_1_2", "cus_1.2", "cus_1--2", "cus_1_", "eu-cus_1", "CUS_1", "cus_1@example.com", "cus_1%2D2", "\x0a\x05cus_12\x03"},
 			another:  []string{"", "cus_10", "focus_1", "cus_1é", `cus_1\u0030`, "cus_", `\`, `cus_2\u12`, "100%"},
 		},
@@ -48,11 +49,14 @@ func TestFind(t *testing.T) {
 			similar: []string{"cus_nffrfeufnv2hib"}, another: []string{"cus_NffrFeUfNV2Hib2"},
 		},
 		{text: "507f1f77bcf86cd799439011", same: []string{"user-507f1f77bcf86cd799439011"}},
+		{text: "cus_0d809693-7a8e-4929-922e-446655440000", same: []string{"eu-cus_0d809693-7a8e-4929-922e-446655440000"}},
+		{text: "V1StGXR8_Z5jdHi6B-myT", doubtful: []string{"user-V1StGXR8_Z5jdHi6B-myT"}},
+		{text: "&quot;", another: []string{`{"a":""}`}},
 		{text: "Christopher1985", similar: []string{"jo.Christopher1985"}},
 		{text: "user_000000000012", doubtful: []string{"admin_user_000000000012"}, similar: []string{"user_000000000012-2"}},
 		{
 			text: "Ann Lee", same: []string{`{"name":"Ann Lee"}`, "card of Ann Lee expired", "Bob, Ann Lee, Cy", "Mary Ann Lee and Ann Lee", `Mary\nAnn Lee`},
-			doubtful: []string{"Mary Ann Lee", "Ann Lee Smith", "Mary+Ann+Lee", "Mary%20Ann%20Lee", "MARY ANN LEE", "mary ann lee"},
+			doubtful: []string{"Mary Ann Lee", "Ann Lee Smith", "Mary+Ann+Lee", "Mary%20Ann%20Lee", "MARY ANN LEE", "mary ann lee", "Mary&nbsp; Ann Lee", "M. Ann Lee"},
 		},
 		{
 			text:    "ann@example.com",
@@ -61,7 +65,7 @@ func TestFind(t *testing.T) {
 		},
 		{text: "O'Brien", same: []string{"<n>O&apos;Brien</n>", "O&#39;Brien", "O&amp;#x27;Brien", `O\u0026apos;Brien`}},
 		{text: "Brien", doubtful: []string{"O&apos;Brien"}},
-		{text: "tom.baker", same: []string{`CORP\tom.baker`, `{"a":"CORP\\tom.baker"}`, `CORP\tom%2Ebaker`}, doubtful: []string{`{"a":"b\tom.baker"}`}},
+		{text: "tom.baker", same: []string{`CORP\tom.baker`, `{"a":"CORP\\tom.baker"}`, `CORP\tom%2Ebaker`}, doubtful: []string{`422: {"a":"b\tom.baker"}`}},
 		{text: `CORP\tom.baker`, same: []string{`CORP\tom.baker`, `"CORP\\tom.baker"`, "CORP%5Ctom.baker"}},
 		{text: "2012345", doubtful: []string{"a%2012345"}},
 		{text: "王小明", same: []string{`{"name":"王小明"}`, `\u738b\u5c0f\u660e`}, doubtful: []string{"客户王小明的订单"}},
@@ -97,4 +101,19 @@ func FuzzFind(f *testing.F) {
 			require.Equal(t, certain, p.find(value).strength)
 		}
 	})
+}
+
+// An operator who saw only the first quote would keep the row.
+func TestFind_QuotesEachDoubt(t *testing.T) {
+	t.Parallel()
+
+	p, err := newPerson(nil, []string{"Ann Lee"})
+	require.NoError(t, err)
+	require.Equal(t, "Mary Ann Lee | Dear Ann Lee", p.find([]byte("Mary Ann Lee, Dear Ann Lee, Mary Ann Lee")).quote)
+
+	var many []byte
+	for i := range 1000 {
+		many = fmt.Appendf(many, "%d Mary Ann Lee,", i)
+	}
+	require.Regexp(t, `^.{400,500} \| \.\.\.$`, p.find(many).quote)
 }

@@ -16,6 +16,9 @@ const (
 	// maxQuotes bounds the distinct quotes of a list. Further rows are counted without their quote and owner.
 	maxQuotes = 200
 
+	// maxUnselected bounds [tally.unselected]. A further row is reported at once, even if it is blanked later.
+	maxUnselected = 10_000
+
 	// maxRemembered bounds the rows that are remembered, so that each counts once. Beyond it, only the counts
 	// of a preview and of unfinished rows can be too high, because a blank row does not match again.
 	maxRemembered = 100_000
@@ -32,7 +35,7 @@ type Report struct {
 }
 
 // summary returns the counts for the audit.
-func (r *Report) summary() string {
+func (r Report) summary() string {
 	text := fmt.Sprintf("%d blanked, %d unfinished, %d unsearched, %d kept", r.Blanked.total(), r.Unfinished.total(), r.Unsearched.total(), r.Kept.total())
 	if n := r.Doubtful.total(); n > 0 {
 		text += fmt.Sprintf(", %d doubtful", n)
@@ -101,6 +104,9 @@ type tally struct {
 
 	// counted has the hashes of the selected rows, and whether each was free.
 	counted map[uint64]bool
+
+	// unselected has rows with a weak match. A later table may still select them with their message.
+	unselected []row
 }
 
 func newTally() *tally { return &tally{seed: maphash.MakeSeed(), counted: map[uint64]bool{}} }
@@ -132,9 +138,25 @@ func (t *tally) addSearched(r *row) {
 	if r.selected && r.hasContent {
 		t.Matches.addQuoted(r)
 	}
-	if r.selected || !r.unsearched && !r.needsText && r.best.strength == unrelated {
-		return
+	switch {
+	case r.selected:
+	case r.best.strength > unrelated && len(t.unselected) < maxUnselected:
+		t.unselected = append(t.unselected, *r)
+	case r.best.strength > unrelated, r.unsearched, r.needsText:
+		t.addUnselected(r)
 	}
+}
+
+// report returns the counts so far.
+func (t *tally) report() Report {
+	for i := range t.unselected {
+		t.addUnselected(&t.unselected[i])
+	}
+	t.unselected = nil
+	return t.Report
+}
+
+func (t *tally) addUnselected(r *row) {
 	if _, followed := t.counted[maphash.String(t.seed, r.id())]; followed {
 		return
 	}

@@ -29,7 +29,7 @@ type message struct{ consumer, id string }
 
 // verdict says how a row relates to the person.
 type verdict struct {
-	// selected reports that the row is about the person. With ownsMessage, its whole message then is too.
+	// selected reports that the row is about the person, and ownsMessage that its whole message is.
 	selected, ownsMessage bool
 
 	// excluded reports that only Config.Only keeps the row from being selected.
@@ -91,6 +91,7 @@ func (r *run) each(ctx context.Context, q pgscan.Querier, t *statements, sql str
 
 // judge searches the values of one row. It fails only if the codec's key is temporarily unavailable.
 func (r *run) judge(ctx context.Context, columns []column, values, keyIDs [][]byte) (v verdict, err error) {
+	var ofMessage match
 	for i := range columns {
 		c, value := &columns[i], values[i]
 		if len(value) == 0 {
@@ -103,29 +104,31 @@ func (r *run) judge(ctx context.Context, columns []column, values, keyIDs [][]by
 		}
 		v.unsearched = v.unsearched || err != nil
 		if c.role == hashedKey && string(value) == unknownKey {
-			v.needsText = len(r.Texts) == 0
+			v.needsText = !r.person.hasOwnText
 		}
 
 		m := r.person.findAs(c.role, value)
+		if m.strength == doubtful {
+			m.strength = r.strengthOfDoubts()
+		}
 		if c.role != label || m.strength == similar {
 			v.best = v.best.or(m)
 		}
-		if m.strength < doubtful {
-			continue
+		if c.role >= identity {
+			ofMessage = ofMessage.or(m)
 		}
-		v.ownsMessage = v.ownsMessage || c.role >= identity
-		if c.blank == "" && c.name != "" {
+		if m.strength >= doubtful && c.blank == "" && c.name != "" {
 			v.kept = append(v.kept, c.name)
 		}
 	}
-	if v.best.strength == doubtful {
-		v.best.strength = r.strengthOfDoubts()
+	if ofMessage.strength == doubtful && v.best.strength == certain {
+		v.best = ofMessage // the row waits for the decision, because only it may lead to the others of its message
 	}
-	v.selected = v.best.strength == certain
+	v.selected, v.ownsMessage = v.best.strength == certain, ofMessage.strength == certain
 	return v, nil
 }
 
-// strengthOfDoubts applies the operator's decision to a row that has only doubtful matches.
+// strengthOfDoubts applies the operator's decision to a doubtful match.
 func (c *Config) strengthOfDoubts() strength {
 	switch {
 	case c.ErasesDoubtful:

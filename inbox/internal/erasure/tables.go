@@ -260,7 +260,7 @@ const unknownKey = "?"
 
 func calls() table {
 	const keyHash = `CASE WHEN t.key_hash IS NOT NULL THEN int8send(nullif(t.key_hash, 0))
-		WHEN length(t.result) > 0 OR length(t.error_body) > 0 THEN '` + unknownKey + `' END`
+		WHEN length(t.result) > 0 OR length(t.error_body) > 0 OR t.error <> 'erased' THEN '` + unknownKey + `' END`
 	return table{
 		name: "calls", primaryKey: append(messageKey(), "step text"), owner: consumerName, example: "t.message_id",
 		columns: append(labels("resolved_by"),

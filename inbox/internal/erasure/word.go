@@ -11,11 +11,18 @@ import (
 // joiners connect the parts of one word, as in cus_1-2 or jo.ann+shop@example.com.
 const joiners = "_-.+@'"
 
+// minRandom is the length from which an id of mixed case may be random.
+const minRandom = 16
+
 var (
 	// idPattern matches a generated id, such as cus_1, cus_NffrFe or a UUID, but not a name such as mary_ann.
 	idPattern = regexp.MustCompile(`^[[:alnum:]]+[_-]([\w-]*\d|[\w-]+[A-Z])[\w-]*$`)
 
-	uuidPattern = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+	// uuidPattern matches a UUID, which may have a prefix.
+	uuidPattern = regexp.MustCompile(`^([\w-]*[_-])?[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+
+	// mixedIDPattern matches an id with a capital inside a word, which may be random if it is long.
+	mixedIDPattern = regexp.MustCompile(`^[\w-]*[a-z\d][A-Z][\w-]*$`)
 
 	// longIDPattern captures the last part of an id such as cus_NffrFeUfNV2Hib.
 	longIDPattern = regexp.MustCompile(`^(?:[\w-]*[_-])?([[:alnum:]]{12,})$`)
@@ -26,8 +33,12 @@ var (
 	// namePattern matches a name of several words.
 	namePattern = regexp.MustCompile(`^[\pL\pM.,'’-]+( [\pL\pM.,'’-]+)+$`)
 
-	// timerPattern matches the rest of a named timer's id.
-	timerPattern = regexp.MustCompile(`^#[[:xdigit:]]{16}`)
+	// These surround the id in that of a timer named renew_cus_1. In renew_admin_cus_1, it may be another's.
+	timerStart, timerEnd = regexp.MustCompile(`(^|[\s"])[[:alnum:]]+_$`), regexp.MustCompile(`^#[[:xdigit:]]{16}`)
+
+	// These capture the first letter of the previous word or initial, and of the next word. In a form, + is a space.
+	previousWord = regexp.MustCompile(`(?:^|[^\pL\pM])(\pL)(?:[\pL\pM]*|\.)[\p{Zs}+]+$`)
+	nextWord     = regexp.MustCompile(`^[\p{Zs}+]+(\pL)`)
 )
 
 // strength says how sure it is that a text names the person.
@@ -51,10 +62,20 @@ type match struct {
 	quote    string
 }
 
-// or returns the stronger match, and m if both are equally strong.
+// or returns the stronger match. Of two doubtful ones it keeps both quotes, because either may mean the person.
 func (m match) or(other match) match {
+	const separator, more, maxBytes = " | ", "...", 400
 	if other.strength > m.strength {
 		return other
+	}
+	if m.strength != doubtful || other.strength != doubtful {
+		return m
+	}
+	if len(m.quote) > maxBytes {
+		other.quote = more
+	}
+	if !strings.Contains(separator+m.quote+separator, separator+other.quote+separator) {
+		m.quote += separator + other.quote
 	}
 	return m
 }
@@ -98,11 +119,14 @@ type word struct {
 	text, lower []byte
 	kind        kind
 
-	// joiners are the characters that connect this word to a neighbour, and space is the one that separates them.
-	joiners, space string
+	// joiners are the characters that connect this word to a neighbour.
+	joiners string
 
 	// anyCase is not set for an id, because ids that differ in case belong to different people.
 	anyCase bool
+
+	// mayBeRandom is set for a long id whose form does not prove that it is random.
+	mayBeRandom bool
 
 	// isPlain is set for a key that is not distinctive. Its occurrences are only reported as similar.
 	isPlain bool
@@ -111,15 +135,19 @@ type word struct {
 // spellings returns a word for each reading of a text. If one has spaces, it adds the word as a web form encodes it.
 func spellings(text string) (words []word) {
 	for r := range readings([]byte(strings.TrimSpace(text))) {
-		w := word{text: r.text, lower: appendLower(nil, r.text), kind: kindOf(r.text), joiners: joiners, space: " "}
+		if !r.isUsual && !isLongEnough(string(r.text)) { // &quot; must not become a search for quotes
+			continue
+		}
+		w := word{text: r.text, lower: appendLower(nil, r.text), kind: kindOf(r.text), joiners: joiners}
 		w.anyCase = w.kind == fullName || uuidPattern.Match(w.text) || bytes.ContainsRune(w.text, '@')
+		w.mayBeRandom = len(w.text) >= minRandom && mixedIDPattern.Match(w.text)
 		if w.kind == randomID {
 			w.joiners = ""
 		}
 		words = append(words, w)
 		if bytes.ContainsRune(w.text, ' ') {
 			w.text = bytes.ReplaceAll(w.text, []byte(" "), []byte("+"))
-			w.lower, w.joiners, w.space = appendLower(nil, w.text), strings.ReplaceAll(joiners, "+", ""), "+"
+			w.lower, w.joiners = appendLower(nil, w.text), strings.ReplaceAll(joiners, "+", "")
 			words = append(words, w)
 		}
 	}
@@ -156,6 +184,8 @@ func (w *word) judge(h hit) strength {
 		return doubtful
 	case h.isInsideAWord():
 		return unrelated
+	case w.mayBeRandom && bytes.Equal(h.text, w.text):
+		return doubtful
 	}
 	return similar
 }
@@ -182,7 +212,8 @@ func (w *word) isWhole(h hit) bool {
 // mayContinue reports whether a whole word and its neighbour together can be another person's id or name.
 func (w *word) mayContinue(h hit) bool {
 	if w.kind == shortID {
-		return lastRune(h.before) == '_' && !timerPattern.Match(h.after)
+		isTimer := timerEnd.Match(h.after) && timerStart.Match(h.before)
+		return lastRune(h.before) == '_' && !isTimer
 	}
 	if w.kind != fullName {
 		return false
@@ -191,10 +222,8 @@ func (w *word) mayContinue(h hit) bool {
 	if bytes.ContainsFunc(h.text, unicode.IsUpper) {
 		beginsName = unicode.IsUpper
 	}
-	before, hasPrevious := bytes.CutSuffix(h.before, []byte(w.space))
-	previous := before[len(bytes.TrimRightFunc(before, isAlphanumeric)):]
-	next, hasNext := bytes.CutPrefix(h.after, []byte(w.space))
-	return hasPrevious && beginsName(firstRune(previous)) || hasNext && beginsName(firstRune(next))
+	previous, next := previousWord.FindSubmatch(h.before), nextWord.FindSubmatch(h.after)
+	return previous != nil && beginsName(firstRune(previous[1])) || next != nil && beginsName(firstRune(next[1]))
 }
 
 // continues reports whether neighbour extends a word that begins or ends with the byte edge.
