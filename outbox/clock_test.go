@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -90,8 +91,9 @@ func TestRelay_ClockSkew(t *testing.T) {
 			}
 			write(1)
 			b.awaitPublished(t, aggregates*each)
-			require.Positive(t, dying.Stats().Kinds["order"].Sent)
-			require.Positive(t, other.Stats().Kinds["order"].Sent)
+			testkit.Await(t, "sent events of both relays", func() bool {
+				return dying.Stats().Kinds["order"].Sent > 0 && other.Stats().Kinds["order"].Sent > 0
+			})
 			require.Zero(t, dying.Stats().LeasesLost+other.Stats().LeasesLost)
 			require.Zero(t, dying.Stats().Stale+other.Stats().Stale)
 			owned := query[time.Duration](t, b, `SELECT min(expires_at) - pg_catalog.clock_timestamp() FROM semel.relay_leases`)

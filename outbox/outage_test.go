@@ -140,12 +140,17 @@ func TestRelay_ManyPermanents(t *testing.T) {
 
 	require.Eventually(t, func() bool { return relay.Stats().Kinds["invoice"].Sent == 1 }, deadline, 10*time.Millisecond)
 	require.Eventually(t, func() bool { return relay.Stats().Outages >= 5 }, deadline, 10*time.Millisecond)
-	quarantined := query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE quarantined_at IS NOT NULL`)
-	require.GreaterOrEqual(t, quarantined, 10)
-	require.Less(t, quarantined, 20)
+	// The relay may count outages before it has recorded the earlier failures.
+	quarantined := func() int {
+		return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE quarantined_at IS NOT NULL`)
+	}
+	testkit.Await(t, "ten events in quarantine", func() bool { return quarantined() >= 10 })
 
 	refused.Store(false)
-	b.awaitPublished(t, 201-quarantined)
+	testkit.AwaitCount(t, "published or quarantined events", 201, func() int {
+		return query[int](t, b, `SELECT (count(published_at) + count(quarantined_at))::int FROM semel.outbox`)
+	})
+	require.Less(t, quarantined(), 20)
 }
 
 // behindFailed permanently rejects the first event of each aggregate and

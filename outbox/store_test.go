@@ -99,8 +99,12 @@ func TestStore_Status_Relays(t *testing.T) {
 		return len(st.Relays) == 1 && st.Relays[0].Shards == 256 && st.UnownedShards == 0
 	}, deadline, tick)
 
-	b.exec(t, `UPDATE semel.relay_leases SET expires_at = clock_timestamp() - interval '1 s', owner = gen_random_uuid() WHERE lo < 16`)
-	require.Equal(t, 16, status().UnownedShards)
+	tx := b.begin(t) // After a commit, the running relay could take the expired leases back.
+	_, err := tx.Exec(t.Context(), `UPDATE relay_leases SET expires_at = clock_timestamp() - interval '1 s', owner = gen_random_uuid() WHERE lo < 16`)
+	require.NoError(t, err)
+	expired, err := store.Status(t.Context(), tx)
+	require.NoError(t, err)
+	require.Equal(t, 16, expired.UnownedShards)
 }
 
 func TestStore_List(t *testing.T) {

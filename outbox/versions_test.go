@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -65,8 +66,9 @@ func TestRelay_OtherVersions(t *testing.T) {
 	write()
 	b.awaitPublished(t, 4*rounds*aggregates)
 	requireOrder(t, p.messages(), 4*rounds*aggregates)
-	require.Positive(t, before.Stats().Kinds["order"].Sent)
-	require.Positive(t, beside.Stats().Kinds["order"].Sent)
+	testkit.Await(t, "sent events of both relays", func() bool {
+		return before.Stats().Kinds["order"].Sent > 0 && beside.Stats().Kinds["order"].Sent > 0
+	})
 	require.Zero(t, before.Stats().Stale+beside.Stats().Stale)
 
 	b.exec(t, `DELETE FROM semel.schema_migrations WHERE version >= $1`, schema.Version)
