@@ -69,8 +69,8 @@ func TestDependency_Unavailable(t *testing.T) {
 			publish(t, queue, 0, 100)
 			stop := runs(t, in, memory.NewSource(queue))
 			require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == 90 }, deadline, tick, "other messages continue")
-			require.Eventually(t, func() bool { return p.Calls.Load() > 3 && in.Stats().Running == 0 }, deadline, tick, "trial calls are made")
-			require.Equal(t, 10, in.Stats().Waiting)
+			require.Eventually(t, func() bool { return p.Calls.Load() > 3 }, deadline, tick, "trial calls are made")
+			require.Eventually(t, func() bool { s := in.Stats(); return s.Waiting == 10 && s.Running == 0 }, deadline, tick, "all ten wait between two trials")
 			require.False(t, in.Stats().Paused)
 			require.Empty(t, in.Stats().GatesClosed)
 			require.Eventually(t, func() bool { // between two trials

@@ -142,6 +142,7 @@ func TestRun_DrainLeavesNoHoles(t *testing.T) {
 	deliver("a3", "a") // also waits, but no later message has started
 
 	r.Stop()
+	testkit.Await(t, "the drain", func() bool { return len(b.Events.Kinds(inbox.Draining)) > 0 })
 	close(release)
 	require.NoError(t, r.Wait(t))
 
