@@ -99,6 +99,8 @@ func TestPgBouncer_Inbox(t *testing.T) {
 			stopped := make(chan struct{})
 			go func() { defer close(stopped); stop() }()
 			require.Eventually(t, func() bool { return len(b.Events.Kinds(inbox.Draining)) == 1 }, deadline, tick)
+			// The event precedes the return of the waiting messages, so one of them could still start.
+			testkit.AwaitCount(t, "waiting messages", 0, func() int { return in.Stats().Waiting })
 			close(h.Release)
 			<-stopped
 			require.Equal(t, 1, b.Effects(t, "evt_1")+b.Effects(t, "evt_2")+b.Effects(t, "evt_3"))
