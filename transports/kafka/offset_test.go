@@ -84,7 +84,7 @@ func TestSource_OvertakenByRetention(t *testing.T) {
 	settle(slow)
 
 	require.Equal(t, numbered(7, 10), payloads(r.take(t, 3)))
-	require.EqualValues(t, 5, r.source.Stats().RecordsLost)
+	r.awaitStats(t, func(s kafka.SourceStats) bool { return s.RecordsLost == 5 }, "five records count as lost")
 }
 
 // The log was truncated or recreated and ends before the

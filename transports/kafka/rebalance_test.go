@@ -276,6 +276,7 @@ func TestSource_ServerSideBalancer(t *testing.T) {
 		one := start(t, b.source(kgo.ServerSideBalancer()), transporttest.SinkConfig{})
 		out := byPartition(one.take(t, 40))
 		two := start(t, b.source(kgo.ServerSideBalancer()), transporttest.SinkConfig{Settle: true})
+		testkit.AwaitCount(t, "revoked partitions", 2, func() int { return len(awaitRevoked(t, out)) })
 		for _, p := range awaitRevoked(t, out) {
 			settle(out[p])
 		}

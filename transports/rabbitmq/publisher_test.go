@@ -312,7 +312,7 @@ func TestPublisher_Window(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.Equal(t, 1+messages, b.ready(t))
-	require.Equal(t, 0, p.Stats().InFlight)
+	testkit.AwaitCount(t, "messages in flight", 0, func() int { return p.Stats().InFlight })
 }
 
 func TestPublisher_Close(t *testing.T) {
@@ -323,6 +323,7 @@ func TestPublisher_Close(t *testing.T) {
 	l := &testNetwork{}
 	p := b.newPublisher(t, rabbitmq.PublisherConfig{Dial: l.dial, RequestTimeout: time.Hour, AMQP: rareHeartbeats()})
 	require.NoError(t, publishOne(t.Context(), p, &handler.Message{ID: "a"}))
+	testkit.AwaitCount(t, "messages in flight", 0, func() int { return p.Stats().InFlight }) // Publish may return before the count drops
 	l.each((*testConn).blackHole)
 	result := make(chan error, 1)
 	go func() { result <- publishOne(context.WithoutCancel(t.Context()), p, &handler.Message{ID: "b"}) }()

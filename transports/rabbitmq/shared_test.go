@@ -2,6 +2,7 @@ package rabbitmq_test
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -90,10 +91,10 @@ func TestSource_RefusesRecreatedSharedQueue(t *testing.T) {
 	b.redeclare(t, false, false, nil)
 	b.publish(t, text("a"))
 	require.Eventually(t, func() bool {
-		err := r.source.Stats().LastError
-		return r.source.Stats().Failures > 3 && err != nil && r.source.Stats().State == rabbitmq.Connecting
-	}, waitTimeout, tick)
-	require.ErrorContains(t, r.source.Stats().LastError, "the queue cannot be kept in order")
+		stats := r.source.Stats()
+		refused := stats.LastError != nil && strings.Contains(stats.LastError.Error(), "the queue cannot be kept in order")
+		return refused && stats.Failures > 3 && stats.State == rabbitmq.Connecting
+	}, waitTimeout, tick, "the source did not refuse the new queue")
 	require.Empty(t, r.sink.Arrived())
 
 	b.redeclare(t, false, false, single)
