@@ -137,6 +137,8 @@ func TestLoop_Downtime(t *testing.T) {
 		end()
 
 		b.requireAllHandled(t)
+		// A delivery is counted after the loop has taken it, so its acknowledgement can come first.
+		testkit.Await(t, "all deliveries to be counted", func() bool { return b.queue.delivered.Load() >= b.queue.published })
 		require.Equal(t, b.queue.published, b.queue.delivered.Load(), "messages were returned in the %s", cause)
 	})
 }
