@@ -29,6 +29,7 @@ func TestJob_TryThenRest(t *testing.T) {
 
 	failed := ann.cause().press("Replay 5").await("5 of 5 failed again").says(http.StatusOK, "The cause is not fixed")
 	require.NotContains(t, failed.html, "Replay the other")
+	b.Await(t, 8, openLetters) // the page also counts replays that still have attempts left
 	ann.cause().says(http.StatusOK, "Fix the cause first")
 
 	b.Fixed.Store(true)
