@@ -134,6 +134,7 @@ func (w *writer) send(ctx context.Context, conn *pgx.Conn) error {
 	}
 	err = w.transact(ctx, conn, func(tx pgx.Tx) error {
 		var clock int64
+		asked := time.Now()
 		err := tx.QueryRow(ctx, w.sql("announce"), pgx.QueryExecModeExec, w.id.String(), w.cfg.Consumer, w.name(), version(),
 			time.Since(r.startedAt).Microseconds(), r.onDemand, r.stopped, r.number, w.inBroker, w.cfg.Retention.Microseconds()).Scan(&clock)
 		if errors.Is(err, pgx.ErrNoRows) {
@@ -141,9 +142,7 @@ func (w *writer) send(ctx context.Context, conn *pgx.Conn) error {
 		} else if err != nil {
 			return err
 		}
-		// The answer took time, so a corrected time is never later than the true one.
-		// A failed attempt therefore stays before its dead letter.
-		skew := clock - time.Now().UnixMicro()
+		skew := skewOf(clock, asked, time.Now())
 		args := []any{pgx.QueryExecModeExec, string(content), w.id.String(), skew, w.cfg.Retention.Microseconds()}
 		if len(r.Counts) > 0 {
 			_, err = tx.Exec(ctx, w.sql("record"), append(args, w.cfg.Consumer)...)
@@ -165,6 +164,16 @@ func (w *writer) send(ctx context.Context, conn *pgx.Conn) error {
 		r.dropSteps()
 	}
 	return err
+}
+
+// skewOf returns the microseconds by which the database's clock is ahead. It was read between asked and answered.
+// If the clocks may agree, it returns 0, because a slow answer would otherwise move a step before its cause.
+// Any other corrected time is never later than the true one, so a failed attempt stays before its dead letter.
+func skewOf(clock int64, asked, answered time.Time) int64 {
+	if asked.UnixMicro() <= clock && clock <= answered.UnixMicro() {
+		return 0
+	}
+	return clock - answered.UnixMicro()
 }
 
 func (w *writer) purge(ctx context.Context, conn *pgx.Conn, limit int) error {

@@ -268,3 +268,14 @@ func TestWrite_NeverBypassesAClosedPool(t *testing.T) {
 	require.Error(t, b.recorder(time.Hour).Flush(t.Context()))
 	require.Equal(t, "0", b.text(t, `SELECT count(*) FROM activity_processes`))
 }
+
+// On a busy machine, the delay of an answer counted as skew. A story then showed a step before its cause.
+func TestSkewOf(t *testing.T) {
+	t.Parallel()
+
+	asked, answered := time.UnixMicro(1000), time.UnixMicro(9000)
+
+	require.Zero(t, skewOf(2000, asked, answered))
+	require.EqualValues(t, -8500, skewOf(500, asked, answered))
+	require.EqualValues(t, 500, skewOf(9500, asked, answered))
+}
