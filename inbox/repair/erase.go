@@ -40,6 +40,7 @@ type Erasure struct {
 	By string
 
 	// Progress, if set, is called between transactions, with the current table and the number of all rows searched.
+	// The table is empty while the erasure waits for running processes.
 	Progress func(table string, rows int64)
 
 	// Doubtful decides on the rows of [Erased.Doubtful]. Defaults to [ReportDoubtful].

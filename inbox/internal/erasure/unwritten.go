@@ -31,6 +31,9 @@ func (r *run) awaitActivity(ctx context.Context, began time.Time) error {
 		if !isUnwritten {
 			return nil
 		}
+		if r.Progress != nil {
+			r.Progress("", r.searched)
+		}
 		pace.Sleep(activityPoll, ctx.Done())
 	}
 }
