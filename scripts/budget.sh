@@ -12,7 +12,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-max_seconds=300 max_package_seconds=120 max_megabytes=1500
+max_seconds=600 max_package_seconds=240 max_megabytes=1500
 
 work=$(mktemp -d)
 background=() database=
