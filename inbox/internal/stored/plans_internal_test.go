@@ -56,7 +56,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		{"IdleCheck", q.sql("idle_check"), `0, '1 s'`, []string{byTime, behind}},
 		{"Behind", q.sql("behind"), `0, 1, 9223372036854775807`, []string{byKey}},
 		{"LineBehind", q.sql("line_behind"), `0, 1, 9223372036854775807`, []string{lineKey}},
-		{"LineAny", q.sql("line_any"), `0, '{1,2}'`, []string{lineKey}},
+		{"LineAny", q.sql("line_any"), `0, '{1,2}'`, []string{lineKey, "AND (key_hash = k.hash))"}},
 		{"LineJoin", q.sql("line_join"), `0, ` + id + `, NULL, '1 s', 0, NULL, NULL, '1', '1 h', true, false, '1 s', false`, []string{lineKey, byID}},
 		{"LineNext", q.sql("line_next"), `0, 1`, []string{lineKey, "Tid Scan"}},
 		{"LineNames", q.sql("line_names"), `0, '', 1000`, []string{line}},

@@ -1,12 +1,17 @@
 -- Whether one of the keys of a batch has a message in a line.
+-- Each key has a lookup of its own. With = ANY and an order, PostgreSQL before 17 reads all lines of the consumer.
 -- Locks: nothing. Index: inbox_messages_line_key_idx.
 SELECT
-FROM semel.inbox_messages
-CROSS JOIN (SELECT generate_series(1, 1000)) AS repeated -- keeps the index: see behind.sql
-WHERE consumer_id = $1
-    AND key_hash = ANY ($2::bigint[])
-    AND key_hash IS NOT NULL
-    AND waits_for IS NOT NULL
-    AND parked_at IS NULL
-ORDER BY key_hash
+FROM unnest($2::bigint[]) AS k (hash)
+CROSS JOIN LATERAL (
+    SELECT
+    FROM semel.inbox_messages
+    CROSS JOIN (SELECT generate_series(1, 1000)) AS repeated -- keeps the index: see behind.sql
+    WHERE consumer_id = $1
+        AND key_hash = k.hash
+        AND waits_for IS NOT NULL
+        AND parked_at IS NULL
+    ORDER BY seq
+    LIMIT 1
+) AS first
 LIMIT 1
