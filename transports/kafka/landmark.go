@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -59,6 +60,25 @@ func examine(ctx context.Context, client *kgo.Client, p partition, committed int
 		return lostcommits.OtherLog, nil
 	case first[p] >= v.Offset:
 		return lostcommits.SameLog, nil
+	case former.Hash == 0:
+		return compareAge(ctx, client, p, first[p], v)
+	}
+	return lostcommits.NoEvidence, nil
+}
+
+// compareAge judges a row without a landmark. The records before its offset existed when it was written,
+// so a log whose oldest record is younger is another one. A time in the future proves only a wrong clock.
+func compareAge(ctx context.Context, client *kgo.Client, p partition, first int64, v lostcommits.Verdict) (lostcommits.Evidence, error) {
+	const clockTolerance = time.Hour
+	records, err := fetchBatch(ctx, client, p, first)
+	if err != nil {
+		return 0, fmt.Errorf("fetch offset %d of %s/%d: %w", first, p.topic, p.id, err)
+	}
+	if len(records) == 0 || records[0].Offset >= v.Offset {
+		return lostcommits.NoEvidence, nil
+	}
+	if oldest := records[0].Timestamp; oldest.Sub(v.WrittenAt) > clockTolerance && oldest.Before(time.Now()) {
+		return lostcommits.OtherLog, nil
 	}
 	return lostcommits.NoEvidence, nil
 }

@@ -27,12 +27,15 @@ func TestNewTopicID(t *testing.T) {
 	tests := []struct {
 		name        string
 		isRecreated bool
-		logStart    int64 // the first record of each partition is its landmark
+		logStart    int64  // the first record of each partition is its landmark
+		oldRowAge   string // if set, the rows have this age and no landmark
 		decision    lostcommits.Decision
 		wantAgain   int
 	}{
 		{name: "SameLog"},
 		{name: "EqualRecordsOfAnotherTime", isRecreated: true, wantAgain: roundOfAll},
+		{name: "LongAfterAnOldRow", isRecreated: true, oldRowAge: "2 h", wantAgain: roundOfAll},
+		{name: "ProducersClockIsAhead", oldRowAge: "30 min", decision: lostcommits.Accept},
 		{name: "NoRecordBeforeTheCommit", logStart: lossRound},
 		{name: "SameLogWithoutLandmark", logStart: 1, decision: lostcommits.Accept},
 		{name: "RecreatedWithoutLandmark", isRecreated: true, logStart: 1, decision: lostcommits.GoBack, wantAgain: roundOfAll - lossPartitions},
@@ -47,6 +50,9 @@ func TestNewTopicID(t *testing.T) {
 			r := b.consume(t)
 			b.awaitEnd(t)
 			r.finish(t)
+			if tt.oldRowAge != "" {
+				b.exec(t, `UPDATE partition_offsets SET landmark_hash = NULL, written_at = now() - $1::text::interval`, tt.oldRowAge)
+			}
 			if tt.isRecreated {
 				written = time.Now()
 			}

@@ -17,6 +17,7 @@ const (
 	SameLog Evidence = iota + 1
 
 	// OtherLog means that the log has another record in its place, or ends before the commit.
+	// Without a landmark, it can also mean that the log began long after the former row was written.
 	OtherLog
 
 	// NoEvidence means that no landmark is known, or that its offset has no record any more.

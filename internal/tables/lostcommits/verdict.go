@@ -88,8 +88,11 @@ const (
 type Verdict struct {
 	Step Step
 	Checkpoint
-	Server   durable.Server
-	Landmark Landmark
+	Server durable.Server
+
+	// With [Examine], these are the landmark of the former row, and the time of its last write.
+	Landmark  Landmark
+	WrittenAt time.Time
 
 	// Unproven is set with [Continue] if there was no row to compare with [Progress.Foreign].
 	// The database may be new on purpose, so that is no proof of a loss.
@@ -144,7 +147,7 @@ func (s *state) judge(p Progress) Verdict {
 	hasNewID := s.hasNewTopicID(p)
 	switch {
 	case hasNewID && p.Evidence == 0: // also during a pause, so that one decision covers all partitions
-		return Verdict{Step: Examine, Checkpoint: former.Checkpoint, Landmark: former.landmark}
+		return Verdict{Step: Examine, Checkpoint: former.Checkpoint, Landmark: former.landmark, WrittenAt: former.writtenAt}
 	case p.isChecked() && (s.isPaused() || s.hasLost(p) || !p.Server.Is(s.server)):
 		return Verdict{Step: Restart, Checkpoint: p.Known} // nothing proves the later records
 	case s.isPaused():
