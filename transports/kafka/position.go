@@ -140,6 +140,16 @@ func (m *member) awaitBounds(ctx context.Context, partitions []partition) (map[p
 }
 
 func (m *member) listBounds(ctx context.Context, partitions []partition) (map[partition]logBounds, error) {
+	// Watch may not have counted the partitions yet. One that is added after this start would then pass for an old one.
+	metadata, err := requestMetadata(ctx, m.client, m.source.config.Topics)
+	if err != nil {
+		return nil, fmt.Errorf("fetch topic metadata: %w", err)
+	}
+	for _, topic := range metadata.Topics {
+		if topic.ErrorCode == 0 && topic.Topic != nil {
+			m.noteFirstCount(*topic.Topic, len(topic.Partitions))
+		}
+	}
 	first, err := listOffsets(ctx, m.client, partitions, logStart)
 	if err != nil {
 		return nil, err

@@ -106,7 +106,10 @@ func (m *member) countPartitions(ctx context.Context, topic string, count int) {
 			slog.String("topic", topic), slog.Int("before", before), slog.Int("after", count))
 	}
 	m.partitionCounts[topic] = max(before, count) // a broker's metadata can lag
+	m.noteFirstCount(topic, count)
+}
 
+func (m *member) noteFirstCount(topic string, count int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if _, seen := m.firstCounts[topic]; !seen {
