@@ -61,9 +61,9 @@ type Consumer struct {
 
 	// Config holds the optional settings. The handlers of all consumers together use at most
 	// the pool's size minus 2. Workers defaults to an equal share of the connections that
-	// the other consumers' Workers leave, and is at least 1. [New] refuses more Workers than there
-	// are connections for handlers. If the workers of all consumers together outnumber those
-	// connections, their transactions take turns.
+	// the other consumers' Workers leave, and is at least 1. A consumer with more Workers than there
+	// are connections for handlers gets such a share for its transactions. If all consumers together
+	// ask for more than those connections, their transactions take turns.
 	Config inbox.Config
 }
 
@@ -99,11 +99,13 @@ func (c Config) withDefaults(maxConns int32) Config {
 
 // defaultWorkers divides the connections, so that a slow consumer cannot hold those of the others.
 func (c Config) defaultWorkers(maxConns int32) int {
-	left, sharing := control.HandlerConns(maxConns), 0
+	conns := control.HandlerConns(maxConns)
+	left, sharing := conns, 0
 	for _, consumer := range c.Consumers {
-		left -= max(consumer.Config.Workers, 0)
-		if consumer.Config.Workers == 0 {
+		if workers := consumer.Config.Workers; workers == 0 || workers > conns {
 			sharing++
+		} else {
+			left -= max(workers, 0)
 		}
 	}
 	return max(left/max(sharing, 1), 1)

@@ -62,12 +62,23 @@ func New(pool *pgxpool.Pool, cfg Config) (*Service, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("make service: %w", err)
 	}
-	s.permits = semaphore.NewWeighted(int64(control.HandlerConns(maxConns)))
-	for _, in := range s.inboxes {
-		control.Of[control.Inbox](in).SharePermits(s.permits)
-	}
+	s.sharePool(cfg, maxConns)
 	s.addParts(cfg.Telemetry)
 	return s, nil
+}
+
+// sharePool gives the consumers their permits. It needs the Config without its defaults.
+func (s *Service) sharePool(cfg Config, maxConns int32) {
+	conns := control.HandlerConns(maxConns)
+	s.permits = semaphore.NewWeighted(int64(conns))
+	for i, in := range s.inboxes {
+		controls := control.Of[control.Inbox](in)
+		controls.SharePermits(s.permits)
+		if cfg.Consumers[i].Config.Workers > conns {
+			// The Workers of the other consumers may leave nothing. All then take turns.
+			controls.LimitTransactions(max(cfg.defaultWorkers(maxConns), conns/len(s.inboxes)))
+		}
+	}
 }
 
 // Inbox returns the inbox of a consumer, for a webhook handler or its Stats. Do not call

@@ -87,7 +87,7 @@ func (a *twoAccounts) run(ctx context.Context, backlog int, measure accountsMeas
 	provider.Handle(freeAccount, &a.free)
 	server := httptest.NewServer(provider)
 	defer server.Close()
-	in, err := db.accountsCaller(server.URL)
+	in, err := db.accountsCaller(server.URL, callerWorkers)
 	if err != nil {
 		return 0, err
 	}
@@ -111,14 +111,14 @@ func (a *twoAccounts) run(ctx context.Context, backlog int, measure accountsMeas
 }
 
 // accountsCaller returns a consumer that calls the provider at url, with a breaker for each account.
-func (db *database) accountsCaller(url string) (*inbox.Inbox, error) {
+func (db *database) accountsCaller(url string, workers int) (*inbox.Inbox, error) {
 	ledger, err := calls.New(db.pool, calls.Config{Schema: db.schema, Logger: silent()})
 	if err != nil {
 		return nil, err
 	}
 	transport := httpbreaker.New(httpbreaker.Config{Logger: silent(), Name: func(r *http.Request) string { return r.URL.Path }})
 	return inbox.New(db.pool, "bench", work, inbox.Config{
-		Schema: db.schema, Logger: silent(),
+		Schema: db.schema, Logger: silent(), Workers: workers,
 		Prepare: func(ctx context.Context, msg *handler.Message) error {
 			_, err := ledger.Do(ctx, msg, "invoice", postTo(transport, url+msg.Type), calls.Options{})
 			return err

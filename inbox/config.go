@@ -19,8 +19,11 @@ type Config struct {
 	// [schema.Default], "semel".
 	Schema string
 
-	// Workers is the number of handlers that run at once. The default and the maximum is the
+	// Workers is the number of messages that run at once, at most 10,000. It defaults to the
 	// pool's size minus 2, at least 1. That leaves connections for the engine's own writes.
+	//
+	// A prepare step holds no connection, so set more workers if it makes slow calls. Their handlers
+	// then take turns on those connections. That wait does not count towards HandlerTimeout.
 	//
 	// The command semel doctor recommends a larger pool when 1,000 messages wait for a consumer
 	// that is limited by a pool of fewer than 10 connections.
@@ -386,7 +389,8 @@ func (o Ordering) String() string {
 // message of other keys and breakers. These are the limits of a line:
 //
 //   - The first 255 bytes of the breaker's name identify it. They are stored, so they must hold no
-//     secret. Breakers with the same name delay each other, by up to an hour.
+//     secret. A second breaker of that name gets the line "name (2)", and the log warns.
+//     Beyond six, or after a restart, such breakers can delay each other by up to an hour.
 //   - Each message runs once to find its line, and again each hour. The view semel.stored shows
 //     that latest time as ready_at.
 //   - Its messages count towards [Config.MaxStored]. In a full inbox, deliveries wait in memory.
@@ -396,16 +400,14 @@ func (o Ordering) String() string {
 //     That applies without keys and without RateLimitMeansNotDone.
 //   - Each process has its own breakers. Until its breaker opens too, messages of the line can fail there.
 //     With [PerKey], a message that is stored for a retry loses its place, as always.
-//   - A process serves 10,000 lines at a time.
+//   - A process serves 10,000 lines at a time. It tests open breakers on at most half of its workers.
 //
 // A call that the provider has seen passes the line's backlog, because its idempotency key expires.
-// While [Config.WorkAhead] such calls are unfinished, the line begins no others. If they all keep
-// failing, it waits until one reaches its bound: 5 minutes of refusals, or a bound of package calls.
+// It also passes the other messages that wait for a worker, but leaves them every fourth start.
 type HeldPolicy int
 
 const (
-	// HeldAuto is [HeldInInbox], except for a source's keyed messages with [PerKey]. They wait in
-	// memory, and a warning says so. It is safe beside processes of schema 25 and older.
+	// HeldAuto is [HeldInInbox].
 	HeldAuto HeldPolicy = iota
 
 	// HeldInInbox lets all held messages wait in the inbox. With [PerKey], a process of schema 25

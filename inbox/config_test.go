@@ -138,7 +138,7 @@ func TestNew_ImpossibleValues(t *testing.T) {
 		{name: "NoConsumer", handler: nothing, want: "consumer name"},
 		{name: "BlankConsumer", consumer: " ", handler: nothing, want: "consumer name"},
 		{name: "NoHandler", consumer: "c", want: "handler is nil"},
-		{name: "TooManyWorkers", consumer: "c", handler: nothing, cfg: inbox.Config{Workers: 9}, want: "Workers is 9; the pool has 10 connections"},
+		{name: "TooManyWorkers", consumer: "c", handler: nothing, cfg: inbox.Config{Workers: 10_001}, want: "Workers is 10001; it must be at most 10000"},
 		{name: "NegativeWorkers", consumer: "c", handler: nothing, cfg: inbox.Config{Workers: -1}, want: "Workers is -1"},
 		{name: "NegativeTimeout", consumer: "c", handler: nothing, cfg: inbox.Config{HandlerTimeout: -time.Second}, want: "HandlerTimeout is -1s"},
 		{name: "TinyLockTimeout", consumer: "c", handler: nothing, cfg: inbox.Config{LockTimeout: 1}, want: "LockTimeout is 1ns"},

@@ -20,11 +20,13 @@ type controlled = control.Handle[control.Inbox]
 
 func (in *Inbox) newHandle() controlled {
 	return control.NewHandle(control.Inbox{
-		SharePermits: in.runner.SharePermits,
-		CheckSource:  in.checkSource,
-		Consume:      in.consumeOnly,
-		Flush:        in.flush,
-		EndDrain:     sync.OnceFunc(func() { close(in.drainEnded) }),
+		SharePermits:      in.runner.SharePermits,
+		LimitTransactions: in.limitTransactions,
+
+		CheckSource: in.checkSource,
+		Consume:     in.consumeOnly,
+		Flush:       in.flush,
+		EndDrain:    sync.OnceFunc(func() { close(in.drainEnded) }),
 
 		AskRetention:    in.retention.Ask,
 		NoteWebhook:     in.noteWebhook,
@@ -39,6 +41,13 @@ func (in *Inbox) newHandle() controlled {
 		ExpectDuplicates: in.shortcut.turnOn,
 		Shortcuts:        in.shortcut.taken.Load,
 	})
+}
+
+// limitTransactions is [control.Inbox.LimitTransactions]. The schedule holds back new messages,
+// and the permits those that return from a prepare step.
+func (in *Inbox) limitTransactions(n int) {
+	in.schedule.LimitBusy(n)
+	in.runner.LimitTransactions(n)
 }
 
 // consumeOnly is [control.Inbox.Consume].

@@ -132,7 +132,7 @@ func TestDependency_Drain(t *testing.T) {
 	b := setup(t)
 	p := inboxkit.NewProvider(breaker.Config{OpenFor: time.Hour})
 	p.GoesDown()
-	in := b.Inbox(t, p.Handle, inbox.Config{DrainTimeout: time.Hour})
+	in := b.Inbox(t, p.Handle, inbox.Config{Held: inbox.HeldInMemory, DrainTimeout: time.Hour})
 	src := newScripted()
 	r := start(t, in, src)
 	for i := range 20 {

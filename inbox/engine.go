@@ -61,7 +61,7 @@ func (r *run) enter(ctx context.Context, d *handler.Delivery, t *task) error {
 	t.run, t.owner = r, r
 	t.delivery, t.size = d, len(d.Message.Payload)
 	t.entry.Intake = r.intake
-	t.Context = r.handlers.of(t)
+	t.Context = t.asSender(r.handlers)
 	if t.Row != nil && !r.budget.fits(t.size) { // only the appended rows may be able to make room
 		r.in.schedule.Dispatch()
 	}
@@ -260,6 +260,7 @@ func (t *task) attempt(ctx context.Context) result.Result {
 	if err := t.leaveSharedSlot(ctx); err != nil {
 		return stopped(err)
 	}
+	t.sender.BeginAttempt()
 	return t.isolated(ctx, t.Plan.Work == result.Handle, func() result.Result {
 		var results [1]result.Result
 		t.in.runJobs(ctx, []*attempt.Job{&t.Job}, results[:])
@@ -299,7 +300,7 @@ func (t *task) decide(ctx context.Context, res result.Result) policy.Action {
 	t.endFirstPass(res.Err)
 	res = t.in.runner.Confirm(ctx, &t.Job, res)
 	res.Err = t.in.startup.Explain(res.Err)
-	s := t.situation(res)
+	s := t.situation(ctx, res)
 	for {
 		action, next := policy.Decide(t.history, res, s, &t.in.policy)
 		switch action.Kind {

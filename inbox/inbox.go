@@ -103,7 +103,6 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		consumer:   consumer,
 		cfg:        cfg,
 		schedule:   schedule.New(cfg.Workers),
-		lines:      lines.New(cfg.Workers, cfg.WorkAhead),
 		policy:     cfg.forPolicy(defaultAttempts),
 		journal:    journal.New(pool, cfg.Schema, dedup.ConsumerID(consumer), cfg.StatementTimeout),
 		store:      Store{t: newTables(cfg.Schema, cfg.StatementTimeout)},
@@ -111,11 +110,15 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		goroutines: newGoroutinePool(nil),
 		worker:     workerState{running: make(chan struct{}, 1), rowReady: make(chan struct{}, 1), terms: cfg.leaseTerms(defaultLease)},
 	}
+	in.lines = lines.New(cfg.Workers, cfg.WorkAhead, in.worker.rowReady)
 	in.batchSize.BatchSize = policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch}
 	in.schedule.SetGroupSize(cfg.MaxBatch)
 	in.rows = in.store.t.rows.Of(dedup.ConsumerID(consumer))
 	in.startup = in.newStartup()
 	in.runner = attempt.New(cfg.forAttempts(in.watched, consumer, h), in.rows)
+	if conns := control.HandlerConns(maxConns); cfg.Workers > conns {
+		in.limitTransactions(conns)
+	}
 	in.runner.SetBatchLockTimeout(in.batchSize.LockTimeout())
 	database := &availability.Database{Pool: in.watched, Timeout: cfg.StatementTimeout, Commit: in.runner.Probe, Reached: in.journal.CatchUp}
 	in.activity = in.newRecorder(database)

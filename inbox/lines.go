@@ -2,6 +2,7 @@ package inbox
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -22,44 +23,43 @@ import (
 //
 // The order of a key depends on none of this. Each claim looks for an earlier message of its key in a line.
 
-func lineOf(b ratelimit.Breaker) string { return result.Printable(b.Name()) }
+// lineOf returns the line in which the message would wait for b.
+func (t *task) lineOf(ctx context.Context, b *breaker.Breaker) string {
+	var current string
+	if t.Row != nil {
+		current = t.Row.Line.String
+	}
+	line, clashes := t.in.lines.Name(b, current)
+	if clashes && t.in.logged.sameName.Due() {
+		t.log().WarnContext(ctx, "two breakers have the same name, and share their metrics: add the host to the name",
+			slog.String("dependency", result.Printable(b.Name())), slog.String("line", line))
+	}
+	return line
+}
 
 // hasLine reports whether b is no gate. Behind a gate all messages wait, so a line would help none.
 func (in *Inbox) hasLine(b ratelimit.Breaker) bool {
 	return !slices.ContainsFunc(in.cfg.Gates, func(gate *breaker.Breaker) bool { return gate == b })
 }
 
-// lineAccess returns whether the message may wait in a line.
-func (t *task) lineAccess() policy.LineAccess {
-	switch held := t.in.cfg.Held; {
-	case t.caller != policy.Source, held == HeldInMemory:
-		return policy.NoLines
-	case held == HeldAuto && t.FollowsLine && t.Row == nil:
-		return policy.NeedsSetting
+func (t *task) mayJoinLine() bool { return t.caller == policy.Source && t.in.cfg.Held != HeldInMemory }
+
+// withLines tells package httpbreaker that the messages of a run need not wait in their workers.
+func (in *Inbox) withLines(ctx context.Context) context.Context {
+	if in.cfg.Held == HeldInMemory {
+		return ctx
 	}
-	return policy.MayJoin
+	return ratelimit.WithLines(ctx, in.hasLine)
 }
 
-// handlerContexts holds the contexts of a run's messages, which outlive the call of Deliver.
-// They tell package httpbreaker how a message waits.
-type handlerContexts struct {
-	plain, mayJoin, inTurn context.Context //nolint:containedctx // Deliver's context ends too early
-}
-
-func (in *Inbox) newHandlerContexts(plain context.Context) handlerContexts {
-	inTurn := ratelimit.WithLines(plain, in.hasLine)
-	mayJoin := ratelimit.WithCrowds(inTurn, func(b ratelimit.Breaker) bool { return in.hasLine(b) && in.lines.IsCrowded(lineOf(b)) })
-	return handlerContexts{plain: plain, mayJoin: mayJoin, inTurn: inTurn}
-}
-
-func (c *handlerContexts) of(t *task) context.Context {
-	switch {
-	case t.lineAccess() != policy.MayJoin:
-		return c.plain
-	case t.Row != nil && t.Row.InTurn:
-		return c.inTurn
+// asSender returns the context of a message that has entered a run.
+func (t *task) asSender(run context.Context) context.Context {
+	s := &t.sender
+	s.Context, s.WasRefused = run, t.Row != nil && t.Row.RefusedFor > 0
+	if isInTurn := t.Row != nil && t.Row.InTurn; t.mayJoinLine() && !isInTurn {
+		s.Lines = t.in.lines
 	}
-	return c.mayJoin
+	return s
 }
 
 // noteJoin tells the lines if the message has joined one.
@@ -71,7 +71,7 @@ func (t *task) noteJoin(outcome handler.Outcome) {
 	case place.Breaker == nil: // its predecessor may have left before it could see this row
 		in.lines.NoteKey(stored.KeyHash(t.Message.Key).Int64)
 	default:
-		in.lines.Join(place.Line, place.Breaker, place.Hold)
+		in.lines.Join(place)
 		in.intake.monitor.Notice(place.Breaker)
 	}
 	signal(in.worker.rowReady)

@@ -59,6 +59,6 @@ func (r *run) startLoops(ctx context.Context, draining ObserverFunc, cancelHandl
 			r.beginDrain(ctx, draining)
 		case <-r.drain.begun:
 		}
-		r.limitDrain(r.handlers.plain, cancelHandlers)
+		r.limitDrain(r.handlers, cancelHandlers)
 	})
 }

@@ -77,7 +77,7 @@ func (in *Inbox) newIntake(database *availability.Database) *intake {
 		Schedule:     in.schedule,
 		Gates:        in.cfg.Gates,
 		Probe:        database.Check,
-		HasLine:      func(b *breaker.Breaker) bool { return in.lines.Has(lineOf(b)) },
+		HasLine:      func(b *breaker.Breaker) bool { return in.lines.Has(b) },
 		Report:       i.reportOutage,
 		ReportPause:  i.reportPause,
 		Delay:        in.cfg.QuickDelay,

@@ -38,7 +38,7 @@ func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 		t.reportStall(ctx, res, a)
 	}
 	if a.Note != 0 {
-		t.reportNote(ctx, res, a)
+		t.reportNote(ctx, a)
 	}
 	if a.Letter != nil {
 		t.announce(context.WithoutCancel(ctx), a.Letter)
@@ -62,7 +62,7 @@ func (t *task) reportStall(ctx context.Context, res result.Result, a policy.Acti
 	}
 }
 
-func (t *task) reportNote(ctx context.Context, res result.Result, a policy.Action) {
+func (t *task) reportNote(ctx context.Context, a policy.Action) {
 	cause := slog.Any("error", a.Err)
 	switch a.Note {
 	case policy.AttemptFailed:
@@ -80,8 +80,6 @@ func (t *task) reportNote(ctx context.Context, res result.Result, a policy.Actio
 		t.in.counters.tooOld.Add(1)
 	case policy.LeftToOthers:
 		t.log().WarnContext(ctx, "no handler here for this message of the inbox: left to other processes", cause)
-	case policy.HeldInMemory:
-		t.reportHeldInMemory(ctx, res, a)
 	case policy.InboxFull:
 		t.log().ErrorContext(ctx, "inbox is full: the message waits, and its source with it", cause)
 	case policy.HandlerCommitted: // the only trace, if the dead letter is never written
@@ -97,28 +95,10 @@ func (t *task) reportNote(ctx context.Context, res result.Result, a policy.Actio
 	}
 }
 
-// reportHeldInMemory names the setting that would let the message wait in a line.
-func (t *task) reportHeldInMemory(ctx context.Context, res result.Result, a policy.Action) {
-	line := res.Line
-	if a.Breaker != nil {
-		line = lineOf(a.Breaker)
-	}
-	if t.in.logged.heldInMemory.Due() {
-		t.log().WarnContext(ctx, "held messages wait in memory and can stall their source: set Config.Held to HeldInInbox", slog.String("dependency", line))
-	}
-}
-
 // reportWait tells operators about a wait in memory that a setting would prevent, until the caller calls end.
 func (t *task) reportWait(a policy.Action) (end func()) {
-	var name string
-	if a.Breaker != nil {
-		name = a.Breaker.Name()
-	}
-	switch {
-	case name == ratelimit.SharedName:
-		return t.in.activity.Wait(activity.SharedBreaker, name)
-	case a.Note == policy.HeldInMemory:
-		return t.in.activity.Wait(activity.HeldInMemory, name)
+	if a.Breaker != nil && a.Breaker.Name() == ratelimit.SharedName {
+		return t.in.activity.Wait(activity.SharedBreaker, ratelimit.SharedName)
 	}
 	return func() {}
 }
@@ -188,8 +168,8 @@ func (in *Inbox) log() *slog.Logger { return in.cfg.Logger.With(slog.String("con
 
 // logLimits limits the log lines that every message could cause.
 type logLimits struct {
-	fullDisk, untyped, heldInMemory pace.Throttle
-	missingID, groupAsEntity        sync.Once
+	fullDisk, untyped, sameName pace.Throttle
+	missingID, groupAsEntity    sync.Once
 }
 
 // FlushActivity writes the recorded activity without waiting for the next periodic write.

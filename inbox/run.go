@@ -17,7 +17,7 @@ import (
 type run struct {
 	in *Inbox
 
-	handlers      handlerContexts
+	handlers      context.Context //nolint:containedctx // the messages outlive the context of Deliver
 	intake        *schedule.Intake
 	source        availability.Source
 	goroutines    *goroutinePool
@@ -121,7 +121,7 @@ func (in *Inbox) serve(ctx context.Context, pauser handler.Pauser, draining Obse
 	defer cancelHandlers(nil)
 	r := &run{
 		in:       in,
-		handlers: in.newHandlerContexts(handlers),
+		handlers: in.withLines(handlers),
 		intake:   schedule.NewIntake(start),
 		budget:   newBudget(in.cfg.MaxInFlight, in.cfg.MaxInFlightBytes),
 		drain:    newDrain(),

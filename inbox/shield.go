@@ -45,6 +45,10 @@ func (t *task) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler
 		if tx == nil { // the extension would wait for a transaction's lock on the row
 			timed = t.withShortLease(timed)
 		}
+		if tx == nil && t.admitted { // a prepare step
+			t.in.schedule.StepAway()
+			defer t.in.schedule.StepBack()
+		}
 		c := t.newCall(timed)
 		c.f, c.tx, c.msg = f, tx, msg
 		return c.guard()

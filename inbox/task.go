@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/schedule"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
 // unpurgedAge is the age below which no purge can have deleted a message's record. It
@@ -37,6 +38,9 @@ type task struct {
 	// run and delivery are set if the message came from a source or from the worker.
 	run      *run
 	delivery *handler.Delivery
+
+	// sender is the context of such a message. It is a field, so that it needs no allocation.
+	sender ratelimit.Sender
 
 	// size is the payload's share of the run's budget. A handler may change the payload later.
 	size int
@@ -139,7 +143,9 @@ func (in *Inbox) storedTask(row *stored.Row, msg *handler.Message, letter *dlq.L
 	t.Row, t.Replay = row, letter
 	t.SentAt = time.Time{} // a message in the inbox is not checked against the last purge
 	t.entry.Passes = true  // it may pass a delivery that waits for room in the inbox
-	if row.InTurn {        // it has waited already, and its provider's limit must not go unused
+	// In its turn the message has waited already, and its provider's limit must not go unused.
+	// But a trial will probably fail, and may hang.
+	if row.InTurn && !row.IsTrial {
 		in.schedule.Prefer(&t.entry)
 	}
 	t.history = policy.History{}
@@ -193,7 +199,7 @@ func (t *task) finish(ctx context.Context, outcome handler.Outcome, err error) {
 }
 
 // situation collects the facts that the policy needs about a result.
-func (t *task) situation(res result.Result) policy.Situation {
+func (t *task) situation(ctx context.Context, res result.Result) policy.Situation {
 	s := policy.Situation{
 		Now:          time.Now(),
 		Random:       rand.Float64(),
@@ -202,7 +208,7 @@ func (t *task) situation(res result.Result) policy.Situation {
 		Surrogate:    t.Surrogate,
 		HasPosition:  t.Message.Origin.Position != "",
 		Replay:       t.Replay != nil,
-		Lines:        t.lineAccess(),
+		MayJoinLine:  t.mayJoinLine(),
 		Suspect:      t.suspect != nil,
 		InCallersTx:  t.CallersTx != nil,
 	}
@@ -222,22 +228,22 @@ func (t *task) situation(res result.Result) policy.Situation {
 	s.Handled = t.in.counters.handled()
 	s.StalledInARow = t.in.intake.stalled.count(s.Handled)
 	for _, call := range t.history.FailedCalls {
-		t.in.addBreaker(&s, call.Breaker)
+		t.addBreaker(ctx, &s, call.Breaker)
 	}
 	if res.Err != nil {
-		t.in.addBreaker(&s, breaker.Of(res.Err))
+		t.addBreaker(ctx, &s, breaker.Of(res.Err))
 	}
 	return s
 }
 
-func (in *Inbox) addBreaker(s *policy.Situation, b *breaker.Breaker) {
+func (t *task) addBreaker(ctx context.Context, s *policy.Situation, b *breaker.Breaker) {
 	if b == nil {
 		return
 	}
 	if s.Breakers == nil {
 		s.Breakers = make(map[*breaker.Breaker]policy.Breaker)
 	}
-	s.Breakers[b] = policy.Breaker{Open: b.State() != breaker.Closed, ClosedAt: b.ClosedAt(), RetryIn: b.RetryIn(), HasLine: in.hasLine(b), Line: lineOf(b)}
+	s.Breakers[b] = policy.Breaker{Open: b.State() != breaker.Closed, ClosedAt: b.ClosedAt(), RetryIn: b.RetryIn(), HasLine: t.in.hasLine(b), Line: t.lineOf(ctx, b)}
 }
 
 // tooOld returns the counter of expired messages in a row. Each run has its own, and all

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/internal/route"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -21,7 +22,7 @@ import (
 
 func (c Config) withDefaults(maxConns int32) Config {
 	c.Schema = cmp.Or(c.Schema, schema.Default)
-	c.Workers = cmp.Or(c.Workers, maxWorkers(maxConns))
+	c.Workers = cmp.Or(c.Workers, control.HandlerConns(maxConns))
 	c.MaxBatch = cmp.Or(c.MaxBatch, 1)
 	c.HandlerTimeout = cmp.Or(c.HandlerTimeout, 30*time.Second)
 	c.WatchdogGrace = cmp.Or(c.WatchdogGrace, 5*time.Second)
@@ -88,8 +89,8 @@ func (c Config) validate(maxConns int32) error {
 			refuse("%s is %s; it must be between 1ms and 24h", f.name, f.value)
 		}
 	}
-	if limit := maxWorkers(maxConns); c.Workers > limit {
-		refuse("Workers is %d; the pool has %d connections, and 2 must stay free for the engine's own writes: at most %d (raise pool_max_conns)", c.Workers, maxConns, limit)
+	if limit := max(maxWorkers, int(maxConns)); c.Workers > limit {
+		refuse("Workers is %d; it must be at most %d", c.Workers, limit)
 	}
 	if c.Shadow && c.Prepare != nil {
 		refuse("Shadow and Prepare are both set; each duplicate would repeat its calls under a new idempotency key")
@@ -165,10 +166,8 @@ func (c Config) validate(maxConns int32) error {
 	return errors.Join(errs...)
 }
 
-// maxWorkers leaves two connections for dead letters, probes and checks.
-func maxWorkers(maxConns int32) int {
-	return max(int(maxConns)-2, 1)
-}
+// maxWorkers is the default of MaxInFlight, so more workers would get no messages.
+const maxWorkers = 10_000
 
 // With these values the delays of a message add up to more than an hour.
 const (

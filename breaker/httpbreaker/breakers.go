@@ -13,11 +13,12 @@ import (
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
-// dependency holds the breaker, the retry budget and the rate limit of one name.
+// dependency holds the breaker, the retry budget, the rate limit and the slots of one name.
 type dependency struct {
 	breaker *breaker.Breaker
 	budget  *breaker.Budget
 	limit   *rateLimit
+	slots   *slots
 
 	// pinned is set if a caller holds the breaker, which must then not be evicted.
 	pinned bool
@@ -67,16 +68,20 @@ func (bs *breakers) of(name string, pin bool) *dependency {
 	return d
 }
 
-// evictOne removes a closed, unpinned breaker without a rate limit, which is cheap to
-// recreate. It is called with mu held.
+// evictOne removes an unpinned breaker that is at rest. It is called with mu held.
 func (bs *breakers) evictOne() bool {
 	for name, d := range bs.byName {
-		if !d.pinned && d.breaker.State() == breaker.Closed && !d.limit.isActive() {
+		if !d.pinned && d.isAtRest() {
 			delete(bs.byName, name)
 			return true
 		}
 	}
 	return false
+}
+
+// isAtRest reports whether a new dependency would admit the same requests.
+func (d *dependency) isAtRest() bool {
+	return d.breaker.State() == breaker.Closed && !d.limit.isActive() && !d.slots.isInUse()
 }
 
 func (bs *breakers) newDependency(name string) *dependency {
@@ -96,6 +101,7 @@ func (bs *breakers) newDependency(name string) *dependency {
 		}
 	}
 	d.breaker = breaker.New(name, cfg)
+	d.slots = &slots{size: bs.cfg.MaxConcurrent, breaker: d.breaker}
 	return d
 }
 

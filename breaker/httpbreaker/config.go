@@ -42,10 +42,17 @@ type Config struct {
 	// Name selects the breaker of a request. Defaults to the lower-case host of
 	// its URL, with the port unless that is the scheme's default. The inbox stores
 	// the name with each message that waits for it, so it must hold no secret.
+	// Include the host, because the metrics join all breakers of one name.
 	Name func(req *http.Request) string
 
+	// MaxConcurrent limits the requests in progress for each breaker, in this process. It keeps an
+	// account that does not answer from occupying all workers. A request counts until its response body
+	// ends, at most for RequestTimeout. The package documentation says how further requests wait.
+	// Defaults to no limit, as does a negative value.
+	MaxConcurrent int
+
 	// MaxBreakers limits the number of breakers. At the limit, a closed breaker is evicted,
-	// unless it has a rate limit, or [Transport.BreakerFor] or [Transport.Breaker] has returned it.
+	// unless it has a rate limit or uses MaxConcurrent now, or [Transport.BreakerFor] or [Transport.Breaker] has returned it.
 	// If there is none, new names share the breaker "(others)", and the log warns once a minute.
 	// The outage or limit of one such name then delays them all. Defaults to 1000.
 	MaxBreakers int

@@ -75,6 +75,28 @@
 // The log warns once a minute, and the metric semel_breaker_rate_limited_calls_total counts the
 // refusals. More workers do not help against a rate limit.
 //
+// # Concurrent requests
+//
+// With [Config.MaxConcurrent], each request needs one of its breaker's slots. If none is free:
+//
+//   - The first request of an attempt fails at once with a [breaker.OpenError], if its message can
+//     wait in a line. So does the first request of a ledger's call that a 429 would repeat,
+//     unless the attempt has made a request outside the ledger.
+//   - Any other first request of a call, or of a source's message, waits for a quarter of the time until its deadline.
+//     Then it fails in the same way. With less time it could time out, and its outcome would be unknown.
+//   - A later request of a ledger's call gets the next free slot. After half of its time it exceeds
+//     the cap, because a failure would leave the call unknown.
+//   - All other requests wait until their context ends.
+//
+// A waiting request occupies its worker, and goes before the line. So the cap isolates an account
+// only if that account gets the attempt's first request. Cache your tokens.
+//
+// A request without a slot is not sent. It counts against neither the breaker nor the retry budget.
+// It uses no attempt, unless it has waited for the whole HandlerTimeout.
+//
+// A call of the ledger keeps its slot from one request to the next. An attempt can reuse the slot of
+// a response that it has not closed yet. Outside an inbox, close each response before the next request.
+//
 // # Resending and redirects
 //
 // The transport does not resend requests. After a reused connection fails,

@@ -25,6 +25,7 @@ type exchange struct {
 
 	breaker *breaker.Breaker
 	call    *breaker.Call
+	slot    *ticket
 
 	// upload is nil if reading the request's body cannot fail.
 	upload *upload
@@ -61,6 +62,9 @@ type exchange struct {
 // begin returns the request to send.
 func (x *exchange) begin(timeout time.Duration) *http.Request {
 	x.ctx, x.cancel = context.WithCancelCause(x.caller.Context())
+	if x.slot != nil { // the caller may never close the body
+		context.AfterFunc(x.ctx, x.slot.release)
+	}
 	if timeout > 0 {
 		x.timer = time.AfterFunc(timeout, x.expire)
 	}
@@ -87,12 +91,13 @@ func (x *exchange) expire() {
 	x.cancel(errTimeout)
 }
 
-// stop releases the timer and the context.
+// stop releases the timer, the context and the slot.
 func (x *exchange) stop() {
 	if x.timer != nil {
 		x.timer.Stop()
 	}
 	x.cancel(nil)
+	x.slot.release()
 }
 
 // unlessReturned aborts the call if the base transport panicked or called
@@ -152,6 +157,7 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 		if x.timer != nil {
 			x.timer.Stop() // an upgraded connection has no timeout
 		}
+		x.slot.release()
 		if conn, ok := resp.Body.(io.ReadWriteCloser); ok {
 			resp.Body = &upgraded{ReadWriteCloser: conn, x: x}
 			return

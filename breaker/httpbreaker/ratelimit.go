@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
 const (
@@ -22,7 +23,8 @@ const (
 	// logEvery is the time between two warnings with one cause.
 	logEvery = time.Minute
 
-	// maxRefused bounds the memory of refused messages. A forgotten message can cause one more hold.
+	// maxRefused bounds the memory of refused messages. A forgotten message can cause one more hold,
+	// unless its row in a line remembers the refusal.
 	maxRefused = 1000
 )
 
@@ -75,7 +77,8 @@ func (l *rateLimit) note(ctx context.Context, s signal) (wait time.Duration, lim
 	if cause := handler.CauseFrom(ctx); cause != nil {
 		message = cause.MessageID
 	}
-	wait, limited = l.refuse(message, s)
+	sender := ratelimit.SenderOf(ctx)
+	wait, limited = l.refuse(message, sender != nil && sender.WasRefused, s)
 	if limited && l.warning.isDue() {
 		l.logger.WarnContext(ctx, "host limits the rate: requests wait", slog.Duration("retry_after", wait))
 	}
@@ -83,7 +86,7 @@ func (l *rateLimit) note(ctx context.Context, s signal) (wait time.Duration, lim
 }
 
 // refuse adds a refusal to the streak. It reports false if the streak is too long.
-func (l *rateLimit) refuse(message [16]byte, s signal) (time.Duration, bool) {
+func (l *rateLimit) refuse(message [16]byte, wasRefused bool, s signal) (time.Duration, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
@@ -98,7 +101,7 @@ func (l *rateLimit) refuse(message [16]byte, s signal) (time.Duration, bool) {
 	l.refusals.due = now.Add(delay)
 	// A limit may concern only a few messages, for example those of one account. The inbox makes them
 	// wait, so neither a single refusal nor their retries begin a hold. Other callers have no such wait.
-	isNew := l.remember(message)
+	isNew := !wasRefused && l.remember(message)
 	concernsHost := isNew && !beginsStreak || message == [16]byte{}
 	if now.Sub(l.refusals.since) > l.longest {
 		return 0, false

@@ -308,3 +308,17 @@ func TestRateLimit_BeyondMaxBreakers(t *testing.T) {
 		require.Equal(t, "second", breaker.Of(post("second")).Name())
 	})
 }
+
+// More recipients are limited than the transport remembers. Their retries must not hold back the whole host.
+func TestRateLimit_RowRemembersTheRefusal(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		h := newLimitedHost("60", httpbreaker.Config{})
+		for message := range byte(5) {
+			require.Error(t, h.post(&ratelimit.Sender{Context: t.Context(), WasRefused: true}, message+1))
+		}
+
+		require.Equal(t, 5, h.requests)
+	})
+}

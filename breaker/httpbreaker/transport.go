@@ -16,8 +16,8 @@ import (
 // RoundTrip returns responses of every status; [Check] converts unsuccessful
 // ones to errors. The errors of RoundTrip, and of reading the body, are
 //
-//   - a [breaker.OpenError] if the breaker rejected the request, or a rate limit held
-//     it back for too long;
+//   - a [breaker.OpenError] if the breaker rejected the request, or a rate limit or
+//     [Config.MaxConcurrent] held it back;
 //   - a [RequestError] in a [breaker.FailureError], marked by
 //     [handler.Unavailable], if the response is missing or incomplete;
 //   - a [RequestError] alone if the request is invalid or the caller cancelled
@@ -88,14 +88,16 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	noteRedirect(req)
 	name := t.cfg.Name(req)
 	d := t.breakers.forRequest(req.Context(), name)
-	call, err := d.admit(req.Context())
+	slot := d.slots.newTicket(req.Context())
+	call, err := d.admit(req.Context(), slot)
 	if err != nil {
+		slot.release()
 		if req.Body != nil {
 			_ = req.Body.Close() // required of a RoundTripper
 		}
 		return nil, err
 	}
-	x := &exchange{caller: req, breaker: d.breaker, call: call}
+	x := &exchange{caller: req, breaker: d.breaker, call: call, slot: slot}
 	defer x.unlessReturned()
 	resp, err := t.cfg.Base.RoundTrip(x.begin(t.cfg.RequestTimeout))
 	if err == nil && resp == nil {
@@ -114,16 +116,20 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		d = t.breakers.forRequest(req.Context(), name) // it may have been evicted during the request
 	}
 	x.answer(resp, s, d.limit)
+	slot.noteAnswer()
 	if c := ratelimit.CallOf(req.Context()); c != nil && x.limited {
 		c.Refused(d)
 	}
 	return resp, nil
 }
 
-// admit waits for the rate limit. Then it checks the breaker and, for a retry, the budget.
+// admit waits for a slot and the rate limit. Then it checks the breaker and, for a retry, the budget.
 // A trial needs no token, because only one runs at a time.
-func (d *dependency) admit(ctx context.Context) (*breaker.Call, error) {
-	if err := d.awaitLimit(ctx); err != nil {
+func (d *dependency) admit(ctx context.Context, slot *ticket) (*breaker.Call, error) {
+	if d.breaker.State() != breaker.Closed && d.breaker.RetryIn() == 0 && ratelimit.LeavesTrialsToLine(ctx, d.breaker) {
+		return nil, &breaker.OpenError{Breaker: d.breaker}
+	}
+	if err := d.await(ctx, slot); err != nil {
 		return nil, err
 	}
 	cause := handler.CauseFrom(ctx)
@@ -138,12 +144,27 @@ func (d *dependency) admit(ctx context.Context) (*breaker.Call, error) {
 	return call, err
 }
 
-// awaitLimit leaves the wait to the ledger, if the request belongs to one of its calls.
-func (d *dependency) awaitLimit(ctx context.Context) error {
+// await leaves the waits to the ledger, if the request belongs to one of its calls.
+func (d *dependency) await(ctx context.Context, slot *ticket) error {
 	if c := ratelimit.CallOf(ctx); c != nil {
-		return c.Admit(ctx, d)
+		return c.Admit(ctx, slot, d)
 	}
-	return d.Wait(ctx)
+	sender := ratelimit.SenderOf(ctx)
+	if sender == nil {
+		return ratelimit.Await(ctx, slot, ratelimit.FullWait, d)
+	}
+	patience := ratelimit.ShortWait
+	switch {
+	case !sender.NoteRequest():
+		patience = ratelimit.FullWait
+	case d.waitsElsewhere(ctx):
+		patience = ratelimit.NoWait
+	}
+	err := ratelimit.Await(ctx, slot, patience, d)
+	if err != nil {
+		sender.NoteUnsent()
+	}
+	return err
 }
 
 // Lasts implements [ratelimit.Hold].
@@ -159,11 +180,7 @@ func (d *dependency) Wait(ctx context.Context) error {
 		left = d.limit.wait(ctx)
 	}
 	if left <= 0 {
-		awaitsTurn := ratelimit.IsCrowded(ctx, d.breaker) && d.waitsElsewhere(ctx)
-		if !awaitsTurn {
-			return nil
-		}
-		left = 0
+		return nil
 	}
 	return handler.RetryAfter(left, &breaker.OpenError{Breaker: d.breaker, RetryIn: left, Err: ratelimit.ErrHeld})
 }

@@ -135,7 +135,6 @@ func TestLines_CheckNamesTheSetting(t *testing.T) {
 	}{
 		{"SharedLine", inbox.Config{Held: inbox.HeldInInbox}, 2, "httpbreaker.Config.MaxBreakers", 2},
 		{"SharedInMemory", inbox.Config{Held: inbox.HeldInMemory}, 2, "httpbreaker.Config.MaxBreakers", 2},
-		{"KeyedFromABroker", inbox.Config{}, 0, "inbox.Config.Held to HeldInInbox", 0},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

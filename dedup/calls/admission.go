@@ -8,7 +8,7 @@ import (
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
-// admission decides how the requests of one run of a user's function wait for a rate limit.
+// admission decides how the requests of one run of a user's function wait for a slot or a rate limit.
 // It implements [ratelimit.Call].
 type admission struct {
 	// repeatable allows stopping the function at its first request, so that its message can join a line.
@@ -30,6 +30,11 @@ type admission struct {
 	// stopped is the reason why the function's context was cancelled at its first request.
 	stopped error
 	hold    ratelimit.Hold
+
+	// release, if set, frees the slot of the latest request. The call keeps that slot for its next
+	// request, whose wait could otherwise use up the call's time after an effect.
+	release func()
+	ended   bool
 }
 
 // run calls f, and returns the last limit that it met. An error means that f was stopped and has sent nothing.
@@ -54,6 +59,8 @@ func (a *admission) begin() {
 func (a *admission) end() (ratelimit.Hold, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.ended = true
+	a.keep(nil)
 	if a.begun {
 		return a.hold, nil
 	}
@@ -62,31 +69,63 @@ func (a *admission) end() (ratelimit.Hold, error) {
 }
 
 // Admit implements [ratelimit.Call]. A later request always sleeps, because its error would leave the outcome unknown.
-func (a *admission) Admit(ctx context.Context, h ratelimit.Hold) error {
+func (a *admission) Admit(ctx context.Context, s ratelimit.Slot, h ratelimit.Hold) error {
 	a.mu.Lock()
 	if a.begun && a.stopped == nil {
 		a.mu.Unlock()
-		return h.Wait(ratelimit.WithoutLines(ctx))
+		return a.admitLater(ctx, s, h)
 	}
 	defer a.mu.Unlock()
 	if a.stopped != nil {
 		return a.stopped
 	}
-	return a.admitFirst(ctx, h)
+	return a.admitFirst(ctx, s, h)
+}
+
+func (a *admission) admitLater(ctx context.Context, s ratelimit.Slot, h ratelimit.Hold) error {
+	keep := func(s ratelimit.Slot) {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.keep(s)
+	}
+	if s.Take(ctx, ratelimit.NoWait) != nil {
+		keep(nil) // two calls could otherwise wait for each other's breaker
+	}
+	err := ratelimit.Await(ratelimit.WithoutLines(ctx), s, ratelimit.MustSend, h)
+	if err == nil {
+		keep(s)
+	}
+	return err
+}
+
+// keep replaces the call's slot by s, which may be nil. It is called with mu held.
+func (a *admission) keep(s ratelimit.Slot) {
+	if a.release != nil {
+		a.release()
+		a.release = nil
+	}
+	if s != nil && !a.ended {
+		a.release = s.Keep()
+	}
 }
 
 // admitFirst is called with mu held.
-func (a *admission) admitFirst(ctx context.Context, h ratelimit.Hold) error {
+func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, h ratelimit.Hold) error {
 	var held error
-	sleep := func() { held = h.Wait(ratelimit.WithoutLines(ctx)) }
+	sleep := func() { held = ratelimit.Await(ratelimit.WithoutLines(ctx), s, ratelimit.ShortWait, h) }
+	isFull := s.Take(ctx, ratelimit.NoWait) != nil
+	awaitsSlot := isFull && ratelimit.HasSent(ctx) // after a line, that earlier request would be repeated
 	switch {
-	case a.repeatable && ratelimit.HasLine(ctx, h.Breaker()):
-		held = h.Wait(ctx)
+	case a.repeatable && ratelimit.HasLine(ctx, h.Breaker()) && !awaitsSlot:
+		held = ratelimit.Await(ctx, s, ratelimit.NoWait, h)
 		a.stopped = held
 	case a.suspend == nil:
 		sleep()
-	case h.Lasts():
+	case isFull, h.Lasts():
 		a.stopped = a.suspend(sleep)
+	}
+	if a.stopped == nil && ratelimit.CapOf(held) != nil { // an SDK may hide this error, or retry at once
+		a.stopped = held
 	}
 	if held != nil {
 		a.hold = h
@@ -96,6 +135,9 @@ func (a *admission) admitFirst(ctx context.Context, h ratelimit.Hold) error {
 		return a.stopped
 	}
 	a.begun = true
+	if held == nil {
+		a.keep(s)
+	}
 	return held
 }
 

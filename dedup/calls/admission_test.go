@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/ratelimit"
@@ -103,6 +104,12 @@ func TestRateLimit_FunctionRunsOnce(t *testing.T) {
 	}
 }
 
+// noCap is the slot of a breaker without MaxConcurrent.
+type noCap struct{}
+
+func (noCap) Take(context.Context, ratelimit.Patience) error { return nil }
+func (noCap) Keep() (release func())                         { return func() {} }
+
 // sleepingHold is a hold that ends when its function returns.
 type sleepingHold func()
 
@@ -123,7 +130,7 @@ func TestRateLimit_TakenOverDuringSleep(t *testing.T) {
 	})
 
 	_, err := b.doWith(t, func(ctx context.Context, key string) ([]byte, error) {
-		if err := ratelimit.CallOf(ctx).Admit(ctx, takeOver); err != nil {
+		if err := ratelimit.CallOf(ctx).Admit(ctx, noCap{}, takeOver); err != nil {
 			return nil, errReset
 		}
 		return b.provider.call(ctx, key)
@@ -157,6 +164,42 @@ func TestRateLimit_CostlyRefusalsOpenTheBreaker(t *testing.T) {
 			}
 
 			require.NotEqual(t, breaker.Closed, breaker.Of(err).State())
+		})
+	}
+}
+
+// A provider has no keys, and the account's only slot is taken. A call that has sent nothing stays ready, although
+// its SDK hides the error. One that has sent a request elsewhere exceeds the cap, because it would become unknown.
+func TestMaxConcurrent_LeavesNoCallUnknown(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	for want, paths := range map[string][]string{"ready": {"/account"}, "done": {"/token", "/account"}} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+
+			b, server := setup(t), httptest.NewServer(http.NotFoundHandler())
+			defer server.Close()
+			client := httpbreaker.New(httpbreaker.Config{
+				MaxConcurrent: 1, RequestTimeout: -1, Base: server.Client().Transport, Name: func(r *http.Request) string { return r.URL.Path },
+			}).Client()
+			taken, err := client.Get(server.URL + "/account")
+			require.NoError(t, err)
+			defer func() { _ = taken.Body.Close() }()
+
+			_, _ = b.doWith(t, func(ctx context.Context, _ string) ([]byte, error) {
+				for _, path := range paths {
+					req, _ := http.NewRequestWithContext(ctx, http.MethodPost, server.URL+path, http.NoBody)
+					resp, err := client.Do(req)
+					if err != nil {
+						return nil, errReset
+					}
+					_ = resp.Body.Close()
+				}
+				return nil, nil
+			}, calls.Options{KeyTTL: -1})
+
+			require.Equal(t, want, b.row(t).State)
 		})
 	}
 }

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
@@ -97,6 +99,10 @@ type Ledger struct {
 	warned sync.Map
 
 	holds holds
+
+	// starts limits the calls that record their intent at once. Hundreds of workers would otherwise
+	// fill the pool's queue, ahead of probes, renewals and the results of calls.
+	starts *semaphore.Weighted
 }
 
 // New returns a ledger that uses pool, or an error if pool is nil or cfg is
@@ -113,6 +119,7 @@ func New(pool *pgxpool.Pool, cfg Config) (*Ledger, error) {
 	return &Ledger{
 		pool:    primary.Watch(pool),
 		barrier: durable.NewBarrier(pool, cfg.StatementTimeout),
+		starts:  semaphore.NewWeighted(int64(control.HandlerConns(pool.Config().MaxConns))),
 		cfg:     cfg,
 		sql:     sqlfiles.Load(queryFiles, cfg.Schema),
 	}, nil

@@ -30,8 +30,6 @@ func newOwner() (pgtype.UUID, error) {
 // The row is durable before the try acts on it, whichever process wrote it.
 func (l *Ledger) take(ctx context.Context, t *try) error {
 	l.trace(ctx, BeforeIntent, t.call)
-	bounded, cancel := l.bounded(ctx)
-	defer cancel()
 	var ends pgtype.Interval // NULL: nothing is sent before the provider was asked
 	if !t.opts.AskFirst {
 		ends = interval(t.opts.Timeout + l.cfg.Grace)
@@ -46,7 +44,7 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 		sentFirst, deadline  pgtype.Timestamptz
 	)
 	args := []any{t.consumerID, t.call.MessageID, t.call.Step, t.text, t.owner, interval(t.lease), ends, t.call.Key, t.keyHash}
-	err := l.begin(bounded, t, l.sql("take"), args,
+	err := l.start(ctx, t, l.sql("take"), args,
 		&msgOutcome, pgscan.Time(&now), &taken, &state, &generation, &epoch, &attempts, &key, pgscan.Time(&sentFirst), pgscan.Time(&deadline),
 		pgscan.Bytes(&t.stored.result), &t.stored.codec, &t.stored.lost)
 	if err != nil {
@@ -120,6 +118,19 @@ func (l *Ledger) withdraw(ctx context.Context, t *try) error {
 		return handler.Outage(fmt.Errorf("withdraw intent of %s: %w", t.call.name(), err))
 	}
 	return nil
+}
+
+// start is begin for the first statement of a try. Its wait has a bound, because the call needs the time of ctx.
+func (l *Ledger) start(ctx context.Context, t *try, sql string, args []any, targets ...any) error {
+	waiting, stopWaiting := l.bounded(ctx)
+	defer stopWaiting()
+	if err := l.starts.Acquire(waiting, 1); err != nil {
+		return fmt.Errorf("wait for the statements of other calls: %w", err)
+	}
+	defer l.starts.Release(1)
+	bounded, cancel := l.bounded(ctx)
+	defer cancel()
+	return l.begin(bounded, t, sql, args, targets...)
 }
 
 // begin runs a statement and starts the timeout of the try. The wait for a

@@ -19,6 +19,10 @@ type Inbox struct {
 	// before the inbox is used.
 	SharePermits func(permits *semaphore.Weighted)
 
+	// LimitTransactions lets at most n of the inbox's handlers have a transaction. Call it
+	// before the inbox is used.
+	LimitTransactions func(n int)
+
 	// CheckSource returns the error for which Run would refuse src: its order or its buckets. It asks
 	// no broker. The error wraps inbox.ErrOutage if the database has not decided.
 	CheckSource func(ctx context.Context, src handler.Source) error

@@ -11,7 +11,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
@@ -94,9 +93,7 @@ type Runner struct {
 
 	room          room
 	preparedTypes *preparedTypes
-
-	// permits, if set, limits the handlers' transactions of all consumers on the pool.
-	permits *semaphore.Weighted
+	permits       permits
 }
 
 // New returns a runner. It does no I/O.
@@ -118,15 +115,6 @@ func New(cfg Config, rows *stored.Table) *Runner {
 		preparedTypes: newPreparedTypes(),
 	}
 }
-
-// SharePermits makes each transaction of a handler take one of the permits. Call it before the first attempt.
-//
-// Such a transaction may need a second connection, for a crash mark. So the handlers of
-// several consumers would deadlock if together they held the whole pool.
-func (r *Runner) SharePermits(permits *semaphore.Weighted) { r.permits = permits }
-
-// SharesPermits reports whether [Runner.SharePermits] was called.
-func (r *Runner) SharesPermits() bool { return r.permits != nil }
 
 // Job is one message in an attempt. The runner changes no exported field.
 type Job struct {

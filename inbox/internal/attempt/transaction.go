@@ -133,16 +133,14 @@ func (tx *transaction) each(ctx context.Context, steps ...func(*transaction, con
 }
 
 // connect gives the transaction its connection. The wait for a permit has no limit, because
-// it is the wait for another consumer's handler, and no outage.
+// it is the wait for another handler, and no outage.
 func (tx *transaction) connect(ctx context.Context) result.Result {
 	r := tx.runner
-	pool, handles := r.cfg.Pool, tx.parts[0].Plan.Work == result.Handle
-	if handles { // the workers limit these transactions
+	pool := r.cfg.Pool
+	if tx.parts[0].Plan.Work == result.Handle { // the workers and the permits limit these transactions
 		pool = pool.Whole()
-	}
-	if handles && r.permits != nil {
-		if err := r.permits.Acquire(ctx, 1); err != nil {
-			return engineFailed(ctx, "wait for the handlers of other consumers", err)
+		if err := r.permits.acquire(ctx); err != nil {
+			return engineFailed(ctx, "wait for the transactions of other handlers", err)
 		}
 		tx.hasPermit = true
 	}
@@ -160,7 +158,7 @@ func (tx *transaction) disconnect() {
 	tx.conn = nil
 	if tx.hasPermit {
 		tx.hasPermit = false
-		tx.runner.permits.Release(1)
+		tx.runner.permits.release()
 	}
 }
 

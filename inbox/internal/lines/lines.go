@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
 const (
@@ -30,8 +32,11 @@ type Lines struct {
 	// perLine and inAll bound the taken messages, so that other messages always have room.
 	perLine, inAll int
 
-	// maxRepeats is the number of messages that need a repeat at which a line is crowded.
-	maxRepeats int
+	// maxTrials bounds the open breakers that are tested at once, because each trial may hang until its timeout.
+	maxTrials int
+
+	// wake tells the worker that a full breaker has a free slot again.
+	wake chan<- struct{}
 
 	mu     sync.Mutex // guards the fields below, and each line
 	byName map[string]*line
@@ -44,8 +49,14 @@ type Lines struct {
 type line struct {
 	name string
 
-	// open is the line's breaker, until it is seen closed.
-	open *breaker.Breaker
+	// breaker has held the line's messages in this process, the last one at joined. It may be nil.
+	// isOpen is set until that breaker is seen closed.
+	breaker *breaker.Breaker
+	joined  time.Time
+	isOpen  bool
+
+	// slots is set once the breaker's cap on concurrent requests has held a message.
+	slots ratelimit.Cap
 
 	// heldUntil is the end of the wait that the breaker has asked for. Each turn resets it.
 	heldUntil time.Time
@@ -58,13 +69,13 @@ type line struct {
 
 	lastTurn      time.Time
 	taken, trials int
-	crowded       bool
 }
 
-// New returns the lines of a consumer with these settings.
-func New(workers, workAhead int) *Lines {
+// New returns the lines of a consumer with these settings. A line may have one more message
+// than there are workers, so that its next one is ready when a worker is.
+func New(workers, workAhead int, wake chan<- struct{}) *Lines {
 	return &Lines{
-		perLine: workers, inAll: max(workAhead/2, 1), maxRepeats: max(workAhead, 2),
+		perLine: workers + 1, inAll: max(workAhead/2, 1), maxTrials: max(workers/2, 1), wake: wake,
 		byName: make(map[string]*line), keys: make(map[int64]bool),
 	}
 }
@@ -73,30 +84,32 @@ func New(workers, workAhead int) *Lines {
 type Turn struct {
 	Line string
 
-	// Limit is the most messages to take. Those that have been tried go first.
+	// Limit is the most messages to take.
 	Limit int
+	First First
 
-	// MaxRepeats bounds the untried messages to take, together with the waiting ones that need a repeat.
-	// A provider forgets an idempotency key some time after its first use. So a line must not begin
-	// more calls while many are unfinished.
-	MaxRepeats int
-
-	// Running counts the messages of earlier turns, which may come to need a repeat.
-	Running int
-
-	// Trial lets untried messages go first, because the tried ones may cause the outage or the refusals.
-	// FromEnd chooses the newest, because such messages often arrive together.
-	Trial, FromEnd bool
+	// IsTrial reports that the line's breaker is not closed.
+	IsTrial bool
 
 	Found Found
 }
+
+// First says which messages of a line a turn prefers.
+type First int8
+
+// The preferences.
+const (
+	Tried         First = iota // The provider has seen these, and will forget their idempotency keys.
+	OldestUntried              // The tried ones may cause the outage or the refusals.
+	NewestUntried              // Such messages often arrive together.
+)
 
 // Found is the state of a line after a turn.
 type Found struct {
 	Exists bool
 
-	// Taken counts the messages of the turn, and Repeats those of the line that need a repeat.
-	Taken, Repeats int
+	// Taken counts the messages of the turn.
+	Taken int
 
 	// Next is the time until another turn is useful, if this one took nothing.
 	Next time.Duration
@@ -111,17 +124,22 @@ func (ls *Lines) Add(names ...string) {
 	}
 }
 
-// Join notes that a message has joined the line of b, which lets no request through for hold.
-func (ls *Lines) Join(name string, b *breaker.Breaker, hold time.Duration) {
+// Join notes that a breaker has held a message, which now has this place.
+func (ls *Lines) Join(p *result.Place) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	l := ls.named(name)
-	l.emptyUntil, l.refused = time.Time{}, hold <= 0
-	if b.State() != breaker.Closed {
-		l.open = b
+	l := ls.named(p.Line)
+	l.emptyUntil = time.Time{}
+	if l.belongsToOther(p.Breaker) && !isLastName(l.name) { // the message will move on in its turn
+		return
 	}
-	if hold > 0 && l.heldUntil.IsZero() { // otherwise steady arrivals could postpone the turn for ever
-		l.heldUntil = time.Now().Add(hold)
+	l.breaker, l.joined, l.isOpen = p.Breaker, time.Now(), l.isOpen || p.Breaker.State() != breaker.Closed
+	l.refused = p.Hold <= 0 && p.Full == nil
+	if p.Full != nil {
+		l.slots = p.Full
+	}
+	if p.Hold > 0 && l.heldUntil.IsZero() { // otherwise steady arrivals could postpone the turn for ever
+		l.heldUntil = time.Now().Add(p.Hold)
 	}
 }
 
@@ -143,31 +161,41 @@ func (ls *Lines) Begin(room int) (turns []Turn, keys []int64) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	now := time.Now()
-	var due []*line
-	for _, l := range ls.byName {
-		if l.open != nil && l.open.State() == breaker.Closed {
-			l.open, l.heldUntil = nil, time.Time{}
-		}
-		if ls.roomOf(l) > 0 && l.wait(now) <= 0 {
-			due = append(due, l)
-		}
-	}
-	slices.SortFunc(due, func(a, b *line) int { return a.lastTurn.Compare(b.lastTurn) })
 	room = min(room, ls.inAll-ls.taken)
+	due := ls.due(now)
 	due = due[:min(len(due), room)]
 	for _, l := range due {
-		turn := Turn{Line: l.name, Limit: min(ls.roomOf(l), room/len(due)), MaxRepeats: ls.maxRepeats, Running: l.taken}
-		turn.Trial, l.refused = l.refused && l.heldUntil.IsZero(), false
-		if l.open != nil {
-			l.trials++
-			turn.Trial, turn.FromEnd = true, l.trials%2 == 0
+		if limit := min(ls.roomOf(l), room/len(due)); limit > 0 { // a request may just have taken the last slot
+			turns = append(turns, l.beginTurn(limit, now))
 		}
-		l.lastTurn, l.heldUntil, l.emptyUntil = now, time.Time{}, now.Add(retryDelay)
-		turns = append(turns, turn)
 	}
 	keys = slices.Collect(maps.Keys(ls.keys))
 	clear(ls.keys)
 	return turns, keys
+}
+
+// due returns the lines that may have a turn, beginning with the one that has waited longest. The caller holds mu.
+func (ls *Lines) due(now time.Time) (due []*line) {
+	var rested []*line
+	for _, l := range ls.byName {
+		if l.isOpen && l.breaker.State() == breaker.Closed {
+			l.isOpen, l.heldUntil = false, time.Time{}
+		}
+		if ls.roomOf(l) > 0 && l.wait(now) <= 0 {
+			rested = append(rested, l)
+		}
+	}
+	slices.SortFunc(rested, func(a, b *line) int { return a.lastTurn.Compare(b.lastTurn) })
+	trials := ls.trialsLeft()
+	for _, l := range rested {
+		switch {
+		case !l.isOpen:
+			due = append(due, l)
+		case trials > 0:
+			due, trials = append(due, l), trials-1
+		}
+	}
+	return due
 }
 
 // End notes the answers to turns. [Lines.Done] must follow for each message that they took.
@@ -178,7 +206,6 @@ func (ls *Lines) End(turns []Turn) {
 		l, found := ls.byName[turn.Line], turn.Found
 		l.taken += found.Taken
 		ls.taken += found.Taken
-		l.crowded = found.Repeats >= ls.maxRepeats
 		switch changedMeanwhile := l.emptyUntil.IsZero(); {
 		case changedMeanwhile, found.Taken > 0:
 			l.emptyUntil = time.Time{}
@@ -213,9 +240,9 @@ func (ls *Lines) NoteKey(hash int64) {
 func (ls *Lines) Wait(longest time.Duration) time.Duration {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	now := time.Now()
+	now, mayTry := time.Now(), ls.trialsLeft() > 0
 	for _, l := range ls.byName {
-		if ls.roomOf(l) > 0 {
+		if ls.roomOf(l) > 0 && (mayTry || !l.isOpen) {
 			longest = min(longest, l.wait(now))
 		}
 	}
@@ -229,28 +256,46 @@ func (ls *Lines) IsEmpty() bool {
 	return len(ls.byName) == 0
 }
 
-// Has reports whether messages wait in this line.
-func (ls *Lines) Has(name string) bool {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	return ls.byName[name] != nil
-}
-
-// IsCrowded reports whether only the messages of the line's turns may send requests. See [Turn.MaxRepeats].
-func (ls *Lines) IsCrowded(name string) bool {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	l := ls.byName[name]
-	return l != nil && l.crowded
-}
-
 // roomOf returns how many more messages of l may be taken. The caller holds mu.
 func (ls *Lines) roomOf(l *line) int {
 	limit := ls.perLine
-	if l.open != nil {
+	if l.isOpen {
 		limit = 1
 	}
-	return min(limit-l.taken, ls.inAll-ls.taken)
+	room := min(limit-l.taken, ls.inAll-ls.taken)
+	if l.slots != nil { // a taken message may not have its slot yet
+		room = min(room, l.slots.Size()-l.taken, l.slots.Free(ls.wake))
+	}
+	return room
+}
+
+// trialsLeft returns how many more open breakers may be tested now. The caller holds mu.
+func (ls *Lines) trialsLeft() int {
+	left := ls.maxTrials
+	for _, l := range ls.byName {
+		if l.isOpen && l.taken > 0 {
+			left--
+		}
+	}
+	return left
+}
+
+// beginTurn chooses the end of the line at which a turn begins. The trials of an open breaker take
+// the oldest untried message, the newest one and a tried one in rotation. Untried ones get past
+// poison, but each begins another call, whose idempotency key may expire during the outage.
+func (l *line) beginTurn(limit int, now time.Time) Turn {
+	turn := Turn{Line: l.name, Limit: limit, IsTrial: l.isOpen}
+	switch {
+	case l.isOpen:
+		rotation := [...]First{OldestUntried, NewestUntried, Tried}
+		turn.First = rotation[l.trials%len(rotation)]
+		l.trials++
+	case l.refused && l.heldUntil.IsZero():
+		turn.First = OldestUntried
+	}
+	l.refused = false
+	l.lastTurn, l.heldUntil, l.emptyUntil = now, time.Time{}, now.Add(retryDelay)
+	return turn
 }
 
 func (l *line) wait(now time.Time) time.Duration {

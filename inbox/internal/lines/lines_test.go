@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox/internal/lines"
+	"github.com/semel-go/semel/inbox/internal/result"
 )
 
 // Held messages arrive all the time, and each reports a further wait. The line still gets its turn.
@@ -16,9 +17,9 @@ func TestLines_ArrivalsPostponeNoTurn(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		ls, b := lines.New(4, 16), breaker.New("a", breaker.Config{})
+		ls, b := lines.New(4, 16, nil), breaker.New("a", breaker.Config{})
 		for range 10 {
-			ls.Join("a", b, time.Second)
+			ls.Join(&result.Place{Line: "a", Breaker: b, Hold: time.Second})
 			turns, _ := ls.Begin(16)
 			require.Empty(t, turns)
 			time.Sleep(100 * time.Millisecond)
@@ -26,7 +27,7 @@ func TestLines_ArrivalsPostponeNoTurn(t *testing.T) {
 
 		turns, _ := ls.Begin(16)
 
-		require.Equal(t, []lines.Turn{{Line: "a", Limit: 4, MaxRepeats: 16}}, turns)
+		require.Equal(t, []lines.Turn{{Line: "a", Limit: 5}}, turns)
 	})
 }
 
@@ -34,7 +35,7 @@ func TestLines_ArrivalsPostponeNoTurn(t *testing.T) {
 func TestLines_ShareTheWorker(t *testing.T) {
 	t.Parallel()
 
-	ls, names := lines.New(4, 4), []string{"a", "b", "c", "d"}
+	ls, names := lines.New(4, 4, nil), []string{"a", "b", "c", "d"}
 	ls.Add(names...)
 	var served []string
 	for range 2 {
@@ -57,12 +58,12 @@ func TestLines_ShareTheWorker(t *testing.T) {
 func TestLines_JoinDuringATurn(t *testing.T) {
 	t.Parallel()
 
-	ls := lines.New(4, 16)
+	ls := lines.New(4, 16, nil)
 	ls.Add("a")
 	turns, _ := ls.Begin(16)
-	ls.Join("a", breaker.New("a", breaker.Config{}), 0)
+	ls.Join(&result.Place{Line: "a", Breaker: breaker.New("a", breaker.Config{})})
 	ls.End(turns)
-	require.True(t, ls.Has("a"))
+	require.False(t, ls.IsEmpty())
 
 	turns, _ = ls.Begin(16)
 	ls.End(turns)
@@ -73,10 +74,10 @@ func TestLines_JoinDuringATurn(t *testing.T) {
 func TestLines_RefusalLetsOthersTry(t *testing.T) {
 	t.Parallel()
 
-	ls := lines.New(1, 16)
-	ls.Join("a", breaker.New("a", breaker.Config{}), 0)
+	ls := lines.New(1, 16, nil)
+	ls.Join(&result.Place{Line: "a", Breaker: breaker.New("a", breaker.Config{})})
 
 	turns, _ := ls.Begin(16)
 
-	require.True(t, turns[0].Trial)
+	require.Equal(t, lines.OldestUntried, turns[0].First)
 }

@@ -254,7 +254,7 @@ func (d *decider) waitForDependency(b *breaker.Breaker, cause error) Action {
 	case open && d.mayJoin(b):
 		return d.join(b, max(asked, d.s.Breakers[b].RetryIn, d.c.QuickDelay), 0, cause)
 	case open:
-		return d.inMemory(b, Action{Kind: WaitFor, Err: cause})
+		return Action{Kind: WaitFor, Breaker: b, Err: cause}
 	}
 	// The breaker's retry budget is spent, or it closed a moment ago.
 	delay := max(d.backoff(d.c.QuickDelay, d.c.OutageMaxDelay, d.outages), min(asked, d.c.OutageMaxDelay))
@@ -285,7 +285,7 @@ func (d *decider) rateLimited(cause error) Action {
 		return d.join(b, asked, 0, cause)
 	case d.s.Caller == Source:
 		// The provider has seen the key of a refused call. That key could expire behind a backlog.
-		return d.inMemory(b, Action{Kind: WaitForLimit, After: delay, Err: cause, Prefer: d.Stalls.limitWait > 0})
+		return Action{Kind: WaitForLimit, Breaker: b, After: delay, Err: cause, Prefer: d.Stalls.limitWait > 0}
 	case delay > d.c.QuickMaxDelay, d.limits >= d.c.QuickAttempts: // a caller waits no longer than for quick attempts
 		return d.storeWaiting(delay, cause)
 	}

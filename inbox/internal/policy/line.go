@@ -6,26 +6,17 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox/internal/result"
-)
-
-// LineAccess says whether a held message may wait in the inbox, in the line of its breaker.
-type LineAccess int8
-
-// The kinds of access.
-const (
-	NoLines      LineAccess = iota // The message waits in memory.
-	NeedsSetting                   // It does so too, because an older process could overtake it in a line.
-	MayJoin
+	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
 func (d *decider) mayJoin(b *breaker.Breaker) bool {
-	return d.s.Lines == MayJoin && d.s.Breakers[b].HasLine && d.handling()
+	return d.s.MayJoinLine && d.s.Breakers[b].HasLine && d.handling()
 }
 
 // join stores the message in the line of b. The whole line waits for hold, and this message for delay.
 func (d *decider) join(b *breaker.Breaker, hold, delay time.Duration, cause error) Action {
 	d.Plan.Place = &result.Place{
-		Line: d.s.Breakers[b].Line, Breaker: b, Hold: hold,
+		Line: d.s.Breakers[b].Line, Breaker: b, Hold: hold, Full: ratelimit.CapOf(cause),
 		Tried:       !errors.Is(cause, breaker.ErrOpen),
 		NeedsRepeat: d.keyExpires || d.Stalls.limitWait > 0,
 		RefusedFor:  d.Stalls.limitWait,
@@ -49,26 +40,15 @@ func (d *decider) storeWaiting(delay time.Duration, cause error) Action {
 	return d.store(delay, cause)
 }
 
-// inMemory completes the action of a message that waits for b outside a line.
-func (d *decider) inMemory(b *breaker.Breaker, a Action) Action {
-	if d.s.Lines == NeedsSetting && d.s.Breakers[b].HasLine {
-		d.note = HeldInMemory
-	}
-	a.Breaker = b
-	return a
-}
-
 // behindLine decides about an unordered message whose key has an earlier one in a line.
 // It waits whatever the setting says, so that a rolling deploy may change that setting.
 func (d *decider) behindLine() Action {
 	switch {
-	case d.s.Stored, d.s.Lines == MayJoin:
+	case d.s.Stored, d.s.MayJoinLine:
 		d.Plan.Place = &result.Place{Line: d.r.Line, NeedsRepeat: d.keyExpires, RefusedFor: d.Stalls.limitWait, Suspect: d.s.Suspect}
 		return d.store(0, nil)
 	case d.s.Draining:
 		return Action{Kind: GiveBack, Err: result.ErrDraining}
-	case d.s.Lines == NeedsSetting:
-		d.note = HeldInMemory
 	}
 	d.waits++
 	return Action{Kind: WaitForRoom, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.waits)}

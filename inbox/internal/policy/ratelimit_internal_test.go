@@ -90,7 +90,7 @@ func TestDecide_HeldBeforeABegunCall(t *testing.T) {
 	t.Parallel()
 
 	b := breaker.New("bank", breaker.Config{})
-	s := Situation{Lines: MayJoin, Breakers: map[*breaker.Breaker]Breaker{b: {HasLine: true}}}
+	s := Situation{MayJoinLine: true, Breakers: map[*breaker.Breaker]Breaker{b: {HasLine: true}}}
 	_, h := decideFully(t, History{}, ofHandler(ratelimit.Expiring(errors.New("no answer"), time.Hour)), s)
 
 	_, h = decideFully(t, h, ofHandler(heldFor(b, time.Second)), s)

@@ -54,7 +54,6 @@ const (
 	HandlerCommitted
 	Unrecordable // No outcome can be written.
 	CommonFault  // Many messages stall.
-	HeldInMemory // The message would wait in a line with another setting.
 )
 
 // Action is the next step for a message.
@@ -174,7 +173,9 @@ type Situation struct {
 	StoredFor time.Duration
 
 	Replay bool
-	Lines  LineAccess
+
+	// MayJoinLine reports that a held message waits in the inbox, and not in memory.
+	MayJoinLine bool
 
 	// InLine reports that the message's row is in Line.
 	InLine bool

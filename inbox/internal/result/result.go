@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
 // Kind says what happened. The zero value means that a step passed and the next one follows.
@@ -144,6 +145,9 @@ type Place struct {
 	// message is in the line only to keep the order of its key.
 	Breaker *breaker.Breaker
 	Hold    time.Duration
+
+	// Full is set if the breaker's cap on concurrent requests has held the message.
+	Full ratelimit.Cap
 
 	// Tried reports that the attempt was not held back. NeedsRepeat reports that the time for a
 	// repeat is limited. With either, the message passes the line's backlog after its delay.

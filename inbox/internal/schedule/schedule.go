@@ -7,6 +7,9 @@ package schedule
 
 import "sync"
 
+// maxPreferred is the number of slots in a row that preferred entries get while others wait.
+const maxPreferred = 3
+
 type state int8
 
 const (
@@ -67,8 +70,10 @@ type Schedule struct {
 
 	mu             sync.Mutex // guards the fields below, entries, intakes and holds
 	running, total int
+	busy           busy
 	groupSize      int
 	entered        uint64
+	preferredRun   int // preferredRun counts the latest slots that went to preferred entries in a row.
 	lanes          map[uint64]list
 	ready, held    list
 	holds          [All + 1]int  // holds counts the holds of each scope that are in force.
@@ -168,6 +173,7 @@ func (s *Schedule) Yield(e *Entry) {
 }
 
 // Prefer puts e in front of the entries that wait for a slot, whenever it becomes ready again.
+// Those still get one slot after each maxPreferred, so a steady supply of preferred entries cannot stop them.
 func (s *Schedule) Prefer(e *Entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -221,13 +227,17 @@ func (s *Schedule) unlock() {
 }
 
 func (s *Schedule) dispatch() {
-	for s.running < s.slots && s.ready.head != nil {
-		e := s.ready.head
+	for s.hasFreeSlot() && s.ready.head != nil {
+		e := s.next()
 		if s.isHeld(e) {
 			s.move(e, held)
 			continue
 		}
 		s.running++
+		s.preferredRun++
+		if !e.preferred {
+			s.preferredRun = 0
+		}
 		first := !e.started
 		if g := s.nextGroup(); g == nil {
 			s.grant(e, nil)
@@ -244,6 +254,19 @@ func (s *Schedule) dispatch() {
 		}
 	}
 }
+
+// next returns the entry that gets the next slot, and makes it the first of the ready ones.
+func (s *Schedule) next() *Entry {
+	if s.preferredRun >= maxPreferred {
+		if e := s.ready.first(isOrdinary); e != nil {
+			s.ready.remove(e)
+			s.ready.insert(e, s.ready.head)
+		}
+	}
+	return s.ready.head
+}
+
+func isOrdinary(e *Entry) bool { return !e.preferred }
 
 func (s *Schedule) grant(e *Entry, g *group) {
 	s.move(e, running)
@@ -270,7 +293,7 @@ func (s *Schedule) move(e *Entry, to state) {
 	case ready:
 		var next *Entry
 		if e.preferred {
-			next = s.ready.head
+			next = s.ready.first(isOrdinary)
 		}
 		s.ready.insert(e, next)
 	case held:

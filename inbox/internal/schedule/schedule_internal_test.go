@@ -210,3 +210,21 @@ func TestSchedule_RandomWalk(t *testing.T) {
 		require.Empty(t, s.lanes)
 	}
 }
+
+// Many lines supply preferred entries without end. The other entries still get slots.
+func TestSchedule_PreferredLeaveSlots(t *testing.T) {
+	t.Parallel()
+
+	s := setup(1)
+	first, ordinary, preferred := &Entry{}, &Entry{}, entries{{}, {}, {}, {}, {}}
+	s.enter(first, ordinary)
+	for _, e := range preferred {
+		s.Prefer(e)
+		s.enter(e)
+	}
+	for i := range 1 + len(preferred) {
+		s.Leave(s.started[i], nil)
+	}
+
+	require.True(t, slices.Equal(slices.Concat(entries{first}, preferred[:3], entries{ordinary}, preferred[3:]), s.started))
+}

@@ -44,6 +44,9 @@ type Row struct {
 	Line   pgtype.Text
 	InTurn bool
 
+	// IsTrial reports that this turn tests a breaker that is not closed.
+	IsTrial bool
+
 	// RefusedFor is the sum of the waits that a rate limit has asked of it there.
 	RefusedFor time.Duration
 

@@ -86,9 +86,12 @@ func (t *Table) TakeTurns(ctx context.Context, db DB, owner pgtype.UUID, terms T
 	}
 	for i := range turns {
 		turn := &turns[i]
-		args := []any{t.consumer, turn.Line, owner, Interval(terms.First), Interval(terms.Full), turn.Limit, int64(maxBytes / len(turns)), int64(turn.MaxRepeats - turn.Running), turn.Trial, turn.FromEnd}
+		args := []any{t.consumer, turn.Line, owner, Interval(terms.First), Interval(terms.Full), turn.Limit, int64(maxBytes / len(turns)), turn.First != lines.Tried, turn.First == lines.NewestUntried}
 		b.Queue(t.sql("line_take"), args...).Query(func(rows pgx.Rows) error {
 			own, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Row, error) { return scan(row, owner) })
+			for _, row := range own {
+				row.IsTrial = turn.IsTrial
+			}
 			taken, turn.Found.Taken = append(taken, own...), len(own)
 			return err
 		})
@@ -107,9 +110,9 @@ func (t *Table) TakeTurns(ctx context.Context, db DB, owner pgtype.UUID, terms T
 }
 
 func (t *Table) queueLineState(b *pgx.Batch, turn *lines.Turn) {
-	b.Queue(t.sql("line_state"), t.consumer, turn.Line, int64(turn.MaxRepeats)).QueryRow(func(row pgx.Row) error {
+	b.Queue(t.sql("line_state"), t.consumer, turn.Line).QueryRow(func(row pgx.Row) error {
 		var next pgtype.Interval
-		err := row.Scan(&turn.Found.Exists, &turn.Found.Repeats, pgscan.Interval(&next))
+		err := row.Scan(&turn.Found.Exists, pgscan.Interval(&next))
 		turn.Found.Next = duration(next)
 		return err
 	})

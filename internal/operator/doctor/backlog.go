@@ -71,7 +71,7 @@ func (c Consumer) AdviseOnBacklog(waiting int64, where string) []Finding {
 			Check: poolCheck, Consumer: c.Name, Level: Warning,
 			Found: fmt.Sprintf("%d messages wait in %s; its pool has %d connections, and Config.Workers is %d",
 				waiting, where, c.Settings.PoolSize, c.Settings.Workers),
-			Why: "each worker needs a connection and mostly waits for the database, so the pool limits the rate",
+			Why: "each handler needs a connection and mostly waits for the database, so the pool limits the rate",
 			Do:  fmt.Sprintf("set pool_max_conns=%d or more in the pool's connection string; Config.Workers grows with it unless you set it", enoughConnections),
 		})
 	}

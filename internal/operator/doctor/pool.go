@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/display"
 )
 
@@ -76,10 +77,10 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 // workersFit reports whether the handlers on the consumer's pool leave connections for the rest.
 func (c Consumer) workersFit() Finding {
 	f := Finding{Check: poolCheck, Consumer: c.Name, Level: OK}
-	workers, size := c.Settings.Workers, c.Settings.PoolSize
+	workers, size := transactionsOf(c.Settings), c.Settings.PoolSize
 	var others []string
 	for _, other := range c.SamePool {
-		workers += other.Settings.Workers
+		workers += transactionsOf(other.Settings)
 		others = append(others, other.Consumer)
 	}
 	whose := ""
@@ -88,14 +89,24 @@ func (c Consumer) workersFit() Finding {
 	}
 	if workers <= size-engineConns {
 		f.Found = fmt.Sprintf("%d workers%s have a pool of %d connections", workers, whose, size)
+		if c.Settings.Workers > workers {
+			f.Found = fmt.Sprintf("%d workers take turns on a pool of %d connections", c.Settings.Workers, size)
+		}
 		return f
 	}
 	f.Level = Warning
 	f.Found = fmt.Sprintf("%d workers%s share a pool of %d connections", workers, whose, size)
 	f.Why = "writes of dead letters, retries and leases, and any relay on this pool, must wait for a handler to release a connection"
 	f.Do = fmt.Sprintf("set pool_max_conns=%d in the pool's connection string, or fewer Config.Workers", workers+engineConns)
+	if c.Settings.Workers > transactionsOf(c.Settings) && len(others) > 0 { // it would take a larger pool too
+		f.Found = fmt.Sprintf("the workers%s may ask for %d of %d connections", whose, workers, size)
+		f.Do = "give this consumer a pool of its own"
+	}
 	if len(others) > 0 {
 		f.Do += "; or run the parts in a semel.Service, which shares the pool safely"
 	}
 	return f
 }
+
+// transactionsOf returns how many connections a consumer's handlers may hold. Further workers take turns.
+func transactionsOf(s dedup.Settings) int { return min(s.Workers, max(s.PoolSize-engineConns, 1)) }

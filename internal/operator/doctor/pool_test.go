@@ -30,7 +30,7 @@ func TestServer_Pools(t *testing.T) {
 	}{
 		{name: "Fits", server: roomy, consumers: []doctor.Consumer{pool("shipping", 8, 10)}, want: []doctor.Level{ok}, found: "8 workers have a pool of 10 connections"},
 		{name: "Unknown", server: roomy, consumers: []doctor.Consumer{{Name: "shipping"}}, want: []doctor.Level{}},
-		{name: "TooManyWorkers", server: roomy, consumers: []doctor.Consumer{pool("shipping", 9, 10)}, want: []doctor.Level{warning}, found: "9 workers share a pool of 10 connections"},
+		{name: "MoreWorkersThanConnections", server: roomy, consumers: []doctor.Consumer{pool("shipping", 200, 10)}, want: []doctor.Level{ok}, found: "200 workers take turns on a pool of 10 connections"},
 		{name: "OneConnection", server: roomy, consumers: []doctor.Consumer{pool("shipping", 1, 1)}, want: []doctor.Level{warning}, found: "1 workers share a pool of 1 connections"},
 		{
 			name: "NoRoom", server: roomy, consumers: []doctor.Consumer{pool("shipping", 8, 98)}, want: []doctor.Level{ok, problem},

@@ -130,7 +130,7 @@ func heldInMemory(c *Consumer, a *Alarm) Concern {
 	if a.Detail != "" {
 		found.Summary = fmt.Sprintf("messages of %s wait in memory for %.255q, and can hold up other accounts", c.quoted(), a.Detail)
 	}
-	found.Action = "when all its processes are upgraded, set inbox.Config.Held to HeldInInbox; HeldInMemory accepts the delay"
+	found.Action = "upgrade its processes, or set their inbox.Config.Held to HeldInInbox"
 	return found
 }
 

@@ -21,8 +21,8 @@ type Call interface {
 	// Refused reports that the host has asked for a wait.
 	Refused(h Hold)
 
-	// Admit replaces h.Wait before each request. After an error, the request must not be sent.
-	Admit(ctx context.Context, h Hold) error
+	// Admit replaces s.Take and h.Wait before each request. After an error, the request must not be sent.
+	Admit(ctx context.Context, s Slot, h Hold) error
 
 	// RefusalNeedsOperator reports whether a 429 to the latest request makes the call unknown.
 	RefusalNeedsOperator() bool

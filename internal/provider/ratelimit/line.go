@@ -26,20 +26,6 @@ func HasLine(ctx context.Context, b Breaker) bool {
 	return ok && hasLine(b)
 }
 
-type crowdsKey struct{}
-
-// WithCrowds marks the context of a message that must not pass a crowded line. Such a line has many
-// unfinished calls, and each new one would delay them. isCrowded must be safe for concurrent use.
-func WithCrowds(ctx context.Context, isCrowded func(Breaker) bool) context.Context {
-	return context.WithValue(ctx, crowdsKey{}, isCrowded)
-}
-
-// IsCrowded reports whether the message of ctx must join the line of b before it sends a request.
-func IsCrowded(ctx context.Context, b Breaker) bool {
-	isCrowded, ok := ctx.Value(crowdsKey{}).(func(Breaker) bool)
-	return ok && isCrowded(b)
-}
-
 // Expiring marks the error of a call that must be repeated within left. After that the provider
 // may have forgotten its idempotency key, and the call may need an operator.
 func Expiring(err error, left time.Duration) error { return &expiringError{err, left} }

@@ -62,7 +62,7 @@ type consumer struct {
 
 // start starts the process with the given index.
 func (w *world) start(i int, settings features) (err error) {
-	c := &consumer{w: w, settings: settings, source: memory.NewSource(w.queue), accounts: w.provider.client()}
+	c := &consumer{w: w, settings: settings, source: memory.NewSource(w.queue), accounts: w.provider.client(settings)}
 	c.mustRest.Store(w.paused)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.breaker = breaker.New("provider", breaker.Config{OpenFor: 10 * time.Millisecond, OpenMax: 40 * time.Millisecond})
@@ -139,8 +139,8 @@ func (c *consumer) config() inbox.Config {
 			cfg.ID = func(msg *handler.Message) (string, error) { return cmp.Or(msg.ID, nameOf(msg)), nil }
 		case allActivity:
 			cfg.Activity = inbox.ActivityAll
-		case heldInInbox:
-			cfg.Held = inbox.HeldInInbox
+		case manyWorkers:
+			cfg.Workers = 50
 		case heldInMemory:
 			cfg.Held = inbox.HeldInMemory
 		case oneWorker:

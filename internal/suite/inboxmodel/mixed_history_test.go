@@ -49,7 +49,7 @@ const (
 	oneWorker    feature = "one worker"
 	smallWindows feature = "small windows"
 	serializable feature = "serializable"
-	heldInInbox  feature = "HeldInInbox"
+	manyWorkers  feature = "ManyWorkers" // more than connections, with one request at a time for each account
 	heldInMemory feature = "HeldInMemory"
 )
 

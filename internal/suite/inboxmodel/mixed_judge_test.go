@@ -300,7 +300,7 @@ func (j *judge) mustPrecedePerKey(first, second *fate, waited period) bool {
 	all := func(m *fate, is func(handover) bool) bool {
 		return !slices.ContainsFunc(m.handovers, func(h handover) bool { return h.at <= waited.to && !is(h) })
 	}
-	mayBeInLine := !all(first, func(h handover) bool { return !h.to.settings.has(heldInInbox) || h.way != "" })
+	mayBeInLine := !all(first, func(h handover) bool { return h.to.settings.has(heldInMemory) || h.way != "" })
 	if mayBeInLine && !all(second, func(h handover) bool { return h.way == "" || h.stores() }) {
 		return false // Process waits for no line
 	}

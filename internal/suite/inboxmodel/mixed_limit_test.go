@@ -25,7 +25,7 @@ func TestMixed_Lines(t *testing.T) {
 	services.Slow(t)
 
 	d := &drawer{}
-	v := newTheatre(t, 1).play(history{features{rateLimits, heldInInbox}, []step{
+	v := newTheatre(t, 1).play(history{features{rateLimits}, []step{
 		{Do: limitAccount, Pick: 1, Times: 5},
 		{Do: send, Messages: []sent{d.plainMessage("a"), d.plainMessage("a"), d.plainMessage("a")}},
 		{Do: restart, After: 5},
@@ -39,7 +39,7 @@ func TestMixed_Lines(t *testing.T) {
 // so that the rest of a seed's history stays the same.
 func withLimits(seed uint64, h history) history {
 	d := &drawer{Rand: rand.New(rand.NewPCG(seed, 2))}
-	policies := []features{nil, {heldInInbox}, {heldInInbox}, {heldInMemory}}
+	policies := []features{nil, nil, {manyWorkers}, {heldInMemory}}
 	h.Settings = append(h.Settings, oneOf(d, policies)...)
 	isLimited := d.chance(0.4)
 	if isLimited {
@@ -62,6 +62,7 @@ func withLimits(seed uint64, h history) history {
 // RoundTrip refuses as many requests of an account as the history has asked for.
 func (p *provider) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp := &http.Response{StatusCode: http.StatusOK, Header: http.Header{"Retry-After": {"0"}}, Body: http.NoBody, Request: req}
+	time.Sleep(time.Millisecond) // requests overlap
 	refusals := &p.refusals[slices.Index(accounts, req.URL.Host)]
 	if n := refusals.Load(); n > 0 && refusals.CompareAndSwap(n, n-1) {
 		resp.StatusCode = http.StatusTooManyRequests
@@ -71,10 +72,14 @@ func (p *provider) RoundTrip(req *http.Request) (*http.Response, error) {
 
 var accounts = []string{"even.invalid", "odd.invalid"}
 
-func (p *provider) client() *http.Client {
-	return httpbreaker.New(httpbreaker.Config{
+func (p *provider) client(settings features) *http.Client {
+	cfg := httpbreaker.Config{
 		Base: p, Logger: slog.New(slog.DiscardHandler), RateLimitWait: time.Hour, Budget: breaker.BudgetConfig{PerSecond: 1e6},
-	}).Client()
+	}
+	if settings.has(manyWorkers) {
+		cfg.MaxConcurrent = 1
+	}
+	return httpbreaker.New(cfg).Client()
 }
 
 // passLimit sends a request to the account of a message. The messages of one key use both accounts.

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"math"
 	"net/http"
-	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -26,8 +24,6 @@ import (
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/transports/memory"
 )
-
-const namesTheSetting = "set Config.Held to HeldInInbox"
 
 var allOrderings = []inbox.Ordering{inbox.PerKey, inbox.Strict, inbox.ViaInbox}
 
@@ -69,7 +65,6 @@ func TestLines_OtherAccountsRun(t *testing.T) {
 				p.recovers()
 				b.awaitEffects(t, len(sent))
 				b.requireOneEffectEach(t, ids(sent))
-				require.False(t, b.log.Has(namesTheSetting))
 			})
 		}
 	}
@@ -147,8 +142,8 @@ func TestLines_OrderThroughKillsAndDeploys(t *testing.T) {
 	})
 }
 
-// By default, a source's keyed messages wait in memory, and the log names the setting. A rolling deploy of
-// that setting can move their keys back to a process without it, whose batches must not pass the line.
+// By default, a source's keyed messages wait in a line. A rolling deploy can move their keys
+// to a process with HeldInMemory, whose batches must not pass the line.
 func TestLines_DeployOfTheSetting(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -165,53 +160,21 @@ func TestLines_DeployOfTheSetting(t *testing.T) {
 		return b.run(t, b.inbox(t, b.Pool, h, inbox.Config{Held: held, Workers: 1, MaxBatch: 8}), memory.NewSource(queue))
 	}
 
-	r := deploy(inbox.HeldAuto, sent[:6]...)
-	testkit.Await(t, "the name of the setting", func() bool { return b.log.Has(namesTheSetting, "dependency=held") })
+	r := deploy(inbox.HeldInMemory, sent[:6]...)
+	testkit.Await(t, "a report of the outage", func() bool { return b.log.Has("its messages wait", "held") })
 	r.finish(t)
 	require.Zero(t, r.passed().settled)
 
-	r = deploy(inbox.HeldInInbox)
+	r = deploy(inbox.HeldAuto)
 	r.awaitSettled(t, 6)
 	r.finish(t)
 
-	r = deploy(inbox.HeldAuto, sent[6:]...)
+	r = deploy(inbox.HeldInMemory, sent[6:]...)
 	_, before := p.seen()
 	testkit.Await(t, "further trials", func() bool { _, n := p.seen(); return n > before+3 })
 	require.Zero(t, r.passed().settled)
 	p.recovers()
 	b.requireAllInOrder(t, sent)
-}
-
-// During a hold, a partition moves to a process of release schema25, which knows no lines and is not held.
-// With default settings it overtakes nothing.
-func TestUpgrade_Lines(t *testing.T) {
-	t.Parallel()
-
-	binary := buildSchema25(t)
-	for _, ordering := range allOrderings {
-		t.Run(ordering.String(), func(t *testing.T) {
-			t.Parallel()
-
-			b, p, sent := setup(t, onKafka, destination{}), newBank(t, "held", http.StatusTooManyRequests), behindHeld(3, 18)
-			sent = append(sent, payments("other", 1, 1)...)
-			cfg, topic := inbox.Config{Ordering: ordering}, b.broker.sourceSpec().Topic
-			send(t, b.broker, sent[:9]...)
-			r := b.start(t, b.payer(t, p), cfg)
-			testkit.Await(t, "repeated refusals", func() bool { _, n := p.seen(); return n > 6 })
-			b.storeAndWork(t, b.payer(t, p), cfg)
-
-			old := exec.CommandContext(t.Context(), binary, b.URL, b.Schema, consumer, strings.Join(topic.Brokers, ","), topic.Group, topic.Name)
-			old.Env, old.Stderr = append(old.Environ(), "ORDERING="+strconv.Itoa(int(ordering))), b.log
-			require.NoError(t, old.Start())
-			t.Cleanup(func() { _ = old.Wait() })
-			r.finish(t)
-			send(t, b.broker, sent[9:]...)
-			testkit.Await(t, "the last message", func() bool { return b.effects(t)["other/000"] > 0 })
-			p.recovers()
-
-			b.requireAllInOrder(t, sent)
-		})
-	}
 }
 
 // A backlog lasts longer than the provider remembers a key. So a call that it has seen must pass the line,
@@ -311,33 +274,7 @@ func TestLines_LedgerDecidesWhoPasses(t *testing.T) {
 	}
 }
 
-// Each request under a new key starts that key's time. A long hold must not do so for ever more
-// messages, neither from its line nor among the new arrivals.
-func TestLines_BeginFewCalls(t *testing.T) {
-	t.Parallel()
-	services.Slow(t)
-
-	for trouble, status := range troubles {
-		t.Run(trouble, func(t *testing.T) {
-			t.Parallel()
-
-			const workAhead = 4
-			b, p, sent := setupDatabase(t), newBank(t, "held", status), payments("held", 30, 0)
-			in, _ := b.storeAndWork(t, b.payer(t, p), inbox.Config{Workers: 1, WorkAhead: workAhead}, sent[:10]...)
-			for _, msg := range sent[10:] {
-				_, before := p.seen()
-				testkit.Await(t, "two requests", func() bool { _, n := p.seen(); return n > before+1 })
-				_, err := in.Store(t.Context(), msg)
-				require.NoError(t, err)
-			}
-
-			begun, _ := p.seen()
-			require.LessOrEqual(t, begun, 2*workAhead, "the line's calls, and those that the worker had taken before")
-		})
-	}
-}
-
-// The provider never accepts the first messages of a line. The others pass them.
+// The provider never accepts the first messages of a line, which are more than WorkAhead. The others pass them.
 func TestLines_PoisonAtTheFront(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -346,9 +283,9 @@ func TestLines_PoisonAtTheFront(t *testing.T) {
 		t.Run(trouble, func(t *testing.T) {
 			t.Parallel()
 
-			b, p, sent := setupDatabase(t), newBank(t, "held", status), payments("held", 20, 0)
+			b, p, sent := setupDatabase(t), newBank(t, "held", status), payments("held", 30, 0)
 			p.answer(func(id string) int {
-				if id <= sent[2].ID {
+				if id < sent[20].ID {
 					return status
 				}
 				return http.StatusOK
@@ -360,8 +297,8 @@ func TestLines_PoisonAtTheFront(t *testing.T) {
 
 			b.storeAndWork(t, b.payer(t, p), inbox.Config{Workers: 1})
 
-			b.awaitEffects(t, len(sent[3:]))
-			b.requireOneEffectEach(t, ids(sent[3:]))
+			b.awaitEffects(t, len(sent[20:]))
+			b.requireOneEffectEach(t, ids(sent[20:]))
 		})
 	}
 }

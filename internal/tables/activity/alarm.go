@@ -21,7 +21,7 @@ const (
 	DiskFull  = "disk_full" // a write has met a full disk, although the probe succeeds
 	Unordered = "unordered" // the consumer's ordering lacks keys, or its source does not keep the order
 
-	HeldInMemory  = "held_in_memory" // a message waits for a breaker in memory, because a setting is missing
+	HeldInMemory  = "held_in_memory" // a process of schema 28 holds a message in memory, for lack of a setting
 	SharedBreaker = "shared_breaker" // a message waits in memory for the breaker that accounts share
 )
 

@@ -1,32 +1,17 @@
 -- Is take.sql for a turn of line $2: see lines.Turn. It leases at most $6 messages to $3 and, beyond
 -- the first, at most $7 bytes. The lease is $4, or $5 for a message that has failed.
--- Untried messages and the waiting ones that need a repeat are at most $8 together.
--- Untried ones go first with $9, and the newest of them with $10.
+-- Untried messages go first with $8, and the newest of them with $9.
 -- Locks: the candidates, and passes over those that others hold. Index: inbox_messages_line_idx.
-WITH untried AS MATERIALIZED (
-    SELECT least($6::bigint, $8::bigint - count(*)) AS room
-    FROM (
-        SELECT
-        FROM semel.inbox_messages
-        WHERE consumer_id = $1
-            AND waits_for = $2::text
-            AND waits_until IS NOT NULL
-            AND ready_at IS NOT NULL
-            AND lease_owner IS NULL
-            AND needs_repeat
-        ORDER BY waits_until
-        LIMIT $8
-    ) AS repeats
-), tried AS MATERIALIZED (
+WITH tried AS MATERIALIZED (
     SELECT tableoid AS relation, ctid AS location, waits_until, seq, coalesce(octet_length(payload), 0) AS size
     FROM semel.inbox_messages
     WHERE consumer_id = $1
-        AND waits_for = $2
+        AND waits_for = $2::text
         AND waits_until <= now()
         AND ready_at IS NOT NULL
         AND lease_owner IS NULL
     ORDER BY waits_until, seq
-    LIMIT $6
+    LIMIT $6::bigint
     FOR UPDATE SKIP LOCKED
 ), oldest AS MATERIALIZED (
     SELECT tableoid AS relation, ctid AS location, waits_until, seq, coalesce(octet_length(payload), 0) AS size
@@ -37,7 +22,7 @@ WITH untried AS MATERIALIZED (
         AND ready_at IS NOT NULL
         AND lease_owner IS NULL
     ORDER BY waits_until, seq
-    LIMIT (SELECT CASE WHEN $10::boolean THEN 0 ELSE room END FROM untried)
+    LIMIT (SELECT CASE WHEN $9::boolean THEN 0 ELSE $6 END)
     FOR UPDATE SKIP LOCKED
 ), newest AS MATERIALIZED (
     SELECT tableoid AS relation, ctid AS location, waits_until, seq, coalesce(octet_length(payload), 0) AS size
@@ -48,12 +33,12 @@ WITH untried AS MATERIALIZED (
         AND ready_at IS NOT NULL
         AND lease_owner IS NULL
     ORDER BY waits_until DESC, seq DESC
-    LIMIT (SELECT CASE WHEN $10 THEN room ELSE 0 END FROM untried)
+    LIMIT (SELECT CASE WHEN $9 THEN $6 ELSE 0 END)
     FOR UPDATE SKIP LOCKED
 ), ranked AS (
     SELECT c.relation, c.location, row_number() OVER turn AS number, sum(c.size) OVER turn AS upto
     FROM (TABLE tried UNION ALL TABLE oldest UNION ALL TABLE newest) AS c
-    WINDOW turn AS (ORDER BY (c.waits_until IS NULL) <> $9::boolean, c.waits_until, c.seq)
+    WINDOW turn AS (ORDER BY (c.waits_until IS NULL) <> $8::boolean, c.waits_until, c.seq)
 )
 UPDATE semel.inbox_messages AS i
 SET ready_at = clock_timestamp() + CASE WHEN i.attempts <= 0 THEN $4::interval ELSE $5::interval END,

@@ -130,7 +130,7 @@ func (c Config) pointsOf(b wire.Broker) []wire.Point {
 	case wire.Archive:
 		points = wire.ArchivePoints()
 	}
-	if c.Old != "" { // HeldInInbox is not safe beside a revision without lines
+	if c.Old != "" { // a revision without lines would overtake them
 		points = slices.DeleteFunc(points, func(p wire.Point) bool { return p == wire.InLine })
 	}
 	if len(c.Points) > 0 {

@@ -60,7 +60,7 @@ func config(setup wire.Setup, trap *trap) inbox.Config {
 		Observer:      inbox.ObserverFunc(trap.observe),
 	}
 	if setup.Lines {
-		config.Held, config.Observer = inbox.HeldInInbox, inbox.Observers(inbox.ObserverFunc(trap.observeLines), config.Observer)
+		config.Observer = inbox.Observers(inbox.ObserverFunc(trap.observeLines), config.Observer)
 	}
 	if setup.Strict {
 		config.Ordering = inbox.Strict

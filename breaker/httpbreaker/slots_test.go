@@ -1,0 +1,65 @@
+package httpbreaker_test
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/breaker/httpbreaker"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
+)
+
+// A caller never closes its response, and so keeps the only slot until RequestTimeout. Each
+// kind of request waits for its own time, and none counts against the breaker.
+func TestMaxConcurrent_Waits(t *testing.T) {
+	t.Parallel()
+
+	const timeout = 8 * time.Second
+	tests := []struct {
+		name                       string
+		isSource, hasLine, hasSent bool
+		want                       time.Duration
+	}{
+		{name: "FirstWithALine", isSource: true, hasLine: true},
+		{name: "FirstWithoutALine", isSource: true, want: timeout / 4},
+		{name: "Later", isSource: true, hasLine: true, hasSent: true, want: timeout},
+		{name: "OtherCaller", want: timeout},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			synctest.Test(t, func(t *testing.T) {
+				h, began := newLimitedHost("", httpbreaker.Config{MaxConcurrent: 1}), time.Now()
+				h.serve = answer(http.StatusOK)
+				open, err := h.transport.Client().Get("https://bank.invalid")
+				require.NoError(t, err)
+				defer func() { _ = open.Body.Close() }()
+				ctx, cancel := context.WithTimeout(ratelimit.WithLines(t.Context(), func(ratelimit.Breaker) bool { return tt.hasLine }), timeout)
+				defer cancel()
+				sender := &ratelimit.Sender{Context: ctx}
+				if tt.hasSent {
+					sender.NoteRequest()
+				}
+				if tt.isSource {
+					ctx = sender
+				}
+
+				err = h.post(ctx, 1)
+
+				require.ErrorIs(t, err, breaker.ErrOpen)
+				require.ErrorContains(t, err, "MaxConcurrent")
+				require.Equal(t, tt.want, time.Since(began))
+				require.Equal(t, 1, h.requests)
+				require.Zero(t, h.breaker.Stats().Failures)
+				require.NoError(t, h.post(t.Context(), 0))
+				require.Equal(t, 10*time.Second, time.Since(began))
+			})
+		})
+	}
+}

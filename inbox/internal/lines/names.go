@@ -1,0 +1,73 @@
+package lines
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
+)
+
+// A line has the name of its breaker. But two transports may both name their breakers after an
+// account, and in one line the outage of one provider would hold up the other. So the second
+// breaker of a name gets the line "name (2)".
+//
+// Processes can meet the breakers in different orders. A message therefore only moves to a higher
+// number, or two processes would pass it back and forth.
+
+// suffixes is short, because a program may create a breaker for each message. Further breakers share the last line.
+var suffixes = [...]string{"", " (2)", " (3)", " (4)", " (5)", " (6)"}
+
+// Name returns the line for a message that b holds. The message is in the line current, which may
+// be empty. Name also reports whether it has passed the line of another breaker of that name.
+func (ls *Lines) Name(b *breaker.Breaker, current string) (name string, clashes bool) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	names := namesOf(b)
+	names = names[max(slices.Index(names, current), 0):]
+	if i := ls.indexOfOwn(names, b); i >= 0 {
+		return names[i], false
+	}
+	for i, name := range names {
+		if l := ls.byName[name]; l == nil || !l.belongsToOther(b) {
+			return name, i > 0
+		}
+	}
+	return names[len(names)-1], true
+}
+
+// Has reports whether messages wait for b in a line.
+func (ls *Lines) Has(b ratelimit.Breaker) bool {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return ls.indexOfOwn(namesOf(b), b) >= 0
+}
+
+// indexOfOwn finds the first of these lines that b holds. The caller holds mu.
+func (ls *Lines) indexOfOwn(names []string, b ratelimit.Breaker) int {
+	return slices.IndexFunc(names, func(name string) bool {
+		l := ls.byName[name]
+		return l != nil && l.breaker == b
+	})
+}
+
+func namesOf(b ratelimit.Breaker) []string {
+	base, names := result.Printable(b.Name()), make([]string, len(suffixes))
+	for i, suffix := range suffixes {
+		names[i] = base + suffix
+	}
+	return names
+}
+
+func isLastName(name string) bool { return strings.HasSuffix(name, suffixes[len(suffixes)-1]) }
+
+// belongsToOther reports whether another breaker than b holds the line. A transport evicts closed
+// breakers and creates them again, so a younger one inherits the line if both are closed.
+func (l *line) belongsToOther(b *breaker.Breaker) bool {
+	if l.breaker == nil || l.breaker == b {
+		return false
+	}
+	areClosed := l.breaker.State() == breaker.Closed && b.State() == breaker.Closed
+	return !areClosed || !b.ClosedAt().After(l.joined)
+}

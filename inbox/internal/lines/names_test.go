@@ -1,0 +1,38 @@
+package lines_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/inbox/internal/lines"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+func TestLines_Name(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		ls := lines.New(4, 16, nil)
+		join := func(b *breaker.Breaker, current string) string {
+			name, _ := ls.Name(b, current)
+			ls.Join(&result.Place{Line: name, Breaker: b})
+			return name
+		}
+		newBreaker := func() *breaker.Breaker { return breaker.New("a", breaker.Config{}) }
+		require.Equal(t, "a", join(newBreaker(), ""))
+		time.Sleep(time.Second)
+
+		first := newBreaker()
+		require.Equal(t, "a", join(first, "a"), "it replaces an evicted breaker")
+		require.Equal(t, "a (2)", join(newBreaker(), "a"))
+		require.Equal(t, "a (3)", join(first, "a (2)"), "another process has put the message there, so it must not move back")
+		for range 10 {
+			join(newBreaker(), "")
+		}
+		require.Equal(t, "a (6)", join(newBreaker(), ""))
+	})
+}

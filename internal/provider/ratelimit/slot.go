@@ -1,0 +1,62 @@
+package ratelimit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// Patience says how long a request waits for a slot.
+type Patience int8
+
+// The kinds of patience.
+const (
+	NoWait    Patience = iota // The message waits in a line instead.
+	ShortWait                 // The request keeps three quarters of its time. After a timeout its outcome would be unknown.
+	FullWait                  // The request waits until its context ends, ahead of those with ShortWait.
+	MustSend                  // The request follows an effect. It goes ahead of all, and exceeds the cap after half of its time.
+)
+
+// Slot is the place of one request under its breaker's cap on concurrent requests.
+type Slot interface {
+	// Take returns nil once the request has its slot, also if it had it before or there is no cap.
+	Take(ctx context.Context, p Patience) error
+
+	// Keep follows a successful Take. It reserves the slot for the attempt's next requests, until release is called.
+	Keep() (release func())
+}
+
+// Await waits for the slot, and then for the rate limit, which may have begun meanwhile.
+func Await(ctx context.Context, s Slot, p Patience, h Hold) error {
+	if err := s.Take(ctx, p); err != nil {
+		return err
+	}
+	return h.Wait(ctx)
+}
+
+// Cap is a breaker's cap on concurrent requests. It is safe for concurrent use.
+type Cap interface {
+	Size() int
+
+	// Free counts the free slots. If there is none, the next free slot sends on wake, without blocking.
+	Free(wake chan<- struct{}) int
+}
+
+// FullError is the reason why a request got no slot. It matches [ErrHeld].
+type FullError struct{ Cap Cap }
+
+// Error names the setting.
+func (e *FullError) Error() string {
+	return fmt.Sprintf("the limit of MaxConcurrent, %d, is reached", e.Cap.Size())
+}
+
+// Is reports whether target is [ErrHeld].
+func (*FullError) Is(target error) bool { return target == ErrHeld }
+
+// CapOf returns the cap of the [FullError] in err, or nil.
+func CapOf(err error) Cap {
+	if full, ok := errors.AsType[*FullError](err); ok {
+		return full.Cap
+	}
+	return nil
+}
