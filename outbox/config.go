@@ -103,9 +103,15 @@ type RelayConfig struct {
 	// Defaults to 1 s.
 	Poll time.Duration
 
-	// MaxBlocked limits the number of blocked aggregates. At the limit, the
-	// relay reads no new events until some aggregates are unblocked. Defaults
-	// to 1,000.
+	// MaxBlocked limits the aggregates of one type that wait behind a failed attempt or a quarantined event.
+	// At the limit, the relay only retries the failed events of that type, and semel check reports it.
+	// Other types continue. Defaults to 1,000.
+	//
+	// Aggregates that wait without spending an attempt, as for a partition, do not count. The relay passes
+	// 10,000 of those in each type, or MaxBlocked if that is more.
+	//
+	// Over all types it remembers about 100,000 blocked aggregates, or 4 times MaxBlocked if that is more.
+	// Each of the two groups gets half. If the first half is full, each type with a failed event stops.
 	MaxBlocked int
 
 	// StatementTimeout bounds each statement of the relay. Defaults to 10 s.

@@ -173,25 +173,6 @@ func TestRelay_ManyParkedOfOneAggregate(t *testing.T) {
 	requireOrder(t, p.messages(), 2*others)
 }
 
-// More than MaxBlocked aggregates are blocked. The relay publishes nothing new
-// until it has loaded them all.
-func TestRelay_MoreThanMaxBlocked(t *testing.T) {
-	t.Parallel()
-	services.Slow(t)
-
-	b := setup(t)
-	const aggregates = 40
-	for n := range aggregates {
-		b.write(t, order(fmt.Sprint(n), 1), order(fmt.Sprint(n), 2))
-	}
-	b.exec(t, `UPDATE semel.outbox SET next_attempt_at = now() WHERE version = 1`)
-	p := &recorder{ordered: true}
-	b.relay(t, p, outbox.RelayConfig{MaxBlocked: 5})
-
-	b.awaitPublished(t, 2*aggregates)
-	requireOrder(t, p.messages(), 2*aggregates)
-}
-
 // A trigger rejects the record of one failed attempt. Other failures are still
 // recorded, even with extreme column values.
 func TestRelay_FailureThatCannotBeRecorded(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -207,4 +208,36 @@ func TestRelay_DiskFull(t *testing.T) {
 	b.awaitPublished(t, 20)
 	requireOrder(t, p.messages(), 20)
 	require.Zero(t, query[int](t, b, `SELECT sum(attempts)::int FROM semel.outbox`))
+}
+
+// The whole broker is down behind a large backlog. Once the relay knows that, it makes one attempt at a time.
+func TestRelay_FewTrialsInAnOutage(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	for _, ordered := range []bool{true, false} {
+		t.Run(fmt.Sprintf("ordered=%t", ordered), func(t *testing.T) {
+			t.Parallel()
+
+			b, began := setup(t), time.Now()
+			var isUp atomic.Bool
+			var refused atomic.Int64
+			p := &recorder{ordered: ordered, answer: func(context.Context, *handler.Message) error {
+				if isUp.Load() {
+					return nil
+				}
+				refused.Add(1)
+				return handler.BrokerDown(errNo)
+			}}
+			b.write(t, slices.Concat(orders("", 500, 1), orders("", 500, 2))...)
+			b.relay(t, p, outbox.RelayConfig{Batch: 1, Window: 5, MaxBlocked: 2})
+
+			testkit.Never(t, "more than a trial each second", 4*time.Second, func() bool { return refused.Load() > 10+int64(time.Since(began).Seconds()) })
+			isUp.Store(true)
+
+			b.awaitPublished(t, 1000)
+			requireOrder(t, p.messages(), 1000)
+			require.Zero(t, query[int](t, b, `SELECT sum(attempts)::int FROM semel.outbox`))
+		})
+	}
 }

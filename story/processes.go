@@ -64,7 +64,8 @@ type Pause struct {
 	Process  string // see [Process.Name]
 	Cause    PauseCause
 
-	// Dependency is the name of the breaker. For [PauseBroker] of a relay it is the aggregate type.
+	// Dependency is the name of the breaker. For [PauseBroker] of a relay it is the aggregate type,
+	// as for the cause "max_blocked": the relay had stopped that type at its MaxBlocked.
 	Dependency string
 
 	// Error is the error that began the pause.

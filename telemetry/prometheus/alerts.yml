@@ -165,7 +165,7 @@ groups:
 
       - alert: SemelEventsNotPublished
         expr: |
-          label_replace(max by (job) (job:semel_concerns:held{kind=~"no_relay|no_broker|late_events"}), "state", "pending", "", "")
+          label_replace(max by (job) (job:semel_concerns:held{kind=~"no_relay|no_broker|late_events|stopped_events"}), "state", "pending", "", "")
           or label_replace(max by (job) (job:semel_concerns:held{kind="failing_events"}), "state", "waiting", "", "")
           or (
             max by (job, state) (semel_backlog_event_age_seconds{state!="quarantined"}) > 300
@@ -208,7 +208,7 @@ groups:
         expr: |
           max by (job, kind, subject) (job:semel_concerns:held{
             kind!~"lost_commits|resend|stopped|failing|lagging|outage|rejected|stalled|too_old|paused|no_worker|blocked_keys",
-            kind!~"deleted|dead_letters|unknown_calls|no_relay|no_broker|late_events|failing_events|quarantine",
+            kind!~"deleted|dead_letters|unknown_calls|no_relay|no_broker|late_events|stopped_events|failing_events|quarantine",
             kind!~"untyped|no_effect|refused|unordered|unwatched|disk_full|old_snapshot|wraparound|held|held_in_memory|shared_breaker"
           })
         for: 1m

@@ -48,6 +48,7 @@ const (
 	NoRelay       Kind = "no_relay"       // events wait, and no relay runs
 	NoBroker      Kind = "no_broker"      // a relay cannot reach its broker
 	FailingEvents Kind = "failing_events" // events fail and are tried again
+	StoppedEvents Kind = "stopped_events" // a relay has stopped an aggregate type at its MaxBlocked
 	LateEvents    Kind = "late_events"    // events wait without a known reason
 	Quarantine    Kind = "quarantine"     // a relay has given up on events
 	OldSnapshot   Kind = "old_snapshot"   // a snapshot has kept vacuum from removing rows for hours
@@ -60,7 +61,7 @@ func Kinds() []Kind {
 	return []Kind{
 		LostCommits, Resend, GoingBack, Deleted, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
 		Outage, Rejected, Stalled, TooOld, Duplicates, NoRelay, NoBroker, FailingEvents, LateEvents, Quarantine, Unreadable,
-		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound, Unordered, Held, HeldInMemory, SharedBreaker,
+		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound, Unordered, Held, HeldInMemory, SharedBreaker, StoppedEvents,
 	}
 }
 

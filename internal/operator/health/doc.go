@@ -27,8 +27,9 @@
 //   - failing, no_effect and refused: after 3 minutes, as the next sections describe. Panics count at once.
 //   - failing_events: after 3 minutes, or when such an event is 5 minutes old.
 //   - outage: after 5 minutes, even if the consumer worked for up to a minute in between.
-//   - held_in_memory: when messages have waited in memory for 5 minutes, because Config.Held is not set. A gap of 20 seconds ends it.
+//   - held_in_memory: when messages have waited in memory for 5 minutes, in a process of schema 28. A gap of 20 seconds ends it.
 //   - no_broker: after 5 minutes, or when an event is that old.
+//   - stopped_events: at once, when a relay reports that MaxBlocked has stopped an aggregate type.
 //   - late_events: when an event has waited for 5 minutes, behind no failed one.
 //   - blocked_keys: when a message has failed or been parked for 5 minutes, and others wait behind it.
 //   - no_worker: when a stored message has been ready for 5 minutes, or for 2 without a known worker.

@@ -496,6 +496,10 @@ func (j *judge) events(o *Outbox) {
 		lasts := j.hasLasted(o.Failing.Since, failingAfter) || j.hasLasted(o.Failing.Oldest, lateAfter)
 		j.add(personIf(lasts), failingEvents(o))
 	}
+	stopped := slices.DeleteFunc(slices.Clone(o.Outages), func(p story.Pause) bool { return p.Cause != activity.MaxBlocked || !p.EndedAt.IsZero() })
+	if len(stopped) > 0 {
+		j.add(NeedsPerson, stoppedEvents(stopped))
+	}
 	oldest, outage := earliest(o.Pending.Oldest, o.Failing.Oldest), o.Outage()
 	isLate := j.hasLasted(o.Free.Oldest, lateAfter)
 	hasNoRelay := o.Relays == 0 && j.Knows(PartEvents)

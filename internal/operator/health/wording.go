@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -259,6 +260,22 @@ func failingEvents(o *Outbox) Concern {
 	found := ofEvents(FailingEvents, o.Failing.Count, o.Failing.Since)
 	found.Summary, found.Error = "the relay fails to publish "+found.Count.of("event"), o.Failing.Error
 	found.Action = "read the errors in semel outbox list -state waiting and fix the cause; the relay keeps trying"
+	return found
+}
+
+// stoppedEvents needs at least one pause. Several relays may have stopped the same type.
+func stoppedEvents(pauses []story.Pause) Concern {
+	found := Concern{Kind: StoppedEvents, Error: pauses[0].Error, Growing: true}
+	var types []string
+	for _, p := range pauses {
+		types, found.Since = append(types, p.Dependency), earliest(found.Since, p.BeganAt)
+	}
+	slices.Sort(types)
+	types = slices.Compact(types)
+	found.Count = Count{N: int64(len(types))}
+	found.Unit = found.Count.unit("aggregate type")
+	found.Summary = "the relay publishes no new events of " + display.Names(types)
+	found.Action = "fix the cause of their failed events, then retry or discard those; or raise the relay's MaxBlocked (-max-blocked)"
 	return found
 }
 

@@ -25,6 +25,7 @@ const (
 	TooManyConnections = "53300"
 	NotAccepting       = "55000" // A database refuses connections with it; statements use it for other states.
 	LockTimeout        = "55P03"
+	Cancelled          = "57014"
 )
 
 // Of returns the code of the server's error in err, or "".
@@ -46,8 +47,7 @@ func IsCollision(err error) bool { return Is(err, Serialization, Deadlock) }
 
 // IsTimeout reports a statement that the server or pgx has cancelled, usually for its time.
 func IsTimeout(err error) bool {
-	const queryCanceled = "57014"
-	return Is(err, LockTimeout, queryCanceled) || pgconn.Timeout(err)
+	return Is(err, LockTimeout, Cancelled) || pgconn.Timeout(err)
 }
 
 // IsMisinstalled reports a missing table, schema or privilege.

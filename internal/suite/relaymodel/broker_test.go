@@ -74,6 +74,8 @@ func (r result) answer(ctx context.Context) error {
 		return handler.Unavailable(errors.New("possible outage"))
 	case brokerDown:
 		return handler.BrokerDown(errors.New("certain outage"))
+	case paused:
+		return handler.BrokerDown(handler.RetryAfter(30*time.Millisecond, errors.New("paused")))
 	case timedOut:
 		<-ctx.Done()
 		return ctx.Err()

@@ -114,7 +114,7 @@ func (d *drawer) disturbRelays() {
 func (d *drawer) outage() {
 	results := make([]result, min(d.settings.Batch, 8)+d.IntN(3))
 	for i := range results {
-		results[i] = pick(d, brokerDown, brokerDown, unavailable, timedOut)
+		results[i] = pick(d, brokerDown, paused, paused, unavailable, timedOut)
 	}
 	d.add(step{do: scriptResults, results: results})
 	d.shortWriter(15 + d.IntN(15))

@@ -78,6 +78,7 @@ const (
 	throttled
 	unavailable
 	brokerDown
+	paused
 	timedOut
 	cancelled
 	omitted // the list of results ends before this message

@@ -15,6 +15,7 @@ const (
 	Broker      = "broker"
 	LostCommits = "lost_commits"
 	Operator    = "operator"
+	MaxBlocked  = "max_blocked" // a relay has stopped an aggregate type
 )
 
 const (

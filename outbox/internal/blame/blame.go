@@ -30,9 +30,13 @@ type Judge struct {
 	// doubts has the highest tickets of new failures that may be an outage, ascending.
 	doubts [outageAfter]int64
 
+	// part is nil unless events wait for a part of the broker.
+	part *partialOutage
+
 	// These fields describe the time since the last confirmation.
 	streak     *streak // streak is nil until an attempt fails.
 	permanents int     // permanents counts the permanent failures that spent an attempt.
+	excused    int     // excused counts the blameless failures.
 	failures   int     // failures counts the events that spent their first attempt.
 }
 
@@ -50,11 +54,16 @@ type History struct {
 	firstStreak, lastStreak *streak
 	symptom                 int
 
+	failures int
 	passes   int       // passes counts how often another event was confirmed between two failures.
 	suspect  bool      // suspect is set if the last failure spent no attempt.
 	blamed   int       // blamed counts the failures in a row that the event caused.
 	blamedAt time.Time // blamedAt is the time of the first of them.
-	due      time.Time // due is the earliest retry of a blamed suspect.
+	due      time.Time // due is the earliest retry of a suspect in its grace.
+
+	// part is set if the event waits for a part of the broker. waits counts its failures since then.
+	part  *partialOutage
+	waits int
 }
 
 // IsSuspect reports whether the event's last failure spent no attempt. h may be nil.
@@ -65,10 +74,18 @@ func (h *History) IsSuspect() bool { return h != nil && h.suspect }
 func (h *History) NeedsOwnBatch() bool { return h != nil && h.symptom != 0 }
 
 // Due returns the earliest retry of a suspect. It is zero if any time will do.
-func (h *History) Due() time.Time { return h.due }
+func (h *History) Due() time.Time {
+	if h.part != nil && h.part.isOver {
+		return time.Time{}
+	}
+	return h.due
+}
 
-// ByLongestWait orders suspects so that the one that has waited longest comes first.
-func ByLongestWait(a, b *History) int { return cmp.Compare(a.last, b.last) }
+// ByPromise puts the suspects with the fewest failures first, and among them the one that has waited longest.
+// So a healthy event that has failed by chance does not queue behind many sick ones.
+func ByPromise(a, b *History) int {
+	return cmp.Or(cmp.Compare(a.failures, b.failures), cmp.Compare(a.last, b.last))
+}
 
 // Ticket numbers the next attempt.
 func (j *Judge) Ticket() int64 {
@@ -81,14 +98,25 @@ func (j *Judge) InOutage() bool { return j.doubts[0] > j.confirmed }
 
 // WorthRetrying reports whether another attempt of a suspect can lead to a verdict.
 // Otherwise the attempt would only test whether the broker is available.
-func (j *Judge) WorthRetrying(h *History) bool { return h.blamed > 0 || j.passed(h) }
+func (j *Judge) WorthRetrying(h *History) bool {
+	if h.part != nil {
+		return j.excused < maxExcused
+	}
+	return h.blamed > 0 || j.passed(h)
+}
 
 // Confirm records a confirmed attempt. h is nil for an event that never failed.
 func (j *Judge) Confirm(h *History, ticket int64) {
 	j.confirmed = max(j.confirmed, ticket)
-	j.streak, j.permanents, j.failures = nil, 0, 0
-	if h != nil {
+	j.streak, j.permanents, j.failures, j.excused = nil, 0, 0, 0
+	if h == nil {
+		return
+	}
+	if h.firstStreak != nil {
 		h.firstStreak.outage, h.lastStreak.outage = true, true
+	}
+	if h.part != nil && h.part == j.part {
+		j.part.isOver, j.part = true, nil
 	}
 }
 
@@ -104,7 +132,7 @@ func (j *Judge) fail(h *History, ticket int64, symptom int) bool {
 	if passed {
 		h.passes++
 	}
-	h.last, h.lastStreak = ticket, j.streak
+	h.last, h.lastStreak, h.part, h.waits = ticket, j.streak, nil, 0
 	failsAsBefore := h.first != 0 && !h.firstStreak.outage && h.symptom == symptom
 	if !failsAsBefore {
 		h.first, h.firstStreak, h.symptom = ticket, j.streak, symptom
@@ -115,8 +143,9 @@ func (j *Judge) fail(h *History, ticket int64, symptom int) bool {
 }
 
 // doubt records that the last failure may be an outage. A repeated failure adds no evidence.
-func (j *Judge) doubt(h *History) {
-	if h.first == h.last {
+func (j *Judge) doubt(h *History, isNew bool) {
+	h.suspect, h.blamed, h.due = true, 0, time.Time{}
+	if isNew {
 		j.doubts[0] = max(j.doubts[0], h.last)
 		slices.Sort(j.doubts[:])
 	}

@@ -44,7 +44,8 @@ func TestBlame(t *testing.T) {
 				}
 				got = b.fail(histories[name], b.Ticket(), int(answer))
 				if !got {
-					b.doubt(histories[name])
+					h := histories[name]
+					b.doubt(h, h.first == h.last)
 				}
 			}
 			require.Equal(t, tt.want, got)

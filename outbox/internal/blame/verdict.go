@@ -15,9 +15,9 @@ const (
 	// event is published.
 	maxPermanents = 10
 
-	// maxFailures limits the aggregates that failures block in a row. One failing
-	// aggregate type must not fill the memory that all types share. Blocked
-	// aggregates are still retried, which detects recovery.
+	// maxFailures limits the aggregates that failures block in a row. An outage must
+	// not stop their type at MaxBlocked. Blocked aggregates are still
+	// retried, which detects recovery.
 	maxFailures = 100
 
 	// maxGrace is how long a blamed suspect spends no attempt: a short outage of
@@ -34,12 +34,13 @@ var (
 // Retries has the relay's settings for retries.
 type Retries struct{ Delay, MaxDelay, MaxAge time.Duration }
 
-// Failure is a failed attempt that the event may have caused.
+// Failure is a failed attempt.
 type Failure struct {
 	Err     error
 	Ticket  int64
 	Symptom int // Symptom is equal for failures of one kind.
 
+	Blameless       bool // Blameless is set if the event cannot have caused the failure.
 	ClaimsOutage    bool // ClaimsOutage is set if the broker was unavailable or did not answer.
 	OthersConfirmed bool // OthersConfirmed is set if the broker confirmed other events of the batch.
 	SpentAttempt    bool // SpentAttempt is set if the event's row already records a failure.
@@ -61,7 +62,8 @@ const (
 	// Doubt means that the failure may be an outage. The event becomes a suspect.
 	Doubt Kind = iota + 1
 
-	// Grace means that the event probably caused the failure. It stays a suspect for a while.
+	// Grace means that the event fails while others pass. It stays a suspect for a while, or for
+	// as long as its failures are blameless.
 	Grace
 
 	// Spend means that the event caused the failure, and spends an attempt.
@@ -70,11 +72,17 @@ const (
 
 // Decide adds a failure to the event's history, and returns its consequence.
 func (j *Judge) Decide(h *History, f Failure, retries Retries, now time.Time) Verdict {
+	h.failures++
+	if f.Blameless {
+		return j.excuse(h, f, retries, now)
+	}
 	blamed := j.fail(h, f.Ticket, f.Symptom)
 	outage := j.possibleOutage(f, blamed)
 	if outage != nil && !blamed {
-		h.suspect, h.blamed, h.due = true, 0, time.Time{}
-		j.doubt(h)
+		j.doubt(h, h.first == h.last)
+		if asked, ok := handler.RetryDelay(f.Err); ok {
+			h.due = now.Add(min(asked, maxGrace))
+		}
 		return Verdict{Kind: Doubt, Outage: outage}
 	}
 
@@ -86,7 +94,7 @@ func (j *Judge) Decide(h *History, f Failure, retries Retries, now time.Time) Ve
 	graceLeft := min(maxGrace, retries.MaxAge/4) - age
 	if outage != nil && graceLeft > 0 {
 		h.suspect = true
-		h.due = now.Add(min(graceLeft, jitter.Draw(retries.Delay, retries.MaxDelay, h.blamed)))
+		h.due = now.Add(min(graceLeft, retries.DelayAfter(h.blamed, f.Err)))
 		return Verdict{Kind: Grace}
 	}
 

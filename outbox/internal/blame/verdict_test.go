@@ -69,3 +69,30 @@ func TestDecide_ManyFailuresInARow(t *testing.T) {
 		})
 	}
 }
+
+// Events wait for a partition, and then nothing is confirmed any more. They spend no attempt, and
+// fall back to single trials. Once one of them is confirmed, the others are due.
+func TestDecide_Blameless(t *testing.T) {
+	t.Parallel()
+
+	var j blame.Judge
+	a, b, now := &blame.History{}, &blame.History{}, time.Now()
+	fail := func(h *blame.History, othersConfirmed bool) blame.Kind {
+		now = now.Add(time.Hour)
+		return j.Decide(h, blame.Failure{Err: errRefused, Ticket: j.Ticket(), Blameless: true, OthersConfirmed: othersConfirmed}, retries, now).Kind
+	}
+	require.Equal(t, blame.Doubt, fail(a, false))
+	require.Equal(t, blame.Grace, fail(a, true))
+	require.Equal(t, blame.Grace, fail(b, true))
+	require.True(t, j.WorthRetrying(a))
+
+	for range 100 {
+		require.Equal(t, blame.Grace, fail(a, false))
+	}
+	require.False(t, j.WorthRetrying(a))
+	require.NotZero(t, a.Due())
+
+	j.Confirm(b, j.Ticket())
+	require.True(t, j.WorthRetrying(a))
+	require.Zero(t, a.Due())
+}

@@ -5,7 +5,7 @@
 //
 //   - A stored block belongs to an event that has spent an attempt. The event's row
 //     records that, so the block also binds the next owner of the lease.
-//   - A transient block belongs to an event that an outage may have failed. It
+//   - A transient block belongs to a suspect: an event that an outage may have failed. It
 //     exists only in memory.
 //
 // When a block ends, the reader must return to the events that it held back. So only
@@ -53,15 +53,21 @@ type Set struct {
 	blocks   map[Aggregate]*block
 	released []Event // released has the heads that await [Set.TakeReleased].
 
-	// suspects counts the transient blocks of suspects by aggregate type. It
-	// includes ended blocks until [Set.Due] counts again.
-	suspects    map[string]int
-	maxSuspects int
+	limits Limits
+
+	// suspects counts the transient blocks. It includes ended ones until [Set.Recount].
+	suspects tally
+
+	// incomplete has the leases of each type whose stored blocks were not all loaded.
+	incomplete map[string]lease.Set
+
+	// stopped has the types of which the reader takes no new event.
+	stopped map[string]bool
 }
 
-// NewSet returns an empty set that takes up to maxSuspects transient suspects of each type.
-func NewSet(maxSuspects int) *Set {
-	return &Set{blocks: make(map[Aggregate]*block), suspects: make(map[string]int), maxSuspects: maxSuspects}
+// NewSet returns an empty set.
+func NewSet(limits Limits) *Set {
+	return &Set{blocks: make(map[Aggregate]*block), limits: limits, incomplete: make(map[string]lease.Set)}
 }
 
 // Holds reports whether a block keeps an event back. That includes the head, but
@@ -98,15 +104,8 @@ func (s *Set) HasSpentAttempt(e Event) bool {
 	return e.Retry && (b == nil || !b.transient)
 }
 
-// Count returns the number of blocks without the transient suspects. An outage of
-// one type creates many of those, and must not stop the other types.
-func (s *Set) Count() int {
-	n := len(s.blocks)
-	for _, suspects := range s.suspects {
-		n -= suspects
-	}
-	return n
-}
+// Count returns the number of blocks.
+func (s *Set) Count() int { return len(s.blocks) }
 
 // Fail blocks the aggregate of an event that spends an attempt, and returns the
 // attempt's number. The head is not due until [Set.Schedule] is called.
@@ -133,17 +132,6 @@ func (s *Set) Quarantine(e Event, attempts int) {
 	}
 }
 
-// Suspend blocks an aggregate until due, because of an outage that spares other aggregates.
-func (s *Set) Suspend(e Event, due time.Time) {
-	if !e.Retry {
-		s.blocks[e.Aggregate] = &block{head: e, transient: true, due: due}
-		return
-	}
-	if b := s.blocks[e.Aggregate]; b != nil {
-		b.due = due
-	}
-}
-
 // Suspect blocks the aggregate of a suspect. It reports false if the type has no
 // room for another suspect. The reader must then return to the event.
 func (s *Set) Suspect(e Event, h *blame.History, now time.Time) bool {
@@ -155,14 +143,11 @@ func (s *Set) Suspect(e Event, h *blame.History, now time.Time) bool {
 	case !s.HasRoomForSuspect(e.Aggregate.Kind):
 		return false
 	default:
-		s.suspects[e.Aggregate.Kind]++
+		s.suspects.add(e.Aggregate.Kind)
 		s.blocks[e.Aggregate] = &block{head: e, transient: true, due: now, history: h}
 	}
 	return true
 }
-
-// HasRoomForSuspect reports whether a type has fewer suspects than the limit.
-func (s *Set) HasRoomForSuspect(kind string) bool { return s.suspects[kind] < s.maxSuspects }
 
 // Release asks for the end of the block that e heads, if any. The block holds until
 // [Set.TakeReleased].
@@ -197,4 +182,5 @@ func (s *Set) TakeReleased() (ended []Event) {
 // Forget drops the blocks of leases that have changed their owner.
 func (s *Set) Forget(leases lease.Set) {
 	maps.DeleteFunc(s.blocks, func(_ Aggregate, b *block) bool { return leases.Has(b.head.Lease) })
+	s.noteIncomplete(leases, nil)
 }

@@ -14,6 +14,10 @@ import (
 
 var order = blocked.Aggregate{Kind: "order", ID: "1"}
 
+func newSet() *blocked.Set {
+	return blocked.NewSet(blocked.Limits{Stored: 2, Suspects: 1, AllTypes: 3})
+}
+
 func event(seq int64) blocked.Event { return blocked.Event{Aggregate: order, Seq: seq} }
 
 // fakeRelay is a relay that owns and may retry everything, unless a field says otherwise.
@@ -34,7 +38,7 @@ func suspectHistory() *blame.History {
 func TestSet_LifeOfAStoredBlock(t *testing.T) {
 	t.Parallel()
 
-	s, head, now := blocked.NewSet(1), event(5), time.Now()
+	s, head, now := newSet(), event(5), time.Now()
 	require.Equal(t, 1, s.Fail(head, &blame.History{}))
 	require.False(t, s.Holds(order, 4))
 	require.True(t, s.Holds(order, 5))
@@ -60,34 +64,20 @@ func TestSet_LifeOfAStoredBlock(t *testing.T) {
 	require.False(t, s.Holds(order, 6))
 }
 
-func TestSet_SuspensionEndsByItself(t *testing.T) {
-	t.Parallel()
-
-	s, now := blocked.NewSet(1), time.Now()
-	s.Suspend(event(5), now.Add(time.Second))
-	require.False(t, s.Due(now, fakeRelay{}).Released)
-	require.Empty(t, s.TakeReleased())
-	require.True(t, s.Holds(order, 6))
-
-	require.True(t, s.Due(now.Add(time.Second), fakeRelay{}).Released)
-	require.Equal(t, []blocked.Event{event(5)}, s.TakeReleased())
-	require.False(t, s.Holds(order, 6))
-}
-
 func TestSet_Suspects(t *testing.T) {
 	t.Parallel()
 
-	s, h, now := blocked.NewSet(1), suspectHistory(), time.Now()
+	s, h, now := newSet(), suspectHistory(), time.Now()
 	other := blocked.Event{Aggregate: blocked.Aggregate{Kind: "order", ID: "2"}, Seq: 6}
 	require.True(t, s.Suspect(event(5), h, now))
 	require.False(t, s.Suspect(other, suspectHistory(), now), "the type has no room")
 	require.False(t, s.Holds(other.Aggregate, 6))
 
-	require.Equal(t, 1, s.Due(now, fakeRelay{inMemory: true}).Trials["order"])
+	require.Len(t, s.Due(now, fakeRelay{inMemory: true}).Sending["order"], 1)
 	require.Equal(t, []blocked.Suspect{{Head: event(5), History: h}}, s.Due(now, fakeRelay{}).Suspects["order"])
-	require.Zero(t, s.Count(), "suspects do not stop other types")
 
 	s.Due(now, fakeRelay{lost: true})
+	s.Recount()
 	require.True(t, s.Suspect(other, suspectHistory(), now), "a suspect of a lost lease takes no room")
 }
 
@@ -96,7 +86,7 @@ func TestSet_Merge(t *testing.T) {
 
 	const none = 0
 	stored := func(s *blocked.Set) { s.Fail(event(5), &blame.History{}) }
-	transient := func(s *blocked.Set) { s.Suspend(event(5), time.Now()) }
+	transient := func(s *blocked.Set) { s.Suspect(event(5), suspectHistory(), time.Now()) }
 	tests := []struct {
 		name                           string
 		before                         func(*blocked.Set)
@@ -111,7 +101,7 @@ func TestSet_Merge(t *testing.T) {
 		{name: "Discarded", before: stored, wantHead: none, wantEnded: true},
 		{name: "DiscardedBeforeAParkedEvent", before: stored, row: 9, wantHead: 9, wantEnded: true},
 		{name: "EarlierEventParked", before: stored, row: 3, wantHead: 3},
-		{name: "NotAllRowsRead", before: stored, incomplete: true, wantHead: 5},
+		{name: "NotAllRowsRead", before: stored, incomplete: true, wantHead: none},
 		{name: "OtherLease", before: stored, notOwned: true, wantHead: 5},
 		{name: "FailureNotYetWritten", before: stored, inMemory: true, wantHead: 5},
 		{name: "FailureNotYetWrittenBeforeAParkedEvent", before: stored, inMemory: true, row: 9, wantHead: 5},
@@ -122,9 +112,12 @@ func TestSet_Merge(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			s := blocked.NewSet(1)
+			s := newSet()
 			tt.before(s)
-			rows := blocked.Rows{Leases: lease.SetOf(0), Complete: !tt.incomplete}
+			rows := blocked.Rows{Leases: lease.SetOf(0), Incomplete: map[string]bool{}}
+			if tt.incomplete {
+				rows.Incomplete[order.Kind] = true
+			}
 			if tt.notOwned {
 				rows.Leases = lease.SetOf(4)
 			}
@@ -134,6 +127,8 @@ func TestSet_Merge(t *testing.T) {
 
 			ended := s.Merge(rows, fakeRelay{inMemory: tt.inMemory}.InMemory)
 
+			s.Recount()
+			require.Equal(t, tt.incomplete, s.Stops(order.Kind))
 			require.Equal(t, tt.wantHead != none, s.Holds(order, 100))
 			require.Equal(t, tt.wantHead != none, s.IsHead(event(tt.wantHead)))
 			if tt.wantEnded {
@@ -148,11 +143,37 @@ func TestSet_Merge(t *testing.T) {
 func TestSet_MergeKeepsTheHistory(t *testing.T) {
 	t.Parallel()
 
-	s, h, retry := blocked.NewSet(1), &blame.History{}, event(5)
+	s, h, retry := newSet(), &blame.History{}, event(5)
 	retry.Retry = true
 	s.Fail(event(5), h)
 
 	s.Merge(blocked.Rows{Leases: lease.SetOf(0), ByAggregate: map[blocked.Aggregate]blocked.Row{order: {Head: event(5)}}}, fakeRelay{}.InMemory)
 
 	require.Same(t, h, s.HistoryOf(retry))
+}
+
+// Many types have a few blocks each. Together they keep to one bound, and a type without failures continues.
+func TestSet_LimitsOverAllTypes(t *testing.T) {
+	t.Parallel()
+
+	s, kinds := newSet(), []string{"a", "b", "c"}
+	of := func(kind, id string) blocked.Event {
+		return blocked.Event{Aggregate: blocked.Aggregate{Kind: kind, ID: id}}
+	}
+	for _, kind := range kinds {
+		require.True(t, s.Suspect(of(kind, "suspect"), suspectHistory(), time.Now()))
+		stopped, _ := s.Recount()
+		require.Empty(t, stopped)
+		s.Fail(of(kind, "failed"), nil)
+	}
+
+	stopped, _ := s.Recount()
+	require.ElementsMatch(t, kinds, stopped)
+	require.False(t, s.Stops("d"))
+	require.False(t, s.HasRoomForSuspect("d"))
+	require.Zero(t, s.RoomForRows(lease.SetOf(4)))
+
+	s.Forget(lease.SetOf(0))
+	_, resumed := s.Recount()
+	require.ElementsMatch(t, kinds, resumed)
 }

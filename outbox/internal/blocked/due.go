@@ -21,13 +21,12 @@ type Relay interface {
 
 // Due is the blocks whose time has come.
 type Due struct {
-	Released bool    // Released is set if a suspension is over and awaits [Set.TakeReleased].
-	Retries  []Event // Retries has the heads of stored blocks that may be sent again.
+	Retries []Event // Retries has the heads of stored blocks that may be sent again.
 
-	// Suspects has the suspects that may be sent again, and Trials counts those that
+	// Suspects has the suspects that may be sent again, and Sending those that
 	// are being sent. Both are by aggregate type.
 	Suspects map[string][]Suspect
-	Trials   map[string]int
+	Sending  map[string][]Suspect
 
 	Next time.Time // Next is when another block becomes due, or zero.
 }
@@ -38,10 +37,9 @@ type Suspect struct {
 	History *blame.History
 }
 
-// Due returns the heads to retry, and releases the suspensions that are over.
+// Due returns the heads to retry.
 func (s *Set) Due(now time.Time, relay Relay) Due {
 	var due Due
-	clear(s.suspects)
 	for _, b := range s.blocks {
 		if b.history.IsSuspect() {
 			s.checkSuspect(b, now, relay, &due)
@@ -58,9 +56,6 @@ func (s *Set) check(b *block, now time.Time, relay Relay, due *Due) {
 		// The head waits for an operator or for a result.
 	case b.due.After(now):
 		due.comesAt(b.due)
-	case b.transient:
-		s.Release(b.head)
-		due.Released = true
 	case relay.MayRetry(b.head, now):
 		due.Retries = append(due.Retries, b.head)
 	}
@@ -68,15 +63,14 @@ func (s *Set) check(b *block, now time.Time, relay Relay, due *Due) {
 
 func (s *Set) checkSuspect(b *block, now time.Time, relay Relay, due *Due) {
 	if due.Suspects == nil {
-		due.Suspects, due.Trials = make(map[string][]Suspect), make(map[string]int)
+		due.Suspects, due.Sending = make(map[string][]Suspect), make(map[string][]Suspect)
 	}
 	kind := b.head.Aggregate.Kind
 	switch {
 	case relay.InMemory(b.head.Seq):
-		due.Trials[kind]++
+		due.Sending[kind] = append(due.Sending[kind], Suspect{b.head, b.history})
 	case !relay.Owns(b.head.Lease): // The lease was lost during the suspect's attempt.
 		delete(s.blocks, b.head.Aggregate)
-		return
 	case b.due.IsZero() || !relay.MayRetry(b.head, now):
 		// The head waits for an operator, for its lease or for its type.
 	case b.due.After(now):
@@ -85,9 +79,6 @@ func (s *Set) checkSuspect(b *block, now time.Time, relay Relay, due *Due) {
 		due.comesAt(b.history.Due())
 	default:
 		due.Suspects[kind] = append(due.Suspects[kind], Suspect{b.head, b.history})
-	}
-	if b.transient {
-		s.suspects[kind]++
 	}
 }
 

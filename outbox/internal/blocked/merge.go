@@ -17,18 +17,23 @@ type Row struct {
 type Rows struct {
 	Leases      lease.Set
 	ByAggregate map[Aggregate]Row
-	Complete    bool // Complete is false if the table has more blocks than were read.
+
+	// Incomplete has the aggregate types with more blocks than were read. They stop, see [Set.Recount].
+	Incomplete map[string]bool
 }
 
 // Merge brings the blocks of the rows' leases up to date, because operators retry,
 // park and discard events. It returns the former heads whose events are now free.
 // inMemory reports whether the relay is processing the event with a seq.
 func (s *Set) Merge(rows Rows, inMemory func(seq int64) bool) (ended []Event) {
+	s.noteIncomplete(rows.Leases, rows.Incomplete)
 	for a, b := range s.blocks {
 		_, found := rows.ByAggregate[a]
-		gone := !found && rows.Complete && rows.Leases.Has(b.head.Lease)
+		gone := !found && rows.Leases.Has(b.head.Lease)
 		if gone && !b.transient && !inMemory(b.head.Seq) {
-			ended = append(ended, b.head)
+			if !rows.Incomplete[a.Kind] {
+				ended = append(ended, b.head)
+			}
 			delete(s.blocks, a)
 		}
 	}

@@ -24,6 +24,10 @@ type cursor struct {
 	// upTo is the horizon at the start of the read. It may move between two spans. If the second
 	// read further, it would carry the cursor past unread events of the first.
 	upTo int64
+
+	// [reach.limit] sets these fields. isShortened reports that upTo is before the horizon.
+	isShortened bool
+	cancelAfter time.Duration
 }
 
 // progress is the result of a read.
@@ -97,6 +101,7 @@ func (r *reader) readTable(ctx context.Context, p *plan) (rest time.Duration, er
 	for _, c := range p.cursors {
 		r.start(c, p)
 		got, err := r.readFrom(ctx, c, p)
+		got, err = r.reach.conclude(c, got, err)
 		if err != nil || got.torn {
 			r.advance(c, p, progress{last: c.after, more: true, torn: got.torn})
 			r.torn = err == nil
@@ -114,6 +119,7 @@ func (r *reader) start(c *cursor, p *plan) {
 	defer r.state.mu.Unlock()
 	c.after = min(r.state.position.Start(c.name), p.back)
 	c.upTo = r.horizon.Last()
+	r.reach.limit(c, r.cfg.StatementTimeout)
 }
 
 // advance moves a cursor to the end of a read, but not past events that may have
@@ -129,7 +135,11 @@ func (r *reader) advance(c *cursor, p *plan, got progress) {
 	}
 	c.pace.due = time.Time{}
 	onlySkipped := got.more && got.taken == 0 && !got.torn
-	if onlySkipped {
+	switch {
+	case !onlySkipped:
+	case now.Sub(r.publishedAt) > busyFor: // The scan takes no time away from publishing.
+		c.pace.due = now
+	default:
 		onlyType := !c.name.Own && len(s.streams.byKind) == 1
 		c.pace.due = now.Add(c.pace.skipDelay(onlyType, r.cfg.Poll))
 	}
@@ -173,7 +183,7 @@ func (p *progress) add(span progress) {
 
 // readSpan reads the next events of one span.
 func (r *reader) readSpan(ctx context.Context, c *cursor, span lease.Span, p *plan) (progress, error) {
-	found, err := r.table.read(ctx, span, c.after, c.upTo, c.limit)
+	found, err := r.table.read(ctx, span, c.after, c.upTo, c.limit, c.cancelAfter)
 	if err != nil || len(found.events) == 0 {
 		return progress{}, err
 	}
@@ -189,7 +199,7 @@ func (r *reader) readSpan(ctx context.Context, c *cursor, span lease.Span, p *pl
 // scanSpan scans many events without their payloads, and loads those that are
 // not held back.
 func (r *reader) scanSpan(ctx context.Context, c *cursor, span lease.Span, p *plan) (progress, error) {
-	scanned, err := r.table.scan(ctx, span, c.after, c.upTo)
+	scanned, err := r.table.scan(ctx, span, c.after, c.upTo, c.cancelAfter)
 	if err != nil {
 		return progress{}, err
 	}

@@ -19,7 +19,11 @@
 //
 // The reader's subjects have a file each:
 //
-//	plan.go       what one poll reads, including the retries that are due
+//	plan.go       what one poll reads
+//	retries.go    which failed events it loads again
+//	stops.go      the types that have too many blocked aggregates
+//	bypass.go     passing the backlog of a few aggregates
+//	reach.go      reading in ranges under a held snapshot
 //	cursor.go     reading the table from a position
 //	pace.go       how much and how often to read
 //	reload.go     reading the blocked aggregates

@@ -10,7 +10,6 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
-	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/outbox/internal/blame"
 	"github.com/semel-go/semel/outbox/internal/blocked"
 )
@@ -18,14 +17,8 @@ import (
 // This file decides the consequence of each failed event of an attempt. All its methods
 // run inside [sender.conclude], which holds state.mu.
 
-const (
-	// maxUndecoded limits the aggregates that wait for a key in a row. Beyond it, their
-	// stream backs off, so that they do not fill the memory that all types share.
-	maxUndecoded = 100
-
-	// undecodedEvery is the minimum interval between logs of unavailable keys.
-	undecodedEvery = 10 * time.Second
-)
+// waitLogEvery is the shortest interval between two logs of [sender.reportWait] for one type.
+const waitLogEvery = 10 * time.Second
 
 // outcome collects the consequences of one attempt.
 type outcome struct {
@@ -36,29 +29,26 @@ type outcome struct {
 
 	outage            error // outage is the last failure that may be an outage.
 	brokerUnavailable bool  // brokerUnavailable is set if such a failure claims to be one.
-	keysUnavailable   bool  // keysUnavailable is set if too many aggregates wait for a key.
 }
 
 func (o *outcome) noteOutage(err error) {
 	o.outage = err
+	o.stream.searched++
 	o.brokerUnavailable = o.brokerUnavailable || claimsOutage(err)
 }
 
 // fail handles a failed event. Afterwards either its aggregate is blocked, or the reader
 // returns to the event. Both keep the later events of the aggregate back.
 func (s *sender) fail(o *outcome, e *event, err error) {
-	certainOutage := claimsOutage(err) && handler.IsBrokerDown(err)
 	switch {
 	case o.failed[e.aggregate] || errors.Is(err, errHeldBack):
 		s.dropSuccessor(e)
-	case lacksKey(err):
-		s.awaitKey(o, e, err)
-	case certainOutage && o.confirmed > 0: // Only a part of the broker is unavailable.
-		s.suspend(e, o.stream.backoff.NextBackOff())
-	case certainOutage:
+	case asksForPause(err):
 		o.noteOutage(err)
-		o.stream.searching = false
 		s.state.skip(e)
+		if len(o.stream.queue) == 0 { // The reader would bring the event back at once.
+			o.stream.searched = searchStep
+		}
 	default:
 		s.judge(o, e, err)
 	}
@@ -68,26 +58,36 @@ func (s *sender) fail(o *outcome, e *event, err error) {
 	o.failed[e.aggregate] = true
 }
 
-// judge handles a failure that the event may have caused.
+// judge blocks the aggregate of a failed event.
 func (s *sender) judge(o *outcome, e *event, err error) {
 	history := cmp.Or(s.state.blocked.HistoryOf(e.ref()), &blame.History{})
 	verdict := o.stream.judge.Decide(history, blame.Failure{
 		Err:             err,
 		Ticket:          e.ticket,
 		Symptom:         symptomOf(err),
+		Blameless:       isCertainOutage(err) || lacksKey(err),
 		ClaimsOutage:    claimsOutage(err),
 		OthersConfirmed: o.confirmed > 0,
 		SpentAttempt:    s.state.blocked.HasSpentAttempt(e.ref()),
 	}, s.retries, time.Now())
 
+	if lacksKey(err) || isCertainOutage(err) && verdict.Kind == blame.Grace {
+		s.reportWait(o, e, err)
+	}
 	switch verdict.Kind {
 	case blame.Doubt:
 		s.suspect(e, history)
 		o.noteOutage(verdict.Outage)
-		o.stream.searched++
-		o.stream.searching = s.state.blocked.HasRoomForSuspect(o.stream.kind)
+		// In a certain outage, the breaker's trials are enough to find a part that works.
+		o.stream.searching = !isCertainOutage(err) && s.state.blocked.HasRoomForSuspect(o.stream.kind)
 	case blame.Grace:
 		s.suspect(e, history)
+		switch {
+		case !s.state.blocked.Holds(e.aggregate, e.seq): // It found no room, and the reader returns to it.
+			o.outage, o.stream.searching = err, false
+		case !o.stream.judge.WorthRetrying(history):
+			o.stream.nextTrial = time.Now().Add(o.stream.backoff.NextBackOff())
+		}
 	case blame.Spend:
 		// The event stays in memory until the recorder has written the failure to its row.
 		attempt := s.state.blocked.Fail(e.ref(), history)
@@ -105,27 +105,21 @@ func (s *sender) suspect(e *event, history *blame.History) {
 	s.state.wakeReader.send()
 }
 
-// suspend blocks an aggregate for a while. No attempt is spent.
-func (s *sender) suspend(e *event, delay time.Duration) {
-	s.state.memory.drop(e)
-	s.state.blocked.Suspend(e.ref(), time.Now().Add(delay))
-}
-
-// awaitKey suspends an aggregate whose encryption key is unavailable.
-func (s *sender) awaitKey(o *outcome, e *event, err error) {
+// reportWait tells operators that an aggregate waits for its encryption key, or for a part of the broker.
+func (s *sender) reportWait(o *outcome, e *event, err error) {
 	stream := o.stream
-	if time.Since(stream.undecodedLogged) > undecodedEvery {
-		stream.undecodedLogged = time.Now()
-		s.log.Error("encryption key unavailable: the aggregate waits, no attempt is spent",
-			slog.String("event_id", e.msg.ID), slog.String("aggregate_type", stream.kind), slog.Any("error", err))
-	}
-	if stream.undecoded >= maxUndecoded {
-		o.keysUnavailable = true
-		s.state.skip(e)
+	if time.Since(stream.waitLogged) < waitLogEvery {
 		return
 	}
-	stream.undecoded++
-	s.suspend(e, jitter.Draw(s.cfg.RetryDelay, s.cfg.RetryMaxDelay, 1))
+	stream.waitLogged = time.Now()
+	log := s.log.With(slog.String("event_id", e.msg.ID), slog.String("aggregate_type", stream.kind), slog.Any("error", err))
+	if lacksKey(err) {
+		log.Error("encryption key unavailable: the aggregate waits, no attempt is spent")
+		return
+	}
+	s.counters.outages.Add(1)
+	s.activity.BrokerFailed(stream.kind, err)
+	log.Warn("relay could not publish to a part of the broker: those events wait, no attempt is spent")
 }
 
 // dropSuccessor drops an event whose predecessor has failed.
@@ -156,6 +150,14 @@ func claimsOutage(err error) bool {
 	}
 	unanswered := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, errAttemptTimeout) || errors.Is(err, context.Canceled)
 	return unanswered || handler.IsUnavailable(err)
+}
+
+func isCertainOutage(err error) bool { return claimsOutage(err) && handler.IsBrokerDown(err) }
+
+// asksForPause reports whether the publisher sends nothing for a while. That says nothing about one aggregate.
+func asksForPause(err error) bool {
+	_, asked := handler.RetryDelay(err)
+	return asked && isCertainOutage(err)
 }
 
 // symptomOf is equal for failures of one kind.

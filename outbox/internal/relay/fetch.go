@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -32,16 +33,16 @@ type page struct {
 func (p page) lastSeq() int64 { return p.events[len(p.events)-1].seq }
 
 // read returns up to limit ready events of a span, between two seqs.
-func (t *table) read(ctx context.Context, span lease.Span, after, upTo int64, limit int) (found page, err error) {
-	b := &pgx.Batch{}
+func (t *table) read(ctx context.Context, span lease.Span, after, upTo int64, limit int, cancelAfter time.Duration) (found page, err error) {
+	b := t.newBatch(cancelAfter)
 	b.Queue(t.sql("read"), after, span.Lo, span.Hi, limit, upTo).Query(t.collectInto(&found))
 	found.server, err = t.query(ctx, b)
 	return found, err
 }
 
 // scan is like read, but returns up to maxScanned events without their content.
-func (t *table) scan(ctx context.Context, span lease.Span, after, upTo int64) (found []blocked.Event, err error) {
-	b := &pgx.Batch{}
+func (t *table) scan(ctx context.Context, span lease.Span, after, upTo int64, cancelAfter time.Duration) (found []blocked.Event, err error) {
+	b := t.newBatch(cancelAfter)
 	b.Queue(t.sql("scan"), after, span.Lo, span.Hi, maxScanned, upTo).Query(func(rows pgx.Rows) error {
 		var row blocked.Event
 		_, err := pgx.ForEachRow(rows, []any{&row.Seq, &row.ID, &row.Aggregate.Kind, &row.Aggregate.ID}, func() error {
@@ -52,6 +53,15 @@ func (t *table) scan(ctx context.Context, span lease.Span, after, upTo int64) (f
 	})
 	_, err = t.query(ctx, b)
 	return found, err
+}
+
+// newBatch returns a batch whose statements the server cancels after that time, unless it is 0.
+func (t *table) newBatch(cancelAfter time.Duration) *pgx.Batch {
+	b := &pgx.Batch{}
+	if cancelAfter > 0 {
+		b.Queue(t.sql("cancel_after"), cancelAfter.Milliseconds())
+	}
+	return b
 }
 
 // load returns those of these events that are still to be published.

@@ -16,6 +16,9 @@ func (r *reader) isStillIdle(ctx context.Context) (bool, error) {
 	if leasesChanged || !r.rhythm.atRest || r.follower.hasEngine() || r.remembersEvents() {
 		return false, nil
 	}
+	if r.reach.isLimited() { // The check reads from the start.
+		return false, nil
+	}
 	var last int64
 	var unfinished bool
 	b := &pgx.Batch{}

@@ -13,17 +13,23 @@ import (
 // holds state.mu.
 func (s *sender) slowDown(o *outcome) {
 	// A search goes on at full speed as long as the broker confirms other events.
-	if o.outage != nil && (o.confirmed == 0 || !o.stream.searching) {
-		s.handleOutage(o.stream, o.outage)
+	stream := o.stream
+	if o.outage == nil || o.confirmed > 0 && stream.searching {
+		return
 	}
-	if o.keysUnavailable {
-		s.backOff(o.stream)
+	if !lacksKey(o.outage) {
+		s.reportOutage(stream, o.outage)
 	}
+	if stream.searching && stream.searched < searchStep {
+		stream.nextTrial = time.Now().Add(stream.backoff.NextBackOff())
+		return
+	}
+	stream.searched = 0
+	s.backOff(stream)
 }
 
-// handleOutage counts and logs an outage, and delays the stream's next attempt. The caller
-// holds state.mu.
-func (s *sender) handleOutage(stream *stream, err error) {
+// reportOutage counts and logs an outage. The caller holds state.mu.
+func (s *sender) reportOutage(stream *stream, err error) {
 	s.counters.outages.Add(1)
 	s.activity.BrokerFailed(stream.kind, err)
 	now := time.Now()
@@ -32,12 +38,6 @@ func (s *sender) handleOutage(stream *stream, err error) {
 		s.log.Warn("relay could not publish: the events wait, no attempt is spent",
 			slog.String("aggregate_type", stream.kind), slog.Any("error", err))
 	}
-	if stream.searching && stream.searched < searchStep {
-		stream.nextTrial = now.Add(stream.backoff.NextBackOff())
-		return
-	}
-	stream.searched = 0
-	s.backOff(stream)
 }
 
 // backOff empties a stream's queue, and keeps new events out for a while. The caller holds state.mu.

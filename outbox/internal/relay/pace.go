@@ -12,6 +12,9 @@ const (
 	busyRate  = 800
 	busyBatch = 8
 	busyPoll  = 50 * time.Millisecond
+
+	// For busyFor after a poll has seen a batch of results, the cursors that only skip events are slowed down.
+	busyFor = 250 * time.Millisecond
 )
 
 // rhythm decides how long a reader that has caught up waits between polls.
@@ -74,7 +77,7 @@ func (p *pace) adapt(got page, limit, capacity int) {
 	}
 }
 
-// skipDelay returns the delay of a cursor that only skips events. It is longer if the
+// skipDelay returns the delay of a cursor that only skips events, in a busy relay. It is longer if the
 // relay knows only one type, because then no known events are waiting. It is capped so
 // that one slow read does not cause a long delay.
 func (p *pace) skipDelay(onlyType bool, poll time.Duration) time.Duration {

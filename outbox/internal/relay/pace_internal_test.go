@@ -44,3 +44,20 @@ func TestPace_SkipDelayIsBounded(t *testing.T) {
 		require.LessOrEqual(t, delayAfter(7*time.Second), 7*time.Second)
 	}
 }
+
+// A relay starts behind the backlog of a topic that is down. It has nothing else to do, so it
+// must not sleep between the scans that lead to the other types.
+func TestAdvance_SleepsOnlyInABusyRelay(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	sleeps := func() bool {
+		c := &cursor{pace: &pace{took: time.Hour}}
+		b.reader.advance(c, &plan{}, progress{more: true})
+		return time.Until(c.pace.due) > 0
+	}
+	require.False(t, sleeps())
+
+	b.reader.publishedAt = time.Now().Add(time.Hour)
+	require.True(t, sleeps())
+}

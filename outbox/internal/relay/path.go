@@ -161,6 +161,9 @@ func (r *reader) forgetFinished() {
 	s := r.state
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.memory.finished) >= r.cfg.Batch {
+		r.publishedAt = time.Now()
+	}
 	s.memory.dropFinished()
 	ended := s.blocked.TakeReleased()
 	for _, head := range ended {

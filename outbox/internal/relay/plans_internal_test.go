@@ -46,7 +46,7 @@ func TestPlans_BesidePublishedRows(t *testing.T) {
 		{"ReadAll", sql("read"), `0, 0, 255, 100, 1000000000`, "outbox_ready_idx"},
 		{"Scan", sql("scan"), `0, 0, 255, 1000, 1000000000`, "outbox_ready_idx"},
 		{"Load", sql("load"), ids, "outbox_pkey"},
-		{"Blocked", sql("blocked"), `0, 255, 1001, true, -1, 0`, "outbox_blocked_idx"},
+		{"Blocked", sql("blocked"), `0, 255, 1001, true, -1, 0, '{}'`, "outbox_blocked_idx"},
 		{"IdleCheck", sql("idle_check"), ``, "outbox_blocked_idx"},
 		{"Mark", sql("mark_published"), ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
 		{"Remove", sql("remove"), ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},

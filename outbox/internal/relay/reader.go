@@ -22,6 +22,8 @@ type reader struct {
 
 	reloader *reloader
 	follower *follower
+	stops    *stops
+	reach    reach
 	rhythm   rhythm
 	paces    map[position.Cursor]*pace
 
@@ -33,7 +35,8 @@ type reader struct {
 	// polledLeases are the leases that the relay had at the start of its last poll.
 	polledLeases lease.Set
 
-	tooManyBlocked trouble
+	// publishedAt is when a poll last found a batch of finished events.
+	publishedAt time.Time
 }
 
 func newReader(env *env, shared *state, outbox *table, sender *sender, written signal) *reader {
@@ -46,6 +49,7 @@ func newReader(env *env, shared *state, outbox *table, sender *sender, written s
 		hinted:   newSignal(),
 		reloader: &reloader{env: env, state: shared},
 		follower: newFollower(env, shared, written),
+		stops:    &stops{env: env, activity: sender.activity, ends: make(map[string]func())},
 		rhythm:   rhythm{longest: env.cfg.Poll},
 		paces:    make(map[position.Cursor]*pace),
 	}
@@ -56,6 +60,7 @@ func (r *reader) run(ctx context.Context) {
 	backoff := jitter.New(50*time.Millisecond, r.cfg.Poll)
 	var failing trouble
 	defer r.follower.leave()
+	defer r.stops.endAll()
 	for {
 		rest, err := r.poll(ctx)
 		switch {
@@ -73,6 +78,7 @@ func (r *reader) run(ctx context.Context) {
 			}
 			rest = backoff.NextBackOff()
 			r.forgetPosition()
+			r.reach.noteError(err)
 			r.rhythm.reset()
 		case failing.ends():
 			backoff.Reset()

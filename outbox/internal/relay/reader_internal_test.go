@@ -23,13 +23,13 @@ func TestReloadSpan_LeaseLostMeanwhile(t *testing.T) {
 	grants := b.state.leases.Kept()
 	span := grants.Leases().Spans()[0]
 
-	_, err = b.reader.reloader.reloadSpan(t.Context(), span, grants)
+	err = b.reader.reloader.reloadSpan(t.Context(), span, grants)
 	require.NoError(t, err)
 	require.Equal(t, 1, b.state.blocked.Count())
 
 	b.state.giveUp(span.Leases)
 	require.Zero(t, b.state.blocked.Count())
-	_, err = b.reader.reloader.reloadSpan(t.Context(), span, grants)
+	err = b.reader.reloader.reloadSpan(t.Context(), span, grants)
 	require.NoError(t, err)
 	require.Zero(t, b.state.blocked.Count())
 }

@@ -3,6 +3,8 @@ package relay
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -16,9 +18,12 @@ const (
 	// reloadEvery is the shortest interval at which all blocks are read again.
 	reloadEvery = 500 * time.Millisecond
 
-	// maxBlockRows limits the rows read to find the blocked aggregates of a span. One
+	// maxBlockRows limits the rows read to find the blocked aggregates of a type in a span. One
 	// aggregate can have many waiting rows if an operator parked them.
 	maxBlockRows = 100_000
+
+	// blockPage is the number of rows in one statement.
+	blockPage = 2000
 )
 
 // reloader reads the stored blocks for the reader. It reads those of a new lease before
@@ -28,8 +33,7 @@ type reloader struct {
 	*env
 	state *state
 
-	due        time.Time // due is when all blocks are read again.
-	incomplete bool      // incomplete is set if a span has more blocks than could be read.
+	due time.Time // due is when all blocks are read again.
 }
 
 func (r *reloader) reload(ctx context.Context) error {
@@ -42,31 +46,28 @@ func (r *reloader) reload(ctx context.Context) error {
 	}
 	r.state.mu.Unlock()
 
-	foundAll := true
 	for _, span := range grants.Leases().Spans() {
-		complete, err := r.reloadSpan(ctx, span, grants)
-		if err != nil {
+		if err := r.reloadSpan(ctx, span, grants); err != nil {
 			return fmt.Errorf("read blocked aggregates: %w", err)
-		}
-		if !complete {
-			foundAll, r.incomplete = false, true
 		}
 	}
 	if all {
-		r.incomplete = !foundAll
 		r.due = time.Now().Add(max(reloadEvery, 4*time.Since(began)))
 	}
 	return nil
 }
 
-// reloadSpan loads the blocks of a span and reports whether it found all.
-func (r *reloader) reloadSpan(ctx context.Context, span lease.Span, grants *lease.Grants) (complete bool, err error) {
+// reloadSpan loads the blocks of a span.
+func (r *reloader) reloadSpan(ctx context.Context, span lease.Span, grants *lease.Grants) error {
 	s := r.state
 	s.blockRows.Lock()
 	defer s.blockRows.Unlock()
-	rows, err := r.readRows(ctx, span, grants)
+	s.mu.Lock()
+	room := s.blocked.RoomForRows(span.Leases)
+	s.mu.Unlock()
+	rows, err := r.readRows(ctx, span, grants, room)
 	if err != nil {
-		return false, err
+		return err
 	}
 
 	s.mu.Lock()
@@ -77,36 +78,41 @@ func (r *reloader) reloadSpan(ctx context.Context, span lease.Span, grants *leas
 		s.prune(stream, time.Now())
 	}
 	s.leases.MarkLoaded(rows.Leases)
-	return rows.Complete, nil
+	return nil
 }
 
-// readRows reads the blocking rows of a span page by page, up to the limits.
-func (r *reloader) readRows(ctx context.Context, span lease.Span, grants *lease.Grants) (blocked.Rows, error) {
-	found := blocked.Rows{ByAggregate: make(map[blocked.Aggregate]blocked.Row)}
-	pageSize := r.cfg.MaxBlocked + 1
+// readRows reads the blocking rows of a span page by page, and keeps at most room blocks.
+// Once a type is beyond a limit, the next pages leave it out.
+func (r *reloader) readRows(ctx context.Context, span lease.Span, grants *lease.Grants, room int) (blocked.Rows, error) {
+	found := blocked.Rows{ByAggregate: make(map[blocked.Aggregate]blocked.Row), Incomplete: make(map[string]bool)}
+	blocks, further := make(map[string]int), make(map[string]int)
 	last := blockingRow{shard: -1}
 	keepFirst := func() error { // The first row of an aggregate defines its block.
-		if _, known := found.ByAggregate[last.head.Aggregate]; !known {
-			found.ByAggregate[last.head.Aggregate] = last.block(grants)
+		a := last.head.Aggregate
+		_, known := found.ByAggregate[a]
+		switch {
+		case known && further[a.Kind] < maxBlockRows:
+			further[a.Kind]++
+		case known, found.Incomplete[a.Kind], blocks[a.Kind] >= r.cfg.MaxBlocked, len(found.ByAggregate) >= room:
+			found.Incomplete[a.Kind] = true
+		default:
+			found.ByAggregate[a] = last.block(grants)
+			blocks[a.Kind]++
 		}
 		return nil
 	}
-	for read := 0; read < maxBlockRows && len(found.ByAggregate) < r.cfg.MaxBlocked; read += pageSize {
+	for {
 		var page pgconn.CommandTag
+		leftOut := slices.AppendSeq([]string{}, maps.Keys(found.Incomplete)) // A nil slice would be NULL.
 		b := &pgx.Batch{}
-		b.Queue(r.sql("blocked"), span.Lo, span.Hi, pageSize, !r.cfg.Continue, last.shard, last.head.Seq).Query(func(rows pgx.Rows) (err error) {
+		b.Queue(r.sql("blocked"), span.Lo, span.Hi, blockPage, !r.cfg.Continue, last.shard, last.head.Seq, leftOut).Query(func(rows pgx.Rows) (err error) {
 			page, err = pgx.ForEachRow(rows, last.targets(), keepFirst)
 			return err
 		})
-		if _, err := r.db.read(ctx, b); err != nil {
+		if _, err := r.db.read(ctx, b); err != nil || page.RowsAffected() < blockPage {
 			return found, err
 		}
-		if page.RowsAffected() < int64(pageSize) {
-			found.Complete = true
-			break
-		}
 	}
-	return found, nil
 }
 
 // blockingRow holds the columns of queries/blocked.sql.

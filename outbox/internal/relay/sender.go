@@ -116,10 +116,27 @@ func (s *sender) takeBatch(stream *stream, n int) []*event {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	s.state.prune(stream, time.Now())
-	batch := stream.takeFront(n, func(e *event) bool { return s.state.blocked.HistoryOf(e.ref()).NeedsOwnBatch() })
+	s.startRetries(stream)
+	batch := stream.takeNew(n)
 	stream.running = len(batch) > 0
 	s.askForMore(stream)
 	return batch
+}
+
+// startRetries sends a batch of retries beside the new events, which would otherwise wait for its
+// timeout. The caller holds state.mu.
+func (s *sender) startRetries(stream *stream) {
+	batch := stream.takeRetries(s.cfg.Batch, func(e *event) bool { return s.state.blocked.HistoryOf(e.ref()).NeedsOwnBatch() })
+	if len(batch) == 0 {
+		return
+	}
+	s.goroutines.Go(func() {
+		s.attempt(stream, batch)
+		s.state.mu.Lock()
+		defer s.state.mu.Unlock()
+		clear(stream.inFlight)
+		s.startStreams()
+	})
 }
 
 // serveInParallel publishes single events concurrently, at most one per aggregate.
@@ -142,17 +159,22 @@ func (s *sender) serveInParallel(stream *stream) {
 	}
 }
 
-// takeFree takes the events that may start now. The running streams share the publisher's
-// limit. If no event is in flight afterwards, the stream is no longer running.
+// takeFree takes the events that may start now. If no event is in flight afterwards,
+// the stream is no longer running.
 func (s *sender) takeFree(stream *stream) (free []*event, running bool) {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	s.state.prune(stream, time.Now())
-	share := max(1, s.atOnce/s.state.streams.running())
-	free = stream.takeFree(min(s.cfg.Window, share))
+	free = stream.takeFree(s.window())
 	stream.running = len(stream.inFlight) > 0
 	s.askForMore(stream)
 	return free, stream.running
+}
+
+// window returns how many events of a stream an unordered publisher may have. The running streams
+// share its limit. The caller holds state.mu.
+func (s *sender) window() int {
+	return min(s.cfg.Window, max(1, s.atOnce/max(1, s.state.streams.running())))
 }
 
 // askForMore wakes the reader if it has skipped events that now fit. The caller holds state.mu.

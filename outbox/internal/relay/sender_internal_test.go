@@ -53,7 +53,7 @@ func TestConclude_PrunesTheStream(t *testing.T) {
 	require.False(t, b.state.memory.has(3))
 }
 
-// A certain outage blocks no aggregate, and a doubtful one beside it starts a search, which keeps
+// A publisher's pause blocks no aggregate, and a timeout beside it starts a search, which keeps
 // the queue. The successor of the first event must still leave it.
 func TestConclude_MixedOutagesKeepOrder(t *testing.T) {
 	t.Parallel()
@@ -66,7 +66,7 @@ func TestConclude_MixedOutagesKeepOrder(t *testing.T) {
 	orders := b.state.streams.of("order")
 	batch := b.sender.takeBatch(orders, 2)
 
-	b.sender.conclude(orders, batch, []error{handler.BrokerDown(errNoAnswer), errAttemptTimeout})
+	b.sender.conclude(orders, batch, []error{handler.BrokerDown(handler.RetryAfter(time.Second, errNoAnswer)), errAttemptTimeout})
 
 	require.Equal(t, events[3:], orders.queue)
 	require.False(t, b.state.memory.has(3))

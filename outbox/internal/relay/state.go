@@ -10,13 +10,8 @@ import (
 	"github.com/semel-go/semel/outbox/internal/position"
 )
 
-const (
-	// maxBytes limits the size of the events in memory. The reader waits above it.
-	maxBytes = 64 << 20
-
-	// maxSuspects bounds the suspects of a type, unless MaxBlocked is higher.
-	maxSuspects = 10_000
-)
+// maxBytes limits the size of the events in memory. The reader waits above it.
+const maxBytes = 64 << 20
 
 // state is shared by the workers of a run. One mutex guards its parts, because the
 // order of events depends on changing them together. For example, an event leaves
@@ -43,7 +38,7 @@ type state struct {
 func newState(env *env, streamCapacity int) *state {
 	return &state{
 		wakeReader: newSignal(),
-		blocked:    blocked.NewSet(max(maxSuspects, env.cfg.MaxBlocked)),
+		blocked:    blocked.NewSet(blocked.LimitsOf(env.cfg.MaxBlocked)),
 		memory:     newMemory(),
 		streams:    newStreams(streamCapacity, env.log),
 	}
@@ -82,11 +77,14 @@ func (s *state) passOverLease() {
 func (s *state) offer(c position.Cursor, e blocked.Event, now time.Time) bool {
 	known := s.memory.at(e.Seq)
 	isRead := known != nil && known.id == e.ID
-	if s.stopped || isRead || s.blocked.Holds(e.Aggregate, e.Seq) {
+	if s.stopped || isRead || s.blocked.Stops(e.Aggregate.Kind) || s.blocked.Holds(e.Aggregate, e.Seq) {
+		return false
+	}
+	stream := s.streams.of(e.Aggregate.Kind)
+	if stream.bypass.passesOver(e) {
 		return false
 	}
 	// After the sequence was lowered, another event may have this seq. It must leave memory first.
-	stream := s.streams.of(e.Aggregate.Kind)
 	room := known == nil && len(stream.queue) < s.streams.capacity && !stream.backsOff(now)
 	return s.position.Offer(c, e.Aggregate.Kind, e.Seq, room)
 }
@@ -142,7 +140,9 @@ func (s *state) finish(e *event) {
 // revisit returns the reader to the events that waited behind these heads.
 func (s *state) revisit(ended []blocked.Event) {
 	for _, head := range ended {
-		s.position.Revisit(head.Aggregate.Kind, head.Seq)
+		if kind := head.Aggregate.Kind; !s.blocked.Stops(kind) { // A type resumes from its start.
+			s.position.Revisit(kind, head.Seq)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -23,9 +24,12 @@ type stream struct {
 	queue   []*event
 	running bool // running is set while a goroutine of the sender serves the stream.
 
+	// inFlight has the aggregates with an unanswered event. For an ordered publisher it has only those of retries.
+	inFlight map[blocked.Aggregate]bool
+
 	// An unordered publisher needs these fields.
-	inFlight map[blocked.Aggregate]bool // inFlight has the aggregates with an unanswered event.
-	changed  signal                     // changed announces new events and finished attempts.
+	bypass  bypass
+	changed signal // changed announces new events and finished attempts.
 
 	breaker      *breaker.Breaker
 	backoff      *backoff.ExponentialBackOff
@@ -38,8 +42,7 @@ type stream struct {
 	searched  int       // searched counts the suspects' failures since the last backoff or confirmation.
 	nextTrial time.Time // nextTrial is the earliest time for a single trial of a suspect.
 
-	undecoded       int // undecoded counts the aggregates without a key since the last confirmation.
-	undecodedLogged time.Time
+	waitLogged time.Time // waitLogged is the time of the last log of [sender.reportWait].
 }
 
 func (s *stream) backsOff(now time.Time) bool { return now.Before(s.backoffUntil) }
@@ -47,50 +50,73 @@ func (s *stream) backsOff(now time.Time) bool { return now.Before(s.backoffUntil
 // confirm notes a confirmed attempt, which shows that the destination works.
 func (s *stream) confirm(h *blame.History, ticket int64) {
 	s.judge.Confirm(h, ticket)
-	s.undecoded, s.searched = 0, 0
+	s.searched = 0
 }
 
-// takeFront takes up to n events from the front of the queue. An event for which alone
-// reports true gets a batch of its own.
-func (s *stream) takeFront(n int, alone func(*event) bool) []*event {
-	n = min(n, len(s.queue))
-	if i := slices.IndexFunc(s.queue[:n], alone); i >= 0 {
-		n = max(i, 1)
+// queued returns the aggregates in the queue.
+func (s *stream) queued() map[blocked.Aggregate]bool {
+	found := make(map[blocked.Aggregate]bool)
+	for _, e := range s.queue {
+		found[e.aggregate] = true
 	}
-	batch := slices.Clone(s.queue[:n])
+	return found
+}
+
+// takeNew takes up to n events for an ordered publisher. It leaves the retries, and the events behind them.
+func (s *stream) takeNew(n int) []*event {
+	waiting := maps.Clone(s.inFlight)
+	return s.take(n, func(e *event) bool {
+		if e.retry {
+			waiting[e.aggregate] = true
+		}
+		return !waiting[e.aggregate]
+	})
+}
+
+// takeRetries takes up to n retries for an ordered publisher, unless others are in flight. An event
+// for which alone reports true gets a batch of its own.
+func (s *stream) takeRetries(n int, alone func(*event) bool) []*event {
+	i := slices.IndexFunc(s.queue, func(e *event) bool { return e.retry })
+	if i < 0 || len(s.inFlight) > 0 {
+		return nil
+	}
+	first := s.queue[i]
+	batch := s.take(n, func(e *event) bool { return e == first || e.retry && !alone(e) && !alone(first) })
 	for _, e := range batch {
-		e.ticket = s.judge.Ticket()
+		s.inFlight[e.aggregate] = true
 	}
-	s.setQueue(s.queue[n:])
 	return batch
 }
 
 // takeFree takes the first event of each aggregate that has none in flight, until window
 // events are in flight.
-func (s *stream) takeFree(window int) (taken []*event) {
+func (s *stream) takeFree(window int) []*event {
 	if s.judge.InOutage() {
 		window = min(window, searchStep)
 	}
+	return s.take(window-len(s.inFlight), func(e *event) bool {
+		if s.inFlight[e.aggregate] {
+			return false
+		}
+		s.inFlight[e.aggregate] = true
+		return true
+	})
+}
+
+// take removes the first n events that choose accepts from the queue, and gives them their tickets.
+func (s *stream) take(n int, choose func(*event) bool) (taken []*event) {
 	left := s.queue[:0]
 	for _, e := range s.queue {
-		if s.inFlight[e.aggregate] || len(s.inFlight) >= window {
+		if len(taken) >= n || !choose(e) {
 			left = append(left, e)
 			continue
 		}
-		s.inFlight[e.aggregate] = true
 		e.ticket = s.judge.Ticket()
 		taken = append(taken, e)
 	}
-	clear(s.queue[len(left):])
-	s.setQueue(left)
-	return taken
-}
-
-func (s *stream) setQueue(left []*event) {
+	clear(s.queue[len(left):]) // The backing array would keep the payloads in memory.
 	s.queue = left
-	if len(left) == 0 {
-		s.queue = nil // The backing array would keep the payloads in memory.
-	}
+	return taken
 }
 
 // streams is the streams of all aggregate types that a run has met.
@@ -130,4 +156,15 @@ func (ss *streams) running() (n int) {
 		}
 	}
 	return n
+}
+
+// anyDown reports whether a certain outage has opened the breaker of a type that still has events to try.
+func (ss *streams) anyDown() bool {
+	const triedWithin = time.Minute
+	for _, s := range ss.byKind {
+		if !s.searching && time.Since(s.backoffUntil) < triedWithin && s.breaker.State() != breaker.Closed {
+			return true
+		}
+	}
+	return false
 }

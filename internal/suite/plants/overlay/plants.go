@@ -108,8 +108,8 @@ func plants() map[string]Plant {
 		"two-owners":           {{"outbox/internal/relay/queries/acquire.sql", "l.owner IS NULL", "true"}},
 		"order-by-created-at":  {{"outbox/internal/relay/queries/read.sql", "ORDER BY o.seq", "ORDER BY o.created_at"}},
 		"horizon-per-span": {
-			{"outbox/internal/relay/cursor.go", "c.after, c.upTo, c.limit)", "c.after, r.horizon.Last(), c.limit)"},
-			{"outbox/internal/relay/cursor.go", "c.after, c.upTo)", "c.after, r.horizon.Last())"},
+			{"outbox/internal/relay/cursor.go", "c.after, c.upTo, c.limit,", "c.after, r.horizon.Last(), c.limit,"},
+			{"outbox/internal/relay/cursor.go", "c.after, c.upTo, c.cancelAfter", "c.after, r.horizon.Last(), c.cancelAfter"},
 		},
 		"successor-stays-queued": {{"outbox/internal/relay/path.go", "s.dropQueuedSuccessors(o)", "s.state.prune(stream, time.Now())"}},
 		"log-without-table": {{"outbox/internal/relay/follow.go", "return f.following &&", `f.swept = time.Now()

@@ -1,7 +1,7 @@
 -- Reads a page of the blocking events in a shard range, after position ($5,
 -- $6). An event blocks if it waits for a retry or, with $4, is quarantined. The
 -- earliest event of an aggregate comes first. A manually parked event may have
--- an infinite time.
+-- an infinite time. The aggregate types in $7 are left out.
 -- Locks: nothing. Index: outbox_blocked_idx.
 SELECT
     o.aggregatetype, o.aggregateid, o.shard, o.seq, o.id, o.lease_attempts, coalesce(o.lease_epoch, 0), o.quarantined_at IS NOT NULL,
@@ -13,5 +13,6 @@ WHERE o.shard BETWEEN $1 AND $2
   AND (o.next_attempt_at IS NOT NULL OR o.quarantined_at IS NOT NULL)
   AND ($4 OR o.quarantined_at IS NULL)
   AND (o.shard, o.seq) > ($5::smallint, $6::bigint)
+  AND o.aggregatetype <> ALL ($7::text[])
 ORDER BY o.shard, o.seq
 LIMIT $3

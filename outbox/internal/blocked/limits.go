@@ -1,0 +1,99 @@
+package blocked
+
+import (
+	"maps"
+
+	"github.com/semel-go/semel/outbox/internal/lease"
+)
+
+// Limits bounds the memory of a [Set].
+type Limits struct {
+	// Stored and Suspects limit the blocks of one aggregate type.
+	Stored, Suspects int
+
+	// AllTypes limits each of these two kinds over all types.
+	AllTypes int
+}
+
+// LimitsOf returns the limits for the setting MaxBlocked.
+func LimitsOf(maxBlocked int) Limits {
+	return Limits{Stored: maxBlocked, Suspects: max(10_000, maxBlocked), AllTypes: max(50_000, 2*maxBlocked)}
+}
+
+// tally counts blocks by aggregate type. Its zero value is empty.
+type tally struct {
+	byKind map[string]int
+	all    int
+}
+
+func (t *tally) add(kind string) {
+	if t.byKind == nil {
+		t.byKind = make(map[string]int)
+	}
+	t.byKind[kind]++
+	t.all++
+}
+
+// HasRoomForSuspect reports whether the limits allow another suspect of a type.
+func (s *Set) HasRoomForSuspect(kind string) bool {
+	return s.suspects.byKind[kind] < s.limits.Suspects && s.suspects.all < s.limits.AllTypes
+}
+
+// RoomForRows returns how many stored blocks these leases may have beside those of the others.
+func (s *Set) RoomForRows(leases lease.Set) int {
+	room := s.limits.AllTypes
+	for _, b := range s.blocks {
+		if !b.transient && !leases.Has(b.head.Lease) {
+			room--
+		}
+	}
+	return room
+}
+
+// Stops reports whether the reader must pass over all events of a type, except the heads that are due.
+func (s *Set) Stops(kind string) bool { return s.stopped[kind] }
+
+// Recount stops the types that have too many stored blocks, or unknown ones, and resumes the others.
+// It returns the changes. The reader calls it between two reads, and returns to all events of a resumed type.
+func (s *Set) Recount() (stopped, resumed []string) {
+	var stored tally
+	s.suspects = tally{}
+	for a, b := range s.blocks {
+		if b.transient {
+			s.suspects.add(a.Kind)
+		} else {
+			stored.add(a.Kind)
+		}
+	}
+	before := s.stopped
+	s.stopped = make(map[string]bool)
+	for kind := range s.incomplete {
+		s.stopped[kind] = true
+	}
+	for kind, n := range stored.byKind {
+		if n >= s.limits.Stored || stored.all >= s.limits.AllTypes {
+			s.stopped[kind] = true
+		}
+	}
+	return without(s.stopped, before), without(before, s.stopped)
+}
+
+func without(kinds, others map[string]bool) (rest []string) {
+	for kind := range kinds {
+		if !others[kind] {
+			rest = append(rest, kind)
+		}
+	}
+	return rest
+}
+
+// noteIncomplete records that only these types have unknown blocks in the leases.
+func (s *Set) noteIncomplete(leases lease.Set, kinds map[string]bool) {
+	for kind := range s.incomplete {
+		s.incomplete[kind] &^= leases
+	}
+	for kind := range kinds {
+		s.incomplete[kind] |= leases
+	}
+	maps.DeleteFunc(s.incomplete, func(_ string, left lease.Set) bool { return left == 0 })
+}

@@ -1,0 +1,144 @@
+package relay
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/outbox/internal/blame"
+	"github.com/semel-go/semel/outbox/internal/blocked"
+)
+
+// planRetries chooses the heads that a poll loads. The caller holds state.mu.
+func (r *reader) planRetries(p *plan, now time.Time) {
+	s := r.state
+	due := s.blocked.Due(now, s)
+	p.wakeAt(due.Next, now)
+	var trials []blocked.Event
+	for kind, suspects := range due.Suspects {
+		stream := s.streams.of(kind)
+		retries, doubted := r.sortSuspects(stream, suspects)
+		due.Retries = append(due.Retries, retries...)
+		if len(doubted) > 0 && r.needsTrial(stream, due.Sending[kind], now) {
+			trials = append(trials, slices.MinFunc(doubted, byPromise).Head)
+		}
+		p.wakeAt(stream.nextTrial, now)
+	}
+	if len(due.Retries)+len(trials) > 0 {
+		p.retries = notOvertaking(append(r.leavingRoom(due.Retries), trials...), &s.memory)
+	}
+}
+
+// leavingRoom returns a random choice of heads that leaves new events their share of the memory, the
+// queues and the publisher. Retries often hang until their timeout. The caller holds state.mu.
+func (r *reader) leavingRoom(heads []blocked.Event) []blocked.Event {
+	inMemory, size := make(map[string]int), 0
+	for _, e := range r.state.memory.bySeq {
+		if e.retry {
+			inMemory[e.aggregate.Kind]++
+			size += e.size
+		}
+	}
+	if size >= maxBytes/2 {
+		return nil
+	}
+	limit := r.cfg.Batch
+	if !r.sender.ordered {
+		limit = max(r.sender.window()/2, 1)
+	}
+	rand.Shuffle(len(heads), func(i, j int) { heads[i], heads[j] = heads[j], heads[i] })
+	return slices.DeleteFunc(heads, func(head blocked.Event) bool {
+		inMemory[head.Aggregate.Kind]++
+		return inMemory[head.Aggregate.Kind] > limit
+	})
+}
+
+func byPromise(a, b blocked.Suspect) int { return blame.ByPromise(a.History, b.History) }
+
+// sortSuspects returns a batch of the suspects that are worth retrying, and those whose retry could only test the broker.
+func (r *reader) sortSuspects(stream *stream, suspects []blocked.Suspect) (retries []blocked.Event, doubted []blocked.Suspect) {
+	var worthRetrying []blocked.Suspect
+	for _, c := range suspects {
+		if stream.judge.WorthRetrying(c.History) {
+			worthRetrying = append(worthRetrying, c)
+		} else {
+			doubted = append(doubted, c)
+		}
+	}
+	slices.SortFunc(worthRetrying, byPromise)
+	for _, c := range worthRetrying[:min(len(worthRetrying), r.cfg.Batch)] {
+		retries = append(retries, c.Head)
+	}
+	return retries, doubted
+}
+
+// needsTrial reports whether a suspect may test the broker now. One does so at a time, and untried
+// aggregates go first. The caller holds state.mu.
+func (r *reader) needsTrial(stream *stream, sending []blocked.Suspect, now time.Time) bool {
+	s := r.state
+	untriedAggregates := s.position.Detached(stream.kind) && !s.readerFull && s.blocked.HasRoomForSuspect(stream.kind)
+	hasTrial := slices.ContainsFunc(sending, func(c blocked.Suspect) bool { return !stream.judge.WorthRetrying(c.History) })
+	return !untriedAggregates && !hasTrial && !now.Before(stream.nextTrial) && s.memory.bytes < maxBytes
+}
+
+// notOvertaking returns the heads that have no predecessor in memory. An operator may
+// have parked an event in the middle of an aggregate.
+func notOvertaking(heads []blocked.Event, m *memory) []blocked.Event {
+	free := make(map[blocked.Aggregate]blocked.Event, len(heads))
+	for _, head := range heads {
+		free[head.Aggregate] = head
+	}
+	for _, e := range m.bySeq {
+		if head, ok := free[e.aggregate]; ok && e.seq < head.Seq {
+			delete(free, e.aggregate)
+		}
+	}
+	return slices.Collect(maps.Values(free))
+}
+
+// readRetries loads the heads that are due, and puts them into their queues.
+func (r *reader) readRetries(ctx context.Context, p *plan) error {
+	if len(p.retries) == 0 {
+		return nil
+	}
+	missing := make(map[pgtype.UUID]blocked.Event, len(p.retries))
+	for _, head := range p.retries {
+		missing[head.ID] = head
+	}
+	found, err := r.table.load(ctx, slices.Collect(maps.Keys(missing)))
+	if err != nil {
+		return err
+	}
+	if err := r.table.awaitStandby(ctx, found); err != nil {
+		return err
+	}
+
+	s := r.state
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	for _, e := range found.events {
+		delete(missing, e.id)
+		e.grant, e.retry = p.grants.Of(e.grant.Lease), true
+		switch {
+		case !s.leases.MayAdmit(e.grant, now):
+			s.passOverLease()
+		case s.blocked.IsHead(e.ref()) && !s.memory.has(e.seq) && !s.stopped:
+			s.admit(e)
+		}
+	}
+	r.sender.startStreams()
+	if found.cut {
+		return nil // The missing heads may be beyond the byte limit.
+	}
+	for _, head := range missing { // An operator has discarded or deleted them.
+		if s.blocked.ReleaseDeleted(head) {
+			s.wakeReader.send()
+		}
+	}
+	return nil
+}
