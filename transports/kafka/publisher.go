@@ -56,6 +56,7 @@ type Publisher struct {
 	lateAnswers *relayhint.Unconfirmed
 	producerID  *producerID
 	refusals    *refusals
+	leaders     *leaders
 }
 
 // described tells a relay the publisher's destination.
@@ -76,6 +77,7 @@ func NewPublisher(client *kgo.Client) *Publisher {
 	p := &Publisher{
 		client: client, unsafe: unsafe, limits: sizeLimitsOf(client),
 		locks: &topicLocks{}, lateAnswers: &relayhint.Unconfirmed{}, producerID: &producerID{client: client}, refusals: &refusals{},
+		leaders: &leaders{client: client, byTopic: map[string]topicLeaders{}},
 	}
 	return p.To(topic)
 }
@@ -123,7 +125,8 @@ func (p *Publisher) KeepsOrder() bool { return true }
 // relay retries the message until its MaxAge. Every other error satisfies
 // [handler.IsUnavailable]: the brokers are unavailable, they refuse the client's
 // login or compression, or the client may write to no topic yet. If the topic was
-// recreated, the next attempt uses the new one.
+// recreated, the next attempt uses the new one. Once a partition without a leader has failed a
+// message, its further ones fail at once, so that they delay no others.
 //
 // If ctx ends first, the message may still be written, for example after the
 // delay of a quota. A retry with the same id, key, type and payload then waits
@@ -151,6 +154,8 @@ func (p *Publisher) publish(ctx context.Context, msgs []*handler.Message, topics
 		}
 	}
 
+	p.leaders.refresh(ctx, topics)
+
 	// An unanswered record delays only its own key, because its partition may be unavailable.
 	free, waiting := c.splitByEarlier()
 	c.send(ctx, free)
@@ -160,6 +165,11 @@ func (p *Publisher) publish(ctx context.Context, msgs []*handler.Message, topics
 	c.send(ctx, waiting)
 	if len(c.recreated) > 0 { // the client caches a topic's id until it is purged
 		p.client.PurgeTopicsFromProducing(c.recreated...)
+	}
+	for i, err := range c.errs {
+		if err != nil && handler.IsBrokerDown(err) {
+			p.leaders.doubt(topics[i])
+		}
 	}
 	return c.errs
 }
@@ -287,6 +297,8 @@ func (c *publishing) prepare(ctx context.Context, i int) *kgo.Record {
 		return nil
 	case ctx.Err() != nil: // the client would also fail other callers' records
 		err = publishError(msg, context.Cause(ctx))
+	case c.leaders.lacks(r):
+		err = publishError(msg, fmt.Errorf("%w: %w", relayhint.ErrPartial, kerr.LeaderNotAvailable))
 	case !c.hasProducerID(ctx):
 		err = handler.BrokerDown(fmt.Errorf("publish message %.255q to Kafka: %w", msg.ID, c.noProducerID))
 	default:
