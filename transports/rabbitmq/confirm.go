@@ -113,6 +113,7 @@ func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso 
 			}
 		}
 		if closing == nil && len(w.pending)+len(w.alone) == 0 {
+			w.flight.wait(time.Now().Add(p.config.RequestTimeout)) // for the trials of silent routes
 			return nil
 		}
 		offers := p.offers
@@ -139,6 +140,7 @@ func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso 
 			w.logBlocked(ctx, conn.blocked.Load())
 		case <-stalled.C:
 			if reason == nil && w.confirmIsOverdue() {
+				w.noteSilentRoutes()
 				conn.kill()
 				<-ch.lost
 				return fmt.Errorf("wait for confirms: none of %d within %s, connection closed", len(w.pending), p.config.RequestTimeout)
@@ -181,10 +183,8 @@ func (w *window) logBlocked(ctx context.Context, reason *string) {
 
 // send sends one message. After an error the channel is unusable.
 func (w *window) send(out *outgoing) error {
-	// Headers must fit in one frame, or the broker closes the connection.
-	limit := w.ch.conn.maxHeaderSize()
-	if size := encodedSize(out.message.Headers); limit > 0 && size > limit {
-		out.result <- handler.Permanent(fmt.Errorf("headers of %d bytes exceed the broker's limit of %d", size, limit))
+	if err := w.checkHeaders(out); err != nil {
+		out.result <- err
 		return nil
 	}
 	err := w.checkExchange(out.exchange)
@@ -206,6 +206,15 @@ func (w *window) send(out *outgoing) error {
 	}
 	w.flight.add()
 	w.pending = append(w.pending, &sentMessage{outgoing: out, confirm: confirm})
+	return nil
+}
+
+// checkHeaders refuses headers that do not fit in one frame, because the broker would close the connection.
+func (w *window) checkHeaders(out *outgoing) error {
+	limit := w.ch.conn.maxHeaderSize()
+	if size := encodedSize(out.message.Headers); limit > 0 && size > limit {
+		return handler.Permanent(fmt.Errorf("headers of %d bytes exceed the broker's limit of %d", size, limit))
+	}
 	return nil
 }
 

@@ -50,6 +50,10 @@ func (p *Publisher) publish(ctx context.Context, conn *connection, setHealthy fu
 
 // accept sends an offered message, or queues it to be sent alone.
 func (w *window) accept(out *outgoing) error {
+	if out.isTrial {
+		w.startTrial(out)
+		return nil
+	}
 	if len(out.message.Body) > w.safeSize {
 		w.alone = append(w.alone, out)
 		return nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -32,6 +33,7 @@ type Publisher struct {
 	status      status
 	flight      flight
 	lateAnswers relayhint.Unconfirmed
+	silent      silentRoutes
 
 	// offers passes messages to the publishing goroutine. It is unbuffered, so a
 	// cancelled offer is known to be unsent.
@@ -70,6 +72,9 @@ type outgoing struct {
 
 	// isolated is set if this is the only unconfirmed message of its channel.
 	isolated bool
+
+	// isTrial is set if the message tests a silent route.
+	isTrial bool
 
 	// result is buffered, because the caller may have stopped waiting.
 	result chan error
@@ -112,6 +117,10 @@ func describe(config PublisherConfig) described {
 //
 // If ctx ends first, the broker may still store a message. A retry with the same
 // id, key, type and payload then waits for that confirm, and sends no copy.
+//
+// A queue that confirms nothing, such as a quorum queue without a majority, delays all messages for
+// RequestTimeout. From then on its exchange and routing key get one message at a time, and others pass.
+// Each further routing key that leads to this queue causes such a delay too.
 //
 // A message fails permanently in these cases:
 //
@@ -181,23 +190,48 @@ func (p *Publisher) send(ctx context.Context, msg *handler.Message) (*outgoing, 
 		err = context.Cause(ctx)
 	}
 	if err == nil {
-		p.start.Do(p.run)
-		select {
-		case p.offers <- out:
-			return out, nil
-		case <-p.closing:
-			err = ErrPublisherClosed
-		case <-ctx.Done():
-			err = handler.BrokerDown(fmt.Errorf("wait for the broker%s: %w", p.lastError(), context.Cause(ctx)))
-		}
+		err = p.offer(ctx, out)
 	}
 	switch {
+	case err == nil:
+		return out, nil
 	case msg == nil:
 		return nil, fmt.Errorf("publish to RabbitMQ: %w", err)
 	case out == nil:
 		return nil, fmt.Errorf("publish message %.255q to RabbitMQ: %w", msg.ID, err)
 	}
 	return nil, fmt.Errorf("publish message %.255q to exchange %q: %w", msg.ID, out.exchange, err)
+}
+
+// offer returns nil once the publishing goroutine has the message.
+func (p *Publisher) offer(ctx context.Context, out *outgoing) (err error) {
+	p.start.Do(p.run)
+	for err == nil {
+		offers := p.offers
+		otherTrial, changed := p.silent.admit(out)
+		var overdue <-chan time.Time
+		if !otherTrial.IsZero() {
+			offers = nil
+		}
+		if offers == nil && p.status.snapshot().State == Publishing {
+			overdue = time.After(trialWait - time.Since(otherTrial))
+		}
+		select {
+		case <-overdue:
+			err = errSilentRoute
+		case offers <- out:
+			return nil
+		case <-changed:
+		case <-p.closing:
+			err = ErrPublisherClosed
+		case <-ctx.Done():
+			err = handler.BrokerDown(fmt.Errorf("wait for the broker%s: %w", p.lastError(), context.Cause(ctx)))
+		}
+	}
+	if out.isTrial {
+		p.silent.set(out, true)
+	}
+	return err
 }
 
 // prepare encodes msg. It rejects messages that would make the broker close the

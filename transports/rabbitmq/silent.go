@@ -1,0 +1,150 @@
+package rabbitmq
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
+)
+
+// A quorum queue without a majority confirms nothing. Its first message can block a new channel, and
+// some hundreds make the broker stop reading their connection. So once a route has cost the publisher
+// its connection, it gets one trial message at a time on a separate channel. An answer ends that.
+
+const (
+	// maxSilent bounds the memory of routes, because a routing key may hold an id.
+	maxSilent = 10_000
+
+	// trialWait is how long after the start of a trial the other messages of its route wait for it. Then they fail at once.
+	trialWait = time.Second
+
+	// trialTimeout ends a trial whose confirm may be lost. It is long, because closing a blocked channel costs the connection.
+	trialTimeout = 5 * time.Minute
+)
+
+var errSilentRoute = handler.BrokerDown(fmt.Errorf("%w: a queue of this route confirms nothing", relayhint.ErrPartial))
+
+// silentRoutes holds the routes whose confirms were overdue. Its zero value is empty. It is safe for concurrent use.
+type silentRoutes struct {
+	mu sync.Mutex // guards the fields below
+
+	// trials has an entry for each silent route: the start of its trial, or zero.
+	trials map[string]time.Time
+
+	// changed is closed at the next change. It may be nil.
+	changed chan struct{}
+}
+
+// admit returns the start of the trial for which out must wait, or zero. That answer holds until changed
+// is closed. If the route needs a trial, out becomes that trial, and a call of set must end it.
+func (s *silentRoutes) admit(out *outgoing) (otherTrial time.Time, changed <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.changed == nil {
+		s.changed = make(chan struct{})
+	}
+	if len(s.trials) == 0 {
+		return time.Time{}, s.changed
+	}
+	if began, isSilent := s.trials[out.place()]; !isSilent || !began.IsZero() {
+		return began, s.changed
+	}
+	out.isTrial, s.trials[out.place()] = true, time.Now()
+	return time.Time{}, nil
+}
+
+// noteSent moves the start of a trial that has waited for a connection.
+func (s *silentRoutes) noteSent(out *outgoing) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.trials[out.place()] = time.Now()
+	s.announce()
+}
+
+// set notes whether the route of out is silent, and ends its trial.
+func (s *silentRoutes) set(out *outgoing, isSilent bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.trials == nil || len(s.trials) >= maxSilent {
+		s.trials = make(map[string]time.Time)
+	}
+	if isSilent {
+		s.trials[out.place()] = time.Time{}
+	} else {
+		delete(s.trials, out.place())
+	}
+	s.announce()
+}
+
+func (s *silentRoutes) announce() {
+	if s.changed != nil {
+		close(s.changed)
+		s.changed = nil
+	}
+}
+
+// noteSilentRoutes precedes the end of a connection whose confirms are overdue.
+func (w *window) noteSilentRoutes() {
+	for _, s := range w.pending {
+		if !s.confirm.Acked() {
+			w.silent.set(s.outgoing, true)
+		}
+	}
+}
+
+// startTrial sends a trial on a channel of its own. A goroutine awaits its result, at most until the connection ends.
+func (w *window) startTrial(out *outgoing) {
+	if err := w.checkHeaders(out); err != nil {
+		w.silent.set(out, true)
+		out.result <- err
+		return
+	}
+	w.silent.noteSent(out)
+	w.flight.add()
+	go func() {
+		defer w.flight.done()
+		err := runTrial(w.ch.conn, out)
+		isAnswered := err == nil || errors.Is(err, ErrUnroutable) || causedByMessage(err)
+		w.silent.set(out, !isAnswered)
+		if !errors.Is(err, ErrUnroutable) && !errors.Is(err, ErrNotConfirmed) {
+			err = handler.Unavailable(err) // if the message is the cause, its retry on the shared channel shows that
+		}
+		out.result <- err
+	}()
+}
+
+func runTrial(conn *connection, out *outgoing) error {
+	ch, err := conn.channel()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = ch.do("close the channel", ch.Close) }()
+	returns := ch.NotifyReturn(make(chan amqp.Return, 1))
+	if err := ch.do("enable confirms", func() error { return ch.Confirm(false) }); err != nil {
+		return err
+	}
+	confirm, err := ch.PublishWithDeferredConfirm(out.exchange, out.key, true, false, out.message)
+	if err != nil {
+		return fmt.Errorf("send a message: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), trialTimeout)
+	defer cancel()
+	switch isAcked, err := confirm.WaitContext(ctx); {
+	case err != nil:
+		return fmt.Errorf("wait for the broker's confirm: %w", err)
+	case len(returns) > 0:
+		return ErrUnroutable
+	case isAcked:
+		return nil
+	case ch.IsClosed():
+		<-ch.lost
+		return fmt.Errorf("%w: %w", errConnectionLost, ch.err)
+	}
+	return ErrNotConfirmed
+}
