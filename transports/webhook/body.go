@@ -1,8 +1,10 @@
 package webhook
 
 import (
-	"bytes"
+	"context"
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"strings"
@@ -10,7 +12,7 @@ import (
 )
 
 // read returns the raw body, or the reason to reject the request.
-func (h *Handler) read(w http.ResponseWriter, r *http.Request) ([]byte, disposition) {
+func (h *Handler) read(ctx context.Context, w http.ResponseWriter, r *http.Request, room *room) ([]byte, disposition) {
 	// Set the deadline first: net/http drains the body even of a rejected request,
 	// and would wait for a slow sender. The server clears the deadline after the
 	// last byte.
@@ -18,19 +20,62 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request) ([]byte, disposit
 	if end := h.admit(r); end != pending {
 		return nil, end
 	}
-	var body bytes.Buffer
-	body.Grow(int(min(max(r.ContentLength, 0), maxPrealloc)) + bytes.MinRead)
-	_, err := body.ReadFrom(http.MaxBytesReader(w, r.Body, h.cfg.MaxBody))
+	body, err := h.readWithin(ctx, w, r, room)
 	var over *http.MaxBytesError
 	switch {
 	case errors.As(err, &over):
 		return nil, tooLarge
+	case errors.Is(err, errNoRoom), errors.Is(err, os.ErrDeadlineExceeded) && room.whole > 0:
+		return nil, h.notStored(ctx, "", "", fmt.Errorf("read the body: %w", errNoRoom))
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, slow
 	case err != nil:
 		return nil, unreadable
 	}
-	return body.Bytes(), pending
+	return body, pending
+}
+
+// readWithin reads the body into a buffer that doubles within the handler's memory.
+func (h *Handler) readWithin(ctx context.Context, w http.ResponseWriter, r *http.Request, room *room) ([]byte, error) {
+	began, from := time.Now(), http.MaxBytesReader(w, r.Body, h.cfg.MaxBody)
+	whole := h.cfg.MaxBody + 1 // the last read needs a byte to find the end
+	if r.ContentLength > 0 {
+		whole = r.ContentLength + 1
+	}
+	body := make([]byte, 0, min(whole, freeBytes))
+	for {
+		n, err := from.Read(body[len(body):cap(body)])
+		body = body[:len(body)+n]
+		switch {
+		case errors.Is(err, io.EOF):
+			return body, nil
+		case err != nil:
+			return nil, err
+		case len(body) < cap(body):
+			continue
+		case int64(len(body)) >= whole: // a middleware has replaced the body
+			whole = h.cfg.MaxBody + 1
+		}
+		size := min(2*int64(len(body))+1, whole)
+		if !room.grow(size) {
+			if err := awaitRoom(ctx, w, room, whole, h.cfg.ReadTimeout-time.Since(began)); err != nil {
+				return nil, err
+			}
+		}
+		body = append(make([]byte, 0, size), body...)
+	}
+}
+
+// awaitRoom waits until ctx ends. That is not the sender's time, so afterwards the sender still has left.
+func awaitRoom(ctx context.Context, w http.ResponseWriter, room *room, size int64, left time.Duration) error {
+	deadline, _ := ctx.Deadline()
+	connection := http.NewResponseController(w)
+	_ = connection.SetReadDeadline(deadline) // HTTP/2 cannot extend a deadline that has passed
+	err := room.awaitWhole(ctx, size)
+	if left < time.Until(deadline) {
+		_ = connection.SetReadDeadline(time.Now().Add(left))
+	}
+	return err
 }
 
 // setReadDeadline applies [Config.ReadTimeout]. A middleware's writer can hide the connection.
@@ -45,9 +90,6 @@ func (h *Handler) setReadDeadline(w http.ResponseWriter, r *http.Request) {
 		h.warnedOfDeadline.Do(h.logReadTimeoutOff)
 	}
 }
-
-// maxPrealloc limits the memory reserved for an untrusted Content-Length.
-const maxPrealloc = 64 << 10
 
 // admit checks the method and the headers before the body is read.
 func (h *Handler) admit(r *http.Request) disposition {

@@ -28,6 +28,9 @@ type Config struct {
 
 	// MaxBody is the largest body accepted, in bytes. Defaults to 5 MB, for [GitHub] and
 	// [Shopify] to 25 MB. A body above the inbox's MaxPayload becomes a dead letter.
+	//
+	// The bodies of a handler's requests take at most 64 MiB, or 4 times MaxBody if that is more. Further
+	// requests wait for room, and get status 503 at the end of Timeout. Bodies below 4 KiB never wait.
 	MaxBody int64
 
 	// Timeout is the maximum time from the arrival of a request to its response,

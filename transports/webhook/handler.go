@@ -44,6 +44,7 @@ type Handler struct {
 	accept AcceptFunc
 	bulk   bulkStorer // nil if messages go to accept one by one
 	counts counters
+	memory memory
 
 	// storer is told how each request ends, also if the messages go to [Config.Accept].
 	storer Storer
@@ -73,6 +74,7 @@ func NewHandler(in Storer, preset Preset, cfg Config) (*Handler, error) {
 		errs = append(errs, errors.New("a secret is the sender's private key (whsk_): use the public key (whpk_)"))
 	}
 	h := &Handler{storer: in, scheme: preset.scheme, hooks: preset.hooks, traits: preset.traits, cfg: cfg, kept: cfg.kept(preset.traits)}
+	h.memory = newMemory(cfg.MaxBody)
 	switch {
 	case cfg.Accept != nil:
 		h.accept = cancellable(cfg.Accept)
@@ -100,7 +102,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// Messages are stored even if the provider disconnects. Its retry is then a duplicate.
 	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(r.Context()), h.cfg.Timeout, errLate)
 	defer cancel()
-	body, end := h.read(w, r)
+	room := room{memory: h.memory}
+	defer room.release()
+	body, end := h.read(ctx, w, r, &room)
 	var signed time.Time
 	var check string
 	if end == pending {
