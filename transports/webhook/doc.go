@@ -122,7 +122,7 @@
 //	403, 413, 423            the same, if they have Retry-After; such a 403 counts as a 429
 //	404, 405, 421            failed: the route may be missing during a deploy
 //	3xx                      permanent: redirects are not followed, nothing goes to the other host
-//	401, any other 403       permanent; five in a row pause all events (see below)
+//	401, any other 403       permanent; from the fifth in a row, the endpoint is unavailable (see below)
 //	any other 4xx            permanent
 //	no connection            the endpoint is unavailable
 //	timeout or disconnect    failed
@@ -138,11 +138,12 @@
 // unavailable and events spend no attempts. A Retry-After then pauses all
 // sending, for up to five minutes. A relay next tries events of other
 // aggregates. If the endpoint confirms one, the events that keep failing spend
-// attempts and end in quarantine.
+// attempts and end in quarantine. Their Retry-After then delays only themselves.
 //
 // If the receiver changes its secret, only the first four rejected events go to
 // quarantine. After five rejections in a row, the publisher logs the problem
 // and sends one trial request every 30 seconds. The other events wait.
+// A 403 may concern only one account, so a relay first tries each other aggregate once.
 //
 // The publisher never resends a request; retries are up to the caller of
 // Publish. Any 2xx response confirms the event, even a login page or a proxy's

@@ -150,8 +150,11 @@ func TestPublisher_Unauthorized(t *testing.T) {
 
 			require.True(t, handler.IsUnavailable(err))
 			require.ErrorContains(t, err, "check that the secret matches the endpoint's")
-			require.Len(t, e.seen(), sent)
-			require.Equal(t, 1, strings.Count(log.String(), "circuit breaker opened: credentials refused"))
+			require.Equal(t, code == http.StatusForbidden, len(e.seen()) > sent, "only a 403 may concern one account")
+			sent = len(e.seen())
+			require.True(t, handler.IsUnavailable(publish(t, p, numbered(99))))
+			require.Len(t, e.seen(), sent, "a retry waits for the next trial")
+			require.Equal(t, 1, strings.Count(log.String(), "credentials refused"))
 			require.NotContains(t, log.String(), senderSecret)
 		})
 	}

@@ -63,9 +63,9 @@ func NewPublisher(url, secret string, cfg PublisherConfig) (*Publisher, error) {
 			RequestTimeout: -1, // send sets a timeout for each request
 			RateLimitWait:  -1, // health decides whether a Retry-After concerns one event or all
 			Name:           func(*http.Request) string { return to.redacted },
-			// Only rejected signatures open the breaker. health tracks other failures by
+			// The breaker never opens. health tracks the failures by
 			// message, so that one failing event cannot block the rest.
-			Breaker: breaker.Config{Failures: math.MaxUint32},
+			Breaker: breaker.Config{Failures: math.MaxUint32, Refusals: -1},
 			Logger:  cfg.Logger,
 		}),
 	}, nil
@@ -154,9 +154,8 @@ func (p *Publisher) publish(ctx context.Context, msg *handler.Message) error {
 		return publishError(msg, handler.BrokerDown(err))
 	}
 	defer func() { <-p.slots }()
-	if wait := p.health.remainingPause(time.Now()); wait > 0 {
-		return publishError(msg, handler.BrokerDown(handler.RetryAfter(wait,
-			fmt.Errorf("%s asked for a pause, which ends in %s: nothing was sent", p.to.redacted, wait.Round(time.Millisecond)))))
+	if err := p.health.admit(msg.ID, time.Now()); err != nil {
+		return publishError(msg, handler.BrokerDown(fmt.Errorf("%s %w", p.to.redacted, err)))
 	}
 	return publishError(msg, p.send(ctx, r, msg))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"time"
 
@@ -64,12 +65,8 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 		p.health.answered()
 		return nil
 	}
-	var open *breaker.OpenError
 	if errors.Is(err, breaker.ErrBudget) {
 		return handler.BrokerDown(err)
-	}
-	if errors.As(err, &open) {
-		return handler.BrokerDown(fmt.Errorf("%w (%w): check that the secret matches the endpoint's", err, open.Breaker.Cause()))
 	}
 	if lost, ok := asRequestError(err); ok {
 		err = relayhint.WithSymptom(relayhint.NoAnswer, withoutContextError(lost))
@@ -83,14 +80,15 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 		return err
 	}
 	var statusErr *httpbreaker.StatusError
-	if handler.IsPermanent(err) || !errors.As(err, &statusErr) {
+	hasStatus := errors.As(err, &statusErr)
+	if hasStatus && handler.IsPermanent(err) && isRefusal(statusErr.StatusCode) {
+		return p.refusal(msg.ID, statusErr)
+	}
+	if handler.IsPermanent(err) || !hasStatus {
 		p.health.answered()
 		return err
 	}
 	delay, asked := handler.RetryDelay(err)
-	if status := statusErr.StatusCode; status == http.StatusUnauthorized || status == http.StatusForbidden && !asked {
-		return err // it keeps the breaker open
-	}
 	delay = min(delay, longestDelay)
 	unavailable := false
 	if breaker.Of(err) == nil && !isUnrouted(statusErr.StatusCode) { // the endpoint is available and asks for a retry
@@ -106,6 +104,24 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 		err = handler.Unavailable(err)
 	}
 	return err
+}
+
+func isRefusal(status int) bool {
+	return status == http.StatusUnauthorized || status == http.StatusForbidden
+}
+
+var errCheckSecret = fmt.Errorf("%w: check that the secret matches the endpoint's", breaker.ErrRefused)
+
+// refusal classifies a 401 or 403. After a few in a row the secret may be wrong, which is no fault of a message.
+func (p *Publisher) refusal(id string, err *httpbreaker.StatusError) error {
+	inARow := p.health.refused(id, err.StatusCode, time.Now())
+	if inARow <= maxRefusals {
+		return handler.Permanent(err)
+	}
+	if inARow == maxRefusals+1 {
+		p.cfg.Logger.Error("endpoint rejects every request: credentials refused", slog.String("endpoint", p.to.redacted), slog.Any("error", err))
+	}
+	return handler.Unavailable(relayhint.WithSymptom(err.StatusCode, fmt.Errorf("%w: %w", err, errCheckSecret)))
 }
 
 // asRequestError finds the error of a request that got no response.
