@@ -59,12 +59,35 @@ type Consumer struct {
 	// for example from a webhook.
 	Source handler.Source
 
+	// Schedule, if set, makes Handler run at recurring times, with a [Period] as the payload and Name
+	// as the type. It returns the first time after its argument, which is in UTC. Use [Daily], or the method
+	// Next of a cron library. It must return soon, and be safe for concurrent use.
+	//
+	// Each period has one run, on any number of replicas. One run covers all the times that were missed.
+	// It has retries and a dead letter, and the later runs do not depend on it. Slow runs can overlap
+	// on two replicas. [inbox.ViaInbox] prevents that, but a dead run then blocks the later ones.
+	//
+	// A run should make no call. A restore can change its id, and two databases have equal ids, so its
+	// idempotency key is unsafe. Let it set a timer with a globally unique id for each call.
+	//
+	// The zero time ends the schedule, and a dead letter tells an operator so. [New] refuses a schedule that
+	// does not advance, or that has a Source or Config.Prepare. Config.Workers defaults to 1.
+	Schedule func(after time.Time) time.Time
+
 	// Config holds the optional settings. The handlers of all consumers together use at most
 	// the pool's size minus 2. Workers defaults to an equal share of the connections that
 	// the other consumers' Workers leave, and is at least 1. A consumer with more Workers than there
 	// are connections for handlers gets such a share for its transactions. If all consumers together
 	// ask for more than those connections, their transactions take turns.
 	Config inbox.Config
+}
+
+// ownWorkers returns 0 if the consumer takes a share of the pool.
+func (c Consumer) ownWorkers() int {
+	if c.Schedule != nil {
+		return cmp.Or(c.Config.Workers, 1)
+	}
+	return c.Config.Workers
 }
 
 // Relay holds the arguments of [outbox.NewRelay].
@@ -86,7 +109,7 @@ func (c Config) withDefaults(maxConns int32) Config {
 	for i := range c.Consumers {
 		cfg := &c.Consumers[i].Config
 		cfg.Schema = cmp.Or(cfg.Schema, schema.Default)
-		cfg.Workers = cmp.Or(cfg.Workers, workers)
+		cfg.Workers = cmp.Or(c.Consumers[i].ownWorkers(), workers)
 		cfg.Logger = cmp.Or(cfg.Logger, c.Logger)
 	}
 	for i := range c.Relays {
@@ -102,7 +125,7 @@ func (c Config) defaultWorkers(maxConns int32) int {
 	conns := control.HandlerConns(maxConns)
 	left, sharing := conns, 0
 	for _, consumer := range c.Consumers {
-		if workers := consumer.Config.Workers; workers == 0 || workers > conns {
+		if workers := consumer.ownWorkers(); workers == 0 || workers > conns {
 			sharing++
 		} else {
 			left -= max(workers, 0)
@@ -121,6 +144,9 @@ func (c Config) validate() error {
 	for i, consumer := range c.Consumers {
 		if slices.ContainsFunc(c.Consumers[:i], func(other Consumer) bool { return other.Name == consumer.Name }) {
 			refuse("two consumers have the name %.64q", consumer.Name)
+		}
+		if consumer.Schedule != nil && (consumer.Source != nil || consumer.Config.Prepare != nil) {
+			refuse("consumer %.64q has a Schedule; it must have no Source and no Config.Prepare", consumer.Name)
 		}
 	}
 	for i, relay := range c.Relays {

@@ -2,7 +2,6 @@ package handler_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
@@ -10,21 +9,14 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// The producer keeps the type in its payload. A message without one becomes a dead letter,
-// although the Mux skips unknown types.
+// The producer keeps the type in its payload. A message without one becomes a dead letter.
 func ExampleMux_typeInPayload() {
 	paid := func(_ context.Context, _ pgx.Tx, msg *handler.Message) error {
 		fmt.Println("handled", msg.Type)
 		return nil
 	}
 
-	untyped := func(context.Context, pgx.Tx, *handler.Message) error {
-		return handler.Permanent(errors.New("message has no type"))
-	}
-	routes := handler.Mux(map[string]handler.Func{
-		"order.paid": paid,
-		"":           untyped, // a dead letter instead of a skip
-	}, handler.Skip)
+	routes := handler.Mux(map[string]handler.Func{"order.paid": paid, "cart.filled": handler.Skip}, nil)
 	h := handler.JSON(func(ctx context.Context, tx pgx.Tx, body struct{ Event string }, msg *handler.Message) error {
 		msg.Type = body.Event
 		return routes(ctx, tx, msg)

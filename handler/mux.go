@@ -21,6 +21,10 @@ var ErrUnknownType = errors.New("unknown message type")
 // type has no route goes to fallback; if that is nil it fails with
 // [ErrUnknownType]. The map is copied.
 //
+// For your own messages, pass nil, and route the unwanted types to [Skip]. After a rollback, a new type
+// then waits or becomes a dead letter, whereas a skipped message never runs again. The fallback Skip
+// suits a provider's webhooks. The inbox logs each type that it skips, once and up to 200 types.
+//
 // A message without a type takes the route "", if there is one. If the fallback skips
 // such a message, or skips all messages, the inbox reports that to its operators.
 // A type whose own route is [Skip] is never reported.
@@ -62,11 +66,11 @@ func Mux(routes map[string]Func, fallback Func) Func {
 func isSkip(h Func) bool { return reflect.ValueOf(h).Pointer() == reflect.ValueOf(Skip).Pointer() }
 
 func refuseUnknown(_ context.Context, _ pgx.Tx, msg *Message) error {
-	advice := "add a route, or handler.Skip as the fallback"
+	advice := "add a route and replay; to drop this type, let that route be handler.Skip"
 	switch {
 	case msg.Origin.Transport == producers.Timer:
 		advice = "add a route for this timer; to drop it, let that route be handler.Skip"
-	case msg.Type == "": // that fallback would skip all messages of this producer
+	case msg.Type == "":
 		advice = "set the type in the producer, or in a middleware before the Mux"
 	}
 	return Permanent(fmt.Errorf("route message of type %.255q: %w: %s", msg.Type, ErrUnknownType, advice))

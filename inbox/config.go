@@ -325,11 +325,11 @@ type Retry struct {
 
 	// Delay and MaxDelay shape the delays in the inbox: the n-th is drawn evenly from 0 to
 	// min(MaxDelay, Delay·2ⁿ). An error marked with [handler.RetryAfter] sets the delay
-	// itself, also beyond MaxDelay. If Attempts is not set, such an error can only lengthen
-	// the delay.
+	// itself, also beyond MaxDelay. Such an error can only lengthen the delay if Attempts is not set.
+	// The same holds for at least the default number of Attempts, unless MaxDelay is set.
 	//
 	// Delay defaults to 1 s and MaxDelay to 5 min. MaxDelay defaults to 30 s if Attempts is
-	// set, or if MaxAge or [Config.Retention] leaves no room for 5 min.
+	// below its default, or if MaxAge or [Config.Retention] leaves no room for 5 min.
 	Delay    time.Duration
 	MaxDelay time.Duration
 

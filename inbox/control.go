@@ -23,6 +23,7 @@ func (in *Inbox) newHandle() controlled {
 		SharePermits:      in.runner.SharePermits,
 		LimitTransactions: in.limitTransactions,
 
+		SetSchedule: in.clock.setSchedule,
 		CheckSource: in.checkSource,
 		Consume:     in.consumeOnly,
 		Flush:       in.flush,

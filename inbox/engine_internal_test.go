@@ -99,7 +99,7 @@ func TestRetry_DrawnDefaultSchedules(t *testing.T) {
 	services.Slow(t)
 
 	cfg := Config{}.withDefaults(4)
-	s := cfg.forPolicy(true)
+	s := cfg.forPolicy(Retry{})
 	shortest, longest := s.Window()
 	require.Greater(t, shortest, time.Hour)
 	require.Equal(t, 4*time.Hour+8*time.Minute+33*time.Second, longest, "the docs quote it")
@@ -107,9 +107,9 @@ func TestRetry_DrawnDefaultSchedules(t *testing.T) {
 	require.Less(t, longest+time.Duration(s.Retry.Attempts)*slowestAttempt, 24*time.Hour)
 
 	random := rand.New(rand.NewPCG(1, 2))
-	ceilings := storedDelays(&s, 1) // 600,000 calls of Decide would take seconds
+	ceilings := storedDelays(&s, 1, errors.New("no")) // 600,000 calls of Decide would take seconds
 	for _, share := range []float64{0, 0.25, random.Float64()} {
-		for i, delay := range storedDelays(&s, share) {
+		for i, delay := range storedDelays(&s, share, errors.New("no")) {
 			require.Equal(t, time.Duration(share*float64(ceilings[i])), delay, "a delay is a random share of its ceiling")
 		}
 	}
@@ -124,8 +124,8 @@ func TestRetry_DrawnDefaultSchedules(t *testing.T) {
 }
 
 // storedDelays returns the delays in the inbox of a message that always fails.
-func storedDelays(c *policy.Config, random float64) (delays []time.Duration) {
-	failed, s := result.Result{Kind: result.HandlerFailed, Err: errors.New("no")}, policy.Situation{Random: random}
+func storedDelays(c *policy.Config, random float64, err error) (delays []time.Duration) {
+	failed, s := result.Result{Kind: result.HandlerFailed, Err: err}, policy.Situation{Random: random}
 	var h policy.History
 	for h.Plan.Work != result.DeadLetter {
 		_, h = policy.Decide(policy.History{Failures: h.Failures}, failed, s, c)
@@ -139,7 +139,7 @@ func storedDelays(c *policy.Config, random float64) (delays []time.Duration) {
 func TestSchedule_WindowEndsAtMaxAge(t *testing.T) {
 	t.Parallel()
 
-	shortest, longest := Config{Retry: Retry{Attempts: math.MaxInt}}.withDefaults(4).forPolicy(false).Window()
+	shortest, longest := Config{Retry: Retry{Attempts: math.MaxInt}}.withDefaults(4).forPolicy(Retry{Attempts: math.MaxInt, MaxDelay: 30 * time.Second}).Window()
 
 	require.Equal(t, 24*time.Hour, shortest)
 	require.Equal(t, 24*time.Hour+30*time.Second, longest)
@@ -187,4 +187,32 @@ func TestPlans_BlockedKeys(t *testing.T) {
 		require.Contains(t, plan, "inbox_messages_consumer_id_ready_at_idx", mode)
 		require.Contains(t, plan, "inbox_messages_consumer_id_key_hash_seq_idx", mode)
 	}
+}
+
+// With Attempts 100, a message gave up within 47 minutes, and with the default of 60 within 249.
+func TestRetry_MoreAttemptsNeverGiveUpSooner(t *testing.T) {
+	t.Parallel()
+
+	lasts := func(cfg Config, err error) (sum time.Duration) {
+		retries := cfg.withDefaults(4).forPolicy(cfg.Retry)
+		for _, delay := range storedDelays(&retries, 1, err) {
+			sum += delay
+		}
+		return sum
+	}
+	plain := errors.New("no")
+	for name, with := range map[string]func(Retry) Config{
+		"Retry":   func(r Retry) Config { return Config{Retry: r} },
+		"RetryOf": func(r Retry) Config { return Config{RetryOf: func(error) Retry { return r }} },
+		"RetryOfAboveFew": func(r Retry) Config {
+			return Config{Retry: Retry{Attempts: 8}, RetryOf: func(error) Retry { return r }}
+		},
+	} {
+		for _, err := range []error{plain, handler.RetryAfter(2*time.Second, plain)} {
+			require.Equal(t, lasts(Config{}, err), lasts(with(Retry{Attempts: 60}), err), name)
+			require.Greater(t, lasts(with(Retry{Attempts: 100}), err), lasts(Config{}, err), name)
+			require.Less(t, lasts(with(Retry{Attempts: 100, MaxDelay: 30 * time.Second}), err), 50*time.Minute, name)
+		}
+	}
+	require.Less(t, lasts(Config{Retry: Retry{Attempts: 59}}, plain), 30*time.Minute, "the released schedule")
 }

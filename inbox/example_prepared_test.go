@@ -74,7 +74,7 @@ func Example_prepared() {
 	}
 	routes := handler.Mux(map[string]handler.Func{
 		"payment.authorized": handler.Prepared(calls.Step(ledger, "capture", send, calls.Options{}), record),
-	}, handler.Skip)
+	}, nil)
 	gate, err := transport.BreakerFor(provider.URL)
 	if err != nil {
 		log.Fatal(err)

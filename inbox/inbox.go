@@ -59,6 +59,8 @@ type Inbox struct {
 	losses    *losses.Watch
 	retention *retention.Keeper
 	worker    workerState
+	clock     *clock
+	rename    renameWatch
 
 	// These report.
 	activity *activity.Recorder
@@ -90,7 +92,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 	if h == nil {
 		errs = append(errs, errors.New("handler is nil"))
 	}
-	maxConns, defaultAttempts := pool.Config().MaxConns, cfg.Retry.Attempts == 0
+	maxConns, givenRetry := pool.Config().MaxConns, cfg.Retry
 	defaultRetention, defaultLease := cfg.Retention == 0, cfg.Lease == 0
 	cfg = cfg.withDefaults(maxConns)
 	errs = append(errs, dedup.CheckConsumer(consumer), schema.CheckName(cfg.Schema), cfg.validate(maxConns))
@@ -103,7 +105,7 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 		consumer:   consumer,
 		cfg:        cfg,
 		schedule:   schedule.New(cfg.Workers),
-		policy:     cfg.forPolicy(defaultAttempts),
+		policy:     cfg.forPolicy(givenRetry),
 		journal:    journal.New(pool, cfg.Schema, dedup.ConsumerID(consumer), cfg.StatementTimeout),
 		store:      Store{t: newTables(cfg.Schema, cfg.StatementTimeout)},
 		shortcut:   shortcut{trustFor: trustReadFor, reading: make(chan struct{}, 1)},
@@ -115,7 +117,8 @@ func New(pool *pgxpool.Pool, consumer string, h handler.Func, cfg Config) (*Inbo
 	in.schedule.SetGroupSize(cfg.MaxBatch)
 	in.rows = in.store.t.rows.Of(dedup.ConsumerID(consumer))
 	in.startup = in.newStartup()
-	in.runner = attempt.New(cfg.forAttempts(in.watched, consumer, h), in.rows)
+	in.clock = newClock(consumer, cfg, in.store)
+	in.runner = attempt.New(cfg.forAttempts(in.watched, consumer, in.clock.before(h)), in.rows)
 	if conns := control.HandlerConns(maxConns); cfg.Workers > conns {
 		in.limitTransactions(conns)
 	}
@@ -153,10 +156,11 @@ func (in *Inbox) wrap(operation string, msg *handler.Message, err error) error {
 	return fmt.Errorf("%s message %.255q for consumer %q: %w", operation, msg.ID, in.consumer, err)
 }
 
-func (c Config) forPolicy(defaultAttempts bool) policy.Config {
+// forPolicy needs a Config with its defaults, and its Retry without them.
+func (c Config) forPolicy(given Retry) policy.Config {
 	p := policy.Config{
 		Retry:           policy.Retry(c.Retry),
-		DefaultAttempts: defaultAttempts,
+		DefaultAttempts: given.Attempts == 0,
 		SkipMismatch:    c.Mismatch == MismatchSkip,
 		Shadow:          c.Shadow,
 		QuickAttempts:   c.QuickAttempts,
@@ -166,6 +170,9 @@ func (c Config) forPolicy(defaultAttempts bool) policy.Config {
 		HandlerTimeout:  c.HandlerTimeout,
 		Lease:           c.Lease,
 		StallAge:        policy.MinStallAge,
+	}
+	if given.MaxDelay == 0 {
+		p.Default = policy.Retry(Retry{MaxAge: given.MaxAge}.withDefaults(c.QuickAttempts, c.Retention))
 	}
 	if c.RetryOf != nil {
 		p.RetryOf = func(err error) policy.Retry { return policy.Retry(c.RetryOf(err)) }
@@ -193,7 +200,12 @@ func (c Config) forAttempts(pool *primary.Pool, consumer string, h handler.Func)
 		MaxStoredPerKey:  c.MaxStoredPerKey,
 	}
 	if c.Prepare != nil {
-		prepare := func(ctx context.Context, _ pgx.Tx, msg *handler.Message) error { return c.Prepare(ctx, msg) }
+		prepare := func(ctx context.Context, _ pgx.Tx, msg *handler.Message) error {
+			if isClock(msg) {
+				return nil
+			}
+			return c.Prepare(ctx, msg)
+		}
 		a.Prepare = attempt.FailAfterContext(withoutSpringQuotes(prepare))
 	}
 	return a

@@ -11,6 +11,7 @@ import "context"
 //	worker.checkDates    readies rows dated too late    every minute, or less often
 //	retention.Purge      deletes expired rows           every 6 hours, in one of the processes
 //	retention.CatchUp    records the settings           every StatementTimeout, if a write has failed
+//	clock.keepSet        repairs a schedule's timer     every minute
 //	losses.Run           checks for lost commits        every second
 //
 // The loop of polls also runs these, when they are due:
@@ -46,6 +47,8 @@ func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
 		r.helpers.Go(func() { w.checkDates(ctx) })
 		r.helpers.Go(func() { in.retention.CatchUp(ctx) })
 		r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
+		r.helpers.Go(func() { in.clock.keepSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity, in.log()) })
+		r.helpers.Go(func() { in.warnOfLeftTimers(ctx) })
 		w.run(ctx, r)
 	})
 }

@@ -97,6 +97,7 @@ var (
 // Track implements [lostcommits.Sink]. Shadow mode keeps no offsets, because it would run every
 // message that is read again.
 func (r *run) Track(group lostcommits.Group) lostcommits.Tracker {
+	r.in.warnOfUsedGroup(r.handlers, group.Name)
 	if r.in.cfg.Shadow {
 		return nil
 	}

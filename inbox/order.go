@@ -68,6 +68,18 @@ func (in *Inbox) checkOrder(src handler.Source) error {
 	return nil
 }
 
+// warnOfDisorder reports a source that says it keeps no order, if the settings ask for one. It counts
+// no consumers, because a second replica can come at any time.
+func (in *Inbox) warnOfDisorder(ctx context.Context, src handler.Source) {
+	ordered, ok := src.(handler.OrderedSource)
+	if !ok || in.cfg.Ordering != ViaInbox && in.cfg.Key == nil {
+		return
+	}
+	if err := ordered.KeepsOrder(); err != nil {
+		in.log().WarnContext(ctx, "the source keeps no order: messages of one key can overtake each other", slog.Any("error", err))
+	}
+}
+
 // noteKey records whether a processed message had a key, if the ordering needs one.
 func (t *task) noteKey(ctx context.Context) {
 	in := t.in

@@ -47,6 +47,7 @@ func (in *Inbox) join(ctx context.Context, conn *pgxpool.Conn) error {
 	if err := in.runner.ReadSettings(ctx, conn); err != nil {
 		return err
 	}
+	in.noteFirstStart(ctx, conn)
 	if err := in.store.t.claims.Register(ctx, conn, in.consumer); err != nil {
 		return in.startup.Explain(err)
 	}
@@ -139,7 +140,7 @@ func (in *Inbox) newRetention(isDefault bool) *retention.Keeper {
 
 // settings returns the settings that the doctor reads. The pool's address identifies it within this process.
 func (in *Inbox) settings() dedup.Settings {
-	settings := in.cfg.settings(in.pool.Config().MaxConns)
+	settings := in.cfg.settings(in.pool.Config().MaxConns, in.policy)
 	if !in.runner.SharesPermits() {
 		host, _ := os.Hostname() // without it, the process id and the address still differ almost always
 		sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %p", host, os.Getpid(), in.pool))

@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 	"github.com/semel-go/semel/internal/tables/activity"
@@ -170,6 +171,7 @@ func (in *Inbox) log() *slog.Logger { return in.cfg.Logger.With(slog.String("con
 type logLimits struct {
 	fullDisk, untyped, sameName pace.Throttle
 	missingID, groupAsEntity    sync.Once
+	skippedTypes                display.TypeLog
 }
 
 // FlushActivity writes the recorded activity without waiting for the next periodic write.

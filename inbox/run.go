@@ -79,6 +79,7 @@ func (in *Inbox) consume(ctx context.Context, src handler.Source, beside func(co
 	if err := in.checkOrder(src); err != nil {
 		return fmt.Errorf("run consumer %q: %w", in.consumer, err)
 	}
+	in.warnOfDisorder(ctx, src)
 	var helpers sync.WaitGroup
 	defer helpers.Wait()
 	consuming, stop := context.WithCancel(ctx)

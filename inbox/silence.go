@@ -3,6 +3,7 @@ package inbox
 import (
 	"context"
 	"hash/maphash"
+	"log/slog"
 	"maps"
 	"sync"
 
@@ -38,6 +39,7 @@ func (t *task) noteSilence(ctx context.Context, outcome handler.Outcome) {
 		return
 	case outcome == handler.Skipped && !t.Routing().ToSkip:
 		c = t.whySkipped()
+		t.logSkippedType(ctx)
 	case outcome == handler.Superseded:
 		c.Reason = "superseded by a higher version"
 	case outcome == handler.Mismatch && t.in.cfg.Mismatch == MismatchSkip:
@@ -50,6 +52,17 @@ func (t *task) noteSilence(ctx context.Context, outcome handler.Outcome) {
 	t.in.activity.Note(ctx, c, nil)
 	if c.Kind == activity.Untyped && t.in.logged.untyped.Due() {
 		t.log().ErrorContext(ctx, "message has no type: skipped")
+	}
+}
+
+// logSkippedType names each type that a fallback skips. After a rollback it may be one that the consumer needs.
+func (t *task) logSkippedType(ctx context.Context) {
+	routing := t.Routing()
+	if !routing.ToFallback || routing.Type == "" {
+		return
+	}
+	if kind, isFirst := t.in.logged.skippedTypes.First(routing.Type); isFirst {
+		t.in.log().WarnContext(ctx, "type has no route: its messages are skipped", slog.String("type", kind))
 	}
 }
 

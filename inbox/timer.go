@@ -115,7 +115,7 @@ type Timer struct {
 //
 // The view semel.stored and the metric semel_timers_scheduled show scheduled timers. They do not
 // count towards [Config.MaxStored], and a shutdown does not wait for them. The command semel inbox
-// remove -all leaves them alone: select them by id or with -type.
+// remove -all leaves them alone, unless it has -timers.
 type Timers struct {
 	consumer string
 	store    Store

@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/route"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/tables/activity"
@@ -212,7 +213,7 @@ func (r Retry) validate(quick int, retention time.Duration) error {
 
 // settings returns the values that semel doctor compares with the database and the
 // broker.
-func (c Config) settings(maxConns int32) dedup.Settings {
+func (c Config) settings(maxConns int32, retries policy.Config) dedup.Settings {
 	tooOld := "dead_letter"
 	if c.TooOld == TooOldRun {
 		tooOld = "run"
@@ -220,7 +221,7 @@ func (c Config) settings(maxConns int32) dedup.Settings {
 	if c.Prepare != nil {
 		c.MaxBatch = 0
 	}
-	shortest, longest := c.forPolicy(false).Window()
+	shortest, longest := retries.Window()
 	return dedup.Settings{
 		Workers:             c.Workers,
 		PoolSize:            int(maxConns),

@@ -23,6 +23,9 @@ type Inbox struct {
 	// before the inbox is used.
 	LimitTransactions func(n int)
 
+	// SetSchedule gives the inbox a semel.Consumer's Schedule, or refuses it. Call it before the inbox is used.
+	SetSchedule func(next func(after time.Time) time.Time) error
+
 	// CheckSource returns the error for which Run would refuse src: its order or its buckets. It asks
 	// no broker. The error wraps inbox.ErrOutage if the database has not decided.
 	CheckSource func(ctx context.Context, src handler.Source) error

@@ -12,7 +12,7 @@ groups:
         expr: |
           label_replace(max by (job, kind, subject) (semel_concerns), "consumer", "$1", "subject", "(.*)")
           or (
-            job:semel_concerns:held{kind=~"failing|lagging|outage|rejected|stalled|too_old|no_worker|blocked_keys|unwatched|disk_full|held|held_in_memory|shared_breaker"}
+            job:semel_concerns:held{kind=~"failing|lagging|outage|rejected|stalled|too_old|no_worker|blocked_keys|unscheduled|unwatched|disk_full|held|held_in_memory|shared_breaker"}
             and on (job, consumer) semel_backlog_consumer_up == 0
           )
 
@@ -89,7 +89,7 @@ groups:
             Run "semel check" for the size of the backlog. Add workers or processes, or find what slows the handler.
 
       - alert: SemelConsumerWaits
-        expr: max by (job, consumer, kind) (job:semel_concerns:held{kind=~"outage|rejected|stalled|too_old|disk_full"})
+        expr: max by (job, consumer, kind) (job:semel_concerns:held{kind=~"outage|rejected|stalled|too_old|disk_full|unscheduled"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -209,7 +209,7 @@ groups:
           max by (job, kind, subject) (job:semel_concerns:held{
             kind!~"lost_commits|resend|stopped|failing|lagging|outage|rejected|stalled|too_old|paused|no_worker|blocked_keys",
             kind!~"deleted|dead_letters|unknown_calls|no_relay|no_broker|late_events|stopped_events|failing_events|quarantine",
-            kind!~"untyped|no_effect|refused|unordered|unwatched|disk_full|old_snapshot|wraparound|held|held_in_memory|shared_breaker"
+            kind!~"untyped|no_effect|refused|unordered|unscheduled|unwatched|disk_full|old_snapshot|wraparound|held|held_in_memory|shared_breaker"
           })
         for: 1m
         labels: {severity: warning}

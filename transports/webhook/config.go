@@ -56,6 +56,7 @@ type Config struct {
 
 	// Types, if set, lists the message types to store. Other types get status 200
 	// and are dropped. A message without a readable type is always stored.
+	// The log names each dropped type once, up to 200 types.
 	Types []string
 
 	// Key, if set, replaces the preset's ordering key, for example to order a

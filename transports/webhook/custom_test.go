@@ -3,6 +3,7 @@ package webhook_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -197,4 +199,18 @@ func TestCustom_Invalid(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 	require.ErrorContains(t, webhook.Custom(wordProvider()).Sign(words("a"), signedAt), "has no function Sign")
+}
+
+// After a rollback, Types dropped the webhooks of a new type without a log line.
+func TestHandler_LogsEachDroppedTypeOnce(t *testing.T) {
+	t.Parallel()
+
+	var log testkit.Log
+	h, err := webhook.NewHandler(&fakeStore{}, webhook.Custom(wordProvider()), webhook.Config{Types: []string{"a"}, Logger: log.Logger(slog.LevelWarn)})
+	require.NoError(t, err)
+
+	h.ServeHTTP(httptest.NewRecorder(), words("a1 b1 b2 c1"))
+
+	require.Len(t, log.Lines("type is not in Types"), 2)
+	require.True(t, log.Has("type=b") && log.Has("type=c"), log.String())
 }

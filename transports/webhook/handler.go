@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/display"
 )
 
 // Storer stores a message for later handling. An inbox implements it.
@@ -51,8 +52,9 @@ type Handler struct {
 
 	// refused limits the log of each reason for a refusal, so that a scanner's requests hide no
 	// other reason. failed limits that of storage failures.
-	refused refusalLimiters
-	failed  logLimiter
+	refused      refusalLimiters
+	failed       logLimiter
+	ignoredTypes display.TypeLog
 
 	warnedOfAccount, warnedOfDeadline sync.Once
 }
@@ -130,6 +132,7 @@ func (h *Handler) receive(ctx context.Context, r *http.Request, body []byte, sig
 			dropped.Reason, dropped.Type = "RequireLive drops test events", ""
 		case h.ignores(c.event):
 			h.counts[ignored].Add(1)
+			h.logIgnored(ctx, c.event)
 			dropped.Reason, dropped.Type = "Types does not list the type", c.event.kind
 		default:
 			msgs = append(msgs, h.message(c, signed))

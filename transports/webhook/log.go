@@ -103,3 +103,13 @@ func (h *Handler) logReadTimeoutOff() {
 
 // truncate shortens untrusted text for a log line.
 func truncate(text string) string { return text[:min(len(text), 255)] }
+
+// logIgnored names each type that [Config.Types] drops. After a rollback it may be one that the consumer needs.
+func (h *Handler) logIgnored(ctx context.Context, e event) {
+	if e.ping {
+		return
+	}
+	if kind, isFirst := h.ignoredTypes.First(e.kind); isFirst {
+		h.cfg.Logger.WarnContext(ctx, "type is not in Types: its webhooks are dropped", slog.String("endpoint", h.cfg.Endpoint), slog.String("type", kind))
+	}
+}

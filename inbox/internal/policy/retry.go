@@ -25,17 +25,28 @@ type schedule struct {
 	defaultAttempts bool
 }
 
+// scheduleOf completes a result of RetryOf. Few attempts have short delays. With at least the default
+// number they have the default delays, so that more attempts never give up sooner.
+func (c Config) scheduleOf(own Retry) schedule {
+	s := schedule{c.Retry, c.QuickAttempts, c.DefaultAttempts}
+	s.Attempts = cmp.Or(own.Attempts, s.Attempts)
+	s.Delay = cmp.Or(own.Delay, s.Delay)
+	s.MaxDelay = max(cmp.Or(own.MaxDelay, s.MaxDelay), s.Delay)
+	s.MaxAge = cmp.Or(own.MaxAge, s.MaxAge)
+	s.defaultAttempts = s.defaultAttempts && own.Attempts == 0
+	hasMaxDelay := own.MaxDelay != 0 || c.Default == Retry{}
+	if !hasMaxDelay && s.Attempts >= c.Default.Attempts {
+		s.MaxDelay, s.defaultAttempts = max(s.MaxDelay, min(c.Default.MaxDelay, s.MaxAge)), true
+	}
+	return s
+}
+
 // charge returns the schedule for err and counts the latest failed attempt against it.
 // Without RetryOf there is one schedule, which needs no tally.
 func (d *decider) charge(err error) (s schedule, counted tallies) {
-	s = schedule{d.c.Retry, d.c.QuickAttempts, d.c.DefaultAttempts}
+	s = d.c.scheduleOf(Retry{})
 	if d.c.RetryOf != nil {
-		own := d.c.RetryOf(err)
-		s.Attempts = cmp.Or(own.Attempts, s.Attempts)
-		s.Delay = cmp.Or(own.Delay, s.Delay)
-		s.MaxDelay = max(cmp.Or(own.MaxDelay, s.MaxDelay), s.Delay)
-		s.MaxAge = cmp.Or(own.MaxAge, s.MaxAge)
-		s.defaultAttempts = s.defaultAttempts && own.Attempts == 0
+		s = d.c.scheduleOf(d.c.RetryOf(err))
 		counted = parseTallies(d.Failures.Tallies).add(s.Retry, d.s.Now.Sub(d.Failures.First))
 	}
 	d.Failures.Tallies = counted.String()
@@ -85,7 +96,7 @@ func (s schedule) ceiling(failed int) time.Duration {
 // six standard deviations below the mean: fewer than one schedule in ten million is
 // shorter. Both exclude the handler's run time and Retry-After.
 func (c Config) Window() (shortest, longest time.Duration) {
-	s := schedule{Retry: c.Retry, quick: c.QuickAttempts}
+	s := c.scheduleOf(Retry{})
 	var sum, squares float64
 	for failed := s.quick; failed < s.Attempts; {
 		ceiling, n := s.ceiling(failed), 1

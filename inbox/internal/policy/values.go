@@ -228,6 +228,9 @@ type Config struct {
 	// DefaultAttempts reports that the user did not set Retry.Attempts.
 	DefaultAttempts bool
 
+	// Default is the schedule without Attempts and MaxDelay. It is zero if the user has set MaxDelay.
+	Default Retry
+
 	QuickAttempts int
 	SkipMismatch  bool
 	Shadow        bool

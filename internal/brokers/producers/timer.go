@@ -3,6 +3,7 @@ package producers
 import (
 	"encoding/hex"
 	"strings"
+	"time"
 )
 
 // Timer is the Origin.Transport of a timer's message, as the inbox's statements write it.
@@ -26,3 +27,18 @@ func TimerName(id string) string {
 // TimerAlias returns the arguments of dedup.HashID for the record that leads from a name to its
 // latest timer. No message can have that id. It is stored, so its form must not change.
 func TimerAlias(name string) [][]byte { return [][]byte{[]byte("timer name"), []byte(name)} }
+
+// Clock is the name and the type of the timer that starts the runs of a consumer's schedule. It is stored.
+const Clock = "semel.schedule"
+
+// RunID returns the id of the run of a schedule whose period ends at to. It is stored.
+func RunID(consumer string, to time.Time) string {
+	return consumer + "@" + to.UTC().Format(time.RFC3339Nano)
+}
+
+// IsRunID reports whether id is a result of [RunID].
+func IsRunID(consumer, id string) bool {
+	to, found := strings.CutPrefix(id, consumer+"@")
+	_, err := time.Parse(time.RFC3339Nano, to)
+	return found && err == nil
+}

@@ -62,6 +62,8 @@ func (j *judge) alarms(c *Consumer) {
 			j.add(NeedsPerson, refused(c, a))
 		case a.Kind == activity.Unwatched && j.stands(a):
 			j.add(personIf(j.hasLasted(a.BeganAt, unwatchedAfter)), unwatched(c, a))
+		case a.Kind == activity.Unscheduled && j.stands(a):
+			j.add(personIf(j.hasLasted(a.BeganAt, unwatchedAfter)), unscheduled(c, a))
 		case a.Kind == activity.DiskFull && !j.hasLasted(a.SeenAt, currentFor):
 			j.add(NeedsPerson, diskFull(c, a))
 		case a.Kind == activity.Unordered && a.Reason == activity.NoKey && j.lacksKeys(a):
@@ -170,4 +172,12 @@ func unwatched(c *Consumer, a *Alarm) Concern {
 		found.Summary += " (" + a.Subject + ")"
 	}
 	return found
+}
+
+func unscheduled(c *Consumer, a *Alarm) Concern {
+	return Concern{
+		Kind: Unscheduled, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1}, Unit: "schedule", Error: a.Detail,
+		Summary: c.quoted() + " cannot check the timer of its schedule, so its runs may not start",
+		Action:  "fix the error; for a missing privilege, apply the output of semel migrate grants",
+	}
 }

@@ -36,6 +36,7 @@ const (
 	Refused      Kind = "refused"       // one of its endpoints refuses all webhooks
 	Unwatched    Kind = "unwatched"     // it would not notice lost commits
 	DiskFull     Kind = "disk_full"     // its messages fail on a full disk of the database
+	Unscheduled  Kind = "unscheduled"   // it cannot set the timer of its schedule
 	Unordered    Kind = "unordered"     // its ordering lacks keys, or a source that keeps the order
 
 	Held          Kind = "held"           // its stored messages wait for a breaker
@@ -61,7 +62,7 @@ func Kinds() []Kind {
 	return []Kind{
 		LostCommits, Resend, GoingBack, Deleted, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
 		Outage, Rejected, Stalled, TooOld, Duplicates, NoRelay, NoBroker, FailingEvents, LateEvents, Quarantine, Unreadable,
-		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound, Unordered, Held, HeldInMemory, SharedBreaker, StoppedEvents,
+		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound, Unordered, Held, HeldInMemory, SharedBreaker, StoppedEvents, Unscheduled,
 	}
 }
 

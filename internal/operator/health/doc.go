@@ -30,6 +30,7 @@
 //   - held_in_memory: when messages have waited in memory for 5 minutes, in a process of schema 28. A gap of 20 seconds ends it.
 //   - no_broker: after 5 minutes, or when an event is that old.
 //   - stopped_events: at once, when a relay reports that MaxBlocked has stopped an aggregate type.
+//   - unscheduled: when a process has failed to check the timer of its schedule for 2 minutes.
 //   - late_events: when an event has waited for 5 minutes, behind no failed one.
 //   - blocked_keys: when a message has failed or been parked for 5 minutes, and others wait behind it.
 //   - no_worker: when a stored message has been ready for 5 minutes, or for 2 without a known worker.
@@ -47,7 +48,7 @@
 //
 // A consumer that calls neither Run nor Work never counts as stopped, but its stored messages
 // still raise no_worker. With ActivityOff, a consumer does not report stopped, untyped,
-// no_effect, refused, unordered, unwatched, held_in_memory or disk_full. A retired consumer's dead letters and stored
+// no_effect, refused, unordered, unwatched, held_in_memory or disk_full. A retired consumer's dead letters, due timers and stored
 // messages still need a person. Without retiring, stopped stays even after the activity is purged.
 //
 // # Failing consumers

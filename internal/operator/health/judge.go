@@ -184,8 +184,7 @@ func (j *judge) progress(c *Consumer) {
 		j.add(personIf(j.hasLasted(c.Operator.Since, forgottenAfter)), j.paused(c))
 	}
 	intakeWaits := j.outage(c)
-	isAbandoned := c.IsRetired() && !c.LastStored.After(c.RetiredAt)
-	if isStopped || isPaused || intakeWaits || isAbandoned {
+	if isStopped || isPaused || intakeWaits {
 		return
 	}
 	if c.Blocked.Behind > 0 {

@@ -104,9 +104,9 @@ func TestJudge_Consumer(t *testing.T) {
 		{"OnlyWebhooksRun", consumer{RanUntil: ago(60), OnDemand: true}, "[stopped!]"},
 		{"OnDemand", consumer{OnDemand: true}, "[]"},
 		{"NeverReported", consumer{}, "[]"},
-		{"Retired", consumer{RanUntil: ago(60), RetiredAt: ago(30), Stored: late, LastStored: ago(60)}, "[]"},
+		{"Retired", consumer{RanUntil: ago(60), RetiredAt: ago(30), Scheduled: health.Count{N: 677}}, "[]"},
 		{"RetiredWithDeadLetters", consumer{RanUntil: ago(60), RetiredAt: ago(30), Dead: 1}, "[dead_letters!]"},
-		{"StoredAfterRetirement", consumer{RanUntil: ago(90), RetiredAt: ago(70), Stored: late, LastStored: ago(60)}, "[no_worker!]"},
+		{"RetiredWithDueWork", consumer{RanUntil: ago(60), RetiredAt: ago(30), Stored: late}, "[no_worker!]"},
 		{"RanAfterRetirement", consumer{RanUntil: ago(10), RetiredAt: ago(30)}, "[stopped!]"},
 
 		{"NoWorker", consumer{OnDemand: true, Stored: ready}, "[no_worker!]"},

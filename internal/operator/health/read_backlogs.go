@@ -153,14 +153,14 @@ func (r *reading) explainMessages(ctx context.Context) (err error) {
 
 func (r *reading) readFailures(ctx context.Context, c *Consumer) error {
 	f := &c.Failures
-	var since, repeatedSince, last, postponedSince, lastStored pgtype.Timestamptz
+	var since, repeatedSince, last, postponedSince pgtype.Timestamptz
 	targets := []any{
 		&f.Messages.N, &f.Messages.AtLeast, &f.Once, &f.Attempts, pgscan.Time(&since), pgscan.Time(&repeatedSince),
-		pgscan.Time(&last), pgscan.Time(&postponedSince), pgscan.Time(&lastStored), &f.Message, &f.Error,
+		pgscan.Time(&last), pgscan.Time(&postponedSince), &f.Message, &f.Error,
 	}
 	err := pgscan.Into(ctx, r.db, targets, r.sql("failures"), c.Stored.ConsumerID, repeatedAttempts, min(r.limit, maxScanned), repeatedAfter.Microseconds())
 	f.Since, f.RepeatedSince, f.PostponedSince = msgrow.UTC(since), msgrow.UTC(repeatedSince), msgrow.UTC(postponedSince)
-	f.Last, c.LastStored = msgrow.UTC(last), msgrow.UTC(lastStored)
+	f.Last = msgrow.UTC(last)
 	if err != nil || f.Messages.N < panicsAtLeast || r.state.CountErr(PartActivity) != nil {
 		return err
 	}

@@ -133,9 +133,6 @@ type Consumer struct {
 	// Scheduled counts its timers that are not due. They are no backlog.
 	Scheduled Count
 
-	// LastStored is when its latest ready or delayed message was stored, or zero.
-	LastStored time.Time
-
 	// LastError is that of the latest failed attempt. It is read only while nearly all attempts fail.
 	LastError string
 

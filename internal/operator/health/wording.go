@@ -74,7 +74,7 @@ func (s *State) stopped(c *Consumer) Concern {
 			found.Summary += " (only stored messages)"
 		}
 	}
-	found.Action = "start it; if it was removed or renamed, or now runs with ActivityOff, run semel consumer retire with its name"
+	found.Action = "start it under this name; if it was removed, or now runs with ActivityOff, run semel consumer retire with its name"
 	return found
 }
 
@@ -133,6 +133,10 @@ func (s *State) noWorker(c *Consumer, since time.Time) Concern {
 	}
 	if s.HasNoWorker(c) {
 		found.Action = "start a process that calls Run or Work; semel inbox status shows the progress"
+	}
+	if c.IsRetired() {
+		found.Summary = c.quoted() + " is retired, but its due timers or stored messages wait"
+		found.Action = "if it was renamed, go back to this name; if its work is not needed, run semel inbox remove -all -timers with its name"
 	}
 	return found
 }

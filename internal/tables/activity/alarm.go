@@ -22,6 +22,7 @@ const (
 	Unordered = "unordered" // the consumer's ordering lacks keys, or its source does not keep the order
 
 	HeldInMemory  = "held_in_memory" // a process of schema 28 holds a message in memory, for lack of a setting
+	Unscheduled   = "unscheduled"    // the timer of a schedule cannot be checked or set
 	SharedBreaker = "shared_breaker" // a message waits in memory for the breaker that accounts share
 )
 

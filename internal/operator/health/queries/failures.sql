@@ -1,8 +1,8 @@
 -- Describes the failed messages of consumer $1, among the candidates that $3 bounds.
 -- A failure has repeated after $2 attempts, or $4 microseconds after the first one.
 -- After a single attempt a message only waits, usually because its handler asked for that. It adds
--- no attempt, and dates the failures only if no other does. The latest due timer counts as stored.
--- Locks: nothing. Index: inbox_messages_consumer_id_ready_at_idx, inbox_messages_pkey, timers_consumer_id_due_at_idx.
+-- no attempt, and dates the failures only if no other does.
+-- Locks: nothing. Index: inbox_messages_consumer_id_ready_at_idx, inbox_messages_pkey.
 WITH scanned AS MATERIALIZED (
     SELECT i.message_id, i.stored_at, i.attempts, i.first_failed_at, i.last_failed_at, i.errors IS NOT NULL AS has_error,
         i.attempts = 1 AND i.dead_letter_id IS NULL AS once,
@@ -30,14 +30,5 @@ SELECT
     )),
     timestamptz_send(max(f.last_failed_at) FILTER (WHERE f.attempts > 0 AND NOT f.once AND isfinite(f.last_failed_at))),
     timestamptz_send(min(f.stored_at) FILTER (WHERE f.attempts = 0)),
-    timestamptz_send(greatest((SELECT max(l.stored_at) FROM scanned AS l), (
-        SELECT t.set_at
-        FROM semel.timers AS t
-        WHERE t.consumer_id = $1::int
-            AND isfinite(t.due_at)
-            AND t.due_at <= now()
-        ORDER BY t.due_at DESC
-        LIMIT 1
-    ))),
     coalesce((SELECT message FROM example), ''), coalesce((SELECT error FROM example), '')
 FROM failed AS f

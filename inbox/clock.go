@@ -1,0 +1,232 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/pace"
+	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/tables/activity"
+)
+
+// A consumer's schedule is one named timer, its clock (ADR 37). The inbox handles that timer itself.
+// In one transaction, a tick sets the clock again and sets a job for the user's handler: the run.
+// So no failure of a run can end the series.
+
+const (
+	// repairEvery is how often each process checks the clock, and repairAgain how soon after an error.
+	repairEvery = time.Minute
+	repairAgain = 5 * time.Second
+
+	// maxMissed bounds the steps through missed times. After more, the period ends at the present.
+	maxMissed = 100_000
+)
+
+var (
+	errNoSchedule = handler.Permanent(fmt.Errorf("%w: this process has no Schedule: deploy one that has it, or remove the timer %s",
+		handler.ErrUnknownType, producers.Clock))
+
+	errScheduleEnded = handler.Permanent(errors.New("the schedule has no further time: extend it and replay this letter, or remove the consumer"))
+)
+
+// clock starts the runs of one consumer. It is safe for concurrent use.
+type clock struct {
+	timers Timers
+
+	// lockName includes the schema, because advisory locks belong to the database.
+	lockName string
+
+	// schedule is nil in a process without one.
+	schedule func(after time.Time) time.Time
+}
+
+// clockState is the clock's payload: the end of the last period, and the next scheduled time or zero.
+// It is stored. As an array it cannot pass for a period, in the handler of a release that knows no clocks.
+type clockState [2]time.Time
+
+func newClock(consumer string, cfg Config, store Store) *clock {
+	return &clock{timers: Timers{consumer, store.WithCodec(cfg.Codec)}, lockName: producers.Clock + " " + cfg.Schema + " " + consumer}
+}
+
+func isClock(msg *handler.Message) bool {
+	return msg.Type == producers.Clock && msg.Origin.Transport == producers.Timer && producers.TimerName(msg.ID) == producers.Clock
+}
+
+// setSchedule is [control.Inbox.SetSchedule].
+func (c *clock) setSchedule(schedule func(time.Time) time.Time) error {
+	c.schedule = schedule
+	next, err := c.next(time.Now().UTC())
+	if err == nil && !next.IsZero() {
+		_, err = c.next(next)
+	}
+	longestID := producers.RunID(c.timers.consumer, time.Unix(0, 1))
+	if err := cmp.Or(err, (&Timer{ID: longestID, At: next}).check()); err != nil {
+		return fmt.Errorf("check the Schedule of consumer %.64q: %w", c.timers.consumer, err)
+	}
+	return nil
+}
+
+// next returns the first scheduled time after t, or zero if the schedule has ended.
+func (c *clock) next(t time.Time) (next time.Time, err error) {
+	if err := recovered(func() { next = c.schedule(t).UTC() }); err != nil {
+		return next, err
+	}
+	if !next.IsZero() && !next.After(t) {
+		return next, fmt.Errorf("it returns no time after %s: check its arguments, such as hour, minute and zone", t.Format(time.RFC3339))
+	}
+	return next, nil
+}
+
+// around returns the latest scheduled time between from and now, or else from, and the time after that.
+func (c *clock) around(from, now time.Time) (last, next time.Time, err error) {
+	last = from
+	for range maxMissed {
+		next, err = c.next(last)
+		if err != nil || next.IsZero() || next.After(now) {
+			return last, next, err
+		}
+		last = next
+	}
+	next, err = c.next(now)
+	return now, next, err
+}
+
+// before keeps the clock away from the user's handler. Without a schedule, it leaves the clock to another process.
+func (c *clock) before(h handler.Func) handler.Func {
+	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		switch {
+		case !isClock(msg):
+			return h(ctx, tx, msg)
+		case c.schedule == nil:
+			return errNoSchedule
+		}
+		return handler.JSON(c.tick)(ctx, tx, msg)
+	}
+}
+
+// tick handles a clock that is due.
+func (c *clock) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *handler.Message) error {
+	ctx = handler.WithCause(ctx, &handler.Cause{}) // otherwise all runs would be one trace and one story
+	now, latest, err := c.lock(ctx, tx)
+	if err != nil || latest != msg.ID && latest != "" { // an operator has reopened a clock that was replaced
+		return err
+	}
+	from, due := state[0], state[1]
+	to, next, err := c.around(from, now)
+	switch {
+	case err != nil:
+		return fmt.Errorf("ask the Schedule: %w", err)
+	case now.Before(due) && now.After(from): // an operator has run the clock early
+		to = now
+	case to.Before(due): // another schedule has set that time
+		to = from
+	}
+	switch {
+	case to.After(from):
+		err = c.startRun(ctx, tx, from, to)
+	case next.IsZero():
+		err = errScheduleEnded
+	}
+	if err != nil {
+		return err
+	}
+	return c.set(ctx, tx, clockState{to, next})
+}
+
+func (c *clock) startRun(ctx context.Context, tx pgx.Tx, from, to time.Time) error {
+	payload, err := json.Marshal(struct{ From, To time.Time }{from, to})
+	if err != nil {
+		return err
+	}
+	name := c.timers.consumer
+	return unlessDue(c.timers.Set(ctx, tx, Timer{ID: producers.RunID(name, to), Key: []byte(name), Type: name, Payload: payload}))
+}
+
+// set sets or moves the clock. Without a next time it is due at once, and becomes a dead letter.
+func (c *clock) set(ctx context.Context, tx pgx.Tx, state clockState) error {
+	payload, err := json.Marshal(state)
+	if err != nil {
+		return err
+	}
+	return c.timers.Set(ctx, tx, Timer{Name: producers.Clock, Type: producers.Clock, At: state[1], Payload: payload})
+}
+
+func unlessDue(err error) error {
+	if errors.Is(err, ErrTimerDue) {
+		return nil
+	}
+	return err
+}
+
+// lock excludes other ticks and repairs. It returns the database's time, and the id of the latest clock or "".
+func (c *clock) lock(ctx context.Context, tx pgx.Tx) (now time.Time, latest string, err error) {
+	if err := tx.QueryRow(ctx, c.timers.sql("lock_clock"), c.lockName).Scan(pgscan.FiniteTime(&now)); err != nil {
+		return now, "", err
+	}
+	latest, err = c.timers.store.timerOfName(ctx, tx, c.timers.consumer, producers.Clock)
+	return now.UTC(), latest, err
+}
+
+// keepSet repairs the clock until ctx ends. While that fails, an alarm stands.
+func (c *clock) keepSet(ctx context.Context, pool *primary.Pool, timeout time.Duration, alarms *activity.Recorder, log *slog.Logger) {
+	for c.schedule != nil && ctx.Err() == nil {
+		if err := c.repairOn(ctx, pool, timeout); err != nil && ctx.Err() == nil {
+			log.WarnContext(ctx, "the schedule's timer cannot be checked: retrying", slog.Any("error", err))
+			end := alarms.Alarm(activity.Unscheduled, "", err)
+			for err != nil && pace.Sleep(repairAgain, ctx.Done()) {
+				err = c.repairOn(ctx, pool, timeout)
+			}
+			end()
+		}
+		pace.Sleep(repairEvery, ctx.Done())
+	}
+}
+
+func (c *clock) repairOn(ctx context.Context, pool *primary.Pool, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	conn, err := pool.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Release()
+	// The server ends the transaction of a frozen process, whose lock would stop the clock for all.
+	begin := fmt.Sprintf("BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = %d", timeout.Milliseconds())
+	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: begin}, func(tx pgx.Tx) error { return c.repair(ctx, tx) })
+}
+
+// repair creates a missing clock, or moves it earlier. Two releases thus cannot keep postponing it.
+func (c *clock) repair(ctx context.Context, tx pgx.Tx) error {
+	now, latest, err := c.lock(ctx, tx)
+	if err != nil {
+		return err
+	}
+	state := clockState{now}
+	found, err := c.timers.store.Load(ctx, tx, c.timers.consumer, producers.Clock)
+	if err == nil {
+		err = json.Unmarshal(found.Message.Payload, &state)
+	}
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	_, next, err := c.around(state[0], now)
+	switch {
+	case err != nil:
+		return fmt.Errorf("ask the Schedule: %w", err)
+	case next.IsZero() && latest != "": // the latest clock reports the end, or has done so
+		return nil
+	case found != nil && !next.Before(state[1]):
+		return nil
+	}
+	return unlessDue(c.set(ctx, tx, clockState{state[0], next}))
+}

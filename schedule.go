@@ -1,0 +1,56 @@
+package semel
+
+import (
+	"errors"
+	"time"
+)
+
+// Period is the JSON payload of a run of [Consumer.Schedule]. Both times are in UTC.
+//
+// To is the scheduled time, and From is the To of the previous run. The first period begins when
+// a process with the schedule first starts. To test a handler, pass it a Period as an ordinary message.
+//
+// A row can commit after the run of its period, and an operator can discard a run. So select
+// the unfinished rows before To, and not those between From and To.
+type Period struct{ From, To time.Time }
+
+// Validate returns an error unless From is before To. It lets [handler.Validated] and [handler.Prepared] take a Period.
+func (p Period) Validate() error {
+	if !p.From.Before(p.To) {
+		return errors.New("the period is empty: From must be before To")
+	}
+	return nil
+}
+
+// Daily returns a [Consumer.Schedule] with one time on each day of zone. If the clocks skip that
+// time, it is the end of the gap. If they repeat it, it is one of the two.
+//
+// [New] refuses the result unless hour is from 0 to 23, minute is from 0 to 59, and zone is not nil.
+// The result is safe for concurrent use.
+func Daily(hour, minute int, zone *time.Location) func(after time.Time) time.Time {
+	if hour < 0 || hour > 23 || minute < 0 || minute > 59 || zone == nil {
+		return func(after time.Time) time.Time { return after }
+	}
+	return func(after time.Time) time.Time {
+		year, month, today := after.In(zone).Date()
+		for day := today - 1; ; day++ { // a gap can move yesterday's time into today
+			if at := onWallClock(time.Date(year, month, day, hour, minute, 0, 0, time.UTC), zone); at.After(after) {
+				return at
+			}
+		}
+	}
+}
+
+// onWallClock returns the moment at which the clocks of zone show wall, or jump past it.
+func onWallClock(wall time.Time, zone *time.Location) time.Time {
+	at := time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), 0, 0, zone)
+	_, offset := at.Zone()
+	start, end := at.ZoneBounds()
+	switch shown := at.Add(time.Duration(offset) * time.Second); { // for a gap, time.Date may choose either side
+	case shown.Before(wall):
+		return end
+	case shown.After(wall):
+		return start
+	}
+	return at
+}
