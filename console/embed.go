@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/operator/actions"
 )
 
 var (
@@ -23,6 +24,7 @@ func parsePages() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"name": isolated, "quoted": quoted, "clip": clip, "number": number, "count": count, "pick": pick, "span": span, "link": link,
 		"reason": reasonText, "headline": headline, "version": versionOf, "uuid": uuidText, "timerName": producers.TimerName,
+		"dropWarning": actions.DropWarning,
 	}).ParseFS(templates, "templates/*.html"))
 }
 

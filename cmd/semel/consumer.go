@@ -271,8 +271,9 @@ func pauseText(s consumerpause.State) string {
 	return display.Escape(text)
 }
 
-const retireNote = "A stopped consumer needs a person until it runs again or is retired. Retire one that was removed or renamed, " +
-	"or that now runs with ActivityOff. This deletes nothing, and its dead letters still need a person. " +
+const retireNote = "A stopped consumer needs a person until it runs again or is retired. Retire one that was removed, " +
+	"or that now runs with ActivityOff. This deletes nothing, and its dead letters, stored messages and due timers still need a person. " +
+	"Give a renamed consumer its old name back instead. " +
 	"If it runs again, it is watched again.\n\n" + asApplication
 
 func consumerRetire(c *invocation) runFunc {
@@ -328,6 +329,7 @@ func retireConsumer(ctx context.Context, c *invocation, conn *pgx.Conn, name, by
 	fmt.Fprintf(c.stdout, "%s %q: it need not run, and is watched again if it does\n", verb, name)
 	if stored > 0 {
 		fmt.Fprintf(c.stdout, "no process will handle its %s: see \"semel inbox list\"\n", display.Count(stored, "stored message"))
+		fmt.Fprintln(c.stdout, `once due, they need a person; to drop them, run "semel inbox remove -all -timers" with -consumer`)
 	}
 	return result
 }

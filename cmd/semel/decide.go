@@ -43,6 +43,9 @@ type proposal[ID comparable] struct {
 	// skipped has one line for each chosen row that -yes would not change.
 	skipped []string
 
+	// warnings follow the rows of the preview. It may be nil.
+	warnings dropWarnings
+
 	// objects is the preview as JSON, and print prints it as text.
 	objects []output.Object
 	print   func() error
@@ -118,6 +121,7 @@ func preview[ID comparable](c *invocation, f *confirmation, p proposal[ID]) erro
 		if err := p.print(); err != nil {
 			return err
 		}
+		p.warnings.print(c.stdout)
 	}
 	if len(p.skipped) > 0 && !f.yes {
 		fmt.Fprintf(c.stdout, "would leave unchanged:\n%s\n", display.Escape(strings.Join(p.skipped, "\n")))

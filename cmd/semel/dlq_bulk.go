@@ -114,7 +114,8 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Sto
 	if !b.asJSON {
 		limit = min(limit, bulkExamined)
 	}
-	ids, redacted, first, err := examineLetters(ctx, conn, store, sel, int(limit), b.Action)
+	warnings := dropWarnings{}
+	ids, redacted, first, err := examineLetters(ctx, conn, store, sel, int(limit), b.Action, warnings)
 	switch {
 	case err != nil:
 		return err
@@ -136,6 +137,7 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Sto
 	if len(redacted) > 0 {
 		fmt.Fprintf(w, "%s leave %d unchanged: the payload was deleted\n", will, len(redacted))
 	}
+	warnings.print(w)
 	if b.Try > 0 {
 		fmt.Fprintf(w, "%s try %d first, and wait up to %s for their results\n", will, min(int64(b.Try), n), b.TryWait)
 	}
@@ -143,8 +145,8 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Sto
 }
 
 // examineLetters reads the oldest letters of a selection. It returns their ids, the ids
-// that a replay refuses, and the first bulkShown other letters.
-func examineLetters(ctx context.Context, conn *pgx.Conn, store dlq.Store, sel repair.Selection, limit int, action repair.Action) (ids, redacted []int64, first []dlq.Letter, err error) {
+// that a replay refuses, and the first bulkShown other letters. It adds the warnings of a discard.
+func examineLetters(ctx context.Context, conn *pgx.Conn, store dlq.Store, sel repair.Selection, limit int, action repair.Action, warnings dropWarnings) (ids, redacted []int64, first []dlq.Letter, err error) {
 	f := sel.Filter
 	f.OldestFirst, f.Before = true, sel.LastID+1
 	for len(ids) < limit {
@@ -156,6 +158,9 @@ func examineLetters(ctx context.Context, conn *pgx.Conn, store dlq.Store, sel re
 		for l := range slices.Values(page) {
 			ids = append(ids, l.ID)
 			f.After = l.ID
+			if action == repair.Discard {
+				warnings.add(l.Consumer, l.Message)
+			}
 			if action == repair.Replay && !l.RedactedAt.IsZero() {
 				redacted = append(redacted, l.ID)
 			} else if len(first) < bulkShown {

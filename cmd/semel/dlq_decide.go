@@ -116,8 +116,14 @@ func dlqDiscard(c *invocation) runFunc {
 			return err
 		}
 		store := inbox.NewStore(c.schema)
-		p := proposal[int64]{will: "discard without handling", did: "discarded"}
-		return decideLetters(ctx, c, ids, r.confirmation, p, ifUndecided, func(db inbox.DB, l *dlq.Letter) error {
+		p := proposal[int64]{will: "discard without handling", did: "discarded", warnings: dropWarnings{}}
+		applies := func(_ *pgx.Conn, l *dlq.Letter) (bool, error) {
+			if isUndecided(l) {
+				p.warnings.add(l.Consumer, l.Message)
+			}
+			return isUndecided(l), nil
+		}
+		return decideLetters(ctx, c, ids, r.confirmation, p, applies, func(db inbox.DB, l *dlq.Letter) error {
 			return store.Discard(ctx, db, l.ID, r.By)
 		})
 	}

@@ -56,7 +56,7 @@ func examine(c *invocation) runFunc {
 	c.needsDatabase()
 	c.flags.StringVar(&d.consumer, "consumer", "", "only the consumer of this `name`, which need not have started yet (default all)")
 	c.flags.Var(&d.retention, "retention", "assume this retention `age`, such as 14d (default the retention that each consumer recorded at startup)")
-	c.flags.Func("other-database", "connection `string` of another database on the same topics, to check that each bucket has one owner; repeat it for each", func(value string) error {
+	c.flags.Func("other-database", "connection `string` of another database of this service, to check that each bucket has one owner and that no call keys clash; repeat it for each", func(value string) error {
 		d.otherDatabases = append(d.otherDatabases, value)
 		return nil
 	})
@@ -165,6 +165,7 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 	}
 	err = d.withDatabase(ctx, func(conn *pgx.Conn) error {
 		cmd.Buckets = func() []doctor.Finding { return d.examineBuckets(ctx, conn) }
+		cmd.CallKeys = func() []doctor.Finding { return d.examineCallKeys(ctx, conn) }
 		cmd.Concerns = func() []doctor.Finding { return d.examineConcerns(ctx) }
 		findings, consumers = doctor.ForCommand(ctx, conn, d.schema, cmd)
 		return nil
@@ -185,8 +186,7 @@ func (d *doctorCommand) examineBuckets(ctx context.Context, conn *pgx.Conn) []do
 	var owners []doctor.Owner
 	read := func(conn *pgx.Conn) error {
 		ranges, err := buckets.NewStore(d.schema).List(ctx, conn)
-		config := conn.Config()
-		owners = append(owners, doctor.Owner{Name: fmt.Sprintf("%s:%d/%s", config.Host, config.Port, config.Database), Ranges: ranges})
+		owners = append(owners, doctor.Owner{Name: databaseName(conn), Ranges: ranges})
 		return err
 	}
 	if err := read(conn); err != nil {
@@ -198,6 +198,29 @@ func (d *doctorCommand) examineBuckets(ctx context.Context, conn *pgx.Conn) []do
 		}
 	}
 	return doctor.Buckets(owners, d.consumer)
+}
+
+func (d *doctorCommand) examineCallKeys(ctx context.Context, conn *pgx.Conn) []doctor.Finding {
+	sample, err := doctor.SampleCallKeys(ctx, conn, d.schema)
+	if err != nil {
+		return []doctor.Finding{doctor.QueryFailed(doctor.CallKeyCheck, "", err)}
+	}
+	findings := sample.Compare(ctx, conn, "")
+	for _, other := range d.otherDatabases {
+		err := d.otherDatabase("other-database", other).withDatabase(ctx, func(conn *pgx.Conn) error {
+			findings = append(findings, sample.Compare(ctx, conn, databaseName(conn))...)
+			return nil
+		})
+		if err != nil {
+			findings = append(findings, doctor.CheckFailed(doctor.CallKeyCheck, "", err, "check -other-database"))
+		}
+	}
+	return findings
+}
+
+func databaseName(conn *pgx.Conn) string {
+	config := conn.Config()
+	return fmt.Sprintf("%s:%d/%s", config.Host, config.Port, config.Database)
 }
 
 // examinePooler uses separate connections, because the check may leave them

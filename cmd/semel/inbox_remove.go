@@ -26,6 +26,7 @@ func inboxRemove(c *invocation) runFunc {
 	c.flags.StringVar(&f.Type, "type", "", "its messages of this `type`, instead of ids")
 	key := c.flags.String("key", "", "its messages of this `key`, instead of ids")
 	all := c.flags.Bool("all", false, "all its messages except scheduled timers, instead of ids")
+	timers := c.flags.Bool("timers", false, "with -key or -all, also the scheduled timers")
 	seqs, by, confirmed := seqFlag(c), c.byFlag(), c.confirmFlags("messages")
 	return func(ctx context.Context) error {
 		ids := c.args
@@ -44,9 +45,14 @@ func inboxRemove(c *invocation) runFunc {
 			return err
 		}
 		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, store inbox.Store) error {
-			records, err := chooseStored(ctx, conn, store, f, ids, *seqs)
+			records, err := chooseStored(ctx, conn, store, f, ids, *seqs, *timers || f.Type != "")
 			if err != nil {
 				return err
+			}
+			if filtered && !*timers && f.Type == "" && !confirmed.asJSON {
+				if err := printLeftTimers(ctx, c.stdout, conn, store, f); err != nil {
+					return err
+				}
 			}
 			if len(records) == 0 && !confirmed.asJSON {
 				fmt.Fprintln(c.stdout, "no messages")
@@ -65,8 +71,8 @@ func inboxRemove(c *invocation) runFunc {
 }
 
 // chooseStored returns the messages of these ids and seqs or, without any, all that match f.
-// Without a type it leaves out scheduled timers: an operator who clears a backlog does not mean them.
-func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbox.Filter, ids []string, seqs []int64) (records []inbox.Record, err error) {
+// Scheduled timers need withTimers, because an operator who clears a backlog does not mean them.
+func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbox.Filter, ids []string, seqs []int64, withTimers bool) (records []inbox.Record, err error) {
 	if len(ids)+len(seqs) > 0 {
 		named, err := loadStored(ctx, conn, store, f.Consumer, ids, seqs)
 		for i := range named {
@@ -78,7 +84,7 @@ func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbo
 	}
 	for {
 		page, err := store.List(ctx, conn, f)
-		if i := slices.IndexFunc(page, func(r inbox.Record) bool { return r.State == inbox.StateScheduled }); i >= 0 && f.Type == "" {
+		if i := slices.IndexFunc(page, func(r inbox.Record) bool { return r.State == inbox.StateScheduled }); i >= 0 && !withTimers {
 			records = append(records, page[:i]...)
 			f.State, f.After = inbox.StateReady, page[i].Seq // only timers follow
 			continue
@@ -89,6 +95,22 @@ func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbo
 		}
 		f.After = page[len(page)-1].Seq
 	}
+}
+
+// printLeftTimers names the scheduled timers that match f.
+func printLeftTimers(ctx context.Context, w io.Writer, conn *pgx.Conn, store inbox.Store, f inbox.Filter) error {
+	f.State, f.Limit = inbox.StateScheduled, bulkShown+1
+	left, err := store.List(ctx, conn, f)
+	if err != nil || len(left) == 0 {
+		return err
+	}
+	fmt.Fprintln(w, "these scheduled timers stay, unless you add -timers:")
+	err = printStored(w, left[:min(len(left), bulkShown)])
+	if len(left) > bulkShown {
+		fmt.Fprintln(w, "and more: see semel inbox list -state scheduled")
+	}
+	fmt.Fprintln(w)
+	return err
 }
 
 func previewRemoval(w io.Writer, records []inbox.Record, f *confirmation) error {
@@ -103,6 +125,11 @@ func previewRemoval(w io.Writer, records []inbox.Record, f *confirmation) error 
 	if more := len(records) - bulkShown; more > 0 {
 		fmt.Fprintf(w, "and %d more\n", more)
 	}
+	warnings := dropWarnings{}
+	for i := range records {
+		warnings.add(records[i].Consumer, records[i].Message)
+	}
+	warnings.print(w)
 	return err
 }
 

@@ -166,3 +166,22 @@ func TestInbox_Timers(t *testing.T) {
 	require.Equal(t, []string{"a", "c"}, []string{left[0].Message.ID, left[1].Message.ID})
 	require.Contains(t, mustRun(t, s.db, "inbox", "remove", "-consumer", "shipping", "-type", "expire", "-yes"), "2 of 2 removed")
 }
+
+// A removal by key left the customer's renewal, and did not say so.
+func TestInbox_RemoveNamesTheTimersThatStay(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	s.store(t, "ann", "a")
+	s.setTimers(t, inbox.Timer{Name: "renew:ann", Key: []byte("ann"), After: time.Hour}, inbox.Timer{Name: "renew:ben", Key: []byte("ben"), After: time.Hour})
+	remove := func(flags ...string) string {
+		return mustRun(t, s.db, append([]string{"inbox", "remove", "-consumer", "shipping", "-yes"}, flags...)...)
+	}
+
+	require.Regexp(t, `(?s)unless you add -timers.*renew:ann`, remove("-key", "ann"))
+	require.Len(t, s.stored(t), 2)
+	remove("-key", "ann", "-timers")
+	require.Len(t, s.stored(t), 1)
+	remove("-all", "-timers")
+	require.Empty(t, s.stored(t))
+}

@@ -23,8 +23,8 @@ type Command struct {
 	// SourcesFor names the check of a broker that needs [ReadSources]. It is empty if none does.
 	SourcesFor string
 
-	// Buckets and Concerns run the checks that open further connections. Both are required.
-	Buckets, Concerns func() []Finding
+	// These run the checks that open further connections. All are required.
+	Buckets, CallKeys, Concerns func() []Finding
 }
 
 // ForCommand runs the checks of semel doctor on conn. It also returns the consumers, for the checks of brokers.
@@ -108,6 +108,7 @@ func (e *exam) run(ctx context.Context, program scope) []Finding {
 		{command | console, func() []Finding { return DeadLetters(consumers) }},
 		{command | needsTables, func() []Finding { return Losses(ctx, db, schema, e.cmd.Consumer) }},
 		{command | needsTables, e.cmd.Buckets},
+		{command | needsTables, e.cmd.CallKeys},
 		{command | needsTables, e.cmd.Concerns},
 		{command | needsTables, func() []Finding { return BlockedKeys(ctx, db, schema, consumers) }},
 		{command | needsTables, func() []Finding { return InboxBacklogs(ctx, db, schema, consumers) }},
