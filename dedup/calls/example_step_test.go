@@ -45,8 +45,9 @@ func ExampleStep() {
 		return err
 	}
 	routes := handler.Mux(map[string]handler.Func{
-		"order.paid": handler.Prepared(calls.Step(ledger, "create-invoice", send, calls.Options{}), record),
-	}, handler.Skip)
+		"order.paid":   handler.Prepared(calls.Step(ledger, "create-invoice", send, calls.Options{}), record),
+		"order.viewed": handler.Skip,
+	}, nil)
 	in, err := inbox.New(pool, "billing", routes, inbox.Config{})
 	if err != nil {
 		log.Fatal(err)

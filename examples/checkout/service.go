@@ -35,7 +35,9 @@ func serve(ctx context.Context, pool *pgxpool.Pool, mux *http.ServeMux, s settin
 	bank := provider{url: s.providerURL, apiKey: s.providerKey, client: transport.Client()}
 	charges := handler.Mux(map[string]handler.Func{
 		"order.placed": handler.Prepared(calls.Step(ledger, "charge", bank.charge, calls.Options{}), recordCharge),
-	}, handler.Skip)
+
+		"order.paid": handler.Skip, "order.declined": handler.Skip, "order.expired": handler.Skip, "order.refund_due": handler.Skip,
+	}, nil)
 	payments := handler.Mux(map[string]handler.Func{"charge.succeeded": handler.JSON(markPaid)}, handler.Skip)
 
 	brokers := kgo.SeedBrokers(s.brokers...)

@@ -75,13 +75,13 @@ func runServices(ctx context.Context, c childConfig) error {
 	events := outbox.NewWriter(c.Schema)
 	cfg := semel.Config{Logger: c.Logger()}
 	for name, routes := range map[string]map[string]handler.Func{
-		adapterName: {orderConfirmed: a.request(order.invoice), orderCancelled: a.request(order.creditNote)},
-		cashierName: {orderConfirmed: handler.JSON(cashier{events}.charge)},
-		erpName:     {paymentFailed: handler.JSON(erp{events}.cancel)},
+		adapterName: {orderConfirmed: a.request(order.invoice), orderCancelled: a.request(order.creditNote), paymentFailed: handler.Skip},
+		cashierName: {orderConfirmed: handler.JSON(cashier{events}.charge), orderCancelled: handler.Skip, paymentFailed: handler.Skip},
+		erpName:     {paymentFailed: handler.JSON(erp{events}.cancel), orderConfirmed: handler.Skip, orderCancelled: handler.Skip},
 	} {
 		cfg.Consumers = append(cfg.Consumers, semel.Consumer{
 			Name:    name,
-			Handler: handler.Mux(routes, handler.Skip),
+			Handler: handler.Mux(routes, nil),
 			Source: kafka.NewSource(
 				kafka.SourceConfig{Group: c.Group(name), Topics: []string{c.Topic}, DrainTimeout: 4 * time.Second, Logger: c.Logger()},
 				kgo.SeedBrokers(c.Brokers...), kgo.FetchMaxWait(250*time.Millisecond)),

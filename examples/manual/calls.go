@@ -79,7 +79,7 @@ func Captures(pool *pgxpool.Pool, source handler.Source, url string) (semel.Cons
 	return semel.Consumer{
 		Name:    "captures",
 		Source:  source,
-		Handler: handler.Mux(map[string]handler.Func{"payment.authorized": capture}, handler.Skip),
+		Handler: handler.Mux(map[string]handler.Func{"payment.authorized": capture}, nil),
 		Config:  inbox.Config{Gates: []*breaker.Breaker{gate}},
 	}, nil
 }

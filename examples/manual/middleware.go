@@ -16,7 +16,7 @@ func Routes(paid, updated handler.Func) handler.Func {
 	routes := handler.Mux(map[string]handler.Func{
 		"order.paid":    paid,
 		"order.updated": handler.Chain(updated, dedup.VersionGuard(dedup.GuardConfig{})),
-	}, handler.Skip)
+	}, nil)
 	return handler.Chain(routes, handler.Log(slog.Default()))
 }
 

@@ -17,6 +17,16 @@ func QueueConsumer(url string, h handler.Func) semel.Consumer {
 	return semel.Consumer{Name: "orders", Source: source, Handler: h}
 }
 
+// OrderedConsumer keeps the order of each customer, on any number of replicas.
+func OrderedConsumer(url, queue string, h handler.Func) semel.Consumer {
+	declare := func(ch *amqp.Channel) error {
+		_, err := ch.QueueDeclare(queue, true, false, false, false, amqp.Table{"x-single-active-consumer": true})
+		return err
+	}
+	source := rabbitmq.NewSource(rabbitmq.SourceConfig{URL: url, Queue: queue, SingleActiveConsumer: true, Declare: declare})
+	return semel.Consumer{Name: "billing", Source: source, Handler: h, Config: inbox.Config{Key: Customer, Ordering: inbox.ViaInbox}}
+}
+
 // DeclareShards declares the exchange "postings", which sends each key to one of three queues.
 func DeclareShards(ch *amqp.Channel) error {
 	byKey := amqp.Table{"hash-header": "message-key"}

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
@@ -39,16 +36,7 @@ func TestShardConsumer(t *testing.T) {
 			return err
 		})
 		c.Config.Schema, c.Config.Workers = db.Schema, 2
-		service, err := semel.New(db.Pool, semel.Config{Consumers: []semel.Consumer{c}, Logger: slog.New(slog.DiscardHandler)})
-		require.NoError(t, err)
-		ctx, cancel := context.WithCancel(t.Context())
-		ended := make(chan error, 1)
-		go func() { ended <- service.Run(ctx) }()
-		stop = sync.OnceFunc(func() {
-			cancel()
-			require.NoError(t, <-ended)
-		})
-		t.Cleanup(stop)
+		stop = startReplica(t, db.Pool, c)
 		testkit.Await(t, "a consumer", func() bool { return c.Source.(*rabbitmq.Source).Stats().State == rabbitmq.Consuming })
 		return stop
 	}
@@ -84,6 +72,44 @@ func TestShardConsumer(t *testing.T) {
 	require.Equal(t, sent, count(`SELECT count(*) FROM postings`))
 	require.Equal(t, keys, count(`SELECT count(DISTINCT (key, replica % 3)) FROM postings`), "a key was in several queues")
 	require.Zero(t, count(`SELECT count(*) FROM (
+		SELECT version < lag(version) OVER (PARTITION BY key ORDER BY seq) AS overtaken FROM postings
+	) AS pairs WHERE overtaken`))
+}
+
+// Two replicas competed for a queue whose messages had no keys, and 21 of 50 customers lost their order.
+func TestOrderedConsumer(t *testing.T) {
+	t.Parallel()
+
+	const customers, rounds = 5, 60
+	db, url, queue := pgtest.New(t), brokertest.NewRabbitMQNode(t).URL, "billing"
+	_, err := db.Pool.Exec(t.Context(), `CREATE TABLE postings (seq bigserial, key bytea, version bigint)`)
+	require.NoError(t, err)
+	start := func() (stop func()) {
+		c := OrderedConsumer(url, queue, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+			_, err := tx.Exec(ctx, `INSERT INTO postings (key, version) VALUES ($1, $2)`, msg.Key, msg.Version)
+			return err
+		})
+		c.Config.Schema = db.Schema
+		stop = startReplica(t, db.NewPool(t, 5), c)
+		testkit.Await(t, "a consumer", func() bool { return c.Source.(*rabbitmq.Source).Stats().State == rabbitmq.Consuming })
+		return stop
+	}
+	stopFirst := start()
+	start()
+	publisher := rabbitmq.NewPublisher(rabbitmq.PublisherConfig{URL: url})
+	defer func() { require.NoError(t, publisher.Close(t.Context())) }()
+
+	for n := range customers * rounds {
+		payload := fmt.Appendf(nil, `{"customer": "c%d"}`, n/3%customers)
+		msg := &handler.Message{ID: fmt.Sprint("posting-", n), Type: queue, Version: int64(n + 1), Payload: payload} // the type is the routing key
+		require.NoError(t, publisher.Publish(t.Context(), []*handler.Message{msg})[0])
+		if n == customers*rounds*2/3 {
+			stopFirst()
+		}
+	}
+
+	awaitRows(t, db.Pool, customers*rounds, `postings WHERE key IS NOT NULL`)
+	require.Zero(t, countRows(t, db.Pool, `(
 		SELECT version < lag(version) OVER (PARTITION BY key ORDER BY seq) AS overtaken FROM postings
 	) AS pairs WHERE overtaken`))
 }

@@ -13,11 +13,11 @@ import (
 
 var billingTimers = inbox.NewTimers("", "billing")
 
-// scheduleRenewal sets or moves the timer. Call it after each write of renews_at.
+// scheduleRenewal sets or moves the timer. Call it in each transaction that writes renews_at, after that write.
 func scheduleRenewal(ctx context.Context, tx pgx.Tx, customer string, at time.Time) error {
 	err := billingTimers.Set(ctx, tx, inbox.Timer{Name: "renew:" + customer, Key: []byte(customer), At: at, Type: "renew", Payload: []byte(customer)})
 	if errors.Is(err, inbox.ErrTimerDue) {
-		return nil // renew will read the new date
+		return nil // renew locks the row, so it will read the new date
 	}
 	return err
 }
@@ -62,6 +62,7 @@ func billMonth(ctx context.Context, tx pgx.Tx, customer string) (next time.Time,
 	return next, chargeLater(ctx, tx, customer, period, invoice)
 }
 
+// chargeLater needs the id of a customer that no other tenant or database has, such as a UUID.
 func chargeLater(ctx context.Context, tx pgx.Tx, customer, period string, invoice []byte) error {
 	return inbox.NewTimers("", "charges").Set(ctx, tx, inbox.Timer{ID: customer + ":" + period, Key: []byte(customer), Payload: invoice})
 }
