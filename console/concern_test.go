@@ -79,6 +79,18 @@ func TestOverview_Retire(t *testing.T) {
 	stale.press("Retire “shipping”").says(http.StatusConflict, "the consumer runs")
 }
 
+// A concern without a template of its own had no title.
+func TestOverview_RetiredWithDueTimers(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	scenes.StoppedSinceYesterday(t, b.DB)
+	b.Exec(t, `INSERT INTO timers (consumer_id, message_id, message_text, due_at, set_at)
+		VALUES (consumer_id('shipping'), message_id('renew'), 'renew', now() - interval '1 h', now() - interval '2 h')`)
+
+	b.visit(t, "ann").get("").await("Retire").press("Retire “shipping”").says(http.StatusOK, "is retired, but its due timers", "go back to this name")
+}
+
 func TestOverview_UnreadablePartIsNotCalm(t *testing.T) {
 	t.Parallel()
 

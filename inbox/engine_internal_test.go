@@ -215,4 +215,5 @@ func TestRetry_MoreAttemptsNeverGiveUpSooner(t *testing.T) {
 		}
 	}
 	require.Less(t, lasts(Config{Retry: Retry{Attempts: 59}}, plain), 30*time.Minute, "the released schedule")
+	require.NoError(t, Config{Retry: Retry{Attempts: 100, Delay: time.Minute}}.withDefaults(4).validate(4))
 }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
@@ -27,13 +29,19 @@ func (in *Inbox) noteFirstStart(ctx context.Context, q Querier) {
 	}
 }
 
+// warnOfLeftTimers keeps looking for a while, because in a rolling deploy the old name stops later.
+// Its first wait lets the other consumers of a restarted process report.
 func (in *Inbox) warnOfLeftTimers(ctx context.Context) {
+	const every, looks = 15 * time.Second, 60
 	if !in.rename.timers.Swap(false) {
 		return
 	}
-	if others := in.otherConsumers(ctx, "stopped_with_timers"); len(others) > 0 {
-		in.log().WarnContext(ctx, "new consumer starts beside the timers of a stopped one: after a rename, they never run",
-			slog.String("other", display.Names(others)))
+	for n := 0; n < looks && pace.Sleep(every, ctx.Done()); n++ {
+		if others := in.otherConsumers(ctx, "stopped_with_timers"); len(others) > 0 {
+			in.log().WarnContext(ctx, "new consumer starts beside the timers of a stopped one: after a rename, they never run",
+				slog.String("other", display.Names(others)))
+			return
+		}
 	}
 }
 

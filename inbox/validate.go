@@ -176,14 +176,19 @@ const (
 	defaultMaxDelay       = 5 * time.Minute
 )
 
+// shortMaxDelay is the default for few attempts.
+const shortMaxDelay = 30 * time.Second
+
 func (r Retry) withDefaults(quick int, retention time.Duration) Retry {
 	r.Delay = cmp.Or(r.Delay, time.Second)
 	r.MaxAge = cmp.Or(r.MaxAge, 24*time.Hour)
 	retainedLongEnough := retention < 0 || retention > r.MaxAge+defaultMaxDelay
-	if r.Attempts == 0 && r.MaxAge >= defaultMaxDelay && retainedLongEnough {
+	// For other settings with that many Attempts, the policy raises MaxDelay, so that a RetryOf with few keeps its short delays.
+	needsLongDelays := r.Attempts == 0 || r.Attempts-defaultStoredAttempts >= quick && r.Delay > shortMaxDelay
+	if needsLongDelays && r.MaxAge >= defaultMaxDelay && retainedLongEnough {
 		r.MaxDelay = cmp.Or(r.MaxDelay, defaultMaxDelay)
 	}
-	r.MaxDelay = cmp.Or(r.MaxDelay, 30*time.Second)
+	r.MaxDelay = cmp.Or(r.MaxDelay, shortMaxDelay)
 	r.Attempts = cmp.Or(r.Attempts, max(quick+defaultStoredAttempts, quick)) // the sum may overflow
 	return r
 }

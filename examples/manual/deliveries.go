@@ -72,8 +72,8 @@ type try struct {
 
 func (c courier) post(ctx context.Context, d Webhook, _ *handler.Message) (try, error) {
 	var url, secret string
-	err := c.pool.QueryRow(ctx, `SELECT url, secret FROM endpoints WHERE id = $1 AND rests_until <= now()`, d.Endpoint).Scan(&url, &secret)
-	if errors.Is(err, pgx.ErrNoRows) { // it rests, or was deleted
+	err := c.pool.QueryRow(ctx, `SELECT url, secret FROM endpoints WHERE id = $1 AND rests_until <= now() AND now() < $2`, d.Endpoint, d.Deadline).Scan(&url, &secret)
+	if errors.Is(err, pgx.ErrNoRows) { // it rests or was deleted, or the deadline has passed
 		return try{}, nil
 	}
 	if err != nil {
@@ -95,7 +95,7 @@ func recordTry(ctx context.Context, tx pgx.Tx, d Webhook, t try, _ *handler.Mess
 		}
 	}
 	var next *time.Time // nil after the deadline, and for a deleted endpoint
-	err := tx.QueryRow(ctx, `SELECT (SELECT rests_until FROM endpoints WHERE id = $1 AND rests_until < $2)`, d.Endpoint, d.Deadline).Scan(&next)
+	err := tx.QueryRow(ctx, `SELECT (SELECT rests_until FROM endpoints WHERE id = $1 AND greatest(rests_until, now()) < $2)`, d.Endpoint, d.Deadline).Scan(&next)
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,11 @@ func saveDocument(ctx context.Context, tx pgx.Tx, id int64, text string) error {
 func Search(pool *pgxpool.Pool, index func(ctx context.Context, id int64, text string) error) semel.Consumer {
 	send := func(ctx context.Context, d document, _ *handler.Message) (version int64, err error) {
 		var text string
-		if err := pool.QueryRow(ctx, `SELECT text, version FROM documents WHERE id = $1`, d.ID).Scan(&text, &version); err != nil {
+		err = pool.QueryRow(ctx, `SELECT text, version FROM documents WHERE id = $1`, d.ID).Scan(&text, &version)
+		if errors.Is(err, pgx.ErrNoRows) { // it was deleted meanwhile
+			return 0, nil
+		}
+		if err != nil {
 			return 0, err
 		}
 		return version, index(ctx, d.ID, text)

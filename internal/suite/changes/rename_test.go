@@ -46,13 +46,14 @@ func TestRename_IsDetectedAndUndone(t *testing.T) {
 			return err == nil && waiting == 0
 		})
 	}
-	stop := start("billing")
+	stopOld := start("billing")
 	send("stays 1h", "moves 1h", "cancels 1h")
 	b.awaitRows(t, 1, `partition_offsets`)
-	stop()
 	require.Empty(t, b.log.Lines("new consumer"))
 
-	stop = start("subscriptions")
+	stop := start("subscriptions")
+	testkit.Await(t, "the first warning", func() bool { return b.log.Has("new consumer") })
+	stopOld()
 	send("moves 9h", "cancels never", "joins 9h")
 	testkit.Await(t, "both warnings", func() bool { return len(b.log.Lines("new consumer", "other=", "billing")) == 2 })
 	b.semel(t, "consumer retire billing -yes")
