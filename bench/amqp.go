@@ -5,9 +5,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/transports/rabbitmq"
@@ -19,25 +21,14 @@ const (
 	defaultPrefetch = 200
 )
 
-// amqpRun compares Run on a queue with amqp091 plus the handwritten consumer.
-func (b *bench) amqpRun(ctx context.Context) (result, error) { return b.amqpParts(ctx, 1) }
-
-// amqpBatch is like amqpRun, with batches on both sides.
-func (b *bench) amqpBatch(ctx context.Context) (result, error) { return b.amqpParts(ctx, maxBatch) }
-
-func (b *bench) amqpParts(ctx context.Context, size int) (result, error) {
-	db, err := newDatabase(ctx, workers)
+// openAMQP is an [openBroker].
+func openAMQP(_ context.Context, msgs []*handler.Message, size int) (broker, func(), error) {
+	q, err := newQueue(msgs)
 	if err != nil {
-		return result{}, err
+		return nil, nil, err
 	}
-	defer db.drop()
-	q, err := newQueue(newMessages(b.messages))
-	if err != nil {
-		return result{}, err
-	}
-	defer q.drop()
-	q.prefetch, q.ackEvery = max(defaultPrefetch, 2*workers*size), size
-	return b.parts(ctx, db, q, q.msgs, size)
+	q.prefetch = max(defaultPrefetch, 2*workers*size)
+	return q, q.drop, nil
 }
 
 // queue is a durable queue that belongs to one benchmark.
@@ -48,8 +39,6 @@ type queue struct {
 	channel   *amqp.Channel // publishes with confirms
 
 	prefetch int
-	// ackEvery is the number of messages that the plain client acknowledges at once.
-	ackEvery int
 }
 
 func newQueue(msgs []*handler.Message) (*queue, error) {
@@ -129,9 +118,8 @@ func (q *queue) source() handler.Source {
 	return rabbitmq.NewSource(rabbitmq.SourceConfig{URL: q.url, Queue: q.name, Prefetch: q.prefetch, Logger: silent()})
 }
 
-// move consumes with the source's prefetch. It sends one acknowledgement for each
-// transaction that the baseline would commit.
-func (q *queue) move(ctx context.Context, n int) error {
+// consume has the prefetch of the source.
+func (q *queue) consume(ctx context.Context, n, size int, handle batchFunc) error {
 	conn, err := amqp.Dial(q.url)
 	if err != nil {
 		return err
@@ -144,21 +132,57 @@ func (q *queue) move(ctx context.Context, n int) error {
 	if err := channel.Qos(q.prefetch, 0, false); err != nil {
 		return err
 	}
+	var group errgroup.Group
 	deliveries, err := channel.ConsumeWithContext(ctx, q.name, "", false, false, false, false, nil)
 	if err != nil {
 		return err
 	}
-	for d := range deliveries {
-		n--
-		if n%q.ackEvery != 0 {
-			continue
-		}
-		if err := d.Ack(q.ackEvery > 1); err != nil {
+	var lanes [workers]chan amqp.Delivery
+	for i := range lanes {
+		lanes[i] = make(chan amqp.Delivery, q.prefetch) // so a send never waits
+		group.Go(func() error {
+			err := handleLane(ctx, lanes[i], size, handle)
+			if err != nil {
+				_ = conn.Close() // ends the deliveries
+			}
 			return err
-		}
+		})
+	}
+	for d := range deliveries {
+		lanes[crc32.ChecksumIEEE(keyOfDelivery(&d))%workers] <- d
+		n--
 		if n == 0 {
-			return channel.Close() // returns after the broker has read the last acknowledgement
+			break
 		}
 	}
-	return fmt.Errorf("the broker closed the consumer with %d messages remaining: %w", n, context.Cause(ctx))
+	for _, lane := range lanes {
+		close(lane)
+	}
+	return errors.Join(group.Wait(), channel.Close()) // Close returns after the broker has read the last acknowledgement
+}
+
+func handleLane(ctx context.Context, lane <-chan amqp.Delivery, size int, handle batchFunc) error {
+	var msgs []*handler.Message
+	var tags []uint64
+	for d := range lane {
+		msgs, tags = append(msgs, &handler.Message{ID: d.MessageId, Key: keyOfDelivery(&d), Payload: d.Body}), append(tags, d.DeliveryTag)
+		if len(msgs) < size && len(lane) > 0 {
+			continue
+		}
+		if err := handle(ctx, msgs); err != nil {
+			return err
+		}
+		for _, tag := range tags {
+			if err := d.Acknowledger.Ack(tag, false); err != nil {
+				return err
+			}
+		}
+		msgs, tags = msgs[:0], tags[:0]
+	}
+	return nil
+}
+
+func keyOfDelivery(d *amqp.Delivery) []byte {
+	key, _ := d.Headers["message-key"].(string)
+	return []byte(key)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -48,7 +49,7 @@ func TestRun_BatchesAndGrowth(t *testing.T) {
 	require.Equal(t, 11, strings.Count(stdout.String(), "BENCH "), stdout.String())
 }
 
-// kafka.batch.vs_parts is included, because it shares its Run side with queued.kafka_vs_direct.
+// kafka.batch.vs_handwritten is included, because it shares its Run side with queued.kafka_vs_direct.
 func TestRun_Queued(t *testing.T) {
 	services.Long(t)
 	services.Postgres(t)
@@ -62,5 +63,20 @@ func TestRun_Queued(t *testing.T) {
 	require.Regexp(t, `(?m)^BENCH queued\.vs_handwritten [0-9.]+ \(target >= 0\.85: .*mean size`, stdout.String())
 	require.Regexp(t, `(?m)^BENCH queued\.vs_inline [0-9.]+ \(target >= 6: .*mean size`, stdout.String())
 	require.Regexp(t, `(?m)^BENCH queued\.kafka_vs_direct [0-9.]+ \(target >= 0\.8: .*1000 messages`, stdout.String())
-	require.Regexp(t, `(?m)^BENCH kafka\.batch\.vs_parts [0-9.]+ \(target >= 0\.9: .*250 messages`, stdout.String())
+	require.Regexp(t, `(?m)^BENCH kafka\.batch\.vs_handwritten [0-9.]+ \(target >= 0\.9: .*250 messages`, stdout.String())
+}
+
+// Each round checks that every message had one effect, on both sides.
+func TestRun_Service(t *testing.T) {
+	services.Slow(t)
+	services.Postgres(t)
+	services.RealKafka(t)
+	services.RabbitMQ(t)
+	t.Parallel()
+	var stdout, stderr bytes.Buffer
+
+	err := run(t.Context(), []string{"-run", `^service\.[a-z]+$|^amqp\.batch`, "-rounds", "1", "-messages", "250"}, &stdout, &stderr)
+
+	require.NoError(t, err, stderr.String())
+	require.Len(t, regexp.MustCompile(`(?m)^BENCH \S+ [0-9.]+ .*handwritten \d+/s`).FindAllString(stdout.String(), -1), 3, stdout.String())
 }

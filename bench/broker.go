@@ -13,62 +13,52 @@ import (
 
 // broker is a topic or queue that delivers the same messages in every round.
 type broker interface {
-	// client returns the name of the plain client, for the output.
-	client() string
-
 	// fill makes all messages available to the next reader.
 	fill(ctx context.Context) error
 
-	// move consumes and acknowledges n messages with the plain client, then
-	// disconnects.
-	move(ctx context.Context, n int) error
+	// consume is a handwritten consumer of n messages. Its workers each have their own keys, and
+	// pass up to size messages to handle. It acknowledges them afterwards.
+	consume(ctx context.Context, n, size int, handle batchFunc) error
 
 	// source returns a new reader for Run.
 	source() handler.Source
 }
 
-// parts compares Run with its two parts, each measured alone: the plain client
-// and the handwritten consumer. The parts share the same cores, so their times
-// add up.
-// Both sides handle up to size messages per transaction.
-func (b *bench) parts(ctx context.Context, db *database, k broker, msgs []*handler.Message, size int) (result, error) {
-	var moved, worked []float64
-	parts := side{"parts", func(ctx context.Context) (float64, error) {
+// openBroker returns a broker with msgs, for batches of up to size messages.
+type openBroker func(ctx context.Context, msgs []*handler.Message, size int) (k broker, drop func(), err error)
+
+// onBroker returns a benchmark that has a database and a broker.
+func onBroker(open openBroker, size int, measure func(*bench, context.Context, *database, broker) (result, error)) func(*bench, context.Context) (result, error) {
+	return func(b *bench, ctx context.Context) (result, error) {
+		db, err := newDatabase(ctx, workers)
+		if err != nil {
+			return result{}, err
+		}
+		defer db.drop()
+		k, drop, err := open(ctx, newMessages(b.messages), size)
+		if err != nil {
+			return result{}, err
+		}
+		defer drop()
+		r, err := measure(b, ctx, db, k)
+		r.details = append(r.details, fmt.Sprintf("%d messages of %d bytes, %d workers", b.messages, payloadBytes, workers))
+		return r, err
+	}
+}
+
+// batchesFrom compares Run with a handwritten consumer, both with batches.
+func (b *bench) batchesFrom(ctx context.Context, db *database, k broker) (result, error) {
+	theirs := side{"handwritten", func(ctx context.Context) (float64, error) {
 		if err := k.fill(ctx); err != nil {
 			return 0, err
 		}
-		move, err := timed(len(msgs), func() error { return k.move(ctx, len(msgs)) })
-		if err != nil {
-			return 0, fmt.Errorf("move with %s: %w", k.client(), err)
-		}
-		work, err := db.baselineRate(ctx, db.nextConsumer(len(msgs)), size, msgs)
-		if err != nil {
-			return 0, fmt.Errorf("handwritten consumer: %w", err)
-		}
-		moved, worked = append(moved, move), append(worked, work)
-		return sequentialRate(move, work), nil
+		baseline := &handwritten.BatchConsumer{Pool: db.pool, ID: db.nextConsumer(b.messages), Work: workOnEach}
+		return timed(b.messages, func() error { return k.consume(ctx, b.messages, maxBatch, baseline.Handle) })
 	}}
-	whole := &runs{db: db, broker: k, handler: work, size: size, messages: len(msgs)}
-	r, err := b.pairs(ctx, db.checked(side{"Run", whole.measure}), db.checked(parts))
-	if err != nil {
-		return result{}, err
-	}
-	r.details = append(r.details,
-		fmt.Sprintf("[%s alone %.0f/s, handwritten alone %.0f/s]", k.client(), median(moved), median(worked)),
-		fmt.Sprintf("%d messages of %d bytes, %d workers", len(msgs), payloadBytes, workers))
-	if size > 1 {
-		r.details = append(r.details, batchDetails(whole.inboxes...))
-	}
-	return r, nil
-}
-
-// baselineRate handles msgs with the handwritten consumer for the batch size.
-func (db *database) baselineRate(ctx context.Context, consumer int32, size int, msgs []*handler.Message) (float64, error) {
-	if size == 1 {
-		return handleAll(ctx, workers, msgs, expectNew(&handwritten.Consumer{Pool: db.pool, ID: consumer, Work: work}))
-	}
-	baseline := &handwritten.BatchConsumer{Pool: db.pool, ID: consumer, Work: workOnEach}
-	return handleInBatches(ctx, size, msgs, baseline.Handle)
+	ours := &runs{db: db, broker: k, handler: work, size: maxBatch, messages: b.messages}
+	r, err := b.pairs(ctx, db.checked(side{"Run", ours.measure}), db.checked(theirs))
+	r.details = append(r.details, batchDetails(ours.inboxes...))
+	return r, err
 }
 
 // runs is the side that measures Run on a broker, with batches of up to size messages.

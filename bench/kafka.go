@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,23 +22,17 @@ const (
 	partitions      = 4
 )
 
-// kafkaRun compares Run on a topic with franz-go plus the handwritten consumer.
-func (b *bench) kafkaRun(ctx context.Context) (result, error) { return b.kafkaParts(ctx, 1) }
-
-// kafkaBatch is like kafkaRun, with batches on both sides.
-func (b *bench) kafkaBatch(ctx context.Context) (result, error) { return b.kafkaParts(ctx, maxBatch) }
-
-func (b *bench) kafkaParts(ctx context.Context, size int) (result, error) {
-	db, t, drop, err := newDatabaseAndTopic(ctx, workers)
+// openKafka is an [openBroker].
+func openKafka(ctx context.Context, msgs []*handler.Message, _ int) (broker, func(), error) {
+	t, err := newTopic(ctx)
 	if err != nil {
-		return result{}, err
+		return nil, nil, err
 	}
-	defer drop()
-	msgs := newMessages(b.messages)
 	if err := t.publish(ctx, msgs); err != nil {
-		return result{}, err
+		t.drop()
+		return nil, nil, err
 	}
-	return b.parts(ctx, db, t, msgs, size)
+	return t, t.drop, nil
 }
 
 // newDatabaseAndTopic returns a database for n workers and an empty topic. Calling drop removes both.
@@ -117,24 +112,41 @@ func (t *topic) source() handler.Source {
 
 func (t *topic) group() string { return t.name + "-" + rand.Text() }
 
-// move commits after each poll, like a consumer that keeps nothing in flight.
-func (t *topic) move(ctx context.Context, n int) error {
-	client, err := kgo.NewClient(t.seeds, kgo.ConsumerGroup(t.group()), kgo.ConsumeTopics(t.name),
+func (t *topic) consume(ctx context.Context, n, size int, handle batchFunc) error {
+	_, err := t.pollGroup(ctx, t.group(), n, func(ctx context.Context, msgs []*handler.Message) error {
+		_, err := handleInBatches(ctx, size, msgs, handle)
+		return err
+	})
+	return err
+}
+
+// pollGroup is a handwritten loop. It handles each poll, and then commits it.
+func (t *topic) pollGroup(ctx context.Context, group string, n int, handle batchFunc) (float64, error) {
+	client, err := kgo.NewClient(t.seeds, kgo.ConsumerGroup(group), kgo.ConsumeTopics(t.name),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit())
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer client.Close()
-	for n > 0 {
+	began := sync.OnceValue(time.Now)
+	for left := n; left > 0; {
 		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
-			return err
+			return 0, err
 		}
-		n -= fetches.NumRecords()
+		began()
+		msgs := make([]*handler.Message, 0, fetches.NumRecords())
+		fetches.EachRecord(func(r *kgo.Record) {
+			msgs = append(msgs, &handler.Message{ID: string(r.Headers[0].Value), Key: r.Key, Payload: r.Value})
+		})
+		if err := handle(ctx, msgs); err != nil {
+			return 0, err
+		}
 		if err := client.CommitUncommittedOffsets(ctx); err != nil {
-			return err
+			return 0, err
 		}
+		left -= len(msgs)
 	}
 	client.LeaveGroup()
-	return nil
+	return float64(n) / time.Since(began()).Seconds(), nil
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
@@ -31,7 +30,7 @@ func (b *bench) rewind(ctx context.Context) (result, error) {
 	baseline := &handwritten.Consumer{Pool: db.pool, ID: consumerID, Work: work}
 	for _, handleOnce := range activeSides(b,
 		func() (float64, error) { return t.runGroup(ctx, db, ours, n, handler.Processed) },
-		func() (float64, error) { return t.pollGroup(ctx, theirs, n, expectNew(baseline)) },
+		func() (float64, error) { return t.pollUnordered(ctx, theirs, n, expectNew(baseline)) },
 	) {
 		db.expected.Add(int64(n))
 		if _, err := handleOnce(); err != nil {
@@ -49,7 +48,7 @@ func (b *bench) rewind(ctx context.Context) (result, error) {
 	r, err := b.pairs(ctx,
 		rewound("Run", ours, func(ctx context.Context) (float64, error) { return t.runGroup(ctx, db, ours, n, handler.Duplicate) }),
 		rewound("handwritten", theirs, func(ctx context.Context) (float64, error) {
-			return t.pollGroup(ctx, theirs, n, expectDuplicate(baseline))
+			return t.pollUnordered(ctx, theirs, n, expectDuplicate(baseline))
 		}))
 	r.details = append(r.details, fmt.Sprintf("%d messages of %d bytes, %d workers, no batches", n, payloadBytes, workers))
 	return r, err
@@ -90,33 +89,10 @@ func (t *topic) runGroup(ctx context.Context, db *database, group string, n int,
 	return float64(n) / took.Seconds(), nil
 }
 
-// pollGroup is a handwritten loop. It handles each poll with all workers, without order, and then commits it.
-func (t *topic) pollGroup(ctx context.Context, group string, n int, handle handleFunc) (float64, error) {
-	client, err := kgo.NewClient(t.seeds, kgo.ConsumerGroup(group), kgo.ConsumeTopics(t.name),
-		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit())
-	if err != nil {
-		return 0, err
-	}
-	defer client.Close()
-	began := sync.OnceValue(time.Now)
-	for left := n; left > 0; {
-		fetches := client.PollFetches(ctx)
-		if err := fetches.Err(); err != nil {
-			return 0, err
-		}
-		began()
-		msgs := make([]*handler.Message, 0, fetches.NumRecords())
-		fetches.EachRecord(func(r *kgo.Record) {
-			msgs = append(msgs, &handler.Message{ID: string(r.Headers[0].Value), Key: r.Key, Payload: r.Value})
-		})
-		if _, err := handleAll(ctx, workers, msgs, handle); err != nil {
-			return 0, err
-		}
-		if err := client.CommitUncommittedOffsets(ctx); err != nil {
-			return 0, err
-		}
-		left -= len(msgs)
-	}
-	client.LeaveGroup()
-	return float64(n) / time.Since(began()).Seconds(), nil
+// pollUnordered gives each poll to all workers, without order.
+func (t *topic) pollUnordered(ctx context.Context, group string, n int, handle handleFunc) (float64, error) {
+	return t.pollGroup(ctx, group, n, func(ctx context.Context, msgs []*handler.Message) error {
+		_, err := handleAll(ctx, workers, msgs, handle)
+		return err
+	})
 }

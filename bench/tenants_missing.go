@@ -12,3 +12,11 @@ import (
 func (*bench) manyTenants(context.Context) (result, error) { return result{}, errors.ErrUnsupported }
 
 func (*bench) lockedTenant(context.Context) (result, error) { return result{}, errors.ErrUnsupported }
+
+func (*bench) service(context.Context, *database, broker) (result, error) {
+	return result{}, errors.ErrUnsupported
+}
+
+func (*bench) remoteService(context.Context, *database, broker) (result, error) {
+	return result{}, errors.ErrUnsupported
+}

@@ -1,0 +1,101 @@
+//go:build !noservice
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel"
+	"github.com/semel-go/semel/bench/handwritten"
+	"github.com/semel-go/semel/bench/internal/network"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+)
+
+// service compares the README's service with a handwritten consumer: keyed messages, one for each transaction.
+func (b *bench) service(ctx context.Context, db *database, k broker) (result, error) {
+	return b.serviceOn(ctx, db, db.pool, k)
+}
+
+// remoteService adds a delay to each round trip to the database.
+func (b *bench) remoteService(ctx context.Context, db *database, k broker) (result, error) {
+	defer network.SpareProcessors(workers)()
+	pool, err := newPool(ctx, db.schema, workers, network.Dial)
+	if err != nil {
+		return result{}, err
+	}
+	defer pool.Close()
+	r, err := b.serviceOn(ctx, db, pool, k)
+	r.details = append(r.details, fmt.Sprintf("%s added to each round trip", network.TripDelay))
+	return r, err
+}
+
+func (b *bench) serviceOn(ctx context.Context, db *database, pool *pgxpool.Pool, k broker) (result, error) {
+	allocations := map[string]float64{}
+	metered := func(name string, consume func(ctx context.Context, consumer int32, m *meter) error) side {
+		return db.checked(side{name, func(ctx context.Context) (float64, error) {
+			if err := k.fill(ctx); err != nil {
+				return 0, err
+			}
+			m := &meter{total: int64(b.messages), done: func() {}}
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			err := consume(ctx, db.nextConsumer(b.messages), m)
+			runtime.ReadMemStats(&after)
+			allocations[name] = float64(after.Mallocs-before.Mallocs) / float64(b.messages)
+			return m.rate(), err
+		}})
+	}
+	ours := metered("service", func(ctx context.Context, consumer int32, m *meter) error {
+		service, err := semel.New(pool, semel.Config{Logger: silent(), Consumers: []semel.Consumer{{
+			Name: fmt.Sprint("bench ", consumer), Source: k.source(), Handler: m.work, Config: inbox.Config{Schema: db.schema},
+		}}})
+		if err != nil {
+			return err
+		}
+		ctx, m.done = context.WithCancel(ctx)
+		defer m.done()
+		return service.Run(ctx)
+	})
+	theirs := metered("handwritten", func(ctx context.Context, consumer int32, m *meter) error {
+		handle := expectNew(&handwritten.Consumer{Pool: pool, ID: consumer, Work: m.work})
+		return k.consume(ctx, b.messages, 1, func(ctx context.Context, msgs []*handler.Message) error { return handle(ctx, msgs[0]) })
+	})
+	r, err := b.pairs(ctx, ours, theirs)
+	r.details = append(r.details, fmt.Sprintf("%.0f allocations per message against %.0f", allocations[ours.name], allocations[theirs.name]))
+	return r, err
+}
+
+// meter times a handler without the first and the last tenth of its messages, so without start and shutdown.
+type meter struct {
+	total int64
+	done  func() // done is called with the last message.
+
+	calls        atomic.Int64
+	began, ended time.Time
+}
+
+func (m *meter) work(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+	n := m.calls.Add(1)
+	switch n {
+	case 1 + m.total/10:
+		m.began = time.Now()
+	case m.total - m.total/10:
+		m.ended = time.Now()
+	}
+	if n == m.total {
+		m.done()
+	}
+	return work(ctx, tx, msg)
+}
+
+func (m *meter) rate() float64 {
+	return float64(m.total-m.total/10*2-1) / m.ended.Sub(m.began).Seconds()
+}
