@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash"
 	"strings"
 	"unicode/utf8"
 
@@ -55,12 +54,7 @@ func MessageID(id string) ID {
 // HashID returns the version 8 UUID of parts: the first 16 bytes of their
 // SHA-256, each part with its length before it.
 func HashID(parts ...[]byte) ID {
-	h := sha256.New()
-	for _, p := range parts {
-		writePart(h, p)
-	}
-	var sum [sha256.Size]byte
-	h.Sum(sum[:0])
+	sum := sumOf(parts...)
 	id := ID(sum[:16])
 	id[6] = id[6]&0x0f | 0x80
 	id[8] = id[8]&0x3f | 0x80
@@ -70,32 +64,27 @@ func HashID(parts ...[]byte) ID {
 // ConsumerID returns the number under which a consumer's rows are stored. It is
 // a hash of name, so it needs no lookup. [Register] detects collisions.
 func ConsumerID(name string) int32 {
-	h := sha256.New()
-	writePart(h, []byte(name))
-	var sum [sha256.Size]byte
-	return int32(binary.BigEndian.Uint32(h.Sum(sum[:0])))
+	sum := sumOf([]byte(name))
+	return int32(binary.BigEndian.Uint32(sum[:]))
 }
 
 // Fingerprint returns a hash that distinguishes two payloads with the same id.
 // It covers the type and the payload, not the headers.
 func Fingerprint(messageType string, payload []byte) int64 {
-	const lengths = 2 * 4
-	var buf [1024]byte // on the stack, so that most messages need no allocation
-	if lengths+len(messageType)+len(payload) > len(buf) {
-		h := sha256.New()
-		writePart(h, []byte(messageType))
-		writePart(h, payload)
-		return int64(binary.BigEndian.Uint64(h.Sum(nil)))
-	}
-	parts := append(appendLength(buf[:0], len(messageType)), messageType...)
-	parts = append(appendLength(parts, len(payload)), payload...)
-	sum := sha256.Sum256(parts)
+	sum := sumOf([]byte(messageType), payload)
 	return int64(binary.BigEndian.Uint64(sum[:]))
 }
 
-func writePart(h hash.Hash, part []byte) {
-	h.Write(appendLength(nil, len(part)))
-	h.Write(part)
+// sumOf returns the SHA-256 of parts, each with its length before it. It allocates nothing.
+func sumOf(parts ...[]byte) (sum [sha256.Size]byte) {
+	h := sha256.New()
+	for _, part := range parts {
+		var length [4]byte
+		h.Write(appendLength(length[:0], len(part)))
+		h.Write(part)
+	}
+	h.Sum(sum[:0])
+	return sum
 }
 
 func appendLength(b []byte, n int) []byte {

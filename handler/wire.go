@@ -200,6 +200,9 @@ func isText(value string) bool {
 
 func firstTime(texts ...string) time.Time {
 	for _, text := range texts {
+		if text == "" { // the error of Parse would allocate
+			continue
+		}
 		if t, err := time.Parse(time.RFC3339Nano, text); err == nil {
 			return t
 		}

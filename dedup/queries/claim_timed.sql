@@ -6,18 +6,16 @@
 -- default_transaction_read_only is a marker without effect on a running transaction. The server
 -- reports its changes, so the client learns when this transaction ends. The next two columns
 -- identify the transaction and this version of the row. The last two are durable.Columns.
+-- The inbox may append a column: see inbox/internal/attempt/line.go.
 -- Locks: the key of the new row, until the transaction ends. Index: processed_messages_pkey.
-WITH old AS MATERIALIZED (
-    SELECT current_setting('lock_timeout') AS lock_timeout
-)
 INSERT INTO semel.processed_messages (consumer_id, message_id, fingerprint, message_text, outcome, variant)
 SELECT $1::integer, $2::uuid, $3::bigint, $4::text, $5::smallint, $8::text
-FROM old
-WHERE set_config('lock_timeout', $6, true) IS NOT NULL
+WHERE CASE WHEN set_config('semel_saved.lock_timeout', current_setting('lock_timeout'), true) IS NOT NULL -- CASE fixes the order
+    THEN set_config('lock_timeout', $6, true) END IS NOT NULL
   AND set_config('idle_in_transaction_session_timeout', $7, true) IS NOT NULL
 ON CONFLICT (consumer_id, message_id) DO NOTHING
 RETURNING
-    set_config('lock_timeout', (SELECT lock_timeout FROM old), true),
+    set_config('lock_timeout', current_setting('semel_saved.lock_timeout'), true),
     set_config('default_transaction_read_only', 'on', true),
     pg_current_xact_id(),
     (date_part('epoch', processed_at) * 1e6)::bigint,

@@ -80,6 +80,9 @@ func (r *Runner) queueClaim(b *pgx.Batch, j *Job, outcome handler.Outcome, limit
 		return
 	}
 	r.claims.QueueClaim(b, []dedup.Entry{r.entry(j, outcome)}, j.Row != nil, limits)
+	if j.Plan.Work == result.Handle && j.checksLine() {
+		r.lineClaims.extend(b.QueuedQueries[b.Len()-1], j)
+	}
 }
 
 func (r *Runner) queueAfterClaim(b *pgx.Batch, p *part) {
@@ -92,7 +95,6 @@ func (r *Runner) queueAfterClaim(b *pgx.Batch, p *part) {
 	case result.Handle:
 		r.queueChecks(b, p.Job, &p.checks)
 		r.queueLeaseCheck(b, p)
-		r.queueLineCheck(b, p.Job, &p.checks)
 		if p.Row != nil && !p.Ordered { // an ordered row keeps its key's place until the handler has run
 			stored.QueueWithIndexes(b, func() { r.rows.QueueRemoveTaken(b, p.Row, &p.removed) })
 		}
@@ -131,15 +133,6 @@ func (r *Runner) queueChecks(b *pgx.Batch, j *Job, c *checks) {
 	}
 	if !j.SentAt.IsZero() {
 		r.claims.QueueWatermark(b, r.cfg.Consumer, func(before time.Time) { c.purgedBefore = before })
-	}
-}
-
-// queueLineCheck is one more such check. A batch makes it for all its messages at once.
-func (r *Runner) queueLineCheck(b *pgx.Batch, j *Job, c *checks) {
-	// Such a row has run before, so it has already overtaken. Behind a line, its idempotency key could expire.
-	mayHaveCalled := j.Row != nil && (j.Row.NeedsRepeat || j.Failures.Attempts > 0)
-	if j.FollowsLine && !mayHaveCalled {
-		r.rows.QueueBehindLine(b, stored.KeyHash(j.Message.Key), j.seq(), &c.line)
 	}
 }
 
@@ -250,7 +243,9 @@ func (r *Runner) read(ctx context.Context, j *Job, c *checks) (seen dedup.Seen, 
 	}
 	if c != nil {
 		r.queueChecks(b, j, c)
-		r.queueLineCheck(b, j, c)
+		if j.checksLine() {
+			r.rows.QueueBehindLine(b, stored.KeyHash(j.Message.Key), j.seq(), &c.line)
+		}
 	}
 	res = engineFailed(ctx, "read the message's record", r.send(ctx, r.cfg.Pool, b))
 	return seen, res

@@ -74,7 +74,8 @@ type Runner struct {
 	rows     *stored.Table
 	barrier  *durable.Barrier
 
-	limits dedup.Limits
+	limits     dedup.Limits
+	lineClaims lineClaims
 
 	// batchLockTimeout is in milliseconds. See [Runner.SetBatchLockTimeout].
 	batchLockTimeout atomic.Int64
@@ -100,12 +101,14 @@ type Runner struct {
 func New(cfg Config, rows *stored.Table) *Runner {
 	idle := cfg.HandlerTimeout + cfg.WatchdogGrace
 	cfg.Handler = sealing(allowingSteps(cfg.Handler, cfg.Shadow))
+	claims := dedup.NewStore(cfg.Schema)
 	return &Runner{
 		BatchTime:   maxBatchTime,
 		cfg:         cfg,
 		consumer:    dedup.ConsumerID(cfg.Consumer),
 		sql:         sqlfiles.Load(queries, cfg.Schema),
-		claims:      dedup.NewStore(cfg.Schema),
+		claims:      claims,
+		lineClaims:  newLineClaims(claims, rows),
 		letters:     dlq.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		rows:        rows,
 		barrier:     durable.NewBarrier(cfg.Pool.Pool, cfg.StatementTimeout),

@@ -33,6 +33,9 @@ type receiptReader struct {
 	pgx.BatchResults
 	parts []part // parts are those whose claims are not read yet.
 	begun bool   // begun reports that the result of BEGIN is read.
+
+	// targets has room for the columns of a claim, which saves two allocations.
+	targets [7]any
 }
 
 // Exec implements [pgx.BatchResults].
@@ -51,7 +54,11 @@ func (r *receiptReader) Exec() (pgconn.CommandTag, error) {
 		return pgconn.CommandTag{}, err
 	}
 	if rows.Next() {
-		_ = rows.Scan(p.server.Targets(nil, nil, &p.xid, &p.stamp)...) // rows.Err returns its error
+		targets := p.server.Targets(append(r.targets[:0], nil, nil, &p.xid, &p.stamp)...)
+		if len(rows.RawValues()) > len(targets) { // see line.go
+			targets = append(targets, &p.checks.line)
+		}
+		_ = rows.Scan(targets...) // rows.Err returns its error
 	}
 	rows.Close()
 	return rows.CommandTag(), rows.Err()

@@ -2,6 +2,7 @@ package stored
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -50,6 +51,12 @@ func (t *Table) QueueBehindLine(b *pgx.Batch, key pgtype.Int8, seq int64, line *
 		}
 		return rows.Err()
 	})
+}
+
+// BehindLineColumn returns that search as a column for a statement whose $1 is the consumer.
+// Key and seq are the names of their parameters.
+func (t *Table) BehindLineColumn(key, seq string) string {
+	return "(\n" + strings.NewReplacer("$2", key, "$3", seq).Replace(t.sql("line_behind")) + ")"
 }
 
 // QueueAnyInLine queues the check whether one of the keys has a row in a line.

@@ -79,7 +79,7 @@ func NewStore(schemaName string) Store {
 
 // List returns the state of every registered consumer, paused or not, by name.
 func (s Store) List(ctx context.Context, q pgscan.Querier) ([]State, error) {
-	states, err := pgscan.All(ctx, q, decodeState, s.sql("list"), nil)
+	states, err := pgscan.All(ctx, q, decodeState, s.sql("list"))
 	if err != nil {
 		return nil, fmt.Errorf("list the pauses of consumers: %w", err)
 	}
@@ -88,7 +88,7 @@ func (s Store) List(ctx context.Context, q pgscan.Querier) ([]State, error) {
 
 // Load returns the state of one consumer, or [ErrNoConsumer].
 func (s Store) Load(ctx context.Context, db dedup.DB, consumer string) (State, error) {
-	state, err := scanState(db.QueryRow(ctx, s.sql("list"), consumer))
+	state, err := scanState(db.QueryRow(ctx, s.sql("load"), consumer))
 	if errors.Is(err, pgx.ErrNoRows) {
 		return State{}, ErrNoConsumer
 	}
