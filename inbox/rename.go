@@ -37,7 +37,7 @@ func (in *Inbox) warnOfLeftTimers(ctx context.Context) {
 		return
 	}
 	for n := 0; n < looks && pace.Sleep(every, ctx.Done()); n++ {
-		if others := in.otherConsumers(ctx, "stopped_with_timers"); len(others) > 0 {
+		if others := in.otherConsumers(ctx, in.store.t.sql("stopped_with_timers")); len(others) > 0 {
 			in.log().WarnContext(ctx, "new consumer starts beside the timers of a stopped one: after a rename, they never run",
 				slog.String("other", display.Names(others)))
 			return
@@ -49,7 +49,7 @@ func (in *Inbox) warnOfUsedGroup(ctx context.Context, group string) {
 	if !in.rename.group.Swap(false) {
 		return
 	}
-	if others := in.otherConsumers(ctx, "readers_of_group", group); len(others) > 0 {
+	if others := in.otherConsumers(ctx, in.store.t.sql("readers_of_group"), group); len(others) > 0 {
 		in.log().WarnContext(ctx, "new consumer has the Kafka group of another: after a rename, copies take effect again",
 			slog.String("group", group), slog.String("other", display.Names(others)))
 	}
@@ -59,6 +59,6 @@ func (in *Inbox) warnOfUsedGroup(ctx context.Context, group string) {
 func (in *Inbox) otherConsumers(ctx context.Context, query string, args ...any) []string {
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.LockTimeout)
 	defer cancel()
-	names, _ := pgscan.All(ctx, in.watched, pgx.RowTo[string], in.store.t.sql(query), append([]any{dedup.ConsumerID(in.consumer)}, args...)...)
+	names, _ := pgscan.All(ctx, in.watched, pgx.RowTo[string], query, append([]any{dedup.ConsumerID(in.consumer)}, args...)...)
 	return names
 }

@@ -167,9 +167,7 @@ func TestRead_BesideTimers(t *testing.T) {
 	require.Equal(t, []health.Kind{health.NoWorker}, needed(read()), "no worker takes a due timer")
 
 	b.Exec(t, `UPDATE consumers SET retired_at = now() - interval '2 hours'`)
-	require.Empty(t, needed(read()), "it was set before its consumer was retired")
-	b.Exec(t, `UPDATE consumers SET retired_at = now() - interval '2 days'`)
-	require.Equal(t, []health.Kind{health.NoWorker}, needed(read()), "it was set afterwards")
+	require.Equal(t, []health.Kind{health.NoWorker}, needed(read()), "a renamed consumer leaves such timers")
 }
 
 // Handlers that time out keep all workers in quick attempts, so no message is stored.

@@ -57,7 +57,7 @@ func runScheduled(ctx context.Context, settings string) error {
 	return service.Run(ctx)
 }
 
-// The table traps names the points at which a transaction waits for its kill: a tick after it has
+// The table traps names the points at which a transaction waits for its kill. They are a tick after it has
 // set the run, a run after its write, and each of them within its COMMIT.
 const traps = `
 	CREATE TABLE runs (first timestamptz, last timestamptz);
