@@ -31,8 +31,9 @@
 // A cancelled timer leaves no trace, and the record of a handled one does not name its cause.
 //
 // A named timer that renews itself stays in the story of its first message and of each renewal.
-// Any other chain is interrupted by a handled timer. A later timer's name, key or
-// correlation id finds it. If the first message had no correlation id, its own
+// Any other chain is interrupted by a handled timer. The story still has its dead timers, if one of
+// its messages, timers or events has kept the correlation id. A later timer's name, key or
+// correlation id always finds it. If the first message had no correlation id, its own
 // id serves as one. With inbox.ActivityAll, key and correlation id also find the handled timers.
 //
 // Timers and events name their cause by the producer's id. If the inbox's Config.ID gives a

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/tables/keyhash"
 )
@@ -26,7 +27,8 @@ var ErrBadQuery = errors.New("invalid search")
 
 // Find returns the story of id: a message id, an event id, a key, an aggregate id or a
 // correlation id. It may also be the Idempotency-Key of a request, or a timer's name, which
-// finds the latest timer of that name. Find compares exactly. If nothing matches, the story is empty.
+// finds the latest timer of that name. Find compares exactly. If no message matches, it tries id as that of
+// a webhook, behind the default endpoint of each preset. If nothing matches, the story is empty.
 //
 // The story follows each match one step further. It has the same message at other
 // consumers, the events that a message wrote, and the writer and receivers of an event.
@@ -44,7 +46,8 @@ func (s Store) Find(ctx context.Context, q Querier, id string) (*Story, error) {
 	}
 	for _, stage := range []func(context.Context) error{
 		f.readCatalog, f.matchTimerName, f.matchMessages, f.matchEvents,
-		f.readCandidates, f.followNames, f.followTimers, f.readWrittenEvents, f.readDecisions, f.readRequests,
+		f.readCandidates, f.matchWebhooks, f.followNames, f.followTimers, f.readWrittenEvents,
+		f.followCorrelations, f.readDecisions, f.readRequests,
 	} {
 		if err := stage(ctx); err != nil {
 			return nil, fmt.Errorf("find %.64q: %w", id, err)
@@ -66,8 +69,12 @@ type finder struct {
 
 	// candidates are the ids under which a message may be claimed, the best first.
 	candidates []string
-	found      []*trail
-	story      Story
+
+	// byKey reports that a message has matched by its key or correlation id.
+	byKey bool
+
+	found []*trail
+	story Story
 }
 
 func (f *finder) readCatalog(ctx context.Context) error {
@@ -84,11 +91,23 @@ func (f *finder) matchMessages(ctx context.Context) error {
 	var cut bool
 	args := []any{f.key, optional(f.text), keyhash.Of(f.key), f.consumers, maxMessages + 1}
 	return f.each(ctx, f.sql("match_messages"), args, []any{&id, &cut}, func() {
-		f.candidates = append(f.candidates, id)
+		f.candidates, f.byKey = append(f.candidates, id), true
 		if cut {
 			f.limit("More messages match: the story has at most %d.", maxMessages)
 		}
 	})
+}
+
+// matchWebhooks takes the search text for an id from a provider's dashboard.
+func (f *finder) matchWebhooks(ctx context.Context) error {
+	if f.text == "" || len(f.found) > 0 {
+		return nil
+	}
+	f.candidates = nil
+	for _, endpoint := range producers.WebhookPresets() {
+		f.consider(endpoint + ":" + f.text)
+	}
+	return f.readCandidates(ctx)
 }
 
 // consider adds the id of a message to the candidates.
@@ -131,7 +150,18 @@ func (f *finder) limit(format string, args ...any) {
 	}
 }
 
+// noteSearchByKey keeps a few matches from looking like all messages of a customer.
+func (f *finder) noteSearchByKey() {
+	byEvent := slices.ContainsFunc(f.story.Events, func(e Event) bool { return e.AggregateID == f.text || e.CorrelationID == f.text })
+	isID := slices.ContainsFunc(f.found, func(t *trail) bool { return t.hasID(f.text) })
+	if (f.byKey || byEvent) && !isID {
+		f.limit("There may be more: a key or a correlation id misses messages that succeeded at once, unless their consumer has ActivityAll. " +
+			"A key does find those with a call, until that is purged.")
+	}
+}
+
 func (f *finder) finish() *Story {
+	f.noteSearchByKey()
 	s := &f.story
 	for _, t := range f.found {
 		t.finish()

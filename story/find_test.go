@@ -86,12 +86,14 @@ func TestFind_Order(t *testing.T) {
 	dead := s.Messages[2]
 	require.Equal(t, []string{"order.paid", "order-4711", "req-8f2c"}, []string{dead.Type, dead.Key, dead.CorrelationID})
 	require.Equal(t, "published", s.Events[0].State)
-	require.Empty(t, s.Limits)
+	require.Empty(t, cuts(s))
 	require.NotContains(t, fmt.Sprint(s), "secret")
 
 	require.Equal(t, s, b.find(t, "req-8f2c"))
 	for _, id := range []string{"evt_1", dedup.MessageID("evt_1").String(), bookedID, strings.ToUpper(bookedID), "account-9"} {
-		require.Equal(t, &story.Story{Messages: s.Messages[:3], Events: s.Events}, b.find(t, id), id)
+		same := b.find(t, id)
+		same.Limits = nil // a search by key says what it misses
+		require.Equal(t, &story.Story{Messages: s.Messages[:3], Events: s.Events}, same, id)
 	}
 	require.Equal(t, &story.Story{}, b.find(t, "order-47"))
 }
@@ -221,19 +223,19 @@ func TestFind_SaysWhenItCuts(t *testing.T) {
 	hot := b.find(t, "hot")
 	require.Len(t, hot.Messages, 100)
 	require.Equal(t, "evt_150", hot.Messages[99].ID)
-	require.Equal(t, []string{"More messages match: the story has at most 100."}, hot.Limits)
-	require.Empty(t, b.find(t, "hundred").Limits)
+	require.Equal(t, []string{"More messages match: the story has at most 100."}, cuts(hot))
+	require.Empty(t, cuts(b.find(t, "hundred")))
 
 	retried := b.find(t, "evt_retried")
 	require.Equal(t, "failing", retried.Messages[0].State)
 	require.Len(t, retried.Messages[0].Steps, 200)
 	require.Equal(t, 250, retried.Messages[0].Steps[199].Attempt)
-	require.Equal(t, []string{"A message has more than 200 attempts and copies: the rest is left out."}, retried.Limits)
+	require.Equal(t, []string{"A message has more than 200 attempts and copies: the rest is left out."}, cuts(retried))
 
 	for _, id := range []string{"busy", "evt_cause"} {
 		s := b.find(t, id)
 		require.Len(t, s.Events, 100)
-		require.Equal(t, []string{"More events match: the story has at most 100."}, s.Limits)
+		require.Equal(t, []string{"More events match: the story has at most 100."}, cuts(s))
 	}
 }
 
@@ -256,7 +258,7 @@ func TestFind_WithoutAccessToTheOutbox(t *testing.T) {
 
 	require.NoError(t, err)
 	require.Equal(t, []string{"ledger evt_1 processed"}, states(s))
-	require.Equal(t, []string{"Events are missing: the database role may not read the outbox."}, s.Limits)
+	require.Equal(t, []string{"Events are missing: the database role may not read the outbox."}, cuts(s))
 }
 
 func TestFind_BadQuery(t *testing.T) {

@@ -90,8 +90,8 @@ func TestFind_UsesIndexes(t *testing.T) {
 	require.Len(t, b.find(t, "order-59999").Events, 1)
 	old := b.find(t, "req-9001")
 	require.Empty(t, old.Events)
-	require.Len(t, old.Limits, 1)
-	require.Contains(t, old.Limits[0], "Only recent and waiting events")
+	require.Len(t, cuts(old), 1)
+	require.Contains(t, cuts(old)[0], "Only recent and waiting events")
 	require.Len(t, b.find(t, "evt_9001").Events, 1)
 
 	doc, err := os.ReadFile("doc.go")
@@ -106,6 +106,6 @@ func TestFind_UsesIndexes(t *testing.T) {
 	for _, id := range []string{"req-9001", "order-9001"} {
 		old = b.find(t, id)
 		require.Len(t, old.Events, 1)
-		require.Empty(t, old.Limits)
+		require.Empty(t, cuts(old))
 	}
 }

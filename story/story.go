@@ -8,7 +8,7 @@ import (
 // Story is the result of [Store.Find]. Its strings are the application's text: escape
 // them for a page or a terminal.
 type Story struct {
-	Messages []Message // oldest first, at most 100, and 200 timers that follow from them
+	Messages []Message // oldest first, at most 100, and 300 timers that follow from them
 	Events   []Event   // oldest first, at most 100
 	Requests []Request // oldest first, at most 100
 

@@ -12,6 +12,8 @@ import (
 // or a busy key would leave no room for a dead timer.
 const maxTimers = 100
 
+const tooManyTimers = "The messages have set more timers: the story follows at most %d, dead ones first."
+
 // matchTimerName takes the search text for the name of a timer.
 func (f *finder) matchTimerName(ctx context.Context) error {
 	ids, err := f.latestTimers(ctx, []string{f.text})
@@ -55,7 +57,6 @@ func (f *finder) followNames(ctx context.Context) error {
 // followTimers adds the timers that the messages have set, and those that these timers have set.
 // Each round must find a further timer, so maxTimers also bounds the rounds.
 func (f *finder) followTimers(ctx context.Context) error {
-	const tooMany = "The messages have set more timers: the story follows at most %d, dead ones first."
 	var timers []string
 	for causes := f.causes(); len(causes) > 0; {
 		var next []string
@@ -64,7 +65,7 @@ func (f *finder) followTimers(ctx context.Context) error {
 			switch {
 			case slices.Contains(timers, claimedAs):
 			case len(timers) == maxTimers:
-				f.limit(tooMany, maxTimers)
+				f.limit(tooManyTimers, maxTimers)
 			default:
 				timers, next = append(timers, claimedAs), append(next, id)
 			}
@@ -76,9 +77,49 @@ func (f *finder) followTimers(ctx context.Context) error {
 	}
 	cut, err := f.readTrails(ctx, timers, maxTimers)
 	if cut {
-		f.limit(tooMany, maxTimers)
+		f.limit(tooManyTimers, maxTimers)
 	}
 	return err
+}
+
+// followCorrelations adds the dead timers that share a correlation id with the story. A handled
+// timer leaves no link to its cause, but it has passed that id on.
+func (f *finder) followCorrelations(ctx context.Context) error {
+	var known []string
+	for _, t := range f.found {
+		known = append(known, t.CorrelationID)
+	}
+	for i := range f.story.Events {
+		known = append(known, f.story.Events[i].CorrelationID)
+	}
+	slices.Sort(known)
+	known = slices.DeleteFunc(slices.Compact(known), func(id string) bool { return id == "" })
+	if len(known) == 0 {
+		return f.noteUntracedTimers(ctx)
+	}
+	var ids []string
+	var id string
+	if err := f.each(ctx, f.sql("correlated_timers"), []any{known, maxTimers + 1}, []any{&id}, func() { ids = append(ids, id) }); err != nil {
+		return err
+	}
+	cut, err := f.readTrails(ctx, ids, maxTimers)
+	if cut {
+		f.limit(tooManyTimers, maxTimers)
+	}
+	return err
+}
+
+// noteUntracedTimers is for a handled message of which no row has kept the correlation id.
+func (f *finder) noteUntracedTimers(ctx context.Context) error {
+	i := slices.IndexFunc(f.found, func(t *trail) bool { return t.outcome == "processed" })
+	if i < 0 {
+		return nil
+	}
+	var id, correlation string
+	return f.each(ctx, f.sql("untraced_timer"), []any{f.found[i].processedAt}, []any{&id, &correlation}, func() {
+		f.limit("A handled timer hides the timers that it has set, and some timers have died since, such as %q with the correlation id %q. "+
+			"To rule those out, search for this message's correlation id.", id, correlation)
+	})
 }
 
 // noteDeadTimers names each dead timer at the messages that have led to it.

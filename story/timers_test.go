@@ -175,7 +175,7 @@ func TestFind_ManyTimersHideNoDeadOne(t *testing.T) {
 	s := b.find(t, "hot")
 
 	require.Len(t, s.Messages, 200)
-	require.Equal(t, []string{tooManyTimers}, s.Limits)
+	require.Equal(t, []string{tooManyTimers}, cuts(s))
 	for _, m := range s.Messages {
 		if m.SetBy == "" {
 			require.Len(t, m.DeadTimers, 1, m.ID)
@@ -198,7 +198,7 @@ func TestFind_ChainOfTimersEnds(t *testing.T) {
 	short, long := b.find(t, "short-0"), b.find(t, "long-0")
 
 	require.Len(t, short.Messages, 3)
-	require.Empty(t, short.Limits)
+	require.Empty(t, cuts(short))
 	require.Len(t, long.Messages, 101)
-	require.Equal(t, []string{tooManyTimers}, long.Limits)
+	require.Equal(t, []string{tooManyTimers}, cuts(long))
 }

@@ -4,7 +4,7 @@ import "strings"
 
 // WhyNotFound explains a search for an id or a key that found nothing. The console and the command share it.
 const WhyNotFound = "it is unknown or purged, still waits in the broker, or is among lost commits; " +
-	"or it is the key or correlation id of handled messages, which only a consumer with Config.Activity = inbox.ActivityAll records"
+	"or it is the key or correlation id of handled messages without calls, which only a consumer with Config.Activity = inbox.ActivityAll records"
 
 // PrefixHint returns a clause to append when an id was not found, or "" if the id has a prefix.
 // An operator often has only the id that a provider shows.
