@@ -87,6 +87,7 @@ func benchmarks() []benchmark {
 		{"inbox.due_p99_ms", atMost(50), (*bench).dueLatency},
 		{"timers.due_p99_ms", atMost(100), (*bench).timerLatency},
 		{"timers.overview_ms", atMost(300), (*bench).timerOverview},
+		{"accounts.page_ms", atMost(300), (*bench).accountPages},
 		{"batch.vs_inline", atLeast(2.5), (*bench).batchAgainstInline},
 		{"batch.beside_busy_loops", atLeast(2.5), (*bench).batchBesideBusyLoops},
 		{"batch.stored_conflicts", atLeast(2), (*bench).storedConflicts},

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -92,4 +93,49 @@ func (db *database) firstOverview(ctx context.Context) error {
 			return fmt.Errorf("the overview has status %d, and shows no timers", w.Code)
 		}
 	}
+}
+
+// waitingAccounts is the number of lines in accounts.page_ms.
+const waitingAccounts = 10_000
+
+// accountPages measures whole pages beside many timers and lines. Before each page the shared
+// figures have expired, as for a single operator.
+func (b *bench) accountPages(ctx context.Context) (result, error) {
+	db, err := b.scheduled(ctx)
+	if err != nil {
+		return result{}, err
+	}
+	defer db.drop()
+	err = db.exec(ctx, fmt.Sprintf(`
+		INSERT INTO inbox_messages (consumer_id, message_id, ready_at, waits_for, waits_since)
+		SELECT consumer_id('bench'), gen_random_uuid(), now() + interval '1 h', 'acct_' || n %% %[1]d, now() FROM generate_series(1, 3 * %[1]d) AS n`, waitingAccounts),
+		`VACUUM ANALYZE inbox_messages`)
+	var timer string
+	if err := errors.Join(err, db.pool.QueryRow(ctx, `SELECT message_text FROM timers LIMIT 1`).Scan(&timer)); err != nil {
+		return result{}, err
+	}
+	paths := []string{
+		"/", "/waiting", "/consumer?name=bench", "/accounts", "/accounts?find=_77", "/account?consumer=bench&name=acct_7",
+		"/timers", "/timers?skip=10000", "/timers?find=" + timer, "/timer?consumer=bench&id=" + timer, "/message?q=" + timer,
+	}
+	h := console.New(db.pool, console.Config{Schema: db.schema, Authorize: func(*http.Request) console.Access { return console.Access{View: true} }})
+	defer h.Close()
+	var r result
+	for _, path := range paths {
+		var ms []float64
+		for range b.rounds {
+			time.Sleep(min(b.round, 2*time.Second))
+			w, began := httptest.NewRecorder(), time.Now()
+			h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil))
+			if w.Code != http.StatusOK {
+				return result{}, fmt.Errorf("%s has status %d", path, w.Code)
+			}
+			ms = append(ms, time.Since(began).Seconds()*1000)
+		}
+		if median(ms) > r.value {
+			r = result{value: median(ms), details: []string{fmt.Sprintf("slowest of %d pages is %q, at most %.0f ms", len(paths), path, slices.Max(ms))}}
+		}
+	}
+	r.details = append(r.details, fmt.Sprintf("%d timers, %d waiting accounts", b.waiting, waitingAccounts))
+	return r, nil
 }

@@ -11,3 +11,4 @@ import (
 
 func (*bench) timerLatency(context.Context) (result, error)  { return result{}, errors.ErrUnsupported }
 func (*bench) timerOverview(context.Context) (result, error) { return result{}, errors.ErrUnsupported }
+func (*bench) accountPages(context.Context) (result, error)  { return result{}, errors.ErrUnsupported }

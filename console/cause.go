@@ -131,7 +131,7 @@ func (h *Handler) readCauses(ctx context.Context, s *snapshot, groups []dlq.Grou
 		g.Consumer = health.NameOf(g.Consumer, g.ConsumerID)
 		c := &cause{Group: g, clock: s.clock, Began: g.First, State: s.Consumer(g.Consumer)}
 		for _, minute := range deaths[g.ID] {
-			c.Chart.add(s.Axis, minute.At, minute.Count)
+			c.Chart.add(s.Axis, minute.At, minute.Count, "in "+span(s.Axis.Step))
 		}
 		c.Restart = s.restartBefore(c.Consumer, c.Began)
 		c.Tried = c.successfulTry(jobs)
@@ -175,7 +175,7 @@ func (s *snapshot) restartBefore(consumer string, t time.Time) *restart {
 				return nil
 			}
 			i, onAxis := s.Axis.index(p.StartedAt)
-			found = &restart{mark: mark{X: i * stepWidth}, OnAxis: onAxis, At: p.StartedAt, Before: t.Sub(p.StartedAt), Version: p.Version}
+			found = &restart{mark: mark{X: i * chartWidth / s.Axis.steps}, OnAxis: onAxis, At: p.StartedAt, Before: t.Sub(p.StartedAt), Version: p.Version}
 		} else if p.StoppedAt.After(p.StartedAt) || found.At.Sub(p.StartedAt) > time.Minute { // not a replica of the same start
 			if p.Version == found.Version {
 				found.Version = ""

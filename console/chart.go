@@ -7,14 +7,16 @@ import (
 	"time"
 )
 
-// All charts share one time axis: 72 steps, 4 units wide each. A [timeRange] gives their time.
+// All charts share one time axis. A [timeRange] divides it into steps.
 const (
-	steps      = 72
-	stepWidth  = 4
-	chartWidth = steps * stepWidth
+	maxSteps   = 72
+	chartWidth = 288
 
 	// gridSteps is the distance of the lines in style.css.
 	gridSteps = 12
+
+	// labelMargin is the room that the first label needs.
+	labelMargin = 8
 
 	// chartFloor is the y coordinate of zero.
 	chartFloor = 36
@@ -32,13 +34,13 @@ type axis struct {
 // axisAt counts the steps from 1970, as the database does.
 func axisAt(now time.Time, r timeRange) axis {
 	current := now.UTC().Add(-(time.Duration(now.UnixNano()) % r.Step))
-	return axis{r, current.Add(r.Step - steps*r.Step)}
+	return axis{r, current.Add(r.Step - r.length())}
 }
 
 // index returns the step that contains t.
 func (a axis) index(t time.Time) (i int, ok bool) {
 	since := t.Sub(a.start)
-	return int(since / a.Step), since >= 0 && since < steps*a.Step
+	return int(since / a.Step), since >= 0 && since < a.length()
 }
 
 // mark is a labelled position on the axis.
@@ -60,8 +62,8 @@ func (a axis) Labels() []mark {
 		layout = "Mon"
 	}
 	var marks []mark
-	for t := a.start.Truncate(a.labelEvery); t.Before(a.start.Add(steps * a.Step)); t = t.Add(a.labelEvery) {
-		if x := int(stepWidth * t.Sub(a.start) / a.Step); x >= 2*stepWidth {
+	for t := a.start.Truncate(a.labelEvery); t.Before(a.start.Add(a.length())); t = t.Add(a.labelEvery) {
+		if x := int(chartWidth * t.Sub(a.start) / a.length()); x >= labelMargin {
 			marks = append(marks, mark{x, t.Format(layout)})
 		}
 	}
@@ -77,41 +79,66 @@ func (a axis) Grid() string {
 	return fmt.Sprint("phase", (gridSteps-past)%gridSteps)
 }
 
-// series holds one value for each step of the axis.
-type series [steps]int64
+// series holds one value for each step of the axis. The last step is not finished.
+type series struct {
+	values []int64
 
-func (s *series) add(a axis, t time.Time, n int64) {
-	if i, ok := a.index(t); ok {
-		s[i] += n
+	// Unit follows the largest value on the chart's scale.
+	Unit string
+}
+
+// at returns the value of the step that contains t. Outside the axis, that value is not kept.
+func (s *series) at(a axis, t time.Time, unit string) *int64 {
+	if s.values == nil {
+		s.values, s.Unit = make([]int64, a.steps), unit
 	}
+	if i, ok := a.index(t); ok {
+		return &s.values[i]
+	}
+	return new(int64)
+}
+
+func (s *series) add(a axis, t time.Time, n int64, unit string) { *s.at(a, t, unit) += n }
+
+// raise gives a step the value of its busiest minute, which keeps an unfinished step level with the others.
+func (s *series) raise(a axis, t time.Time, n int64, unit string) {
+	value := s.at(a, t, unit)
+	*value = max(*value, n)
 }
 
 // Peak returns the largest value.
-func (s *series) Peak() int64 { return slices.Max(s[:]) }
+func (s *series) Peak() (peak int64) {
+	for _, n := range s.values {
+		peak = max(peak, n)
+	}
+	return peak
+}
 
-// Bars returns an SVG path with one stroke for each step. The smallest positive
-// value stays visible.
+// Bars returns an SVG path with one rectangle for each step. The smallest positive value stays visible.
 func (s *series) Bars() string {
 	var b strings.Builder
 	peak := s.Peak()
-	for i, n := range s {
+	for i, n := range s.values {
 		if n > 0 {
-			fmt.Fprintf(&b, "M%d %dv-%d", i*stepWidth+stepWidth/2, chartFloor, height(n, peak))
+			b.WriteString(s.bar(i, height(n, peak)))
 		}
 	}
 	return b.String()
 }
 
-// Area returns an SVG path that encloses the values.
-func (s *series) Area() string {
-	var b strings.Builder
-	peak := s.Peak()
-	fmt.Fprintf(&b, "M0 %d", chartFloor)
-	for _, n := range s {
-		fmt.Fprintf(&b, "V%dh%d", chartFloor-height(n, peak), stepWidth)
+// Unfinished returns the shade of the last step. It is as high as the step before, so that a bar
+// which is still filling does not look like a recovery.
+func (s *series) Unfinished() string {
+	last := len(s.values) - 1
+	if last < 0 {
+		return ""
 	}
-	fmt.Fprintf(&b, "V%dZ", chartFloor)
-	return b.String()
+	return s.bar(last, height(slices.Max(s.values[last-1:]), s.Peak()))
+}
+
+func (s *series) bar(i, height int) string {
+	width := chartWidth / len(s.values)
+	return fmt.Sprintf("M%d %dv-%dh%dv%[3]dz", i*width+1, chartFloor, height, width-1)
 }
 
 func height(n, peak int64) int {

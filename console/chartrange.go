@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/operator/web"
 )
 
@@ -22,31 +23,52 @@ type timeRange struct {
 
 	// Step is the time of one bar. The labels of the axis are labelEvery apart.
 	Step, labelEvery time.Duration
+	steps            int
 }
 
-// usualRange is the range of an operator who has not chosen one.
+func (r timeRange) length() time.Duration { return time.Duration(r.steps) * r.Step }
+
+// usualRange is the range of an operator who has not chosen one, unless an incident is fresh.
 const usualRange = "6h"
 
 // timeRanges returns the choices. The longest is the default retention of the activity.
 func timeRanges() []timeRange {
 	return []timeRange{
-		{ID: "72m", Name: "72 minutes", Step: time.Minute, labelEvery: 15 * time.Minute},
-		{ID: usualRange, Name: "6 hours", Step: 5 * time.Minute, labelEvery: time.Hour},
-		{ID: "24h", Name: "24 hours", Step: 20 * time.Minute, labelEvery: 4 * time.Hour},
-		{ID: "7d", Name: "7 days", Step: 140 * time.Minute, labelEvery: 24 * time.Hour},
+		{ID: "18m", Name: "18 minutes", Step: time.Minute, labelEvery: 5 * time.Minute, steps: 18},
+		{ID: "72m", Name: "72 minutes", Step: time.Minute, labelEvery: 15 * time.Minute, steps: maxSteps},
+		{ID: usualRange, Name: "6 hours", Step: 5 * time.Minute, labelEvery: time.Hour, steps: maxSteps},
+		{ID: "24h", Name: "24 hours", Step: 20 * time.Minute, labelEvery: 4 * time.Hour, steps: maxSteps},
+		{ID: "7d", Name: "7 days", Step: 140 * time.Minute, labelEvery: 24 * time.Hour, steps: maxSteps},
 	}
+}
+
+// fitted returns r, if an operator has chosen it. For the zero value, it returns the shortest
+// range that shows the start of the most urgent concern, and some time before that.
+func (r timeRange) fitted(o *health.Overview) timeRange {
+	if r.ID != "" {
+		return r
+	}
+	var began time.Time
+	for _, c := range o.Concerns {
+		if c.Kind != health.Held { // the start of the longest wait moves
+			began = c.Since
+			break
+		}
+	}
+	ranges := timeRanges()
+	return ranges[slices.IndexFunc(ranges, func(r timeRange) bool { return r.ID == usualRange || o.At.Sub(began) < r.length()*5/6 })]
 }
 
 func isRange(id string) bool {
 	return slices.ContainsFunc(timeRanges(), func(r timeRange) bool { return r.ID == id })
 }
 
-// snapshotCaches holds the shared snapshot for each range. Only their charts differ.
+// snapshotCaches holds the shared snapshot for each range, and under "" for no choice. Only their charts differ.
 type snapshotCaches map[string]*cache[snapshot]
 
 func (h *Handler) newSnapshotCaches() snapshotCaches {
 	caches := snapshotCaches{}
-	for _, r := range timeRanges() {
+	for _, r := range append(timeRanges(), timeRange{}) {
 		read := func(ctx context.Context) (*snapshot, error) { return h.readSnapshot(ctx, r) }
 		caches[r.ID] = &cache[snapshot]{read: read, start: h.background.start, maxAge: time.Second}
 	}
@@ -58,7 +80,7 @@ func (c snapshotCaches) of(r *http.Request) *cache[snapshot] {
 	if cookie, err := r.Cookie(rangeCookie); err == nil && isRange(cookie.Value) {
 		return c[cookie.Value]
 	}
-	return c[usualRange]
+	return c[""]
 }
 
 func (c snapshotCaches) expire() {

@@ -36,3 +36,18 @@ func TestCharts_Range(t *testing.T) {
 	ann.get("outbox?range=7d").says(http.StatusOK)
 	ann.get("?range=1y").says(http.StatusBadRequest, "no such range")
 }
+
+// An incident of ten minutes had three thin bars without a scale, and the unfinished one looked like its end.
+func TestCharts_FreshIncident(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.KillOrders(t, 1, 14)
+	b.Exec(t, `UPDATE dead_letters SET last_failed_at = now() - (id - 1) / 2 * interval '1 min'`)
+
+	p := b.visit(t, "ann").cause().says(http.StatusOK, "peak: 2 in 1 minute")
+
+	require.Equal(t, 7, strings.Count(bigChart.FindStringSubmatch(p.html)[1], "v-34h15"))
+	b.Exec(t, `DELETE FROM dead_letters WHERE id = 1`)
+	require.Regexp(t, `class="unfinished" d="M273 36v-(34|17)h`, p.follow("Reload").html, "as high as the minute before")
+}

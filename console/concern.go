@@ -56,6 +56,8 @@ func (s *snapshot) addRows(concerns []health.Concern) {
 			s.Unknown = append(s.Unknown, r)
 		case r.Kind == health.Paused, r.Kind == health.GoingBack && r.State.Operator.Paused():
 			s.Paused = append(s.Paused, r)
+		case len(r.Lines.List) > 0:
+			s.Held = append(s.Held, r)
 		default:
 			s.Recovering = append(s.Recovering, r)
 		}
@@ -91,7 +93,7 @@ func (s *snapshot) rowsOf(c health.Concern) []*row {
 			r.Chart = ofCalls[0].Chart
 		}
 	case health.Rejected:
-		if slices.ContainsFunc(others, func(o *row) bool { return o.Cause.Rejected() }) {
+		if slices.ContainsFunc(others, func(o *row) bool { return o.Cause.Rejected() }) && len(c.Lines.List) <= 1 {
 			return nil // that row tells of the pause too
 		}
 		r.Chart = &r.State.BacklogChart

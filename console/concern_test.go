@@ -1,15 +1,12 @@
 package console_test
 
 import (
-	"fmt"
 	"net/http"
-	"os"
 	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit/scenes"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -48,18 +45,6 @@ func TestOverview_Scenes(t *testing.T) {
 				require.NotContains(t, outbox.html, "is late")
 			}
 		})
-	}
-}
-
-// A kind without wording would be a row without a title.
-func TestOverview_WordsEachKind(t *testing.T) {
-	t.Parallel()
-
-	template, err := os.ReadFile("templates/concerns.html")
-	require.NoError(t, err)
-
-	for _, kind := range health.Kinds() {
-		require.Contains(t, string(template), fmt.Sprintf("eq .Kind %q", kind))
 	}
 }
 

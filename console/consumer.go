@@ -8,9 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/story"
 )
 
 // consumer is the summary of one consumer, with its charts.
@@ -21,7 +24,10 @@ type consumer struct {
 	// StormMinute is the start of the recent minute with the most duplicates.
 	StormMinute time.Time
 
-	HandledChart, DuplicatesChart, BacklogChart series
+	// LastMinute has the counts of the last whole minute. Its time is zero without a report.
+	LastMinute story.Figure
+
+	HandledChart, FailedChart, DuplicatesChart, BacklogChart series
 }
 
 // readConsumers returns all consumers, those with the most dead letters first.
@@ -38,17 +44,66 @@ func (h *Handler) readConsumers(ctx context.Context, s *snapshot, o *health.Over
 	}
 	for _, m := range minutes {
 		c := byName[m.Consumer]
-		i, ok := s.Axis.index(m.At)
-		if c == nil || !ok {
+		if c == nil {
 			continue
 		}
-		// The current step is incomplete. Its busiest minute keeps a chart level.
-		c.HandledChart[i] = max(c.HandledChart[i], m.Handled)
-		c.DuplicatesChart[i] = max(c.DuplicatesChart[i], m.Duplicates)
-		c.BacklogChart[i] = max(c.BacklogChart[i], max(m.Waiting, 0)+max(m.InBroker, 0))
+		c.HandledChart.raise(s.Axis, m.At, m.Handled, "a minute")
+		c.FailedChart.raise(s.Axis, m.At, m.FailedAttempts, "a minute")
+		c.DuplicatesChart.raise(s.Axis, m.At, m.Duplicates, "a minute")
+		c.BacklogChart.raise(s.Axis, m.At, max(m.Waiting, 0)+max(m.InBroker, 0), "waiting in all")
+		if m.At.Equal(s.Now.Truncate(time.Minute).Add(-time.Minute)) {
+			c.LastMinute = m
+		}
 	}
 	slices.SortStableFunc(all, func(a, b *consumer) int { return cmp.Compare(b.Dead, a.Dead) })
 	return all, nil
+}
+
+// rowsPerList is the length of the lists on a consumer's page.
+const rowsPerList = 10
+
+// consumerView is the page of one consumer.
+type consumerView struct {
+	*frame
+	Consumer *consumer
+	Concerns []*row
+	Accounts *accountList
+	Timers   *timerList
+
+	// Clock is the timer of its schedule, or nil.
+	Clock *inbox.Record
+}
+
+func (h *Handler) consumerPage(ctx context.Context, r *request) error {
+	name, err := r.text("name")
+	if err != nil {
+		return err
+	}
+	r.Section, r.Title = "overview", clip(maxName, name)
+	s := r.Snapshot
+	if s == nil {
+		return r.show("overview", overview{frame: r.frame})
+	}
+	v := consumerView{frame: r.frame, Consumer: s.Consumer(name), Accounts: r.accounts(listFilter{Consumer: name}, rowsPerList)}
+	if !slices.Contains(s.Consumers, v.Consumer) {
+		return noSuchConsumer()
+	}
+	v.Concerns = slices.DeleteFunc(slices.Concat(s.Mine, s.Paused, s.Held, s.Recovering), func(r *row) bool { return r.Consumer != name })
+	v.Timers, err = h.readTimers(ctx, r.frame, listFilter{Consumer: name}, rowsPerList)
+	if err != nil {
+		return err
+	}
+	switch clock, err := h.inbox.Load(ctx, h.pool, name, producers.Clock); {
+	case err == nil:
+		v.Clock = &clock.Record
+	case !errors.Is(err, inbox.ErrNotFound):
+		return err
+	}
+	return r.show("consumer", v)
+}
+
+func noSuchConsumer() *problem {
+	return &problem{Status: http.StatusNotFound, Title: "There is no such consumer", Text: "The overview lists all consumers.", Next: "./"}
 }
 
 func (h *Handler) retireConsumer(ctx context.Context, r *request) error {

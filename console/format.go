@@ -61,6 +61,14 @@ func (c clock) Minute(t time.Time) string { return c.format(t, "15:04") }
 // Second formats t to the second, with its date unless t is recent.
 func (c clock) Second(t time.Time) string { return c.format(t, "15:04:05") }
 
+// Due formats the time of a timer, with its distance from the present.
+func (c clock) Due(t time.Time) string {
+	if t.After(c.Now) {
+		return c.Second(t) + ", in " + span(t.Sub(c.Now))
+	}
+	return c.Second(t) + ", " + span(c.Now.Sub(t)) + " ago"
+}
+
 func (c clock) format(t time.Time, layout string) string {
 	t = t.UTC()
 	switch {

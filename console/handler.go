@@ -74,6 +74,7 @@ type Handler struct {
 	background background
 	snapshots  snapshotCaches
 	checkups   cache[checkup]
+	readings   readings
 
 	// countTimeout is how long a page waits for a count before it shows a
 	// placeholder.
@@ -127,12 +128,13 @@ func (h *Handler) routes(segment string, a Access) (serve route, method string, 
 	pages := map[string]route{
 		"": h.overviewPage, "dead": h.deadPage, "cause": h.causePage, "job": h.jobPage, "message": h.messagePage,
 		"outbox": h.outboxPage, "calls": h.callsPage, "decisions": h.decisionsPage, "pause": h.pausePage, "waiting": h.waitingPage,
+		"consumer": h.consumerPage, "accounts": h.accountsPage, "account": h.accountPage, "timers": h.timersPage, "timer": h.timerPage,
 	}
 	decisions := map[string]route{
 		"start-job": h.startJob, "stop-job": h.stopJob, "continue-job": h.continueJob, "run-now": h.runNow,
 		"decide-letter": h.decideLetter, "decide-event": h.decideEvent, "decide-call": h.decideCall,
-		"retire-consumer": h.retireConsumer,
-		"pause-consumer":  h.pauseConsumer, "resume-consumer": h.resumeConsumer,
+		"retire-consumer": h.retireConsumer, "decide-timer": h.decideTimer,
+		"pause-consumer": h.pauseConsumer, "resume-consumer": h.resumeConsumer,
 	}
 	switch segment {
 	case "payload":

@@ -19,6 +19,9 @@ const (
 	// maxLetterPanels is the number of dead letters whose actions one story shows.
 	maxLetterPanels = 4
 
+	// maxOpenMoments is the number of steps that fit on a screen.
+	maxOpenMoments = 12
+
 	// maxGuesses bounds the searches for a key of which only the number was typed.
 	maxGuesses = 5
 
@@ -46,6 +49,24 @@ type messageView struct {
 
 // Found reports whether anything is known about the subject.
 func (v *messageView) Found() bool { return isFound(v.Story) || len(v.Panels) > 0 }
+
+// IsLong reports whether the steps are shown only on demand. The table of messages then tells the story.
+func (v *messageView) IsLong() bool {
+	return len(v.Story.Messages) > 1 && len(v.Moments) > maxOpenMoments
+}
+
+// HasCalls reports whether a message has used the ledger.
+func (v *messageView) HasCalls() bool {
+	return slices.ContainsFunc(v.Story.Messages, func(m story.Message) bool { return len(m.Calls) > 0 })
+}
+
+// Accounts counts the waiting accounts whose name contains the search text.
+func (v *messageView) Accounts() int {
+	if v.Snapshot == nil || v.Query == "" {
+		return 0
+	}
+	return v.accounts(listFilter{Text: v.Query}, 0).Total
+}
 
 // WhyNotFound is the explanation of semel show for a search without a result.
 func (v *messageView) WhyNotFound() string {

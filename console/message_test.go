@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 )
@@ -39,4 +40,20 @@ func TestMessage_Timer(t *testing.T) {
 		INSERT INTO inbox_messages (consumer_id, message_id, message_text, key, ready_at, attempts, errors, first_failed_at, last_failed_at)
 		VALUES (consumer_id('orders'), gen_random_uuid(), 'renew:8#0123456789abcdef', 'cus_8', now() + interval '1 h', 1, '{declined}', now(), now())`)
 	ann.get("waiting").says(http.StatusOK, "cus_8 renew:8")
+}
+
+// A charge that had failed, or was never sent, was drawn as done.
+func TestMessage_StateOfACall(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.LoseAnswer(t, 1)
+	for state, want := range map[calls.State][2]string{
+		calls.Done: {"", "is done"}, calls.Failed: {"bad", "has failed"}, calls.Unknown: {"now", "has an unknown outcome"},
+		calls.Started: {"wait", "has no result yet"}, calls.Ready: {"wait", "waits to be sent"},
+	} {
+		b.Exec(t, `UPDATE calls SET state = $1`, int(state))
+
+		require.Regexp(t, `<li class="`+want[0]+`">.*the call <bdi>[^<]*</bdi> `+want[1], b.visit(t, "ann").get("message?q=order-1").html)
+	}
 }

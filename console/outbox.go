@@ -83,9 +83,9 @@ func (h *Handler) readOutbox(ctx context.Context, s *snapshot, overview *health.
 		o.Charts[k.AggregateType] = &series{}
 	}
 	for _, f := range steps {
-		o.Chart.add(s.Axis, f.At, f.Waiting)
+		o.Chart.add(s.Axis, f.At, f.Waiting, "waiting")
 		if chart := o.Charts[f.AggregateType]; chart != nil {
-			chart.add(s.Axis, f.At, f.Waiting)
+			chart.add(s.Axis, f.At, f.Waiting, "waiting")
 		}
 	}
 	o.addConcerns(overview.Concerns)

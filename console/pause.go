@@ -50,7 +50,7 @@ func (h *Handler) loadPause(ctx context.Context, r *request) (pauseView, error) 
 	}
 	state, err := h.pauses.Load(ctx, h.pool, name)
 	if errors.Is(err, consumerpause.ErrNoConsumer) {
-		err = &problem{Status: http.StatusNotFound, Title: "There is no such consumer", Text: "The overview lists all consumers.", Next: "./"}
+		err = noSuchConsumer()
 	}
 	return pauseView{frame: r.frame, State: state}, err
 }

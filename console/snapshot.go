@@ -27,6 +27,7 @@ type snapshot struct {
 	Groups       dlq.Groups
 	Causes       []*cause
 	Consumers    []*consumer
+	Accounts     []health.Account
 	Outbox       *outboxState
 	UnknownCalls int64
 
@@ -34,8 +35,9 @@ type snapshot struct {
 	Jobs []jobState
 
 	// Mine holds the concerns that need a person, and Unknown the parts that could not be read.
-	// Paused holds the recent pauses of operators with the recoveries that wait for them, and Recovering the rest.
-	Mine, Unknown, Paused, Recovering []*row
+	// Paused holds the recent pauses of operators with the recoveries that wait for them.
+	// Held holds the waits for accounts, which need not end by themselves, and Recovering the rest.
+	Mine, Unknown, Paused, Held, Recovering []*row
 
 	// HasLosses is set if Mine has a concern about lost commits.
 	HasLosses bool
@@ -53,11 +55,12 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
+	h.readings.compare(state)
 	overview, groups := health.Summarize(state), state.Causes
 	if groups.Incomplete {
 		h.catchUp()
 	}
-	s := &snapshot{clock: clock{groups.At}, Axis: axisAt(groups.At, r), read: time.Now(), Groups: groups}
+	s := &snapshot{clock: clock{groups.At}, Axis: axisAt(groups.At, r.fitted(overview)), read: time.Now(), Groups: groups, Accounts: state.Accounts()}
 	s.processes, err = h.stories.Processes(ctx, h.pool, s.Now.Add(-restartMemory))
 	if err != nil {
 		return nil, err

@@ -31,6 +31,8 @@ func (m *moment) Shape() string {
 		return "bad"
 	case story.Stored:
 		return "wait"
+	case story.Called:
+		return callShape(m.Call().State)
 	case kindNow:
 		if m.needsOperator() {
 			return "now"
@@ -38,6 +40,24 @@ func (m *moment) Shape() string {
 		return "wait"
 	}
 	return ""
+}
+
+func callShape(state string) string {
+	switch state {
+	case "done":
+		return ""
+	case "failed":
+		return "bad"
+	case "unknown":
+		return "now"
+	}
+	return "wait"
+}
+
+// Call returns the call of a row of the kind [story.Called].
+func (m *moment) Call() story.Call {
+	calls := m.Message.Calls
+	return calls[slices.IndexFunc(calls, func(c story.Call) bool { return m.Detail == c.Step+": "+c.State })]
 }
 
 // Took is the time from the first to the last failed attempt.

@@ -60,15 +60,11 @@ func (waitingCause) MaxBehind() int64 { return retrying.MaxBehind }
 // Filtered reports whether the page may omit messages.
 func (v *waitingView) Filtered() bool { return v.Filter.Consumer+v.Filter.Search+v.Group != "" }
 
-// Held returns the matching consumers whose messages wait for a breaker. Those messages have no cause or error to match.
-func (v *waitingView) Held() (held []*consumer) {
-	if v.Filter.Search != "" || v.Group != "" {
+// Held returns the accounts of the matching consumers, or nil. Their messages have no cause or error to match.
+func (v *waitingView) Held() *accountList {
+	held := v.accounts(listFilter{Consumer: v.Filter.Consumer}, rowsPerList)
+	if v.Filter.Search != "" || v.Group != "" || held.Total == 0 {
 		return nil
-	}
-	for _, c := range v.Snapshot.Consumers {
-		if len(c.Lines.List) > 0 && (v.Filter.Consumer == "" || v.Filter.Consumer == c.Name) {
-			held = append(held, c)
-		}
 	}
 	return held
 }

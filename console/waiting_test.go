@@ -216,12 +216,12 @@ func TestWaiting_Lines(t *testing.T) {
 		INSERT INTO inbox_messages (consumer_id, message_id, message_text, key_hash) VALUES (consumer_id('billing'), message_id('next'), 'next', 25)`)
 	ann := b.visit(t, "ann")
 
-	overview := ann.get("").await("Figures of").says(http.StatusOK, calm, "wait for 25 breakers, longest for “<img>25”", "26 waiting")
-	waiting := overview.follow("25 breakers").says(http.StatusOK, "Messages wait for a breaker", "“<img>25”2", "“<img>6”1", "among 25 breakers")
+	overview := ann.get("").await("Figures of").says(http.StatusOK, calm, "wait for “<img>25”, “<img>24”, “<img>23” and 22 more", "26 waiting")
+	waiting := overview.follow("Waiting").says(http.StatusOK, "Messages wait for a breaker", "“<img>25”billing unknown2", "“<img>16”", "More of the 25")
 	first := ann.get("message?q=evt_25").says(http.StatusOK, "waits for “<img>25” since")
 	next := ann.get("message?q=next").says(http.StatusOK, "Their key waits for “<img>25”")
 
-	require.NotContains(t, textOf(waiting.html), "“<img>5”")
+	require.NotContains(t, textOf(waiting.html), "“<img>15”")
 	for _, p := range []*page{overview, waiting, first, next} {
 		require.NotRegexp(t, `<img>|Run now|next attempt`, p.html)
 	}

@@ -20,6 +20,7 @@
 //   - Run one now: [Store.RunNow].
 //   - Run a group now: [github.com/semel-go/semel/internal/operator/retrying.Store.RunNow].
 //   - Remove: [inbox.Store.Remove]. The audit shows the discard of a dead letter.
+//   - Run or remove a timer as a page has shown it: [Store.RunTimer] and [Store.RemoveTimer].
 //
 // # Calls and events
 //

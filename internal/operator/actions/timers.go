@@ -1,7 +1,14 @@
 package actions
 
 import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
@@ -17,4 +24,37 @@ func DropWarning(consumer string, msg *handler.Message) string {
 		return "No later run of a schedule covers the period of a dropped run."
 	}
 	return ""
+}
+
+// RunTimer is [Store.RunNow] for a timer that a view has shown. It returns [ErrUnchanged] if the timer was set again, or has left.
+func (s Store) RunTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, by string) error {
+	return s.onTimer(ctx, db, seen, func(db inbox.DB) error {
+		_, err := s.RunNow(ctx, db, seen, by)
+		return err
+	})
+}
+
+// RemoveTimer is the same for [inbox.Store.Remove].
+func (s Store) RemoveTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, by string) error {
+	return s.onTimer(ctx, db, seen, func(db inbox.DB) error {
+		letters, err := s.inbox.Remove(ctx, db, []inbox.Record{*seen}, by)
+		if err == nil && len(letters) == 0 {
+			return ErrUnchanged
+		}
+		return err
+	})
+}
+
+// onTimer acts under the timer's lock, which is the first in the lock order.
+func (s Store) onTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, act func(inbox.DB) error) error {
+	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+		tag, err := tx.Exec(ctx, s.sql("lock_timer"), seen.ConsumerID, dedup.ID(seen.MessageID), seen.StoredAt, seen.ReadyAt)
+		switch {
+		case err != nil:
+			return fmt.Errorf("lock timer %.255q: %w", seen.Message.ID, err)
+		case tag.RowsAffected() == 0:
+			return ErrUnchanged
+		}
+		return act(nested{tx})
+	})
 }

@@ -112,6 +112,9 @@ type Concern struct {
 	// Loss is set for the kinds of lost commits and for [Deleted], if the losses could be read.
 	Loss *lostcommits.Summary
 
+	// Lines holds the lines that the concern is about. For [Held], Since is only the start of their longest wait.
+	Lines Lines
+
 	// Unread is set for the kind [Unreadable].
 	Unread *Unread
 }

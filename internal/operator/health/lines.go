@@ -29,6 +29,9 @@ type Line struct {
 
 	// Since is the start of the longest wait. It advances while the line moves.
 	Since time.Time
+
+	// Growth is set by [State.CompareLines].
+	Growth Growth
 }
 
 // Lines holds the lines of a consumer.
@@ -93,9 +96,12 @@ func (j *judge) lines(c *Consumer) {
 		return
 	}
 	lasts := j.hasLasted(latest(all[0].Since, c.resumedAt()), heldAfter)
-	isShownAsOutage := len(all) == 1 && c.Lines.Of(c.Outage()) != nil
-	if lasts || !isShownAsOutage {
-		j.add(personIf(lasts), held(c))
+	rest := c.Lines
+	if !lasts && c.Lines.Of(c.Outage()) != nil { // the concern of that outage names each line that is down
+		_, rest = c.splitLines()
+	}
+	if len(rest.List) > 0 {
+		j.add(personIf(lasts), held(c, rest))
 	}
 }
 
@@ -111,14 +117,14 @@ func (j *judge) sharedBreaker(c *Consumer) {
 	}
 }
 
-func held(c *Consumer) Concern {
-	oldest := c.Lines.List[0]
+func held(c *Consumer, lines Lines) Concern {
+	oldest := lines.List[0]
 	found := Concern{
-		Kind: Held, Consumer: c.Name, Since: oldest.Since, Count: c.Lines.Messages(), Unit: "waiting",
+		Kind: Held, Consumer: c.Name, Since: oldest.Since, Count: lines.Messages(), Unit: "waiting", Lines: lines,
 		Summary: fmt.Sprintf("messages of %s wait for %.255q", c.quoted(), oldest.Breaker),
-		Action:  "if the wait is too long, check that account at its provider, or have its rate limit raised; waiting uses no attempt",
+		Action:  "semel inbox accounts shows whether the line grows; if so, check that account at its provider, or have its rate limit raised; waiting uses no attempt",
 	}
-	if n := c.Lines.Count(); n.N > 1 {
+	if n := lines.Count(); n.N > 1 {
 		found.Summary = fmt.Sprintf("messages of %s wait for %s, longest for %.255q", c.quoted(), n.of("breaker"), oldest.Breaker)
 	}
 	return found

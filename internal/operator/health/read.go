@@ -211,6 +211,7 @@ func (r *reading) readActivity(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.state.OutagesCut = len(outages) == listedOutages && outages[listedOutages-1].EndedAt.IsZero()
 	for _, p := range outages {
 		if p.Consumer == "" {
 			r.state.Outbox.Outages = append(r.state.Outbox.Outages, p)

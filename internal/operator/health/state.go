@@ -34,6 +34,9 @@ type State struct {
 
 	// Truncated lists the parts in which counting stopped at the limit.
 	Truncated []Part
+
+	// OutagesCut is set if there may be more open outages than were read.
+	OutagesCut bool
 }
 
 // Part is a part of the state that is read on its own. Its text is a noun for a sentence.

@@ -106,8 +106,12 @@ func (s *State) rejected(c *Consumer, p *story.Pause) Concern {
 	found := s.heldUp(Rejected, c, p.BeganAt)
 	found.Summary, found.Error = fmt.Sprintf("%s rejects the credentials of %s", dependency(p), c.quoted()), p.Error
 	found.Action = "give the consumer valid credentials; the waiting messages then continue"
-	if l := c.Lines.Of(p); l != nil {
-		found.Count = l.Messages
+	if c.Lines.Of(p) != nil {
+		found.Lines, _ = c.splitLines()
+		found.Count = found.Lines.Messages()
+		if len(found.Lines.List) > 1 {
+			found.Summary += "; its messages wait for " + found.Lines.names()
+		}
 	}
 	return found
 }
@@ -116,9 +120,16 @@ func (s *State) waiting(c *Consumer, p *story.Pause, since time.Time) Concern {
 	found := s.heldUp(Outage, c, since)
 	found.Summary, found.Error = fmt.Sprintf("%s waits for %s", c.quoted(), dependency(p)), p.Error
 	found.Action = "check " + dependency(p) + "; the consumer continues when it is back, and spends no attempt"
-	if l := c.Lines.Of(p); l != nil {
-		found.Summary, found.Count = fmt.Sprintf("messages of %s wait for %.255q, which is unavailable", c.quoted(), l.Breaker), l.Messages
-		found.Action = "check that dependency; its messages continue when it is back, and spend no attempt"
+	if c.Lines.Of(p) == nil {
+		return found
+	}
+	found.Lines, _ = c.splitLines()
+	found.Count = found.Lines.Messages()
+	found.Summary = fmt.Sprintf("messages of %s wait for %s, which is unavailable", c.quoted(), found.Lines.names())
+	found.Action = "check that dependency; its messages continue when it is back, and spend no attempt"
+	if len(found.Lines.List) > 1 {
+		found.Summary = fmt.Sprintf("messages of %s wait for %s, which are unavailable", c.quoted(), found.Lines.names())
+		found.Action = "check those dependencies, which semel inbox accounts lists; their messages spend no attempt"
 	}
 	return found
 }

@@ -1,0 +1,113 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/semel-go/semel/internal/operator/health"
+)
+
+// Growth is shown against a reading that is between these ages, and usually older than readingEvery.
+const (
+	youngestReading = 5 * time.Second
+	readingEvery    = time.Minute
+	oldestReading   = 15 * time.Minute
+)
+
+// readings keeps two earlier states, because no table has the past sizes of lines.
+type readings struct {
+	mu           sync.Mutex // guards the fields below
+	older, newer *health.State
+}
+
+// compare gives the lines of a new state their growth.
+func (r *readings) compare(state *health.State) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case r.newer == nil || state.At.Sub(r.newer.At).Abs() > oldestReading:
+		r.older, r.newer = state, state
+	case state.At.Sub(r.newer.At) >= readingEvery:
+		r.older, r.newer = r.newer, state
+	}
+	if state.At.Sub(r.older.At) >= youngestReading {
+		state.CompareLines(r.older)
+	}
+}
+
+// accountList is a table of the accounts for which messages wait.
+type accountList struct {
+	*frame
+	listFilter
+	Accounts []health.Account
+
+	// Total and Down also count the matches on other pages. AtLeast is set if not all lines were read.
+	Total, Down int
+	AtLeast     bool
+}
+
+func (f *frame) accounts(filter listFilter, limit int) *accountList {
+	v, text := &accountList{frame: f, listFilter: filter}, strings.ToLower(strings.TrimSpace(filter.Text))
+	for _, a := range f.Snapshot.Accounts {
+		if !filter.includes(a.Consumer) || !strings.Contains(strings.ToLower(a.Breaker), text) {
+			continue
+		}
+		if v.Total >= filter.Skip && len(v.Accounts) < limit {
+			v.Accounts = append(v.Accounts, a)
+		}
+		v.Total++
+		if a.Outage != nil {
+			v.Down++
+		}
+	}
+	v.AtLeast = slices.ContainsFunc(f.Snapshot.Consumers, func(c *consumer) bool { return filter.includes(c.Name) && c.Lines.HasMore })
+	if v.Total > filter.Skip+limit {
+		v.Next = filter.after("accounts", limit)
+	}
+	return v
+}
+
+func (h *Handler) accountsPage(_ context.Context, r *request) error {
+	r.Section, r.Title = "accounts", "Accounts"
+	filter, err := r.listFilter()
+	if err != nil {
+		return err
+	}
+	if r.Snapshot == nil {
+		return r.show("overview", overview{frame: r.frame})
+	}
+	return r.show("accounts", r.accounts(filter, pageSize))
+}
+
+// accountView is one account with the front of its line.
+type accountView struct {
+	*frame
+	health.Account
+	Waiters []health.Waiter
+}
+
+func (h *Handler) accountPage(ctx context.Context, r *request) (err error) {
+	consumer, consumerErr := r.text("consumer")
+	name, nameErr := r.text("name")
+	if err := errors.Join(consumerErr, nameErr); err != nil {
+		return err
+	}
+	r.Section, r.Title = "accounts", clip(maxName, name)
+	if r.Snapshot == nil {
+		return r.show("overview", overview{frame: r.frame})
+	}
+	v := accountView{frame: r.frame}
+	v.Account = health.Account{Consumer: consumer, State: "unknown", Line: health.Line{Breaker: name, Messages: health.Count{Unknown: true}}}
+	if i := slices.IndexFunc(r.Snapshot.Accounts, func(a health.Account) bool { return a.Consumer == consumer && a.Breaker == name }); i >= 0 {
+		v.Account = r.Snapshot.Accounts[i]
+	}
+	v.Waiters, err = h.concerns.Waiters(ctx, h.pool, consumer, name, pageSize)
+	if err != nil {
+		return err
+	}
+	return r.show("account", v)
+}

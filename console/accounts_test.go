@@ -1,0 +1,54 @@
+package console_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/testkit/services"
+)
+
+// hold adds n messages to the line of each account.
+func (b *testBundle) hold(t *testing.T, n int, accounts ...string) {
+	t.Helper()
+	require.NoError(t, dedup.NewStore(b.Schema).Register(t.Context(), b.Pool, "shipping"))
+	b.Exec(t, `
+		INSERT INTO inbox_messages (consumer_id, message_id, ready_at, waits_for, waits_since)
+		SELECT consumer_id('shipping'), gen_random_uuid(), now() + interval '1 h', account, now()
+		FROM unnest($1::text[]) AS account, generate_series(1, $2::int)`, accounts, n)
+}
+
+func TestAccounts_FindAndOpen(t *testing.T) {
+	t.Parallel()
+
+	b, accounts := setup(t), []string{markup, ""}
+	for n := range 60 {
+		accounts = append(accounts, fmt.Sprint("bank.example/acct_", 100+n))
+	}
+	b.hold(t, 2, accounts...)
+	ann := b.visit(t, "ann")
+
+	list := ann.get("").follow("59 more").says(http.StatusOK, "wait for 62 accounts")
+	list.follow("More of the 62").says(http.StatusOK, "acct_159")
+	list.follow("“”").says(http.StatusOK, "Messages wait for “”")
+	found := ann.get("message?q=IMG").follow("1 account")
+	require.NotContains(t, found.html+found.follow(markup).says(http.StatusOK, "Waiting2", "No report says").html, "<img")
+	ann.get("account?consumer=shipping&name=gone").says(http.StatusOK, "No message waits for “gone”")
+}
+
+// A line grew from 109 to 671 under the heading "Recovers without you", and its start moved.
+func TestAccounts_Growth(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.hold(t, 109, "acct_7")
+	overview := b.visit(t, "ann").get("").says(http.StatusOK, "“acct_7”: unknown", "longest wait")
+
+	b.hold(t, 671-109, "acct_7")
+
+	require.NotContains(t, overview.await("“acct_7”: grew by 562 in").says(http.StatusOK, calm).html, "Recovers without you")
+}

@@ -1,0 +1,140 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/tables/keyhash"
+)
+
+// timer is a row of a list. A timer that a worker has taken is a stored message, and no longer listed.
+type timer struct {
+	Consumer, ID, Type string
+	Key                []byte
+	Due                time.Time
+}
+
+// timerList is a table of timers, those that are due first.
+type timerList struct {
+	*frame
+	listFilter
+	Timers []timer
+}
+
+func (h *Handler) readTimers(ctx context.Context, f *frame, filter listFilter, limit int) (*timerList, error) {
+	v := &timerList{frame: f, listFilter: filter}
+	var t timer
+	var due pgtype.Timestamptz
+	text := filter.Text
+	args := []any{pgx.QueryExecModeExec, filter.Consumer, text, dedup.MessageID(text).String(), keyhash.Of([]byte(text)), filter.Skip, limit + 1}
+	err := pgscan.Each(ctx, h.pool, []any{&t.Consumer, &t.ID, &t.Type, pgscan.Bytes(&t.Key), pgscan.Time(&due)}, func() {
+		t.Due = msgrow.UTC(due)
+		v.Timers = append(v.Timers, t)
+	}, h.sql("timers"), args...)
+	if len(v.Timers) > limit {
+		v.Timers, v.Next = v.Timers[:limit], filter.after("timers", limit)
+	}
+	return v, err
+}
+
+func (h *Handler) timersPage(ctx context.Context, r *request) error {
+	r.Section, r.Title = "timers", "Timers"
+	filter, err := r.listFilter()
+	if err != nil {
+		return err
+	}
+	v, err := h.readTimers(ctx, r.frame, filter, pageSize)
+	if trimmed := strings.TrimSpace(filter.Text); err == nil && len(v.Timers) == 0 && trimmed != filter.Text {
+		filter.Text = trimmed
+		v, err = h.readTimers(ctx, r.frame, filter, pageSize)
+	}
+	if err != nil {
+		return err
+	}
+	return r.show("timers", v)
+}
+
+// timerView is the preview of both decisions on one timer.
+type timerView struct {
+	*frame
+	*inbox.Record
+}
+
+// Version changes when the timer is set again, or is made due.
+func (v *timerView) Version() string {
+	return fmt.Sprint(v.StoredAt.UnixMicro(), "-", v.ReadyAt.UnixMicro())
+}
+
+// IsClock reports whether the timer starts the runs of a schedule.
+func (v *timerView) IsClock() bool { return producers.TimerName(v.Message.ID) == producers.Clock }
+
+// loadTimer returns [inbox.ErrNotFound] unless the request names a listed timer by its id.
+func (h *Handler) loadTimer(ctx context.Context, r *request) (*timerView, error) {
+	consumer, consumerErr := r.text("consumer")
+	id, idErr := r.text("id")
+	if errors.Join(consumerErr, idErr) != nil || consumer == "" || id == "" {
+		return nil, invalid("The address does not name a timer.")
+	}
+	found, err := h.inbox.Load(ctx, h.pool, consumer, id)
+	if err != nil {
+		return nil, err
+	}
+	var isListed bool
+	if err := h.pool.QueryRow(ctx, h.sql("is_timer"), found.ConsumerID, dedup.MessageID(id)).Scan(&isListed); err != nil || !isListed {
+		return nil, cmp.Or(err, inbox.ErrNotFound)
+	}
+	return &timerView{r.frame, &found.Record}, nil
+}
+
+func (h *Handler) timerPage(ctx context.Context, r *request) error {
+	r.Section, r.Title = "timers", "Timer"
+	r.Refresh = 0 // the preview must stay what the operator has read
+	v, err := h.loadTimer(ctx, r)
+	switch {
+	case errors.Is(err, inbox.ErrNotFound):
+		return &problem{
+			Status: http.StatusNotFound, Title: "No such timer is scheduled", Text: "A worker may have taken it, or it was cancelled or removed.",
+			Next: link("message", "q", r.value("id")),
+		}
+	case err != nil:
+		return err
+	}
+	return r.show("timer", v)
+}
+
+func (h *Handler) decideTimer(ctx context.Context, r *request) error {
+	next := link("message", "q", r.value("id"))
+	v, err := h.loadTimer(ctx, r)
+	switch {
+	case err != nil:
+	case r.value("seen") != v.Version():
+		err = actions.ErrUnchanged
+	case r.value("do") == "run":
+		err = h.actions.RunTimer(ctx, h.pool, v.Record, r.Access.Name)
+	case r.value("do") == "remove":
+		err = h.actions.RemoveTimer(ctx, h.pool, v.Record, r.Access.Name)
+	default:
+		err = invalid("The form does not name a decision.")
+	}
+	switch {
+	case errors.Is(err, inbox.ErrNotFound), errors.Is(err, actions.ErrUnchanged):
+		return h.overtaken(ctx, subject{consumer: dedup.ConsumerID(r.value("consumer")), message: dedup.MessageID(r.value("id"))}, next)
+	case err != nil:
+		return err
+	}
+	return r.done(next)
+}

@@ -1,0 +1,90 @@
+package console_test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/inbox"
+)
+
+// markup is a name that must stay text in pages and addresses.
+const markup = `<img src=x> "a&b" #1%`
+
+func (b *testBundle) setTimers(t *testing.T, timers ...inbox.Timer) {
+	t.Helper()
+	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) (err error) {
+		for _, timer := range timers {
+			err = errors.Join(err, inbox.NewTimers(b.Schema, "shipping").Set(t.Context(), tx, timer))
+		}
+		return err
+	}))
+}
+
+func TestTimers_ListAndFind(t *testing.T) {
+	t.Parallel()
+
+	b, at := setup(t), time.Now().Add(2*time.Hour)
+	timers := []inbox.Timer{{Name: markup, Key: []byte("cus_7"), After: time.Hour}, {Name: "semel.schedule", After: 73 * time.Hour}}
+	for n := range 60 {
+		timers = append(timers, inbox.Timer{ID: fmt.Sprint("expire:", n), At: at})
+	}
+	b.setTimers(t, timers...)
+	ann := b.visit(t, "ann")
+	listed := func(p *page) []string {
+		require.NotContains(t, p.says(http.StatusOK).html, "<img")
+		return regexp.MustCompile(`href="timer\?[^"]*`).FindAllString(p.html, -1)
+	}
+
+	first := ann.get("").follow("62 scheduled")
+	all := append(listed(first), listed(first.follow("Later timers"))...)
+	require.Len(t, slices.Compact(slices.Sorted(slices.Values(all))), 62)
+	require.Empty(t, listed(first.follow(markup).says(http.StatusOK, markup+" is scheduled")))
+	for text, want := range map[string]int{markup: 1, "cus_7": 1, " expire:5 ": 1, "expire": 0, "%": 0} {
+		require.Len(t, listed(ann.get("timers?find="+url.QueryEscape(text))), want, text)
+	}
+	require.Empty(t, listed(ann.get("timers?consumer=other")))
+	ann.get("timers?skip=10001").says(http.StatusBadRequest, "Use its filter")
+	ann.get("timers?find=%00").says(http.StatusBadRequest)
+	ann.get("").follow("shipping").says(http.StatusOK, "The next run of its schedule", "in 3 days", markup, "Rates")
+	ann.get("consumer?name=other").says(http.StatusNotFound)
+}
+
+func TestTimers_Decide(t *testing.T) {
+	t.Parallel()
+
+	for button, done := range map[string]string{"Run 1 timer": "ann let the message run at once", "Remove 1 timer": "ann discarded the message"} {
+		t.Run(button, func(t *testing.T) {
+			t.Parallel()
+
+			b, renewal := setup(t), inbox.Timer{Name: "renew:7", Key: []byte("cus_7"), At: time.Now().Add(time.Hour)}
+			b.setTimers(t, renewal, inbox.Timer{ID: "remind:7", Key: []byte("cus_7"), After: time.Hour})
+			preview := func(operator string) *page {
+				return b.visit(t, operator).get("timers").follow("renew:7").says(http.StatusOK, "its series ends")
+			}
+			scheduled := func() int64 { return b.Count(t, `SELECT count(*) FROM timers WHERE due_at > now()`) }
+
+			preview("viewer").press(button).says(http.StatusForbidden)
+			stale := preview("ben")
+			renewal.Payload = []byte("another plan")
+			b.setTimers(t, renewal)
+			stale.press(button).says(http.StatusConflict, "out of date")
+			stale = preview("ben")
+			b.Overtake(t, `UPDATE timers SET due_at = due_at + interval '1 day'`, func() { stale.press(button).says(http.StatusConflict) })
+			require.EqualValues(t, 2, scheduled())
+
+			stale = preview("ben")
+			preview("ann").press(button).says(http.StatusOK, done)
+			stale.press(button).says(http.StatusConflict, "ann decided first")
+			require.EqualValues(t, 1, scheduled())
+		})
+	}
+}
