@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
@@ -121,15 +122,23 @@ func (s Store) filtered(ctx context.Context, q Querier, f *Filter, indexed, scan
 	if err != nil || f.Group != "" {
 		return s.withFilter(indexed), args, err
 	}
+	if search := control.LetterSearchOf(ctx); search != (control.LetterSearch{}) { // the index has neither keys nor times
+		args["key"] = []byte(search.Key)
+		args["since"] = pgtype.Timestamptz{Time: search.Since, Valid: !search.Since.IsZero()}
+		args["until"] = pgtype.Timestamptz{Time: search.Until, Valid: !search.Until.IsZero()}
+		return strings.Replace(scan, filterMark, s.queries().sql("filter")+s.queries().sql("search"), 1), args, nil
+	}
 	if left, _, err := s.backlog(ctx, q); err != nil || left > 0 {
 		return s.withFilter(scan), args, err
 	}
 	return s.withFilter(indexed), args, nil
 }
 
+const filterMark = "/* filter.sql */"
+
 // withFilter completes a statement with the conditions for [Filter.args].
 func (s Store) withFilter(sql string) string {
-	return strings.Replace(sql, "/* filter.sql */", s.queries().sql("filter"), 1)
+	return strings.Replace(sql, filterMark, s.queries().sql("filter"), 1)
 }
 
 // Total is the number of dead letters that agree in consumer, reason, type,

@@ -58,7 +58,7 @@ type form struct {
 }
 
 func actionsOfBoth(correctedFile string) []twoWays {
-	const letter, cause = "message?letter=1", "cause?id=GROUP"
+	const letter, cause, timer = "message?letter=1", "cause?id=GROUP", "timer?consumer=shipping&id=t1"
 	resolve := func(name, found string) twoWays {
 		// The console replays the message, and the command must not: its replay would then be refused.
 		return twoWays{
@@ -73,6 +73,8 @@ func actionsOfBoth(correctedFile string) []twoWays {
 		resolve("CallDone", "done"),
 		resolve("CallNotDone", "not-done"),
 		resolve("CallRetry", "retry"),
+		{"RunTimer", stageTimer, []string{"inbox run-now -consumer shipping t1 -yes"}, []form{{timer, "decide-timer", "Run", ""}}, []string{"run_now"}},
+		{"RemoveTimer", stageTimer, []string{"inbox remove -consumer shipping t1 -yes"}, []form{{timer, "decide-timer", "Remove", ""}}, []string{"discard"}},
 		{"Replay", stageLetters, []string{"dlq replay 1 -yes"}, []form{{letter, "decide-letter", "Replay", ""}}, []string{"replay"}},
 		{"Discard", stageLetters, []string{"dlq discard 1 -yes"}, []form{{letter, "decide-letter", "Discard", ""}}, []string{"discard"}},
 		{"Reopen", stageDiscarded, []string{"dlq replay -reopen 1 -yes"}, []form{{letter, "decide-letter", "Reopen", ""}}, []string{"reopen"}},
@@ -237,6 +239,8 @@ func stageDelayed(t *testing.T, s *shop) {
 	s.send(t, handler.Stored, "late", "l1")
 	s.exec(t, `UPDATE inbox_messages SET ready_at = now() + interval '1 hour'`)
 }
+
+func stageTimer(t *testing.T, s *shop) { s.setTimers(t, inbox.Timer{ID: "t1", After: time.Hour}) }
 
 func stageEvents(t *testing.T, s *shop) { events(t, s.db) }
 

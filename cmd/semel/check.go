@@ -187,7 +187,9 @@ func printConcern(w io.Writer, found *health.Concern) {
 		fmt.Fprint(w, output.Wrapped(fmt.Sprintf("%*s%-7s", indent, "", name+":"), text))
 	}
 	fmt.Fprint(w, output.Wrapped(fmt.Sprintf("%-*s", indent, label[found.Severity]), found.Summary))
-	if !found.Since.IsZero() {
+	if found.Kind == health.Held { // that time moves with the line
+		detail("wait", "the longest began at "+output.Time(found.Since))
+	} else if !found.Since.IsZero() {
 		detail("since", output.Time(found.Since))
 	}
 	if !found.Count.Unknown {

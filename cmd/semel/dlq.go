@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
@@ -45,6 +46,7 @@ func dlqList(c *invocation) runFunc {
 	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
 	c.flags.StringVar(&f.Owner, "owner", "", "filter by owner `name`")
 	groupFlag(c, &f)
+	search := searchFlags(c)
 	c.flags.BoolVar(&f.Unowned, "unowned", false, "only dead letters without an owner")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
@@ -58,6 +60,10 @@ func dlqList(c *invocation) runFunc {
 		if f.Unowned && f.Owner != "" {
 			return c.usage("-owner and -unowned are mutually exclusive")
 		}
+		if err := checkSearch(c, search, f.Group); err != nil {
+			return err
+		}
+		ctx = control.WithLetterSearch(ctx, *search)
 		if !slices.Contains(states, *state) {
 			return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
 		}

@@ -137,3 +137,21 @@ func TestConsumer_ListFitsANarrowTerminal(t *testing.T) {
 
 	require.Zero(t, term.wait(), term.screen())
 }
+
+func TestShow_ManyMessagesInATerminal(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	s.store(t, "cus_1", "a", "b", "c", "d", "e", "f\x1b[2J")
+	onScreen := func(args ...string) string {
+		term := semelInTerminal(t, s.db, "xterm", 120, args...)
+		require.Zero(t, term.wait())
+		return strings.ReplaceAll(term.output.String(), "\r\n", "\n")
+	}
+
+	table := onScreen("show", "cus_1")
+
+	require.Regexp(t, `OUTCOME +CALLS\n(.* shipping .*\n){6}\n-details.*\nNote: There may be more`, table)
+	require.NotContains(t, table, "\x1b")
+	require.Equal(t, mustRun(t, s.db, "show", "cus_1"), onScreen("show", "cus_1", "-details"), "a pipe keeps the released form")
+}

@@ -2,10 +2,21 @@ package main
 
 import (
 	"cmp"
+	_ "embed"
 	"flag"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+)
+
+// section groups the commands of the program. Those of other groups have none.
+type section string
+
+const (
+	looking   section = "Find out what happens"
+	repairing section = "Decide and repair"
+	settingUp section = "Set up and run"
 )
 
 // exitCodes describes the exit codes 0, 1 and 2 in a help text. An empty field has the usual meaning.
@@ -63,6 +74,7 @@ func (c command) help(path string, w io.Writer) {
 	if c.note != "" {
 		fmt.Fprintf(w, "\n%s\n", c.note)
 	}
+	printExamples(w, path)
 	exits := c.exits
 	if flags.Lookup("yes") != nil {
 		exits.one = cmp.Or(exits.one, "-yes is missing, a part of the change was not made, or the command failed or was interrupted")
@@ -71,14 +83,30 @@ func (c command) help(path string, w io.Writer) {
 }
 
 func (c command) groupHelp(path string, w io.Writer) {
-	fmt.Fprintf(w, "%s\n\nUsage: %s COMMAND\n\n", c.summary, path)
+	fmt.Fprintf(w, "%s\n\nUsage: %s COMMAND\n", c.summary, path)
 	width := 0
 	for _, sub := range c.group {
 		width = max(width, len(sub.name))
 	}
-	for _, sub := range c.group {
+	for i, sub := range c.group {
+		if i == 0 || sub.section != c.group[i-1].section {
+			fmt.Fprintf(w, "\n%s:\n", cmp.Or(sub.section, "Commands"))
+		}
 		fmt.Fprintf(w, "  %-*s  %s\n", width, sub.name, sub.summary)
 	}
+	printExamples(w, path)
 	c.exits.print(w)
 	fmt.Fprintf(w, "\nRun \"%s COMMAND -h\" for more.\n", path)
+}
+
+// examples has a command line on each line. None has -yes, so a copied decision only shows its plan.
+//
+//go:embed help_examples.txt
+var examples string
+
+// printExamples prints the first examples of a command or a group.
+func printExamples(w io.Writer, path string) {
+	const shown = 3
+	own := slices.DeleteFunc(strings.Split(examples, "\n"), func(line string) bool { return !strings.HasPrefix(line+" ", path+" ") })
+	fmt.Fprintf(w, "\nExamples:\n  %s\n", strings.Join(own[:min(len(own), shown)], "\n  "))
 }

@@ -101,3 +101,19 @@ func TestHelp_ShowsNoMarkerAsDefault(t *testing.T) {
 		require.NotContains(t, help, "(default -1)", "semel %s -h", path)
 	}
 }
+
+func TestHelp_SuggestsACommand(t *testing.T) {
+	t.Parallel()
+
+	for typed, want := range map[string]string{
+		"stauts": "semel status", "Doctor": "semel doctor", "dlq lst": "semel dlq list", "migr": "semel migrate",
+		"consumers": "semel consumer", "pause": "semel consumer pause", "xyz": "", strings.Repeat("s", 10_000): "",
+	} {
+		r := semel(t, "", strings.Fields(typed)...)
+
+		_, suggestion, _ := strings.Cut(r.stderr, "Did you mean this?\n  ")
+		suggestion, _, _ = strings.Cut(suggestion, "\nRun ")
+		require.Equal(t, want, suggestion)
+		require.Equal(t, 2, r.code)
+	}
+}

@@ -24,6 +24,7 @@ func inboxCommands() []command {
 	return []command{
 		{name: "status", synopsis: " [flags]", summary: "Count stored messages by consumer and state.", declare: inboxStatus},
 		{name: "groups", synopsis: " [flags]", summary: "Group the messages that wait for a retry by cause.", declare: inboxGroups},
+		{name: "accounts", synopsis: " [-consumer NAME [ACCOUNT]] [flags]", summary: "List the accounts for which messages wait, or the messages of one.", note: accountsNote, declare: inboxAccounts},
 		{name: "list", synopsis: " [flags]", summary: "List stored messages, oldest first.", declare: inboxList},
 		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show one stored message with its payload.", declare: inboxShow},
 		{name: "run-now", synopsis: " (-group GROUP | -consumer NAME ID... | -seq N) -yes [flags]", summary: "Make delayed messages or timers ready immediately.", note: asApplication, declare: inboxRunNow},

@@ -20,7 +20,7 @@ func printLines(w io.Writer, o *health.Overview) error {
 			continue
 		}
 		fmt.Fprintln(w)
-		t := output.NewTable(w, "CONSUMER", "WAITS FOR", "MESSAGES", "SINCE")
+		t := output.NewTable(w, "CONSUMER", "WAITS FOR", "MESSAGES", "LONGEST WAIT SINCE")
 		t.Fit(output.Shares{"CONSUMER": 1, "WAITS FOR": 2})
 		for _, l := range shown {
 			t.Row(c.Name, l.Breaker, l.Messages, output.Time(l.Since))
@@ -29,7 +29,7 @@ func printLines(w io.Writer, o *health.Overview) error {
 			return err
 		}
 		if len(shown) < len(c.Lines.List) {
-			fmt.Fprintf(w, "these are the longest waits among %s breakers: -json lists the others\n", c.Lines.Count())
+			fmt.Fprintf(w, "these are the longest waits among %s breakers: semel inbox accounts lists the others\n", c.Lines.Count())
 		}
 	}
 	return nil

@@ -188,3 +188,19 @@ func TestLines_NamesAreText(t *testing.T) {
 	require.Contains(t, mustRun(t, db, "status"), "the longest waits among 25 breakers")
 	require.Contains(t, mustRun(t, db, "show", "2"), `waits for "" since`)
 }
+
+func TestInbox_Accounts(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	s := newShop(t)
+	require.Equal(t, "no message waits for an account\n", mustRun(t, s.db, "inbox", "accounts", "-over", "1h"))
+	scenes.OneLimitedAccount(t, s.db)
+
+	awaitOutput(t, s.db, " limited ", "inbox", "accounts", "-over", "0")
+	require.Regexp(t, `shipping +acct_7 +limited +12 +unchanged for \d+ s +2h`, mustRun(t, s.db, "inbox", "accounts", "-over", "1s"))
+	require.Contains(t, mustRun(t, s.db, "inbox", "accounts", "-over", "0", "-json"), `"growth": null`)
+	require.Regexp(t, `\nevt-1 .* 2\n`, mustRun(t, s.db, "inbox", "accounts", "-consumer", "shipping", "acct_7"))
+	require.Equal(t, 2, s.semel(t, "inbox", "accounts", "acct_7").code)
+	require.Contains(t, mustRun(t, s.db, "status"), "the longest began at")
+}

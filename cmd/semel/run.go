@@ -48,6 +48,9 @@ func isFinding(err error) bool {
 type command struct {
 	name string
 
+	// section is the heading under which the program's help lists the command.
+	section section
+
 	// synopsis follows the name in the usage line, and shows arguments and flags.
 	synopsis string
 
@@ -82,25 +85,25 @@ func root() command {
 
 func commands() []command {
 	return []command{
-		{name: "status", synopsis: " [flags]", summary: "Show the overview: concerns, consumers and unpublished events.", note: statusNote, exits: statusCodes(), declare: status},
-		{name: "migrate", summary: "Create and change the tables.", group: migrateCommands()},
-		{name: "dlq", summary: "Manage dead letters: messages that could not be handled.", group: dlqCommands()},
-		{name: "outbox", summary: "Manage the events in the outbox.", group: outboxCommands()},
-		{name: "inbox", summary: "Manage stored messages and the records of handled messages.", group: inboxCommands()},
-		{name: "consumer", summary: "List, pause, resume, retire and split consumers.", group: consumerCommands()},
-		{name: "calls", summary: "Inspect external calls and resolve those with an unknown outcome.", group: callsCommands()},
-		{name: "show", synopsis: " ID [flags]", summary: "Tell what happened to a message, an event or a key, at all consumers.", note: storyNote, exits: storyCodes(), declare: showStory},
-		{name: "audit", summary: "List the decisions of operators, and their looks at payloads.", group: auditCommands()},
-		{name: "import", synopsis: " -from TABLE -id COLUMN -consumer NAME [flags]", summary: "Record the ids in your own table as handled messages.", note: importNote, declare: importIDs},
-		{name: "erase", synopsis: " -key KEY | -text TEXT [flags]", summary: "Remove one person's data from the tables.", note: eraseNote, exits: eraseCodes(), declare: erase},
-		{name: "check", synopsis: " [flags]", summary: "Tell a monitoring system whether anything needs a person.", note: checkNote, exits: monitorCodes("nothing needs a person, or no limit is exceeded", "a concern needs a person, or a limit is exceeded"), declare: check},
-		{name: "doctor", synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), declare: examine},
-		{name: "recover", synopsis: " [-yes | -accept] [flags]", summary: "Show the commits that a failover or a restore has lost, and read them again.", note: recoverNote, exits: recoverCodes(), declare: recoverLosses},
-		{name: "console", synopsis: " [flags]", summary: "Serve the operator's web page until interrupted.", note: consoleNote, exits: serverCodes(), declare: serveConsole},
-		{name: "passwd", synopsis: " NAME [flags]", summary: "Print a line with a password hash, for the console's file of users.", note: passwdNote, declare: passwd},
-		{name: "relay", synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", exits: serverCodes(), declare: relay},
-		{name: "completion", summary: "Print a script that completes commands and flags in a shell.", group: completionCommands()},
-		{name: "version", synopsis: " [flags]", summary: "Print the version of this program and of its schema.", declare: printVersion},
+		{name: "status", section: looking, synopsis: " [flags]", summary: "Show the overview: concerns, consumers and unpublished events.", note: statusNote, exits: statusCodes(), declare: status},
+		{name: "show", section: looking, synopsis: " ID [flags]", summary: "Tell what happened to a message, an event or a key, at all consumers.", note: storyNote, exits: storyCodes(), declare: showStory},
+		{name: "check", section: looking, synopsis: " [flags]", summary: "Tell a monitoring system whether anything needs a person.", note: checkNote, exits: monitorCodes("nothing needs a person, or no limit is exceeded", "a concern needs a person, or a limit is exceeded"), declare: check},
+		{name: "doctor", section: looking, synopsis: " [flags]", summary: "Find settings that could lose or duplicate messages, and suggest fixes.", exits: monitorCodes("no problem was found; there may be warnings", "a problem was found"), declare: examine},
+		{name: "console", section: looking, synopsis: " [flags]", summary: "Serve the operator's web page until interrupted.", note: consoleNote, exits: serverCodes(), declare: serveConsole},
+		{name: "audit", section: looking, summary: "List the decisions of operators, and their looks at payloads.", group: auditCommands()},
+		{name: "dlq", section: repairing, summary: "Manage dead letters: messages that could not be handled.", group: dlqCommands()},
+		{name: "inbox", section: repairing, summary: "Manage stored messages and the records of handled messages.", group: inboxCommands()},
+		{name: "outbox", section: repairing, summary: "Manage the events in the outbox.", group: outboxCommands()},
+		{name: "calls", section: repairing, summary: "Inspect external calls and resolve those with an unknown outcome.", group: callsCommands()},
+		{name: "consumer", section: repairing, summary: "List, pause, resume, retire and split consumers.", group: consumerCommands()},
+		{name: "recover", section: repairing, synopsis: " [-yes | -accept] [flags]", summary: "Show the commits that a failover or a restore has lost, and read them again.", note: recoverNote, exits: recoverCodes(), declare: recoverLosses},
+		{name: "erase", section: repairing, synopsis: " -key KEY | -text TEXT [flags]", summary: "Remove one person's data from the tables.", note: eraseNote, exits: eraseCodes(), declare: erase},
+		{name: "migrate", section: settingUp, summary: "Create and change the tables.", group: migrateCommands()},
+		{name: "import", section: settingUp, synopsis: " -from TABLE -id COLUMN -consumer NAME [flags]", summary: "Record the ids in your own table as handled messages.", note: importNote, declare: importIDs},
+		{name: "relay", section: settingUp, synopsis: " -kafka BROKERS | -amqp URL | -http URL [flags]", summary: "Publish outbox events until interrupted.", exits: serverCodes(), declare: relay},
+		{name: "passwd", section: settingUp, synopsis: " NAME [flags]", summary: "Print a line with a password hash, for the console's file of users.", note: passwdNote, declare: passwd},
+		{name: "completion", section: settingUp, summary: "Print a script that completes commands and flags in a shell.", group: completionCommands()},
+		{name: "version", section: settingUp, synopsis: " [flags]", summary: "Print the version of this program and of its schema.", declare: printVersion},
 	}
 }
 
@@ -169,7 +172,11 @@ func (c command) find(path, name string) (command, error) {
 			return sub, nil
 		}
 	}
-	return command{}, &usageError{path, fmt.Sprintf("%s has no command %q; its commands are: %s", path, input.Masked(name), c.names())}
+	text := fmt.Sprintf("%s has no command %q; its commands are: %s", path, input.Masked(name), c.names())
+	if similar := c.similarTo(path, name); len(similar) > 0 {
+		text += "\nDid you mean this?\n  " + strings.Join(similar, "\n  ")
+	}
+	return command{}, &usageError{path, text}
 }
 
 func (c command) names() string {

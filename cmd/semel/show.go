@@ -20,7 +20,8 @@ import (
 )
 
 const storyNote = `ID is a message id, an event id, a key, an aggregate id, a correlation id, a timer's name
-or the Idempotency-Key of a request. Put -- before an ID that begins with a dash.
+or the Idempotency-Key of a request. A webhook is also found without the prefix of its preset.
+Put -- before an ID that begins with a dash.
 Payloads and responses are never printed.`
 
 func storyCodes() exitCodes {
@@ -31,6 +32,7 @@ func showStory(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
 	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
+	details := c.flags.Bool("details", false, "print each step also in a terminal, where more than "+strconv.Itoa(maxDetailed)+" messages get one row each")
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {
 			return c.usage("%s needs one argument, an id or a key, but got %d", c.path, len(c.args))
@@ -44,6 +46,8 @@ func showStory(c *invocation) runFunc {
 				return err
 			case *asJSON:
 				err = output.JSON(c.stdout, wholeStory(s))
+			case len(s.Messages) > maxDetailed && !*details && output.IsTerminal(c.stdout):
+				err = printStoryTable(c.stdout, s)
 			default:
 				printStory(c.stdout, s)
 			}

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/story"
+)
+
+// maxDetailed is the number of messages whose steps fit on a screen.
+const maxDetailed = 5
+
+// printStoryTable prints one row for each message, such as those of a customer.
+func printStoryTable(w io.Writer, s *story.Story) error {
+	t := output.NewTable(w, "FIRST SEEN", "CONSUMER", "MESSAGE", "OUTCOME", "CALLS")
+	for _, m := range s.Messages {
+		var first string
+		var made []string
+		if len(m.Steps) > 0 {
+			first = output.Time(m.Steps[0].At)
+		}
+		for _, c := range m.Calls {
+			made = append(made, c.Step+" is "+c.State)
+		}
+		t.Row(first, m.Consumer, m.ID, messageState(&m)+deadTimersText(m.DeadTimers), strings.Join(made, ", "))
+	}
+	err := t.Flush()
+	fmt.Fprintf(w, "\n-details adds the steps of each, %s and %s\n", display.Count(len(s.Events), "event"), display.Count(len(s.Requests), "request"))
+	printStory(w, &story.Story{Limits: s.Limits})
+	return err
+}
