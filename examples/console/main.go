@@ -1,11 +1,9 @@
-// Command incidents stages six incidents in a small shop and serves the
-// operator's page for them, so that a new operator can try it.
+// Command console stages incidents in a small shop, and serves Semel's console for them until Ctrl-C.
 //
-//	DATABASE_URL=postgres://... go run ./internal/suite/incidents
+//	go run ./examples/console
 //
-// It works in a new schema, which it drops when it is interrupted. A second page
-// stands for the world outside: there the operator deploys a fix or restores a
-// dependency.
+// It starts a temporary PostgreSQL. With DATABASE_URL it uses a new schema there, which it drops at the end.
+// A second page stands for the world outside: there the operator deploys a fix or restores a dependency.
 package main
 
 import (
@@ -13,6 +11,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/signal"
@@ -23,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/console"
+	"github.com/semel-go/semel/examples/internal/database"
 	"github.com/semel-go/semel/internal/operator/web"
 	"github.com/semel-go/semel/internal/suite/incidents/shop"
 	"github.com/semel-go/semel/schema"
@@ -38,24 +38,31 @@ func main() {
 	address := flag.String("listen", "127.0.0.1:8643", "loopback `address` to listen on")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, *address)
+	err := run(ctx, *address, os.Stdout)
+	interrupted := ctx.Err() != nil && errors.Is(err, context.Canceled)
 	stop()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "incidents:", err)
+	if err != nil && !interrupted {
+		fmt.Fprintln(os.Stderr, "console:", err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, address string) (err error) {
-	config, err := pgxpool.ParseConfig(os.Getenv("DATABASE_URL"))
-	if err != nil || os.Getenv("DATABASE_URL") == "" {
-		return errors.New("set $DATABASE_URL to a database in which this program may create a schema")
-	}
+func run(ctx context.Context, address string, out io.Writer) (err error) {
 	listener, err := web.ListenLoopback(ctx, address)
 	if err != nil {
-		return fmt.Errorf("listen on %s: %w", address, err)
+		return fmt.Errorf("listen on %s: %w: choose another address with -listen", address, err)
 	}
-	config.MaxConns = 12
+	defer func() { _ = listener.Close() }()
+	server, err := database.Open(ctx, func(note string) { fmt.Fprintln(out, note) })
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	config, err := pgxpool.ParseConfig(server.URL)
+	if err != nil {
+		return errors.New("DATABASE_URL is not valid for a pool") // the error may have the password
+	}
+	config.MaxConns = 16
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return err
@@ -69,12 +76,15 @@ func run(ctx context.Context, address string) (err error) {
 		_, dropErr := pool.Exec(context.WithoutCancel(ctx), "DROP SCHEMA "+name+" CASCADE")
 		err = errors.Join(err, dropErr)
 	}()
-	fmt.Printf("staging six incidents in schema %s\n", name)
+	fmt.Fprintf(out, "staging incidents in schema %s\n", name)
 	s, err := shop.Stage(ctx, pool, name, ordersPerStep)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
+	if err := s.AddSubscriptions(ctx); err != nil {
+		return err
+	}
 	page := console.New(pool, console.Config{Schema: name, Title: "shop, practice", Authorize: func(*http.Request) console.Access {
 		return console.Access{Name: "you", View: true, Payloads: true, Decide: true}
 	}})
@@ -83,7 +93,7 @@ func run(ctx context.Context, address string) (err error) {
 	mux.Handle("/console/", page)
 	mux.Handle("/{$}", http.RedirectHandler("/console/", http.StatusSeeOther))
 	mux.Handle("/outside", http.NewCrossOriginProtection().Handler(outside{s}))
-	fmt.Printf("the operator's page: http://%[1]s/console/\nfix outside causes:  http://%[1]s/outside\n", listener.Addr())
+	fmt.Fprintf(out, "the operator's page: http://%[1]s/console/\nfix outside causes:  http://%[1]s/outside\nSearch for cus_1, or open Accounts. Ctrl-C ends this program.\n", listener.Addr())
 
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return web.Serve(ctx, listener, web.GuardHost(mux, "")) })

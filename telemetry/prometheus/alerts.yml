@@ -1,5 +1,5 @@
 # Alert rules for Semel. Load this file with rule_files. The rules assume one database for each job.
-# The runbook explains each command.
+# Each runbook_url leads to the steps for its alert. Replace the start of that address if you host the manual yourself.
 groups:
   # Semel decides what needs a person, so these alerts agree with the console and with "semel check".
   # The parts with "unless" apply only to programs with an older library, which report no concerns.
@@ -22,6 +22,7 @@ groups:
           or (max by (job, consumer) (semel_backlog_losses) > 0 unless on (job) semel_backlog_up{table="concerns"})
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#the-database-has-lost-commits
           summary: A failover or a restore has lost commits of {{ $labels.consumer }}, or its topic has a new id.
           action: >-
             Run "semel recover". It shows the lost messages, and how to get them back.
@@ -30,6 +31,7 @@ groups:
         expr: max by (job, consumer, topic) (semel_backlog_deleted_records) > 0
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#kafka-has-deleted-unread-records
           summary: Kafka has deleted up to {{ $value }} records of {{ $labels.topic }} before {{ $labels.consumer }} read them.
           action: >-
             Run "semel recover". It lists their offsets. Have them sent again, and then accept the loss.
@@ -38,6 +40,7 @@ groups:
         expr: max by (job, consumer) (job:semel_concerns:held{kind="stopped"})
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-does-not-run
           summary: Consumer {{ $labels.consumer }} does not run, and its backlog is unknown.
           action: >-
             Start it. If it was removed or renamed, run "semel consumer retire".
@@ -47,6 +50,7 @@ groups:
         expr: max by (job, consumer) (job:semel_concerns:held{kind="failing"})
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#messages-wait-for-a-retry
           summary: Messages of {{ $labels.consumer }} keep failing.
           action: >-
             Run "semel inbox list" and read the errors. If they began with a deployment, roll it back. Then run "semel
@@ -57,6 +61,7 @@ groups:
         expr: max by (job, consumer, kind) (job:semel_concerns:held{kind=~"untyped|no_effect|refused"})
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#messages-have-no-effect
           summary: Messages of {{ $labels.consumer }} end without an effect, cause {{ $labels.kind }}.
           action: >-
             Run "semel check". It says why the messages are skipped or refused, and what to do.
@@ -66,6 +71,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#the-order-is-not-kept
           summary: Consumer {{ $labels.consumer }} can handle messages out of order.
           action: >-
             Run "semel check". It says whether the keys or the source are the cause, and what to do.
@@ -75,6 +81,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-role-lacks-a-privilege
           summary: Consumer {{ $labels.consumer }} would not notice lost commits.
           action: >-
             Run "semel check" and fix the error. For a missing privilege, run the output of "semel migrate grants".
@@ -84,6 +91,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-falls-behind
           summary: Consumer {{ $labels.consumer }} falls behind its broker.
           action: >-
             Run "semel check" for the size of the backlog. Add workers or processes, or find what slows the handler.
@@ -93,6 +101,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-waits
           summary: Messages of {{ $labels.consumer }} wait, cause {{ $labels.kind }}.
           action: >-
             Run "semel check". It names the dependency or the error, and what to do.
@@ -102,6 +111,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#messages-wait-for-an-account
           summary: Messages of {{ $labels.consumer }} wait for an account, cause {{ $labels.kind }}.
           action: >-
             Run "semel status". It names the accounts, or the setting to change.
@@ -111,6 +121,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-must-stop-for-a-while
           summary: An operator paused {{ $labels.consumer }} long ago.
           action: >-
             Run "semel check" for the name and the reason. When the reason is gone, run "semel consumer resume".
@@ -122,6 +133,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-falls-behind
           summary: Stored messages of {{ $labels.consumer }} wait for a worker.
           action: >-
             Run "semel inbox status". Start a process that calls Run or Work, or add workers.
@@ -136,6 +148,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-key-is-blocked
           summary: Consumer {{ $labels.consumer }} has blocked keys, whose later messages wait.
           action: >-
             Run "semel doctor" for the keys. Replay or discard their dead letters, or fix the cause and run "semel inbox
@@ -148,6 +161,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#there-are-dead-letters
           summary: Consumer {{ $labels.consumer }} has open dead letters.
           action: >-
             Run "semel dlq list". Fix the cause, then run "semel dlq replay" or "semel dlq discard".
@@ -159,6 +173,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-call-has-an-unknown-outcome
           summary: Consumer {{ $labels.consumer }} has calls with an unknown outcome.
           action: >-
             Run "semel calls list". Search for each key at the provider, then run "semel calls resolve".
@@ -174,6 +189,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#events-are-not-published
           summary: Events in the state {{ $labels.state }} are not published.
           action: >-
             Run "semel outbox status". If it lists no relay, start one. Otherwise restore the broker, or read the errors
@@ -189,6 +205,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#an-event-is-quarantined
           summary: Events are quarantined. By default, later events of their aggregates wait.
           action: >-
             Run "semel outbox list -quarantined". Fix the cause, then run "semel outbox retry" or "semel outbox
@@ -199,6 +216,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#vacuum-is-behind
           summary: The vacuum of the database is behind, cause {{ $labels.kind }}.
           action: >-
             Run "semel check". It names the session or the database, and what to do.
@@ -214,6 +232,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#what-needs-a-person
           summary: The concern {{ $labels.kind }} of {{ $labels.subject }} needs a person.
           action: >-
             Run "semel check". It says what is wrong, and what to do.
@@ -223,6 +242,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-role-lacks-a-privilege
           summary: Table {{ $labels.table }} cannot be read, so the alerts on its backlog cannot fire.
           action: >-
             Read the log line "backlog not read". Restore the database, or run the output of "semel migrate grants
@@ -233,6 +253,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#what-needs-a-person
           summary: No process reports backlogs, so the alerts on them cannot fire.
           action: >-
             Give the console -metrics-listen, or set Config.Backlog in one service. Check that it runs, and that Prometheus
@@ -245,6 +266,7 @@ groups:
         expr: sum by (job, consumer) (increase(semel_consumer_dead_letters_total[5m])) > 100
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#many-dead-letters-have-one-cause
           summary: Consumer {{ $labels.consumer }} wrote more than 100 dead letters in 5 minutes.
           action: >-
             Run "semel dlq list" and read the errors. If they began with a deployment, roll it back. Then replay the
@@ -255,6 +277,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-waits
           summary: Consumer {{ $labels.consumer }} takes no messages, cause {{ $labels.cause }}.
           action: >-
             Read the log line "intake paused". Restore the database or the dependency, and the consumer resumes. For
@@ -265,6 +288,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-falls-behind
           summary: A handler of {{ $labels.consumer }} ignores its cancelled context.
           action: >-
             Find the log line "handler is stuck". Pass the context to the blocking call, and restart the process.
@@ -274,6 +298,7 @@ groups:
         for: 60m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#the-tables-grow
           summary: A relay cannot purge or archive, so the outbox grows.
           action: >-
             Read the error in the log of the relay. Check its privileges with "semel doctor", and that the archive is
@@ -284,6 +309,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-waits
           summary: Dependency {{ $labels.breaker }} is unavailable, and its messages wait.
           action: >-
             Check the dependency and its credentials. The messages resume when a trial call succeeds.

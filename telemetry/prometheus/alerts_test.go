@@ -41,6 +41,9 @@ func TestAlerts_AreComplete(t *testing.T) {
 	for _, rule := range rules {
 		name, rule := strings.Fields(rule)[0], strings.Join(strings.Fields(rule), " ")
 		require.Regexp(t, `summary: \w.* action: >- \w`, rule)
+		section := regexp.MustCompile(`runbook_url: \S+/runbook.md#(\S+)`).FindStringSubmatch(rule)
+		require.NotNil(t, section, "%s has no link", name)
+		require.Contains(t, strings.ToLower(runbook), "\n## "+strings.ReplaceAll(section[1], "-", " ")+"\n", name)
 		require.Contains(t, cases, `alertname="`+name+`"`, "no case makes the alert fire")
 		require.Regexp(t, `- `+regexp.MustCompile(`semel_\w+`).FindString(rule)+`[{:]`, doc, "%s uses an unknown metric", name)
 		for _, command := range regexp.MustCompile(`"(semel \w+( [a-z][\w-]+)?)`).FindAllStringSubmatch(rule, -1) {

@@ -26,6 +26,8 @@ const (
 	search   = "search-index"
 	ledger   = "ledger"
 	relay    = "relay"
+
+	subscriptions = "subscriptions"
 )
 
 // service is one running consumer or relay.
@@ -73,6 +75,8 @@ func (s *Shop) build(name string) (in *inbox.Inbox, run func(context.Context) er
 	case relay:
 		r, err := outbox.NewRelay(s.pool, broker{s}, outbox.RelayConfig{Schema: s.schema, Logger: s.logger, Name: "shop-2/811", Poll: 100 * time.Millisecond, RetryMaxDelay: 2 * time.Second})
 		return nil, r.Run, err
+	case subscriptions:
+		return s.buildSubscriptions()
 	case shipping:
 		h, cfg.Ordering = handler.JSON(s.ship), inbox.Strict
 	case search:

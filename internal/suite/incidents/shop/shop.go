@@ -27,6 +27,9 @@ const (
 	NewFormat  Incident = "format"
 	Duplicates Incident = "duplicates"
 	NoBroker   Incident = "broker"
+
+	// Accounts begins with [Shop.AddSubscriptions].
+	Accounts Incident = "accounts"
 )
 
 // Shop is the running shop. It is safe for concurrent use.
@@ -50,15 +53,13 @@ const tables = `
 	CREATE TABLE semel.shipments (order_key text NOT NULL, carrier text NOT NULL);
 	CREATE TABLE semel.effects (consumer text NOT NULL, message_id text NOT NULL)`
 
-// Stage fills a migrated and empty schema with two hours of history, in which
-// the six incidents begin. Each five minutes have ordersPerStep orders. The
-// consumers and the relay run until [Shop.Close].
-func Stage(ctx context.Context, pool *pgxpool.Pool, schemaName string, ordersPerStep int) (*Shop, error) {
+// Open returns a shop in a migrated and empty schema. Nothing runs yet.
+func Open(ctx context.Context, pool *pgxpool.Pool, schemaName string) (*Shop, error) {
 	s := &Shop{
 		pool: pool, schema: schemaName, logger: slog.New(slog.DiscardHandler),
 		queues: map[string]*memory.Queue{}, broken: map[Incident]*atomic.Bool{}, services: map[string]*service{},
 	}
-	for _, incident := range []Incident{BadDeploy, Outage, OldKey, NewFormat, Duplicates, NoBroker} {
+	for _, incident := range []Incident{BadDeploy, Outage, OldKey, NewFormat, Duplicates, NoBroker, Accounts} {
 		s.broken[incident] = &atomic.Bool{}
 	}
 	for _, name := range []string{shipping, search, ledger} {
@@ -66,6 +67,17 @@ func Stage(ctx context.Context, pool *pgxpool.Pool, schemaName string, ordersPer
 	}
 	if _, err := pool.Exec(ctx, s.qualify(tables)); err != nil {
 		return nil, fmt.Errorf("create the tables of the shop: %w", err)
+	}
+	return s, nil
+}
+
+// Stage fills a migrated and empty schema with two hours of history, in which
+// the six incidents begin. Each five minutes have ordersPerStep orders. The
+// consumers and the relay run until [Shop.Close].
+func Stage(ctx context.Context, pool *pgxpool.Pool, schemaName string, ordersPerStep int) (*Shop, error) {
+	s, err := Open(ctx, pool, schemaName)
+	if err != nil {
+		return nil, err
 	}
 	if err := s.playHistory(ctx, ordersPerStep); err != nil {
 		return nil, errors.Join(fmt.Errorf("stage the incidents: %w", err), s.Close())

@@ -1,0 +1,49 @@
+package manual
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel"
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/inboxtest"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/transports/memory"
+)
+
+// The line of a closed account also holds a message of an open one, behind its key.
+func TestSkipClosed(t *testing.T) {
+	t.Parallel()
+
+	const backlog = 200
+	services.Postgres(t)
+	db := inboxtest.Database(t, `CREATE TABLE accounts AS SELECT 'gone' AS id, false AS closed`)
+	gone := inboxkit.NewProvider(breaker.Config{})
+	gone.GoesDown()
+	charge := inboxkit.PreparedForAnyPayload(func(ctx context.Context, msg *handler.Message) error {
+		if msg.ID == "other" {
+			return nil
+		}
+		return gone.Call(ctx, msg)
+	}, func(context.Context, pgx.Tx, *handler.Message) error { return nil })
+	queue := memory.NewQueue("charges")
+	for n := range backlog {
+		queue.Publish(t.Context(), []*handler.Message{{ID: strconv.Itoa(n), Key: fmt.Append(nil, n), Payload: []byte(`{"Account": "gone"}`)}})
+	}
+	queue.Publish(t.Context(), []*handler.Message{{ID: "other", Key: []byte("99"), Payload: []byte(`{"Account": "open"}`)}})
+	startReplica(t, db.Pool, semel.Consumer{Name: "charges", Source: memory.NewSource(queue), Handler: SkipClosed(charge)})
+	awaitRows(t, db.Pool, backlog+1, `semel.stored`)
+
+	_, err := db.Pool.Exec(t.Context(), `UPDATE accounts SET closed = true`)
+	require.NoError(t, err)
+
+	awaitRows(t, db.Pool, backlog, `semel.processed WHERE outcome = 'skipped'`)
+	awaitRows(t, db.Pool, 1, `semel.processed WHERE outcome = 'processed'`)
+}
