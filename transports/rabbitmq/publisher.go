@@ -261,12 +261,12 @@ func (p *Publisher) prepare(msg *handler.Message) (*outgoing, error) {
 // and closes the connection. If ctx ends first, Close returns an error.
 // Unconfirmed messages then fail, although the broker may have stored them.
 func (p *Publisher) Close(ctx context.Context) error {
-	p.close.Do(func() { close(p.closing) })
 	p.start.Do(func() { // the publisher was never used
 		p.stop, p.cancel = func() {}, func() {}
 		close(p.done)
 	})
-	p.stop()
+	p.stop() // first, or the supervisor would take the end of the work for an outage
+	p.close.Do(func() { close(p.closing) })
 	select {
 	case <-p.done:
 		return nil
