@@ -122,7 +122,8 @@ func (s Store) filtered(ctx context.Context, q Querier, f *Filter, indexed, scan
 	if err != nil || f.Group != "" {
 		return s.withFilter(indexed), args, err
 	}
-	if search := control.LetterSearchOf(ctx); search != (control.LetterSearch{}) { // the index has neither keys nor times
+	if searcher, ok := q.(control.LetterSearcher); ok { // the index has neither keys nor times
+		search := searcher.LetterSearch()
 		args["key"] = []byte(search.Key)
 		args["since"] = pgtype.Timestamptz{Time: search.Since, Valid: !search.Since.IsZero()}
 		args["until"] = pgtype.Timestamptz{Time: search.Until, Valid: !search.Until.IsZero()}

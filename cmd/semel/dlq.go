@@ -15,7 +15,6 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/repair"
-	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
@@ -63,7 +62,6 @@ func dlqList(c *invocation) runFunc {
 		if err := checkSearch(c, search, f.Group); err != nil {
 			return err
 		}
-		ctx = control.WithLetterSearch(ctx, *search)
 		if !slices.Contains(states, *state) {
 			return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
 		}
@@ -76,7 +74,7 @@ func dlqList(c *invocation) runFunc {
 		f.Reason = dlq.Reason(*reason)
 
 		return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
-			letters, err := store.List(ctx, conn, f)
+			letters, err := store.List(ctx, withSearch(conn, *search), f)
 			if err != nil {
 				return err
 			}
@@ -92,7 +90,7 @@ func dlqList(c *invocation) runFunc {
 				}
 				return output.JSON(c.stdout, objects)
 			}
-			total, err := store.Count(ctx, conn, f)
+			total, err := store.Count(ctx, withSearch(conn, *search), f)
 			if err != nil {
 				return err
 			}

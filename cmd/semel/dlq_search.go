@@ -5,6 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/control"
 )
 
@@ -25,6 +28,23 @@ func checkSearch(c *invocation, search *control.LetterSearch, group string) erro
 	}
 	return nil
 }
+
+// withSearch returns a connection on which a store finds only the letters of the search.
+func withSearch(conn *pgx.Conn, search control.LetterSearch) dlq.Querier {
+	if search == (control.LetterSearch{}) {
+		return conn
+	}
+	return searchingConn{conn, search}
+}
+
+type searchingConn struct {
+	*pgx.Conn
+	search control.LetterSearch
+}
+
+var _ control.LetterSearcher = searchingConn{}
+
+func (c searchingConn) LetterSearch() control.LetterSearch { return c.search }
 
 // setTime reads an age, or a time as this command or PostgreSQL prints it.
 func setTime(to *time.Time) func(string) error {
