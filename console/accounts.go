@@ -100,6 +100,9 @@ func (h *Handler) accountPage(ctx context.Context, r *request) (err error) {
 	if r.Snapshot == nil {
 		return r.show("overview", overview{frame: r.frame})
 	}
+	if !slices.Contains(r.Snapshot.Consumers, r.Snapshot.Consumer(consumer)) {
+		return noSuchConsumer()
+	}
 	v := accountView{frame: r.frame}
 	v.Account = health.Account{Consumer: consumer, State: "unknown", Line: health.Line{Breaker: name, Messages: health.Count{Unknown: true}}}
 	if i := slices.IndexFunc(r.Snapshot.Accounts, func(a health.Account) bool { return a.Consumer == consumer && a.Breaker == name }); i >= 0 {

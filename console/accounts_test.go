@@ -36,7 +36,8 @@ func TestAccounts_FindAndOpen(t *testing.T) {
 	list.follow("“”").says(http.StatusOK, "Messages wait for “”")
 	found := ann.get("message?q=IMG").follow("1 account")
 	require.NotContains(t, found.html+found.follow(markup).says(http.StatusOK, "Waiting2", "No report says").html, "<img")
-	ann.get("account?consumer=shipping&name=gone").says(http.StatusOK, "No message waits for “gone”")
+	ann.get("account?consumer=shipping&name=gone").says(http.StatusOK, "No message is in the line of “gone”")
+	ann.get("account").says(http.StatusNotFound)
 }
 
 // A line grew from 109 to 671 under the heading "Recovers without you", and its start moved.

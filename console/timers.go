@@ -41,10 +41,13 @@ func (h *Handler) readTimers(ctx context.Context, f *frame, filter listFilter, l
 	var due pgtype.Timestamptz
 	text := filter.Text
 	args := []any{pgx.QueryExecModeExec, filter.Consumer, text, dedup.MessageID(text).String(), keyhash.Of([]byte(text)), filter.Skip, limit + 1}
-	err := pgscan.Each(ctx, h.pool, []any{&t.Consumer, &t.ID, &t.Type, pgscan.Bytes(&t.Key), pgscan.Time(&due)}, func() {
-		t.Due = msgrow.UTC(due)
-		v.Timers = append(v.Timers, t)
-	}, h.sql("timers"), args...)
+	onIndexes := pgx.TxOptions{BeginQuery: "BEGIN READ ONLY; SET LOCAL jit = off; SET LOCAL enable_sort = off"}
+	err := pgx.BeginTxFunc(ctx, h.pool, onIndexes, func(tx pgx.Tx) error {
+		return pgscan.Each(ctx, tx, []any{&t.Consumer, &t.ID, &t.Type, pgscan.Bytes(&t.Key), pgscan.Time(&due)}, func() {
+			t.Due = msgrow.UTC(due)
+			v.Timers = append(v.Timers, t)
+		}, h.sql("timers"), args...)
+	})
 	if len(v.Timers) > limit {
 		v.Timers, v.Next = v.Timers[:limit], filter.after("timers", limit)
 	}

@@ -19,6 +19,8 @@ import (
 // markup is a name that must stay text in pages and addresses.
 const markup = `<img src=x> "a&b" #1%`
 
+var timerLink = regexp.MustCompile(`href="timer\?[^"]*`)
+
 func (b *testBundle) setTimers(t *testing.T, timers ...inbox.Timer) {
 	t.Helper()
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) (err error) {
@@ -41,7 +43,7 @@ func TestTimers_ListAndFind(t *testing.T) {
 	ann := b.visit(t, "ann")
 	listed := func(p *page) []string {
 		require.NotContains(t, p.says(http.StatusOK).html, "<img")
-		return regexp.MustCompile(`href="timer\?[^"]*`).FindAllString(p.html, -1)
+		return timerLink.FindAllString(p.html, -1)
 	}
 
 	first := ann.get("").follow("62 scheduled")
@@ -56,6 +58,25 @@ func TestTimers_ListAndFind(t *testing.T) {
 	ann.get("timers?find=%00").says(http.StatusBadRequest)
 	ann.get("").follow("shipping").says(http.StatusOK, "The next run of its schedule", "in 3 days", markup, "Rates")
 	ann.get("consumer?name=other").says(http.StatusNotFound)
+}
+
+// Pages repeated and skipped timers that had one due time.
+func TestTimers_PagesWithEqualTimes(t *testing.T) {
+	t.Parallel()
+
+	b, now := setup(t), time.Now()
+	var timers []inbox.Timer
+	for n := range 200 {
+		timers = append(timers, inbox.Timer{ID: fmt.Sprint(n), Key: []byte("k"), At: now.Add(time.Duration(1+n%2) * time.Hour)})
+	}
+	b.setTimers(t, timers...)
+	for _, find := range []string{"", "k"} {
+		var all []string
+		for skip := 0; skip < len(timers); skip += 50 {
+			all = append(all, timerLink.FindAllString(b.visit(t, "ann").get(fmt.Sprint("timers?find=", find, "&skip=", skip)).html, -1)...)
+		}
+		require.Len(t, slices.Compact(slices.Sorted(slices.Values(all))), len(timers))
+	}
 }
 
 func TestTimers_Decide(t *testing.T) {

@@ -117,8 +117,8 @@ func (f *finder) noteUntracedTimers(ctx context.Context) error {
 	}
 	var id, correlation string
 	return f.each(ctx, f.sql("untraced_timer"), []any{f.found[i].processedAt}, []any{&id, &correlation}, func() {
-		f.limit("A handled timer hides the timers that it has set, and some timers have died since, such as %q with the correlation id %q. "+
-			"To rule those out, search for this message's correlation id.", id, correlation)
+		f.limit("If this message has set a timer that has run, the jobs of that timer are missing here: search for its correlation id. "+
+			"Some jobs, which may be unrelated, have died since, such as %q with the correlation id %q.", id, correlation)
 	})
 }
 

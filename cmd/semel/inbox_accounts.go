@@ -16,7 +16,8 @@ import (
 )
 
 const accountsNote = `An account is the name of a circuit breaker, so it can also be a whole provider. It is down while
-that breaker is open, and otherwise limited. Its state is unknown unless a process of its consumer reports.`
+that breaker is open, and otherwise limited. Its state is unknown unless a process of its consumer reports.
+A consumer that waits as a whole, as behind a gate, has no lines: "semel status" shows it.`
 
 func inboxAccounts(c *invocation) runFunc {
 	c.needsDatabase()
@@ -46,6 +47,11 @@ func inboxAccounts(c *invocation) runFunc {
 				return err
 			}
 			state.Consumers = slices.DeleteFunc(state.Consumers, func(of *health.Consumer) bool { return *consumer != "" && of.Name != *consumer })
+			for _, of := range state.Consumers {
+				if of.WaitsAsAWhole() && !*asJSON {
+					fmt.Fprintf(c.stdout, "%q waits as a whole, which is not counted here: see semel status\n", of.Name)
+				}
+			}
 			return printAccounts(c.stdout, state, *limit, *asJSON)
 		})
 	}
@@ -116,7 +122,7 @@ func printWaiters(w io.Writer, waiters []health.Waiter, limit int, asJSON bool) 
 	case asJSON:
 		return output.JSON(w, output.Objects(waiters, waiterObject))
 	case len(waiters) == 0:
-		fmt.Fprintln(w, "no message waits for this account")
+		fmt.Fprintln(w, "no message is in the line of this account")
 		return nil
 	}
 	t := output.NewTable(w, "MESSAGE", "KEY", "TYPE", "WAITS SINCE", "BEHIND IT")

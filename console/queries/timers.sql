@@ -1,6 +1,7 @@
 -- A page of $6 timers after $5 others, by due time. $1 is a consumer's name, and $2 a name, an id or a key.
 -- Either may be empty. $3 and $4 are the stored forms of $2.
--- Each part reads only its first rows, so timers with one due time have the order of their index.
+-- Timers with one due time are in the order of ctid. The first part relies on its index for that, because a
+-- million of them must not be sorted.
 -- Locks: nothing. Index: timers_consumer_id_due_at_idx, timers_key_idx, timers_name_idx, timers_pkey.
 SELECT page.name, coalesce(t.message_text, t.message_id::text), coalesce(t.message_type, ''), substring(t.key FOR 1024), timestamptz_send(t.due_at)
 FROM (
@@ -9,13 +10,13 @@ FROM (
     CROSS JOIN LATERAL (
         (SELECT due_at, ctid FROM semel.timers WHERE $2::text = '' AND consumer_id = c.id AND isfinite(due_at) ORDER BY due_at LIMIT $5::int + $6::int)
         UNION
-        (SELECT due_at, ctid FROM semel.timers WHERE $2 <> '' AND consumer_id = c.id AND key_hash = $4::bigint ORDER BY due_at LIMIT $5 + $6)
+        (SELECT due_at, ctid FROM semel.timers WHERE $2 <> '' AND consumer_id = c.id AND key_hash = $4::bigint ORDER BY due_at, ctid LIMIT $5 + $6)
         UNION
         SELECT due_at, ctid FROM semel.timers WHERE name = $2 AND (consumer_id = c.id) IS TRUE
         UNION
         SELECT due_at, ctid FROM semel.timers WHERE consumer_id = c.id AND message_id = $3::uuid
     ) AS found (due_at, place)
-    WHERE c.id = ANY (ARRAY(SELECT id FROM semel.consumers WHERE $1::text IN ('', name))) -- a low estimate avoids JIT compilation
+    WHERE $1::text IN ('', c.name)
     ORDER BY found.due_at, found.place
     OFFSET $5
     LIMIT $6
