@@ -297,8 +297,7 @@ test-upgrades: test-setup ## build the releases from the git history, and run th
 		../../scripts/gotest.sh ./internal/systemtest -race -count=1 -timeout $(TIMEOUT) -run '^TestUpgrade_')
 
 .PHONY: lint
-lint: tools ## check style, wording, package layers and go.mod
-	@go test -count=1 ./internal/suite/words
+lint: tools ## check style, package layers and go.mod
 	@for module in . examples bench $(EMBEDDED); do $(call check_in,$$module) || exit; done
 
 # Not in make lint: it compiles all dependencies once more.

@@ -139,7 +139,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 			p.why[id] = "it was sent again meanwhile: look it up at the provider again"
 		}
 		if confirmed.asJSON && now.UnderWay {
-			return now.State.String() + ", under way", nil // fixed value: scripts may compare it
+			return now.State.String() + ", under way", nil // scripts may compare it
 		}
 		return callState(now), nil
 	}
