@@ -219,7 +219,8 @@ func (r *reader) run(t *testing.T, s step, want string) {
 	}
 }
 
-// endLeases skips the time for which the reader waits after the kill.
+// endLeases skips the time for which the reader waits after the kill. It skips no more than
+// step 6 states: 10 seconds for the message, and a minute for the relay.
 func (r *reader) endLeases(t *testing.T) {
 	t.Helper()
 	db := connect(t, r.database)
@@ -236,7 +237,7 @@ func (r *reader) endLeases(t *testing.T) {
 		return !open
 	})
 	_, err = conn.Exec(t.Context(), `
-		UPDATE semel.inbox_messages SET ready_at = ready_at - interval '1 minute';
+		UPDATE semel.inbox_messages SET ready_at = ready_at - interval '10 seconds';
 		UPDATE semel.relays SET alive_until = alive_until - interval '1 minute';
 		UPDATE semel.relay_leases SET expires_at = expires_at - interval '1 minute'`)
 	require.NoError(t, err)
