@@ -3,7 +3,10 @@ package manual
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strconv"
+	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -17,6 +20,40 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 )
+
+func TestCharges_RateLimitDelaysOnlyItsAccount(t *testing.T) {
+	t.Parallel()
+
+	services.Postgres(t)
+	db := inboxtest.Database(t, `CREATE TABLE receipts (invoice_id text, body text)`)
+	var lifted atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Account-Id") == "busy" && !lifted.Load() {
+			w.Header().Set("Retry-After", "1")
+			w.WriteHeader(http.StatusTooManyRequests)
+			return
+		}
+		_, _ = w.Write([]byte("paid"))
+	}))
+	t.Cleanup(server.Close)
+	queue := memory.NewQueue("charges")
+	publish := func(id, account string) {
+		payload := fmt.Appendf(nil, `{"id": %q, "account": %q, "cents": 100}`, id, account)
+		queue.Publish(t.Context(), []*handler.Message{{ID: id, Type: "invoice.due", Key: []byte(id), Payload: payload}})
+	}
+	consumer, err := Charges(db.Pool, memory.NewSource(queue), server.URL)
+	require.NoError(t, err)
+	startReplica(t, db.Pool, consumer)
+
+	publish("a", "busy")
+	publish("b", "busy")
+	awaitRows(t, db.Pool, 2, `semel.stored`)
+	publish("c", "quiet")
+	awaitRows(t, db.Pool, 1, `receipts WHERE invoice_id = 'c'`)
+
+	lifted.Store(true)
+	awaitRows(t, db.Pool, 3, `receipts WHERE body = 'paid'`)
+}
 
 // The line of a closed account also holds a message of an open one, behind its key.
 func TestSkipClosed(t *testing.T) {
