@@ -201,9 +201,9 @@ func (t *task) joinBatch() bool {
 	ctx := t.begin(t.Context)
 	t.Context = ctx
 	res := t.identify(ctx)
-	if res.Kind == 0 && t.copies().take(t.ID, t) == nil {
+	if !res.Stops() && t.copies().take(t.ID, t) == nil {
 		res = t.takeUp(ctx)
-		if res.Kind == 0 && t.mayShare() {
+		if !res.Stops() && t.mayShare() {
 			return true
 		}
 	}
@@ -220,7 +220,7 @@ func (t *task) proceed(ctx context.Context, res result.Result) {
 		return
 	}
 	action := attemptAtOnce()
-	if res.Kind != 0 {
+	if res.Stops() {
 		action = t.decide(ctx, res)
 	}
 	if action.Kind == policy.Acknowledge {

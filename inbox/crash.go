@@ -42,7 +42,7 @@ func (t *task) identify(ctx context.Context) (res result.Result) {
 	}
 	if t.suspect == nil && t.caller != policy.Store && t.isSuspect() {
 		t.suspect, res = t.readJournal(ctx)
-		if res.Kind != 0 {
+		if res.Stops() {
 			return res
 		}
 	}
@@ -64,12 +64,12 @@ func (t *task) readJournal(ctx context.Context) (*suspicion, result.Result) {
 	if !t.needsUserCode() {
 		job := t.Job
 		job.Identity = t.identityWithoutUserCode()
-		if t.findDuplicate(ctx, &job).Kind != 0 {
+		if t.findDuplicate(ctx, &job).Stops() {
 			return nil, result.Result{}
 		}
 		settled, res := t.in.runner.Settled(ctx, &job)
 		skipsHandler := settled && !t.in.cfg.Shadow
-		if skipsHandler || res.Kind != 0 {
+		if skipsHandler || res.Stops() {
 			return nil, res
 		}
 		id = job.ID

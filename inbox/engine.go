@@ -253,7 +253,7 @@ func (t *task) pursue(ctx context.Context, action policy.Action) (outcome handle
 // has planned to store or dead-letter the message, that replaces the handler.
 func (t *task) attempt(ctx context.Context) result.Result {
 	if !t.admitted {
-		if res := t.admit(ctx); res.Kind != 0 {
+		if res := t.admit(ctx); res.Stops() {
 			return res
 		}
 	}
@@ -271,10 +271,10 @@ func (t *task) attempt(ctx context.Context) result.Result {
 // admit finds the message's id and waits for copies of it in this process. It has a result
 // if the message cannot be handled, or if it is known to be a duplicate.
 func (t *task) admit(ctx context.Context) result.Result {
-	if res := t.identify(ctx); res.Kind != 0 {
+	if res := t.identify(ctx); res.Stops() {
 		return res
 	}
-	if res := t.awaitCopies(ctx); res.Kind != 0 {
+	if res := t.awaitCopies(ctx); res.Stops() {
 		return res
 	}
 	return t.takeUp(ctx)
@@ -288,7 +288,7 @@ func (t *task) takeUp(ctx context.Context) result.Result {
 		return result.Result{Kind: result.Rejected, Err: err}
 	}
 	res := t.findDuplicate(ctx, &t.Job)
-	if res.Kind != 0 {
+	if res.Stops() {
 		t.in.shortcut.taken.Add(1)
 	}
 	return res

@@ -57,7 +57,7 @@ func (t *task) mayHaveNewID() bool {
 // identityWithNewID is the identity of a replay, with the id that a resent copy would get.
 func (t *task) identityWithNewID(ctx context.Context) (attempt.Identity, result.Result) {
 	current, res := t.currentIdentity(ctx)
-	if res.Kind != 0 {
+	if res.Stops() {
 		return attempt.Identity{}, res
 	}
 	identity := t.identityWithoutUserCode()

@@ -32,7 +32,7 @@ func (t *task) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler
 		var end func(handler.Outcome, error)
 		ctx, end = t.traceCall(ctx, tx)
 		defer func() {
-			if res.Kind == 0 && attempt.IsFirstPass(tx) {
+			if !res.Stops() && attempt.IsFirstPass(tx) {
 				t.span.endHandle = end
 				return
 			}
@@ -53,7 +53,7 @@ func (t *task) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler
 		c.f, c.tx, c.msg = f, tx, msg
 		return c.guard()
 	})
-	if res.Kind != 0 {
+	if res.Stops() {
 		res.Stopped = context.Cause(ctx)
 	}
 	return res

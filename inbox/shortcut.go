@@ -109,7 +109,7 @@ func (t *task) findDuplicate(ctx context.Context, j *attempt.Job) result.Result 
 		return result.Result{}
 	}
 	res := p.read.records.Duplicate(p.index, j)
-	p.missed = res.Kind == 0
+	p.missed = !res.Stops()
 	if time.Since(p.read.ended) > s.trustFor {
 		return result.Result{}
 	}

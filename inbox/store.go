@@ -110,7 +110,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 		tasks = append(tasks, t)
 		t.Context = t.begin(ctx)
 		res := t.identify(t.Context)
-		needsOwnTransaction := res.Kind != 0 || cmp.Or(t.Rejection, t.keyErr) != nil || t.HasAliases() || in.cfg.Shadow
+		needsOwnTransaction := res.Stops() || cmp.Or(t.Rejection, t.keyErr) != nil || t.HasAliases() || in.cfg.Shadow
 		if needsOwnTransaction {
 			break
 		}
@@ -197,7 +197,7 @@ func (t *task) storeDelivered(ctx context.Context) (handler.Outcome, error) {
 	if t.isSuspect() {
 		var res result.Result
 		t.suspect, res = t.readJournal(ctx)
-		if res.Kind != 0 {
+		if res.Stops() {
 			return 0, res.Err
 		}
 	}

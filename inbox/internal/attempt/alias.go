@@ -83,7 +83,7 @@ func (tx *transaction) claimAliases(ctx context.Context, p *part) result.Result 
 // must roll the claim back. A nil lockTimeout keeps the limit of tx.
 func (r *Runner) writeAliases(ctx context.Context, tx pgx.Tx, j *Job, lockTimeout any) result.Result {
 	if j.ByPosition != nil {
-		if res := r.recordPosition(ctx, tx, j, positionClaimed, lockTimeout); res.Kind != 0 {
+		if res := r.recordPosition(ctx, tx, j, positionClaimed, lockTimeout); res.Stops() {
 			return res
 		}
 	}
@@ -139,7 +139,7 @@ func (r *Runner) previewAliases(ctx context.Context, j *Job) result.Result {
 
 // either returns the first result, or the second if the first is zero.
 func either(first, second result.Result) result.Result {
-	if first.Kind != 0 {
+	if first.Stops() {
 		return first
 	}
 	return second

@@ -54,7 +54,7 @@ func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 	if p, res := tx.each(ctx, (*transaction).prepare); p != nil {
 		return p, res
 	}
-	if p, res := tx.claim(ctx, handler.Processed); res.Kind != 0 {
+	if p, res := tx.claim(ctx, handler.Processed); res.Stops() {
 		return p, res
 	}
 	if p, res := tx.each(ctx, (*transaction).check); p != nil {
@@ -67,7 +67,7 @@ func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 	if p, res := tx.each(ctx, (*transaction).conclude); p != nil {
 		return p, res
 	}
-	if res := tx.leaveTogether(ctx); res.Kind != 0 {
+	if res := tx.leaveTogether(ctx); res.Stops() {
 		return nil, res
 	}
 	return nil, tx.commit(ctx)
@@ -79,19 +79,19 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 		return result.Result{}
 	}
 	r := tx.runner
-	if res := r.auditEarlier(ctx, p.Job); res.Kind != 0 {
+	if res := r.auditEarlier(ctx, p.Job); res.Stops() {
 		return res
 	}
-	if res := r.claimNewID(ctx, p.Job); res.Kind != 0 || r.cfg.Prepare == nil {
+	if res := r.claimNewID(ctx, p.Job); res.Stops() || r.cfg.Prepare == nil {
 		return res
 	}
-	if settled, res := r.preview(ctx, p.Job); settled || res.Kind != 0 {
+	if settled, res := r.preview(ctx, p.Job); settled || res.Stops() {
 		return res
 	}
 	msg := p.ownMessage()
 	cause := p.cause
 	res := p.Hooks.Call(handler.WithCause(ctx, &cause), r.cfg.Prepare, nil, msg)
-	if res.Kind == 0 { // otherwise Prepare may still run and use cause
+	if !res.Stops() { // otherwise Prepare may still run and use cause
 		p.cause.Keep(cause.Kept())
 		p.prepared = &afterPrepare{message: copyMessage(msg), kept: cause.Kept()}
 	}
@@ -102,7 +102,7 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 func (*transaction) check(_ context.Context, p *part) result.Result {
 	res := p.checks.result(p.Job)
 	lostRow := p.Row != nil && !p.Ordered && !p.removed // the claim's round trip removes an unordered row
-	if res.Kind == 0 && (lostRow || p.checks.gone) {
+	if !res.Stops() && (lostRow || p.checks.gone) {
 		res.Kind = result.Gone
 	}
 	return res
@@ -125,7 +125,7 @@ func (tx *transaction) workAll(ctx context.Context) (*part, result.Result) {
 	})
 	last := tx.batch.last
 	tx.parts[0].handlersStarted = tx.batch.started
-	if failure.Kind != 0 {
+	if failure.Stops() {
 		return last.part, tx.afterCall(ctx, last.part, last.view, failure)
 	}
 	return p, res
@@ -145,7 +145,7 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 		tx.batch.started++
 	}
 	res := tx.call(ctx, p, tx.runner.cfg.Handler, &p.forHandler)
-	if res.Kind == 0 {
+	if !res.Stops() {
 		p.routing = p.state.pass.Routing()
 		p.reach(ctx, Handled)
 	}
@@ -172,11 +172,11 @@ func (tx *transaction) call(ctx context.Context, p *part, f handler.Func, view *
 // afterCall verifies that user code has left the transaction intact.
 func (tx *transaction) afterCall(ctx context.Context, p *part, view *handlerTx, res result.Result) result.Result {
 	view.seal() // an abandoned handler has not done that
-	if res.Kind == 0 {
+	if !res.Stops() {
 		tx.batch.hasSavepoint = tx.batch.hasSavepoint || view.savepoint
 		res = result.Failure(ctx, result.HandlerFailed, tx.verify(ctx, p, view.txState))
 	}
-	if res.Kind != 0 {
+	if res.Stops() {
 		return tx.diagnose(p, view.txState, res)
 	}
 	if IsFirstPass(view) {

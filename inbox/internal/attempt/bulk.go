@@ -20,7 +20,7 @@ func (r *Runner) StoreAll(ctx context.Context, jobs []*Job) (outcomes []handler.
 	rows := make([]*stored.NewRow, len(jobs))
 	for i, j := range jobs {
 		rows[i], res = r.newRow(ctx, j)
-		if res.Kind != 0 {
+		if res.Stops() {
 			return nil, res
 		}
 	}

@@ -20,7 +20,7 @@ import (
 // recorded ones of a batch.
 func (tx *transaction) claim(ctx context.Context, outcome handler.Outcome) (*part, result.Result) {
 	r := tx.runner
-	if res := tx.connect(ctx); res.Kind != 0 {
+	if res := tx.connect(ctx); res.Stops() {
 		return nil, res
 	}
 	tx.trustsMarker = tx.pg().ParameterStatus(markerSetting) == "off"
@@ -37,14 +37,14 @@ func (tx *transaction) claim(ctx context.Context, outcome handler.Outcome) (*par
 		return &tx.parts[i], tx.rollBackAndRead(ctx, tx.parts[i].Job)
 	}
 	for i := range tx.parts {
-		if res := tx.parts[i].checkServer(); res.Kind != 0 {
+		if res := tx.parts[i].checkServer(); res.Stops() {
 			return nil, res
 		}
 	}
 	if tx.batch.meetsLine {
 		return nil, result.Result{Kind: result.Undone}
 	}
-	if res := tx.findBatchDuplicates(ctx); res.Kind != 0 {
+	if res := tx.findBatchDuplicates(ctx); res.Stops() {
 		return nil, res
 	}
 	defer tx.limit(0)
@@ -211,14 +211,14 @@ func (r *Runner) preview(ctx context.Context, j *Job) (settled bool, res result.
 	var c checks
 	seen, res := r.read(ctx, j, &c)
 	switch {
-	case res.Kind != 0 || j.settledBy(seen):
-		return res.Kind == 0, res
+	case res.Stops() || j.settledBy(seen):
+		return !res.Stops(), res
 	case j.displaces(seen) && !j.Plan.ReplaceAlias:
 		return false, j.recorded(seen)
 	case c.gone: // another worker has the message, or it died elsewhere, and may have been edited since
 		return false, result.Result{Kind: result.Gone}
 	}
-	if res := either(j.checkServer(), c.result(j)); res.Kind != 0 {
+	if res := either(j.checkServer(), c.result(j)); res.Stops() {
 		return false, res
 	}
 	return false, r.previewAliases(ctx, j)

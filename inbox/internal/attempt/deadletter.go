@@ -20,12 +20,12 @@ const reducedPayload = 1 << 20
 
 // deadLetter claims the message as dead and writes its dead letter.
 func (r *Runner) deadLetter(ctx context.Context, j *Job) result.Result {
-	if res := r.auditEarlier(ctx, j); res.Kind != 0 {
+	if res := r.auditEarlier(ctx, j); res.Stops() {
 		return res
 	}
 	tx := r.newTransaction(j)
 	defer tx.end(ctx)
-	if _, res := tx.claim(ctx, handler.Dead); res.Kind != 0 {
+	if _, res := tx.claim(ctx, handler.Dead); res.Stops() {
 		return res
 	}
 	letter := r.letter(j)

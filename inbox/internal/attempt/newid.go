@@ -37,7 +37,7 @@ func (r *Runner) claimNewID(ctx context.Context, j *Job) result.Result {
 	if other.Found && !j.NewID.Shadow {
 		res = r.shareNewID(ctx, j, other)
 	}
-	if res.Kind == 0 && j.Fingerprint.Valid && j.Fingerprint != j.NewID.Fingerprint {
+	if !res.Stops() && j.Fingerprint.Valid && j.Fingerprint != j.NewID.Fingerprint {
 		// A copy may have the letter's fingerprint, which was made before an edit or from Message.Stable.
 		_, res = r.recordAsMismatch(ctx, j, j.Fingerprint)
 	}

@@ -36,7 +36,7 @@ func (j *Job) needsReservation() bool {
 // reservePosition commits the record of the position that precedes a call.
 func (r *Runner) reservePosition(ctx context.Context, j *Job) result.Result {
 	res := r.recordPosition(ctx, r.cfg.Pool, j, positionReserved, r.limits.Lock())
-	j.reserved = res.Kind == 0
+	j.reserved = !res.Stops()
 	return res
 }
 

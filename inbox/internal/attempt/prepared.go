@@ -65,10 +65,10 @@ func (tx *transaction) handleAfter(ctx context.Context, first *part) result.Resu
 	p.followFirstPass(first)
 	// The claim has not checked an ordered row, or the calls of an alias.
 	settled, res := tx.runner.preview(ctx, p.Job)
-	if !settled && res.Kind == 0 {
+	if !settled && !res.Stops() {
 		res = p.runStep(ctx, first)
 	}
-	if res.Kind != 0 {
+	if res.Stops() {
 		return res
 	}
 	_, res = tx.handle(withValuesOf(ctx, &first.state.pass)) // the values continue the tracer's span
@@ -105,7 +105,7 @@ func (p *part) runStep(ctx context.Context, first *part) result.Result {
 	cause.Keep(first.cause.Kept())
 	run := FailAfterContext(func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error { return request.Step.Run(ctx) })
 	res := p.Hooks.Call(handler.WithCause(withValuesOf(ctx, request.Route), &cause), run, nil, cause.Message)
-	if res.Kind == 0 {
+	if !res.Stops() {
 		p.state.pass.Finished = request.Step
 	}
 	return res

@@ -20,10 +20,10 @@ const roomCheckEvery = 5 * time.Second
 
 // store claims the message as stored and inserts its row, or delays the row that it has.
 func (r *Runner) store(ctx context.Context, j *Job) result.Result {
-	if res := r.auditEarlier(ctx, j); res.Kind != 0 {
+	if res := r.auditEarlier(ctx, j); res.Stops() {
 		return res
 	}
-	if res := r.checkPlace(ctx, j); res.Kind != 0 {
+	if res := r.checkPlace(ctx, j); res.Stops() {
 		return res
 	}
 	if j.Row != nil {
@@ -36,12 +36,12 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 	atOnce := !j.Ordered && !j.HasAliases() && j.Plan.Place == nil // one statement claims and stores, and reads the record itself
 	if j.ReadFirst && !atOnce {
 		seen, res := r.read(ctx, j, nil)
-		if res.Kind != 0 || j.settledBy(seen) {
+		if res.Stops() || j.settledBy(seen) {
 			return either(res, j.recorded(seen))
 		}
 	}
 	row, res := r.newRow(ctx, j)
-	if res.Kind != 0 {
+	if res.Stops() {
 		return res
 	}
 	if atOnce {
@@ -51,7 +51,7 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 	defer tx.end(ctx)
 	p := &tx.parts[0]
 	p.row, row.IfClaimed = row, true
-	if _, res := tx.claim(ctx, handler.Stored); res.Kind != 0 {
+	if _, res := tx.claim(ctx, handler.Stored); res.Stops() {
 		return res
 	}
 	if !p.put.Inserted {
@@ -82,7 +82,7 @@ func (r *Runner) checkPlace(ctx context.Context, j *Job) result.Result {
 
 func (r *Runner) storeAtOnce(ctx context.Context, j *Job, row *stored.NewRow) result.Result {
 	conn, res := r.acquire(ctx)
-	if res.Kind != 0 {
+	if res.Stops() {
 		return res
 	}
 	j.reach(ctx, Storing)
@@ -113,7 +113,7 @@ func storedAndReady() result.Result {
 
 // newRow checks the room and encodes the payload. That may be slow, so it comes before any lock.
 func (r *Runner) newRow(ctx context.Context, j *Job) (*stored.NewRow, result.Result) {
-	if res := r.checkRoom(ctx, j); res.Kind != 0 {
+	if res := r.checkRoom(ctx, j); res.Stops() {
 		return nil, res
 	}
 	msg := msgrow.WithTrace(j.Message, j.Trace)

@@ -51,17 +51,17 @@ func (r *Runner) followPlanIn(ctx context.Context, tx pgx.Tx, j *Job) result.Res
 
 func (r *Runner) claimAndWrite(ctx context.Context, tx pgx.Tx, j *Job) result.Result {
 	if j.Plan.Work == result.DeadLetter {
-		if res := r.claimIn(ctx, tx, j, handler.Dead); res.Kind != 0 {
+		if res := r.claimIn(ctx, tx, j, handler.Dead); res.Stops() {
 			return res
 		}
 		_, err := r.writeDead(ctx, tx, j, r.letter(j))
 		return either(result.Failure(ctx, result.EngineFailed, err), result.Result{Kind: result.Committed, Outcome: handler.Dead})
 	}
 	row, res := r.newRow(ctx, j)
-	if res.Kind == 0 {
+	if !res.Stops() {
 		res = r.claimIn(ctx, tx, j, handler.Stored)
 	}
-	if res.Kind != 0 {
+	if res.Stops() {
 		return res
 	}
 	if put, err := r.put(ctx, tx, row); err != nil || !put.Inserted {
@@ -77,7 +77,7 @@ func (r *Runner) claimIn(ctx context.Context, tx pgx.Tx, j *Job, outcome handler
 		}
 	}
 	// The read comes first, because a claim would wait for a worker that handles the message.
-	if seen, res := r.readIn(ctx, tx, j); res.Kind != 0 || seen.Found {
+	if seen, res := r.readIn(ctx, tx, j); res.Stops() || seen.Found {
 		return either(res, j.recorded(seen))
 	}
 	switch won, err := r.claims.ClaimMany(ctx, tx, r.consumer, []dedup.Entry{r.entry(j, outcome)}, outcome); {

@@ -124,7 +124,7 @@ func (tx *transaction) claimed(ctx context.Context) iter.Seq2[context.Context, *
 func (tx *transaction) each(ctx context.Context, steps ...func(*transaction, context.Context, *part) result.Result) (*part, result.Result) {
 	for _, step := range steps {
 		for ctx, p := range tx.claimed(ctx) {
-			if res := step(tx, ctx, p); res.Kind != 0 {
+			if res := step(tx, ctx, p); res.Stops() {
 				return p, res
 			}
 		}
@@ -145,7 +145,7 @@ func (tx *transaction) connect(ctx context.Context) result.Result {
 		tx.hasPermit = true
 	}
 	conn, res := r.acquireFrom(ctx, pool)
-	if res.Kind != 0 {
+	if res.Stops() {
 		tx.disconnect()
 		return res
 	}

@@ -69,6 +69,11 @@ type Result struct {
 	Server durable.Server
 }
 
+// Stops reports whether the step that returned r has decided the result, so that the caller must skip
+// the remaining steps. That need not be a failure: a claim that finds a duplicate stops the attempt
+// too. A step that has nothing to report returns the zero Result, and the next step follows.
+func (r Result) Stops() bool { return r.Kind != 0 }
+
 // Failure returns the result for an error, or the zero result if err is nil.
 func Failure(ctx context.Context, kind Kind, err error) Result {
 	if err == nil {
