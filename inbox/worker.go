@@ -238,18 +238,32 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 	return next, ok
 }
 
-// delayAfter records a poll, and returns the time until the next one. Due is the time until the next row is ready.
+// delayAfter records a poll, and returns the time until the next one. Room is the number of rows that
+// the poll asked for, and taken the number that it got. Due is the time until the next row is ready.
+// delayAfter records a poll, and returns the time until the next one. Room is the number of rows that
+// the poll asked for, and taken the number that it got. Due is the time until the next row is ready.
 func (w *worker) delayAfter(taken, room int, due time.Duration) time.Duration {
 	expected := &w.in.worker.expected
 	expected.arrived(taken)
 	if taken > 0 || due > 0 {
 		w.locked = 0
 	}
-	if taken == room {
+	if taken == room { // the poll was full, so more rows may be ready
 		return 0
 	}
+
+	// If a row is due but the poll did not take it, another transaction has locked it. Polling again at
+	// once would be a busy loop, so the delay doubles while polls take nothing.
 	w.locked = min(max(2*w.locked, lockedDelay), lockedMaxDelay)
-	return min(max(due, w.locked), max(time.Until(w.nextTimers), lockedDelay), expected.delay())
+	untilNextRow := max(due, w.locked)
+
+	// A timer that is overdue must not cause a busy loop either.
+	untilTimerCheck := max(time.Until(w.nextTimers), lockedDelay)
+
+	// Rows can also arrive unannounced, from another process or when a caller of StoreTx commits.
+	untilNewRowCheck := expected.delay()
+
+	return min(untilNextRow, untilTimerCheck, untilNewRowCheck)
 }
 
 func (w *worker) warnOfPoll(ctx context.Context, err error) {
