@@ -32,7 +32,7 @@
 //	idle.go       the one statement that replaces a poll at rest
 //	hint.go       waking up on the writes of this process
 //	listen.go     waking up on notifications
-//	line.go       the connection on which all relays of a pool listen
+//	listenconn.go the connection on which all relays of a pool listen
 //	table.go      noticing that the table or its sequence was replaced
 //	fetch.go      the statements that return events
 //

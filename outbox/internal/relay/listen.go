@@ -45,16 +45,16 @@ type listener struct {
 	written, hinted signal
 }
 
-// run listens until ctx ends, on the line of the run's pool and server.
+// run listens until ctx ends, on the connection of the run's pool and server.
 func (l listener) run(ctx context.Context) {
 	sub := &subscriber{channel: ChannelOf(l.cfg.Schema), written: l.written, hinted: l.hinted, broken: make(chan error, 1)}
-	line := l.lines.join(ctx, l.env, sub)
-	defer l.lines.leave(line, sub)
+	conn := l.listenConns.join(ctx, l.env, sub)
+	defer l.listenConns.leave(conn, sub)
 	for broken := sub.broken; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-line.deaf:
+		case <-conn.deaf:
 			l.log.InfoContext(ctx, "relay polls", slog.Duration("at_rest_every", l.cfg.Poll), slog.Any("because", errNoNotifications))
 			return
 		case err := <-broken:

@@ -42,12 +42,12 @@ type Relay struct {
 
 // env is the surroundings of all workers.
 type env struct {
-	cfg      Config
-	db       database
-	sql      sqlfiles.Set
-	log      *slog.Logger // log adds the relay's name to each line.
-	counters *counters
-	lines    *lines
+	cfg         Config
+	db          database
+	sql         sqlfiles.Set
+	log         *slog.Logger // log adds the relay's name to each line.
+	counters    *counters
+	listenConns *listenConns
 }
 
 // on returns the surroundings of a run on one server.
@@ -61,12 +61,12 @@ func New(pool *pgxpool.Pool, publisher handler.Publisher, cfg Config) *Relay {
 	attempts, endAttempts := context.WithCancel(context.Background())
 	return &Relay{
 		env: &env{
-			cfg:      cfg,
-			db:       database{pool: primary.Watch(pool).ShareOf(cfg.Schema)},
-			sql:      sqlfiles.Load(queryFiles, cfg.Schema),
-			log:      cfg.Logger.With(slog.String("relay", cfg.Name)),
-			counters: &counters{},
-			lines:    linesOf(pool),
+			cfg:         cfg,
+			db:          database{pool: primary.Watch(pool).ShareOf(cfg.Schema)},
+			sql:         sqlfiles.Load(queryFiles, cfg.Schema),
+			log:         cfg.Logger.With(slog.String("relay", cfg.Name)),
+			counters:    &counters{},
+			listenConns: listenConnsOf(pool),
 		},
 		publisher:   publisher,
 		written:     newSignal(),

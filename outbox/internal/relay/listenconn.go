@@ -17,25 +17,25 @@ import (
 	"github.com/semel-go/semel/internal/postgres/perpool"
 )
 
-// errNoNotifications makes the relays of a line stop listening.
+// errNoNotifications makes the relays of a listenConn stop listening.
 var errNoNotifications = errors.New("notifications are not delivered, for example behind a pooler in transaction mode")
 
-// lines holds the lines of one pool. It is safe for concurrent use.
+// listenConns holds the LISTEN connections of one pool. It is safe for concurrent use.
 //
-// It has one line, except during a failover. A connection to a former primary may stay open and
-// silent. So a run on the new primary gets a new line, and the old one ends with its last run.
-type lines struct {
-	mu   sync.Mutex // mu guards open. It is taken before a line's mu.
-	open []*line
+// It has one, except during a failover. A connection to a former primary may stay open and
+// silent. So a run on the new primary gets a new one, and the old one ends with its last run.
+type listenConns struct {
+	mu   sync.Mutex // mu guards open. It is taken before a listenConn's mu.
+	open []*listenConn
 }
 
-var sharedLines perpool.Shared[lines]
+var sharedListenConns perpool.Shared[listenConns]
 
-func linesOf(pool *pgxpool.Pool) *lines {
-	return sharedLines.Of(pool, func() *lines { return &lines{} })
+func listenConnsOf(pool *pgxpool.Pool) *listenConns {
+	return sharedListenConns.Of(pool, func() *listenConns { return &listenConns{} })
 }
 
-// subscriber is one run on a line.
+// subscriber is one run on a listenConn.
 type subscriber struct {
 	channel string
 	written signal
@@ -43,32 +43,32 @@ type subscriber struct {
 	broken  chan error // broken has capacity 1, for the first failure of the connection.
 }
 
-// join adds a subscriber to the line of the run's server, and starts that line if necessary.
-func (ls *lines) join(ctx context.Context, run *env, sub *subscriber) *line {
+// join adds a subscriber to the listenConn of the run's server, and starts that listenConn if necessary.
+func (ls *listenConns) join(ctx context.Context, run *env, sub *subscriber) *listenConn {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	if i := slices.IndexFunc(ls.open, func(l *line) bool { return l.db.server.Is(*run.db.server) }); i >= 0 {
+	if i := slices.IndexFunc(ls.open, func(l *listenConn) bool { return l.db.server.Is(*run.db.server) }); i >= 0 {
 		ls.open[i].add(sub)
 		return ls.open[i]
 	}
-	ctx, stop := context.WithCancel(context.WithoutCancel(ctx)) // The line may outlast its first relay.
-	l := &line{
+	ctx, stop := context.WithCancel(context.WithoutCancel(ctx)) // The listenConn may outlast its first relay.
+	l := &listenConn{
 		db: run.db, timeout: run.cfg.StatementTimeout, stop: stop, stopped: make(chan struct{}), deaf: make(chan struct{}),
 		subscribers: make(map[string][]*subscriber),
 	}
-	l.db.pool = run.db.pool.Whole() // The line must not wait for the statements of one schema.
+	l.db.pool = run.db.pool.Whole() // The listenConn must not wait for the statements of one schema.
 	l.add(sub)
 	ls.open = append(ls.open, l)
 	go l.run(ctx)
 	return l
 }
 
-// leave removes a subscriber. The last one waits until the line has closed its connection.
-func (ls *lines) leave(l *line, sub *subscriber) {
+// leave removes a subscriber. The last one waits until the listenConn has closed its connection.
+func (ls *listenConns) leave(l *listenConn, sub *subscriber) {
 	ls.mu.Lock()
 	isLast := l.remove(sub)
 	if isLast {
-		ls.open = slices.DeleteFunc(ls.open, func(other *line) bool { return other == l })
+		ls.open = slices.DeleteFunc(ls.open, func(other *listenConn) bool { return other == l })
 		l.stop()
 	}
 	ls.mu.Unlock()
@@ -77,8 +77,8 @@ func (ls *lines) leave(l *line, sub *subscriber) {
 	}
 }
 
-// line is the one connection on which all relays of a pool listen to one server.
-type line struct {
+// listenConn is the one connection on which all relays of a pool listen to one server.
+type listenConn struct {
 	db      database
 	timeout time.Duration // timeout limits a statement.
 	stop    context.CancelFunc
@@ -94,7 +94,7 @@ type line struct {
 	interrupt context.CancelFunc
 }
 
-func (l *line) add(sub *subscriber) {
+func (l *listenConn) add(sub *subscriber) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.subscribers[sub.channel] = append(l.subscribers[sub.channel], sub)
@@ -103,9 +103,9 @@ func (l *line) add(sub *subscriber) {
 	}
 }
 
-// remove reports whether no subscriber is left. It does not interrupt the wait: the line drops
+// remove reports whether no subscriber is left. It does not interrupt the wait: the listenConn drops
 // the channel at its next notification, or when another relay joins.
-func (l *line) remove(sub *subscriber) (isLast bool) {
+func (l *listenConn) remove(sub *subscriber) (isLast bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.subscribers[sub.channel] = slices.DeleteFunc(l.subscribers[sub.channel], func(other *subscriber) bool { return other == sub })
@@ -115,8 +115,8 @@ func (l *line) remove(sub *subscriber) (isLast bool) {
 	return len(l.subscribers) == 0
 }
 
-// run listens, and reconnects, until ctx ends or the line turns out to be deaf.
-func (l *line) run(ctx context.Context) {
+// run listens, and reconnects, until ctx ends or the listenConn turns out to be deaf.
+func (l *listenConn) run(ctx context.Context) {
 	defer close(l.stopped)
 	backoff := jitter.New(100*time.Millisecond, 30*time.Second)
 	for ctx.Err() == nil {
@@ -133,7 +133,7 @@ func (l *line) run(ctx context.Context) {
 	}
 }
 
-func (l *line) report(err error) {
+func (l *listenConn) report(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, subs := range l.subscribers {
@@ -146,7 +146,7 @@ func (l *line) report(err error) {
 	}
 }
 
-func (l *line) listenOnce(ctx context.Context, onListening func()) error {
+func (l *listenConn) listenOnce(ctx context.Context, onListening func()) error {
 	pooled, err := l.db.pool.Acquire(ctx)
 	if err != nil {
 		return err
@@ -173,9 +173,9 @@ func (l *line) listenOnce(ctx context.Context, onListening func()) error {
 // testChannel is the channel of all test notifications. It wakes no relay.
 const testChannel = "semel_outbox_test"
 
-// checkNotifications tests whether notifications are delivered. Both ends are on the line's
+// checkNotifications tests whether notifications are delivered. Both ends are on the listenConn's
 // server, so a former primary is not mistaken for a pooler.
-func (l *line) checkNotifications(ctx context.Context, conn *pgx.Conn) error {
+func (l *listenConn) checkNotifications(ctx context.Context, conn *pgx.Conn) error {
 	sending, stopSending := context.WithTimeout(ctx, l.timeout) // A new connection may first wait for a silent host.
 	defer stopSending()
 	b := &pgx.Batch{}
@@ -209,7 +209,7 @@ func (l *line) checkNotifications(ctx context.Context, conn *pgx.Conn) error {
 
 // listenUntilChange makes conn listen to the channels of the subscribers, and passes its
 // notifications on. It returns nil when those channels have changed.
-func (l *line) listenUntilChange(ctx context.Context, conn *pgx.Conn, listening map[string]bool) error {
+func (l *listenConn) listenUntilChange(ctx context.Context, conn *pgx.Conn, listening map[string]bool) error {
 	waiting, interrupt := context.WithCancel(ctx)
 	defer interrupt()
 	statements, added := l.changes(listening, interrupt)
@@ -237,7 +237,7 @@ func (l *line) listenUntilChange(ctx context.Context, conn *pgx.Conn, listening 
 
 // changes updates listening to the channels of the subscribers, and returns the statements
 // that do the same in the session. The next subscriber calls interrupt.
-func (l *line) changes(listening map[string]bool, interrupt context.CancelFunc) (statements string, added []string) {
+func (l *listenConn) changes(listening map[string]bool, interrupt context.CancelFunc) (statements string, added []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.interrupt = interrupt
@@ -258,7 +258,7 @@ func (l *line) changes(listening map[string]bool, interrupt context.CancelFunc) 
 }
 
 // wake wakes the readers of a channel, and reports whether it has any.
-func (l *line) wake(channel, payload string) bool {
+func (l *listenConn) wake(channel, payload string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, sub := range l.subscribers[channel] {

@@ -28,7 +28,7 @@ type tenant struct {
 func listenAs(t *testing.T, run env, schemaName string) *tenant {
 	t.Helper()
 	n := &tenant{listener: listener{env: &run, written: newSignal(), hinted: newSignal()}}
-	run.cfg.Schema, run.log, run.lines = schemaName, n.logged.Logger(slog.LevelInfo), linesOf(run.db.pool.Pool)
+	run.cfg.Schema, run.log, run.listenConns = schemaName, n.logged.Logger(slog.LevelInfo), listenConnsOf(run.db.pool.Pool)
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { n.run(ctx) })
@@ -37,7 +37,7 @@ func listenAs(t *testing.T, run env, schemaName string) *tenant {
 	return n
 }
 
-// listen returns a new tenant once it listens. The line then wakes it.
+// listen returns a new tenant once it listens. The connection then wakes it.
 func (b *testBundle) listen(t *testing.T) *tenant {
 	t.Helper()
 	n := listenAs(t, *b.env, rand.Text())
@@ -69,7 +69,7 @@ func (b *testBundle) listeningSessions(t *testing.T) (pids []int32) {
 }
 
 // The relay that opened the connection stops. The others go on, until the last one closes it.
-func TestLine_IsShared(t *testing.T) {
+func TestListenConn_IsShared(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
@@ -92,7 +92,7 @@ func TestLine_IsShared(t *testing.T) {
 	b.listen(t).requireNotified(t)
 }
 
-func TestLine_WakesAllRelaysOfASchema(t *testing.T) {
+func TestListenConn_WakesAllRelaysOfASchema(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
@@ -111,7 +111,7 @@ func TestLine_WakesAllRelaysOfASchema(t *testing.T) {
 	}
 }
 
-func TestLine_Reconnects(t *testing.T) {
+func TestListenConn_Reconnects(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
@@ -129,8 +129,8 @@ func TestLine_Reconnects(t *testing.T) {
 }
 
 // After a failover, one relay still runs for the former primary. A relay that has started over
-// must not join its line, which would never listen to the new primary.
-func TestLine_BelongsToOneServer(t *testing.T) {
+// must not join its connection, which would never listen to the new primary.
+func TestListenConn_BelongsToOneServer(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
@@ -144,7 +144,7 @@ func TestLine_BelongsToOneServer(t *testing.T) {
 }
 
 // The program's own OnNotification takes all notifications, and pgx then returns nil for each.
-func TestLine_PoolHandlesItsNotifications(t *testing.T) {
+func TestListenConn_PoolHandlesItsNotifications(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
