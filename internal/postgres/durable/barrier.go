@@ -27,14 +27,14 @@ type Barrier struct {
 	pool    *primary.Pool
 	timeout time.Duration
 
-	// mu guards line, which belongs to the server that was read last.
-	mu   sync.Mutex
-	line *line
+	// mu guards queue, which belongs to the server that was read last.
+	mu    sync.Mutex
+	queue *commitQueue
 }
 
-// line is the queue of the callers that have read one server. Each server has its own,
+// commitQueue is the queue of the callers that have read one server. Each server has its own,
 // so that a commit on a silent former primary holds up no reader of the new one.
-type line struct {
+type commitQueue struct {
 	server Server
 
 	// lock is held by the one caller that may commit. It guards proven.
@@ -61,40 +61,40 @@ func (b *Barrier) Wait(ctx context.Context, read Server) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
-	l := b.lineOf(read)
-	if err := l.await(ctx, func() error { return b.commit(ctx, read) }); err != nil {
+	q := b.queueOf(read)
+	if err := q.await(ctx, func() error { return b.commit(ctx, read) }); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	}
 	return nil
 }
 
-func (b *Barrier) lineOf(read Server) *line {
+func (b *Barrier) queueOf(read Server) *commitQueue {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.line == nil || !b.line.server.Is(read) {
-		b.line = &line{server: read, lock: make(chan struct{}, 1)}
+	if b.queue == nil || !b.queue.server.Is(read) {
+		b.queue = &commitQueue{server: read, lock: make(chan struct{}, 1)}
 	}
-	return b.line
+	return b.queue
 }
 
 // await returns nil after a commit that began later than the call. A commit in progress
 // does not count, because the caller's rows may come after it in the log.
-func (l *line) await(ctx context.Context, commit func() error) error {
-	earlier := l.begun.Load()
+func (q *commitQueue) await(ctx context.Context, commit func() error) error {
+	earlier := q.begun.Load()
 	select {
-	case l.lock <- struct{}{}:
-		defer func() { <-l.lock }()
+	case q.lock <- struct{}{}:
+		defer func() { <-q.lock }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if l.proven > earlier {
+	if q.proven > earlier {
 		return nil
 	}
-	number := l.begun.Add(1)
+	number := q.begun.Add(1)
 	if err := commit(); err != nil {
 		return err
 	}
-	l.proven = number
+	q.proven = number
 	return nil
 }
 

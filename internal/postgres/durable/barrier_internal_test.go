@@ -11,14 +11,14 @@ import (
 
 // Callers that arrive during a commit need a later one, and share it.
 // A commit that fails proves nothing for them.
-func TestLine_SharesOnlyALaterCommit(t *testing.T) {
+func TestCommitQueue_SharesOnlyALaterCommit(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		l := &line{lock: make(chan struct{}, 1)}
+		q := &commitQueue{lock: make(chan struct{}, 1)}
 		answers, results := make(chan error), make(chan error, 5)
 		wait := func(ctx context.Context) {
-			go func() { results <- l.await(ctx, func() error { return <-answers }) }()
+			go func() { results <- q.await(ctx, func() error { return <-answers }) }()
 			synctest.Wait()
 		}
 		answer := func(err error) {
