@@ -167,13 +167,13 @@ func (d *dependency) await(ctx context.Context, slot *ticket) error {
 	return err
 }
 
-// Lasts implements [ratelimit.Hold].
+// Lasts implements [ratelimit.Limit].
 func (d *dependency) Lasts() bool { return d.limit.left() > 0 }
 
-// Breaker implements [ratelimit.Hold].
+// Breaker implements [ratelimit.Limit].
 func (d *dependency) Breaker() ratelimit.Breaker { return d.breaker }
 
-// Wait implements [ratelimit.Hold].
+// Wait implements [ratelimit.Limit].
 func (d *dependency) Wait(ctx context.Context) error {
 	left := d.limit.left()
 	if left > 0 && !d.waitsElsewhere(ctx) {

@@ -29,7 +29,7 @@ type admission struct {
 
 	// stopped is the reason why the function's context was cancelled at its first request.
 	stopped error
-	hold    ratelimit.Hold
+	limit   ratelimit.Limit
 
 	// release, if set, frees the slot of the latest request. The call keeps that slot for its next
 	// request, whose wait could otherwise use up the call's time after an effect.
@@ -38,12 +38,12 @@ type admission struct {
 }
 
 // run calls f, and returns the last limit that it met. An error means that f was stopped and has sent nothing.
-func (a *admission) run(ctx context.Context, f func(context.Context)) (hold ratelimit.Hold, stopped error) {
+func (a *admission) run(ctx context.Context, f func(context.Context)) (limit ratelimit.Limit, stopped error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	a.cancel = cancel
 	defer func() {
 		cancel(nil)
-		hold, stopped = a.end()
+		limit, stopped = a.end()
 	}()
 	otherClients := &httptrace.ClientTrace{GetConn: func(string) { a.begin() }}
 	f(ratelimit.WithCall(httptrace.WithClientTrace(ctx, otherClients), a))
@@ -56,33 +56,33 @@ func (a *admission) begin() {
 	a.begun = true
 }
 
-func (a *admission) end() (ratelimit.Hold, error) {
+func (a *admission) end() (ratelimit.Limit, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.ended = true
 	a.keep(nil)
 	if a.begun {
-		return a.hold, nil
+		return a.limit, nil
 	}
 	a.begun = true // a goroutine that outlives the function must not touch the call's row
-	return a.hold, a.stopped
+	return a.limit, a.stopped
 }
 
 // Admit implements [ratelimit.Call]. A later request always sleeps, because its error would leave the outcome unknown.
-func (a *admission) Admit(ctx context.Context, s ratelimit.Slot, h ratelimit.Hold) error {
+func (a *admission) Admit(ctx context.Context, s ratelimit.Slot, limit ratelimit.Limit) error {
 	a.mu.Lock()
 	if a.begun && a.stopped == nil {
 		a.mu.Unlock()
-		return a.admitLater(ctx, s, h)
+		return a.admitLater(ctx, s, limit)
 	}
 	defer a.mu.Unlock()
 	if a.stopped != nil {
 		return a.stopped
 	}
-	return a.admitFirst(ctx, s, h)
+	return a.admitFirst(ctx, s, limit)
 }
 
-func (a *admission) admitLater(ctx context.Context, s ratelimit.Slot, h ratelimit.Hold) error {
+func (a *admission) admitLater(ctx context.Context, s ratelimit.Slot, limit ratelimit.Limit) error {
 	keep := func(s ratelimit.Slot) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -91,7 +91,7 @@ func (a *admission) admitLater(ctx context.Context, s ratelimit.Slot, h ratelimi
 	if s.Take(ctx, ratelimit.NoWait) != nil {
 		keep(nil) // two calls could otherwise wait for each other's breaker
 	}
-	err := ratelimit.Await(ratelimit.WithoutLines(ctx), s, ratelimit.MustSend, h)
+	err := ratelimit.Await(ratelimit.WithoutLines(ctx), s, ratelimit.MustSend, limit)
 	if err == nil {
 		keep(s)
 	}
@@ -110,25 +110,25 @@ func (a *admission) keep(s ratelimit.Slot) {
 }
 
 // admitFirst is called with mu held.
-func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, h ratelimit.Hold) error {
+func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, limit ratelimit.Limit) error {
 	var held error
-	sleep := func() { held = ratelimit.Await(ratelimit.WithoutLines(ctx), s, ratelimit.ShortWait, h) }
+	sleep := func() { held = ratelimit.Await(ratelimit.WithoutLines(ctx), s, ratelimit.ShortWait, limit) }
 	isFull := s.Take(ctx, ratelimit.NoWait) != nil
 	awaitsSlot := isFull && ratelimit.HasSent(ctx) // after a line, that earlier request would be repeated
 	switch {
-	case a.repeatable && ratelimit.HasLine(ctx, h.Breaker()) && !awaitsSlot:
-		held = ratelimit.Await(ctx, s, ratelimit.NoWait, h)
+	case a.repeatable && ratelimit.HasLine(ctx, limit.Breaker()) && !awaitsSlot:
+		held = ratelimit.Await(ctx, s, ratelimit.NoWait, limit)
 		a.stopped = held
 	case a.suspend == nil:
 		sleep()
-	case isFull, h.Lasts():
+	case isFull, limit.Lasts():
 		a.stopped = a.suspend(sleep)
 	}
 	if a.stopped == nil && ratelimit.CapOf(held) != nil { // an SDK may hide this error, or retry at once
 		a.stopped = held
 	}
 	if held != nil {
-		a.hold = h
+		a.limit = limit
 	}
 	if a.stopped != nil {
 		a.cancel(a.stopped) // a Func sends nothing after that, whichever client it uses
@@ -142,10 +142,10 @@ func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, h ratelimi
 }
 
 // Refused implements [ratelimit.Call].
-func (a *admission) Refused(h ratelimit.Hold) {
+func (a *admission) Refused(limit ratelimit.Limit) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.hold = h
+	a.limit = limit
 }
 
 // RefusalNeedsOperator implements [ratelimit.Call].

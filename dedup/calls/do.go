@@ -64,7 +64,7 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 
 // run performs one try.
 func (l *Ledger) run(ctx context.Context, t *try, call Func) ([]byte, error) {
-	if err := l.holds.wait(ctx, t.call); err != nil {
+	if err := l.limits.wait(ctx, t.call); err != nil {
 		return nil, err
 	}
 	defer l.releaseIfHeld(ctx, t)
@@ -297,7 +297,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 		result []byte
 		err    error
 	)
-	hold, stopped := l.admissionOf(ctx, t).run(t.requests.count(callCtx, t.call.Key), func(ctx context.Context) {
+	limit, stopped := l.admissionOf(ctx, t).run(t.requests.count(callCtx, t.call.Key), func(ctx context.Context) {
 		result, err = call(ctx, t.call.Key)
 	})
 	l.trace(ctx, AfterAnswer, t.call)
@@ -311,8 +311,8 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 		l.classify(ctx, callCtx, t, err)
 		t.boundRepeats(callCtx)
 	}
-	if hold != nil && t.outcome.state == Ready { // a started call would gain nothing, and markExpiry needs its row
-		l.holds.remember(t.call, hold)
+	if limit != nil && t.outcome.state == Ready { // a started call would gain nothing, and markExpiry needs its row
+		l.limits.remember(t.call, limit)
 	}
 }
 

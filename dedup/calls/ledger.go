@@ -98,7 +98,7 @@ type Ledger struct {
 	// warned holds the consumers that have made a call inside a transaction.
 	warned sync.Map
 
-	holds holds
+	limits knownLimits
 
 	// starts limits the calls that record their intent at once. Hundreds of workers would otherwise
 	// fill the pool's queue, ahead of probes, renewals and the results of calls.

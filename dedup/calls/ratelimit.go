@@ -16,13 +16,13 @@ import (
 // So the ledger takes the intent back while the first request is held.
 // Later tries of that call know its limit, and wait before they record anything.
 
-// maxHolds bounds the memory of held calls. A forgotten call finds its limit again.
-const maxHolds = 10_000
+// maxKnownLimits bounds the memory of held calls. A forgotten call finds its limit again.
+const maxKnownLimits = 10_000
 
-// holds remembers the limits that calls have met. The zero value is ready, and safe for concurrent use.
-type holds struct {
+// knownLimits remembers the limits that calls have met. The zero value is ready, and safe for concurrent use.
+type knownLimits struct {
 	mu     sync.Mutex // guards byCall
-	byCall map[callID]ratelimit.Hold
+	byCall map[callID]ratelimit.Limit
 }
 
 type callID struct {
@@ -32,27 +32,27 @@ type callID struct {
 
 func (c Call) id() callID { return callID{c.Consumer, c.Step, c.MessageID} }
 
-func (h *holds) remember(c Call, hold ratelimit.Hold) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.byCall == nil || len(h.byCall) == maxHolds {
-		h.byCall = make(map[callID]ratelimit.Hold)
+func (k *knownLimits) remember(c Call, limit ratelimit.Limit) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.byCall == nil || len(k.byCall) == maxKnownLimits {
+		k.byCall = make(map[callID]ratelimit.Limit)
 	}
-	h.byCall[c.id()] = hold
+	k.byCall[c.id()] = limit
 }
 
 // wait returns nil if no known limit holds c back.
-func (h *holds) wait(ctx context.Context, c Call) error {
-	h.mu.Lock()
-	hold := h.byCall[c.id()]
-	delete(h.byCall, c.id())
-	h.mu.Unlock()
-	if hold == nil {
+func (k *knownLimits) wait(ctx context.Context, c Call) error {
+	k.mu.Lock()
+	limit := k.byCall[c.id()]
+	delete(k.byCall, c.id())
+	k.mu.Unlock()
+	if limit == nil {
 		return nil
 	}
-	err := hold.Wait(ctx)
+	err := limit.Wait(ctx)
 	if err != nil {
-		h.remember(c, hold)
+		k.remember(c, limit)
 	}
 	return err
 }

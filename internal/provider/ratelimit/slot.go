@@ -27,11 +27,11 @@ type Slot interface {
 }
 
 // Await waits for the slot, and then for the rate limit, which may have begun meanwhile.
-func Await(ctx context.Context, s Slot, p Patience, h Hold) error {
+func Await(ctx context.Context, s Slot, p Patience, limit Limit) error {
 	if err := s.Take(ctx, p); err != nil {
 		return err
 	}
-	return h.Wait(ctx)
+	return limit.Wait(ctx)
 }
 
 // Cap is a breaker's cap on concurrent requests. It is safe for concurrent use.

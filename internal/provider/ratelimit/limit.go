@@ -2,10 +2,10 @@ package ratelimit
 
 import "context"
 
-// Hold is the rate limit of one breaker. It is safe for concurrent use.
-type Hold interface {
+// Limit is the rate limit of one breaker. It is safe for concurrent use.
+type Limit interface {
 	// Wait returns nil if requests may be sent. Otherwise it sleeps for a short time, unless the
-	// message can join a line. If the hold still lasts, its error wraps [ErrHeld].
+	// message can join a line. If the limit still lasts, its error wraps [ErrHeld].
 	Wait(ctx context.Context) error
 
 	// Lasts reports whether the limit holds requests back now.
@@ -19,10 +19,10 @@ type Hold interface {
 // its requests meet. It must be safe for concurrent use.
 type Call interface {
 	// Refused reports that the host has asked for a wait.
-	Refused(h Hold)
+	Refused(limit Limit)
 
-	// Admit replaces s.Take and h.Wait before each request. After an error, the request must not be sent.
-	Admit(ctx context.Context, s Slot, h Hold) error
+	// Admit replaces s.Take and limit.Wait before each request. After an error, the request must not be sent.
+	Admit(ctx context.Context, s Slot, limit Limit) error
 
 	// RefusalNeedsOperator reports whether a 429 to the latest request makes the call unknown.
 	RefusalNeedsOperator() bool
