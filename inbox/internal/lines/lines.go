@@ -134,12 +134,12 @@ func (ls *Lines) Join(p *result.Place) {
 		return
 	}
 	l.breaker, l.joined, l.isOpen = p.Breaker, time.Now(), l.isOpen || p.Breaker.State() != breaker.Closed
-	l.refused = p.Hold <= 0 && p.Full == nil
+	l.refused = p.RetryIn <= 0 && p.Full == nil
 	if p.Full != nil {
 		l.slots = p.Full
 	}
-	if p.Hold > 0 && l.heldUntil.IsZero() { // otherwise steady arrivals could postpone the turn for ever
-		l.heldUntil = time.Now().Add(p.Hold)
+	if p.RetryIn > 0 && l.heldUntil.IsZero() { // otherwise steady arrivals could postpone the turn for ever
+		l.heldUntil = time.Now().Add(p.RetryIn)
 	}
 }
 

@@ -19,7 +19,7 @@ func TestLines_ArrivalsPostponeNoTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ls, b := lines.New(4, 16, nil), breaker.New("a", breaker.Config{})
 		for range 10 {
-			ls.Join(&result.Place{Line: "a", Breaker: b, Hold: time.Second})
+			ls.Join(&result.Place{Line: "a", Breaker: b, RetryIn: time.Second})
 			turns, _ := ls.Begin(16)
 			require.Empty(t, turns)
 			time.Sleep(100 * time.Millisecond)

@@ -13,10 +13,10 @@ func (d *decider) mayJoin(b *breaker.Breaker) bool {
 	return d.s.MayJoinLine && d.s.Breakers[b].HasLine && d.handling()
 }
 
-// join stores the message in the line of b. The whole line waits for hold, and this message for delay.
-func (d *decider) join(b *breaker.Breaker, hold, delay time.Duration, cause error) Action {
+// join stores the message in the line of b. The whole line waits for retryIn, and this message for delay.
+func (d *decider) join(b *breaker.Breaker, retryIn, delay time.Duration, cause error) Action {
 	d.Plan.Place = &result.Place{
-		Line: d.s.Breakers[b].Line, Breaker: b, Hold: hold, Full: ratelimit.CapOf(cause),
+		Line: d.s.Breakers[b].Line, Breaker: b, RetryIn: retryIn, Full: ratelimit.CapOf(cause),
 		Tried:       !errors.Is(cause, breaker.ErrOpen),
 		NeedsRepeat: d.keyExpires || d.Stalls.limitWait > 0,
 		RefusedFor:  d.Stalls.limitWait,
@@ -58,7 +58,7 @@ func (d *decider) behindLine() Action {
 // provider may recover long before the inbox has room.
 func (d *decider) withoutRoom(wait Action) Action {
 	if place := d.Plan.Place; place.Breaker != nil {
-		wait.Kind, wait.After, wait.Prefer = WaitForLimit, max(wait.After, place.Hold, d.Plan.Delay), place.NeedsRepeat
+		wait.Kind, wait.After, wait.Prefer = WaitForLimit, max(wait.After, place.RetryIn, d.Plan.Delay), place.NeedsRepeat
 	}
 	d.Plan.Work, d.Plan.Place, d.Plan.Delay, d.Plan.Err = result.Handle, nil, 0, nil
 	return wait

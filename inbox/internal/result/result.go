@@ -146,10 +146,10 @@ type Plan struct {
 type Place struct {
 	Line string
 
-	// Breaker has held the message, and lets no request through for Hold. It is nil if the
+	// Breaker has held the message, and lets no request through for RetryIn. It is nil if the
 	// message is in the line only to keep the order of its key.
 	Breaker *breaker.Breaker
-	Hold    time.Duration
+	RetryIn time.Duration
 
 	// Full is set if the breaker's cap on concurrent requests has held the message.
 	Full ratelimit.Cap
