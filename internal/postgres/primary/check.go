@@ -20,8 +20,8 @@ const (
 	rest = 3 * time.Second
 )
 
-// hold is the use of a connection, or the wait for one.
-type hold struct {
+// connUse is the use of a connection, or the wait for one.
+type connUse struct {
 	since   time.Time
 	address string   // address is the server's. During a wait it is [Pool.latest].
 	socket  net.Conn // socket is nil during a wait.
@@ -33,7 +33,7 @@ func (p *Pool) watch(c *Conn, socket net.Conn) {
 	if socket != nil {
 		p.latest = addressOf(socket)
 	}
-	p.held[c] = hold{since: time.Now(), address: p.latest, socket: socket}
+	p.held[c] = connUse{since: time.Now(), address: p.latest, socket: socket}
 	if !p.scheduled {
 		p.scheduled = true
 		time.AfterFunc(checkAfter, p.check)
@@ -64,9 +64,9 @@ func (p *Pool) check() {
 func (p *Pool) overdue() (addresses []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, h := range p.held {
-		if h.address != "" && time.Since(h.since) >= checkAfter && !slices.Contains(addresses, h.address) {
-			addresses = append(addresses, h.address)
+	for _, use := range p.held {
+		if use.address != "" && time.Since(use.since) >= checkAfter && !slices.Contains(addresses, use.address) {
+			addresses = append(addresses, use.address)
 		}
 	}
 	return addresses
@@ -105,13 +105,13 @@ func (p *Pool) leaveIfSilent(address string) {
 func (p *Pool) markSilent(address string) (sockets []net.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for c, h := range p.held {
-		if h.address != address {
+	for c, use := range p.held {
+		if use.address != address {
 			continue
 		}
 		c.silent.Store(true)
-		if h.socket != nil {
-			sockets = append(sockets, h.socket)
+		if use.socket != nil {
+			sockets = append(sockets, use.socket)
 		}
 	}
 	return sockets

@@ -61,7 +61,7 @@ type common struct {
 	shares map[string]func() *share
 
 	// held has the watched connections that are in use, or that a caller waits for.
-	held map[*Conn]hold
+	held map[*Conn]connUse
 
 	// latest is the address of the server of the last connection that was acquired.
 	latest string
@@ -79,7 +79,7 @@ func Watch(pool *pgxpool.Pool) *Pool {
 }
 
 func newPool(pool *pgxpool.Pool) *Pool {
-	c := &common{spare: newSpare(pool), held: map[*Conn]hold{}, shares: map[string]func() *share{}}
+	c := &common{spare: newSpare(pool), held: map[*Conn]connUse{}, shares: map[string]func() *share{}}
 	c.watches = sync.OnceValue(func() bool {
 		config := pool.Config().ConnConfig
 		return config.ValidateConnect != nil && config.ConnectTimeout > 0
