@@ -22,8 +22,8 @@ type Table struct {
 // Held returns all leases of the table.
 func (t *Table) Held() Set { return t.held.leases }
 
-// Hold adds leases that the relay has acquired.
-func (t *Table) Hold(grants *Grants, deadline time.Time) {
+// Add adds leases that the relay has acquired.
+func (t *Table) Add(grants *Grants, deadline time.Time) {
 	t.Drop(grants.leases)
 	for id := range grants.leases.All() {
 		t.held.Add(grants.Of(id))

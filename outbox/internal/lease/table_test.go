@@ -25,7 +25,7 @@ func grants(all ...lease.Grant) *lease.Grants {
 // loadedTable returns a table with both leases, which are readable for a minute.
 func loadedTable(now time.Time) *lease.Table {
 	var table lease.Table
-	table.Hold(grants(first, second), now.Add(time.Minute))
+	table.Add(grants(first, second), now.Add(time.Minute))
 	table.MarkLoaded(table.Held())
 	return &table
 }
@@ -42,7 +42,7 @@ func TestTable_ReadableOnlyWhileLoaded(t *testing.T) {
 	require.Equal(t, lease.SetOf(4), table.Unloaded().Leases())
 	require.True(t, table.MaySend(second, now), "events in memory go on")
 
-	table.Hold(grants(lease.Grant{Lease: 0, Epoch: 6}), now.Add(time.Minute))
+	table.Add(grants(lease.Grant{Lease: 0, Epoch: 6}), now.Add(time.Minute))
 	require.Zero(t, table.Readable(now).Leases(), "a new grant must be loaded again")
 	require.False(t, table.MaySend(first, now))
 }
@@ -77,6 +77,6 @@ func TestTable_LeavingIsFinal(t *testing.T) {
 	require.Equal(t, lease.SetOf(0), table.Readable(now).Leases())
 
 	table.Drop(lease.SetOf(4))
-	table.Hold(grants(second), now.Add(time.Minute))
+	table.Add(grants(second), now.Add(time.Minute))
 	require.True(t, table.MayAdmit(second, now))
 }

@@ -51,7 +51,7 @@ func setup(t *testing.T) *testBundle {
 func (b *testBundle) hold(grant lease.Grant, d time.Duration) {
 	var grants lease.Grants
 	grants.Add(grant)
-	b.state.leases.Hold(&grants, time.Now().Add(d))
+	b.state.leases.Add(&grants, time.Now().Add(d))
 	b.state.leases.MarkLoaded(grants.Leases())
 }
 

@@ -50,7 +50,7 @@ func (s *state) gain(grants *lease.Grants, deadline time.Time) {
 		return
 	}
 	s.blocked.Forget(grants.Leases())
-	s.leases.Hold(grants, deadline)
+	s.leases.Add(grants, deadline)
 	s.position.Invalidate() // The leases may be those of the last poll, lost and regained since.
 	s.wakeReader.send()
 }
