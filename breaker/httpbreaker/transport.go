@@ -123,9 +123,19 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// admit waits for a slot and the rate limit. Then it checks the breaker and, for a retry, the budget.
-// A trial needs no token, because only one runs at a time.
+// admit decides whether a request may be sent. It first waits for a slot under MaxConcurrent, and for
+// the end of a rate limit. Then it asks the breaker.
+//
+// A request of a message's second or later attempt also needs a token of the retry budget. A trial,
+// the request that tests an open breaker, needs none, because only one runs at a time.
+// admit decides whether a request may be sent. It first waits for a slot under MaxConcurrent, and for
+// the end of a rate limit. Then it asks the breaker.
+//
+// A request of a message's second or later attempt also needs a token of the retry budget. A trial,
+// the request that tests an open breaker, needs none, because only one runs at a time.
 func (d *dependency) admit(ctx context.Context, slot *ticket) (*breaker.Call, error) {
+	// The breaker is ready for a trial, but other messages already wait for it in the inbox, in its line.
+	// One of those must make the trial, because the inbox limits how many workers hang in their trials.
 	if d.breaker.State() != breaker.Closed && d.breaker.RetryIn() == 0 && ratelimit.LeavesTrialsToLine(ctx, d.breaker) {
 		return nil, &breaker.OpenError{Breaker: d.breaker}
 	}
@@ -144,25 +154,38 @@ func (d *dependency) admit(ctx context.Context, slot *ticket) (*breaker.Call, er
 	return call, err
 }
 
-// await leaves the waits to the ledger, if the request belongs to one of its calls.
+// await waits for a slot and for the end of a rate limit, or returns an error that holds the request
+// back.
+//
+// A request that waits here occupies a worker. It is cheaper to return the error, so that the inbox
+// runs the message again later. But that repeats all that the attempt has done so far. So the time
+// that a request waits for a slot depends on its origin.
+// await waits for a slot and for the end of a rate limit, or returns an error that holds the request
+// back.
+//
+// A request that waits here occupies a worker. It is cheaper to return the error, so that the inbox
+// runs the message again later. But that repeats all that the attempt has done so far. So the time
+// that a request waits for a slot depends on its origin.
 func (d *dependency) await(ctx context.Context, slot *ticket) error {
 	if c := ratelimit.CallOf(ctx); c != nil {
+		// The request belongs to a call of the ledger, which knows whether that call may run again.
 		return c.Admit(ctx, slot, d)
 	}
 	sender := ratelimit.SenderOf(ctx)
 	if sender == nil {
+		// The request is not from a message that the inbox can run again without using an attempt.
 		return ratelimit.Await(ctx, slot, ratelimit.FullWait, d)
 	}
-	patience := ratelimit.ShortWait
+	patience := ratelimit.ShortWait // leaves most of the time for the request itself
 	switch {
-	case !sender.NoteRequest():
+	case !sender.NoteRequest(): // the attempt has sent a request before, which another run would repeat
 		patience = ratelimit.FullWait
-	case d.waitsElsewhere(ctx):
+	case d.waitsElsewhere(ctx): // nothing would be repeated, so free the worker at once
 		patience = ratelimit.NoWait
 	}
 	err := ratelimit.Await(ctx, slot, patience, d)
 	if err != nil {
-		sender.NoteUnsent()
+		sender.NoteUnsent() // NoteRequest has counted this request, but it is not sent
 	}
 	return err
 }
@@ -173,7 +196,12 @@ func (d *dependency) Lasts() bool { return d.limit.left() > 0 }
 // Breaker implements [ratelimit.Limit].
 func (d *dependency) Breaker() ratelimit.Breaker { return d.breaker }
 
-// Wait implements [ratelimit.Limit].
+// Wait implements [ratelimit.Limit]. During a rate limit it sleeps for a short time, unless the
+// message can wait in the inbox instead. If the limit still lasts, the error tells the caller when to
+// try again.
+// Wait implements [ratelimit.Limit]. During a rate limit it sleeps for a short time, unless the
+// message can wait in the inbox instead. If the limit still lasts, the error tells the caller when to
+// try again.
 func (d *dependency) Wait(ctx context.Context) error {
 	left := d.limit.left()
 	if left > 0 && !d.waitsElsewhere(ctx) {
@@ -185,7 +213,10 @@ func (d *dependency) Wait(ctx context.Context) error {
 	return handler.RetryAfter(left, &breaker.OpenError{Breaker: d.breaker, RetryIn: left, Err: ratelimit.ErrHeld})
 }
 
-// waitsElsewhere reports whether a line takes over the wait of a held request.
+// waitsElsewhere reports whether the request's message can wait in the inbox, in the line of this
+// breaker, where it occupies no worker.
+// waitsElsewhere reports whether the request's message can wait in the inbox, in the line of this
+// breaker, where it occupies no worker.
 func (d *dependency) waitsElsewhere(ctx context.Context) bool {
 	return ratelimit.HasLine(ctx, d.breaker)
 }

@@ -20,12 +20,26 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
+// A batch handles several messages in one transaction, so that they share the cost of its round trips
+// and its COMMIT. A job is one message, and a part is the state of that job in the transaction. A
+// batch takes the same steps as a single message, in [transaction.handle]:
+//
+//  1. queueBatch claims all messages with one statement.
+//  2. findBatchDuplicates finds the messages that had a record already. Their handlers do not run.
+//  3. The other handlers run, one after another.
+//  4. leaveTogether removes the inbox rows of ordered messages, and the transaction commits.
+//
+// A batch covers only the common case. If a handler fails, or a message needs special treatment, the
+// whole transaction rolls back with the result Undone. Each message then runs again alone, and only
+// that run counts as an attempt. [part.resultInBatch] has the exceptions.
+
 const (
 	// maxBatchTime is the longest time until a batch's COMMIT. It bounds the delay that a
 	// slow handler causes its neighbours, unless that handler ignores its context.
 	maxBatchTime = time.Second
 
-	// closeGuard closes the cursor of queries/batch_guard.sql, which refuses any COMMIT before that.
+	// closeGuard closes the cursor of queries/batch_guard.sql. While that cursor is open, any COMMIT
+	// fails. Otherwise a handler's own COMMIT would record messages whose handlers have not run yet.
 	closeGuard  = "close semel_batch"
 	batchCommit = closeGuard + "; commit"
 )
@@ -42,9 +56,11 @@ type batch struct {
 	// unclaimed counts the messages that the batch's claim did not win.
 	unclaimed int64
 
-	// meetsLine reports that one of its keys has a message in a line.
+	// meetsLine reports that a message with one of the batch's keys waits in a breaker's line. The batch
+	// could overtake that message, so it is undone.
 	meetsLine bool
 
+	// collections has the messages that are gathered for batch functions; see collect.go.
 	collections []*collection
 
 	// hasSavepoint reports that a handler of the batch has executed SAVEPOINT.
@@ -72,7 +88,18 @@ type userCall struct {
 // SetBatchLockTimeout sets the lock_timeout of the next batches. It is at least a millisecond.
 func (r *Runner) SetBatchLockTimeout(d time.Duration) { r.batchLockTimeout.Store(d.Milliseconds()) }
 
-// runBatch handles several jobs in one transaction. The end of any job's context ends it.
+// runBatch handles several jobs in one transaction, and writes the result of jobs[i] to results[i].
+//
+// It uses two contexts. The handlers get ctx, which ends after the short time that a batch may take.
+// The watchdog, which abandons a stuck handler, gets watched, which lasts a HandlerTimeout longer. So
+// a handler that is merely too slow for a batch does not count as stuck. Both contexts also end with
+// the context of any job, for example at a shutdown.
+// runBatch handles several jobs in one transaction, and writes the result of jobs[i] to results[i].
+//
+// It uses two contexts. The handlers get ctx, which ends after the short time that a batch may take.
+// The watchdog, which abandons a stuck handler, gets watched, which lasts a HandlerTimeout longer. So
+// a handler that is merely too slow for a batch does not count as stuck. Both contexts also end with
+// the context of any job, for example at a shutdown.
 func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
 	limit := min(r.BatchTime, r.cfg.HandlerTimeout)
 	watched, cancel := context.WithCancel(context.Background())
@@ -80,24 +107,27 @@ func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
 	defer time.AfterFunc(limit+r.cfg.HandlerTimeout, cancel).Stop() // the last handler starts within limit
 	ctx, end := context.WithCancelCause(watched)
 	defer end(nil)
-	// It ends by cancellation: after a deadline, a breaker would blame its dependency.
+	// A slow batch is cancelled, and has no deadline of its own. A breaker would count an exceeded
+	// deadline as a failure of the service that the handler was calling.
 	defer time.AfterFunc(limit, func() { end(errSlowBatch) }).Stop()
 	deadline := time.Now().Add(r.cfg.HandlerTimeout)
 	tx := r.newTransaction(jobs...)
 	tx.batch.watchdog = batchContext{Context: watched, own: jobs[0].Context, deadline: deadline.Add(limit)}
 	for i, j := range jobs {
 		tx.parts[i].ctx = batchContext{Context: ctx, own: j.Context, deadline: deadline}
-		if i == 0 || j.Context.Done() != jobs[i-1].Context.Done() {
+		if i == 0 || j.Context.Done() != jobs[i-1].Context.Done() { // jobs that end together need only one callback
 			defer context.AfterFunc(j.Context, cancel)()
 		}
-		if j.Context.Err() != nil {
+		if j.Context.Err() != nil { // AfterFunc cancels in another goroutine, which may be too late
 			cancel()
 		}
 	}
 
 	cause, res := tx.handle(&tx.parts[0].ctx)
 	tx.end(ctx)
-	if cause != nil { // all claims are committed or none, so one audit is enough
+	// The handler that ended the batch may have executed COMMIT itself, which audited finds out. That
+	// would have committed all claims, so it is enough to check one.
+	if cause != nil {
 		res = r.audited(cause.Context, cause.Job, res)
 	}
 	for i := range tx.parts {
@@ -105,11 +135,20 @@ func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
 	}
 }
 
-// resultInBatch blames no message for a failure, because a neighbour may be its cause.
+// resultInBatch turns res, the result of the whole transaction, into the result of one message. Cause
+// is the part that ended the transaction early, or nil.
+//
+// After a rollback, even that part gets Undone and uses no attempt, because the writes of another
+// handler in the same transaction may have made it fail.
+// resultInBatch turns res, the result of the whole transaction, into the result of one message. Cause
+// is the part that ended the transaction early, or nil.
+//
+// After a rollback, even that part gets Undone and uses no attempt, because the writes of another
+// handler in the same transaction may have made it fail.
 func (p *part) resultInBatch(cause *part, res result.Result) result.Result {
 	own := res
 	switch {
-	case p.record.Found:
+	case p.record.Found: // another transaction has recorded the message, whatever became of this one
 		return p.recorded(p.record)
 	case res.Kind == result.Committed:
 		return p.committed()
@@ -160,7 +199,7 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 			keys = append(keys, stored.KeyHash(p.Message.Key).Int64)
 		}
 		switch {
-		case p.Row == nil:
+		case p.Row == nil: // the message is not stored, so it has no row to remove
 		case p.Ordered: // the row keeps its key's place until the handlers have run
 			p.leavesWithBatch = !r.swapsSettings.Load()
 		default:
@@ -220,13 +259,19 @@ func (tx *transaction) leaveTogether(ctx context.Context) result.Result {
 	return result.Result{}
 }
 
-// findBatchDuplicates gives each unclaimed part of a batch its record. If a record is
-// missing, the unclaimed parts are unknown, and the batch ends.
+// findBatchDuplicates finds out which messages are duplicates, because the batch's claim tells only
+// how many there are. It reads the records of other transactions, and gives each to its part. If the
+// numbers differ, for example after a purge in between, a handler could run without a claim. So the
+// batch is then undone.
+// findBatchDuplicates finds out which messages are duplicates, because the batch's claim tells only
+// how many there are. It reads the records of other transactions, and gives each to its part. If the
+// numbers differ, for example after a purge in between, a handler could run without a claim. So the
+// batch is then undone.
 func (tx *transaction) findBatchDuplicates(ctx context.Context) result.Result {
 	if tx.batch.unclaimed == 0 {
 		return result.Result{}
 	}
-	if tx.parts[0].Row != nil { // the row of a settled message needs a follow-up
+	if tx.parts[0].Row != nil { // a stored duplicate still has its inbox row, which only a run alone cleans up
 		return result.Result{Kind: result.Undone}
 	}
 	ids := make([]pgtype.UUID, len(tx.parts))

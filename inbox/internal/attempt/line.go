@@ -7,16 +7,24 @@ import (
 	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
-// An unordered message must not overtake one of its key that waits in a line. Nearly every message
-// pays for that check, so it is a column of the claim and no statement of its own.
+// A line is the stored messages that wait for one breaker or its rate limit. With the ordering PerKey,
+// messages are "unordered": a stored message normally does not block its key. A message in a line is
+// the exception. If message 1 of a key waits there, message 2 must join the line instead of running.
 //
-// Its snapshot thus precedes the claim's wait for a copy. That permits no further order: within a
-// process, the key's previous message has committed before this claim begins. One that another
-// process adds to a line during the wait is missed, but would be missed without that copy too.
+// Nearly every message needs that check, so it is a further column of the claim, and costs no
+// statement of its own.
+//
+// The check therefore sees the inbox as it was when the claim began, even if the claim then waits for
+// a copy of the message in another transaction. That does not weaken the order. Within a process, the
+// key's previous message has committed before this claim begins. If another process adds a message to
+// a line during the wait, the check misses it, but a claim that did not wait would miss it too.
 
 // checksLine reports whether a single message needs the check. A batch makes it for all its messages at once.
 func (j *Job) checksLine() bool {
-	// Such a row has run before, so it has already overtaken. Behind a line, its idempotency key could expire.
+	// A stored message is exempt if it has failed an attempt, or has a call to repeat. Its code has run
+	// before, so waiting for an earlier message of its key would come too late to keep their order.
+	// Waiting could also do harm: that run may have sent a request to a provider, and a repeat is safe
+	// only until the provider forgets the idempotency key. A long line could outlast that time.
 	mayHaveCalled := j.Row != nil && (j.Row.NeedsRepeat || j.Failures.Attempts > 0)
 	return j.FollowsLine && !mayHaveCalled
 }

@@ -11,8 +11,13 @@ import (
 	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
-// Earlier releases find no id in an event with "ce-" headers, and claim it under its position.
-// So that both recognise each other's redeliveries, the engine looks up the position and records it too.
+// This file keeps a Kafka record from taking effect twice during a rolling deploy or after a rollback.
+//
+// If a CloudEvent has its id only in a "ce-" header, this release claims it under that id. Earlier
+// releases do not read the header, and claim the event under its position: its topic, partition and
+// offset. If one release handled the event and Kafka redelivered it to the other, the two claims would
+// not conflict. So this release also looks up the position in processed_messages, and records it
+// there.
 
 const (
 	// positionVariant marks the record of a position whose message is claimed under its own id.
@@ -40,8 +45,28 @@ func (r *Runner) reservePosition(ctx context.Context, j *Job) result.Result {
 	return res
 }
 
-// recordPosition has a result if an earlier release has settled or begun this very delivery.
-// The caller must then roll its claim back. A nil lockTimeout keeps the limit of db.
+// recordPosition records the message's position, unless an earlier release has already worked on this
+// delivery. It returns
+//
+//   - the zero result if none has, so the attempt continues;
+//   - Recorded if an earlier release has claimed the position, so the handler must not run;
+//   - Repeat if the ledger has calls under the position. The job then has the position as its
+//     identity, so that the next attempt finds those calls instead of sending them under new keys;
+//   - a failure if a statement fails.
+//
+// If the result stops the attempt, the caller must roll its claim back. A nil lockTimeout keeps the
+// limit of db.
+// recordPosition records the message's position, unless an earlier release has already worked on this
+// delivery. It returns
+//
+//   - the zero result if none has, so the attempt continues;
+//   - Recorded if an earlier release has claimed the position, so the handler must not run;
+//   - Repeat if the ledger has calls under the position. The job then has the position as its
+//     identity, so that the next attempt finds those calls instead of sending them under new keys;
+//   - a failure if a statement fails.
+//
+// If the result stops the attempt, the caller must roll its claim back. A nil lockTimeout keeps the
+// limit of db.
 func (r *Runner) recordPosition(ctx context.Context, db stored.DB, j *Job, textPrefix string, lockTimeout any) result.Result {
 	position := j.ByPosition
 	called, err := r.hasCalls(ctx, db, position.ID)
@@ -61,7 +86,7 @@ func (r *Runner) recordPosition(ctx context.Context, db stored.DB, j *Job, textP
 	if err := db.SendBatch(timed, b).Close(); err != nil {
 		return result.Failure(ctx, result.ClaimFailed, fmt.Errorf("claim the message's position: %w", err))
 	}
-	if !seen.Found || seen.Variant == positionVariant { // the message's own id decides
+	if !seen.Found || seen.Variant == positionVariant { // no earlier release has claimed it, so the message's own id decides
 		return result.Result{}
 	}
 	return result.Result{Kind: result.Recorded, Outcome: seen.Outcome, Differs: seen.Differs(position.Fingerprint)}

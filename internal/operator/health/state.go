@@ -175,32 +175,44 @@ type Sample struct {
 	HasBroker bool
 }
 
-// Failures describes the stored messages of a consumer that wait for another attempt.
+// Failures describes the stored messages of a consumer that wait for another attempt. From it,
+// [judge.failures] decides whether retries are doing their job, or an operator must act. It
+// distinguishes three kinds of messages:
+//
+//   - A message with exactly one failed attempt is no sign of trouble, unless it is a replay. It
+//     was stored without further quick attempts, usually because its handler asked for a delay.
+//   - A failing message has several failed attempts, or is a replay that has failed.
+//   - A postponed message has an error, but has used no attempt. It waits for a dependency, or for
+//     a process that knows its type.
+//
+// For example, three messages with 1, 5 and 0 attempts give Messages 3, Once 1 and Attempts 5.
 type Failures struct {
-	// Messages counts those that have failed.
+	// Messages counts the messages of all three kinds.
 	Messages Count
 
-	// Once counts those of them that wait after a single attempt, usually because their handler
-	// asked for that. Attempts counts the failed attempts of the others.
+	// Once counts the messages of the first kind. Attempts is the sum of the failed attempts of the
+	// failing messages.
 	Once     int64
 	Attempts int64
 
-	// Since is the earliest first failure. RepeatedSince considers only the messages that failed
-	// again after their quick attempts. Each is zero without such a message.
+	// Since is the earliest first failure of a failing message or, if there is none, of a message of the
+	// first kind. RepeatedSince considers only the messages that have failed [repeatedAttempts] times, or
+	// again after [repeatedAfter], which one short fault does not explain. Each is zero without such a
+	// message.
 	Since, RepeatedSince time.Time
 
-	// Last is the latest failure, or zero.
+	// Last is the latest failure of a failing message, or zero.
 	Last time.Time
 
-	// PostponedSince is when the oldest was stored that has an error but has spent no attempt, or
-	// zero. Such a message waits for a dependency, or for a process that knows its type.
+	// PostponedSince is the time at which the oldest postponed message was stored, or zero.
 	PostponedSince time.Time
 
-	// Message is the id of the one that has failed longest, and Error its last error.
+	// Message is the id of an example for the operator, and Error its last error. It is the message that
+	// has been in trouble longest, and is of the first kind only if all are.
 	Message, Error string
 
-	// Panics counts up to 100 of them whose handler has panicked, with no success since their first
-	// failure. PanicError is the error of one.
+	// Panics counts up to 100 messages whose handler has panicked, with no success since their first
+	// failure. PanicError is the error of one of them.
 	Panics     int64
 	PanicError string
 }
