@@ -115,8 +115,7 @@ type Config struct {
 	// becomes a dead letter under its received key. A Codec does not encode keys.
 	//
 	// Setting or changing Key changes no id, fingerprint, call key or version guard, also in a replay.
-	// ID, Fingerprint, version guards and DeadLetterRoute get the message as it was received. That
-	// holds once no process of schema 25 or older runs, so upgrade all processes first.
+	// ID, Fingerprint, version guards and DeadLetterRoute get the message as it was received.
 	//
 	// Handlers, middleware and operators see the result as [handler.Message.Key]. So check your own
 	// uses of that field, above all in the step or key of a call. If the keys differ, the message
@@ -155,7 +154,7 @@ type Config struct {
 	//
 	// A takeover counts as the first of the three crashes that make a dead letter. So after an outage
 	// or a pause, a running worker leaves expired first leases to their owners for 20 s.
-	// A worker that has just started does not wait, nor does one of release schema 25.
+	// A worker that has just started does not wait.
 	Lease time.Duration
 
 	// WorkAhead is the number of messages that a process prefetches from the inbox.
@@ -410,8 +409,8 @@ const (
 	// HeldAuto is [HeldInInbox].
 	HeldAuto HeldPolicy = iota
 
-	// HeldInInbox lets all held messages wait in the inbox. With [PerKey], a process of schema 25
-	// or older lets later messages of a key overtake them. So does [Inbox.Process].
+	// HeldInInbox lets all held messages wait in the inbox. With [PerKey], a later message of the same key
+	// overtakes them if you pass it to [Inbox.Process].
 	HeldInInbox
 
 	// HeldInMemory lets all held messages wait in memory, unacknowledged. Enough of them

@@ -16,7 +16,7 @@ var ErrNoConsumer = consumerpause.ErrNoConsumer
 //
 // Within a few seconds the consumer behaves as during the outage of a gate: sources pause,
 // no handler starts, and no attempt is spent. Running handlers finish. Pause does not wait
-// for that. [Inbox.Store] and webhooks still store messages. Older releases ignore a pause.
+// for that. [Inbox.Store] and webhooks still store messages.
 //
 // If the consumer is paused already, changed is false, and the first pause keeps its
 // operator and reason. The error wraps [ErrNoConsumer] for an unknown name.

@@ -52,9 +52,8 @@
 // to the deleted topic, and reads the new one from its start. But a topic can also get a new id and keep its
 // records, so the source first compares one record. If it cannot, the group pauses for semel recover.
 //
-// The source keeps a commit without a source's
-// metadata, such as an operator's, and one that was mirrored from another cluster. If only releases
-// before schema 26 have read the former topic, its cluster is unknown. The source then keeps the
+// The source keeps a commit without a source's metadata, such as an operator's, and one that was
+// mirrored from another cluster. If the former topic's cluster is not on record, the source keeps the
 // commit too, and logs an error.
 //
 // A copy of a topic looks recreated if it keeps the cluster's id and the commits' metadata, but not

@@ -78,10 +78,9 @@
 //     replay calls again under a new key. The consumer finds the call only if the ledger is in its
 //     schema, and it may read it.
 //
-// When the message runs, the consumer records A as an alias of B. A process of an older release,
-// which identifies messages by the header, then recognises a redelivery. An alias takes up to two
-// records, with the outcome superseded and the text "alias of B". The message whose own id is A may
-// still arrive later:
+// When the message runs, the consumer records A as an alias of B. A process that identifies messages
+// by the header then recognises a redelivery. An alias takes up to two records, with the outcome
+// superseded and the text "alias of B". The message whose own id is A may still arrive later:
 //
 //   - If its content differs from that of B, it runs, and its record replaces the alias.
 //   - If its content is that of B, or a fingerprint is unknown, it becomes a dead letter
