@@ -5,7 +5,8 @@
 // rebalance or a lost acknowledgement. Semel records a message in the same
 // PostgreSQL transaction as its effect, and acknowledges it after the commit.
 // Either the effect happens once, or the message becomes a dead letter for an
-// operator.
+// operator. These exactly-once effects rest on the patterns known as idempotent
+// consumer, inbox and transactional outbox.
 //
 // # Service
 //
@@ -102,7 +103,7 @@
 //   - middleware: a function that wraps a handler
 //   - delivery: one arrival of a message
 //   - source: supplies deliveries from a broker or from memory
-//   - Kafka group: the processes that share the partitions of a topic
+//   - consumer group: the processes that share the partitions of a Kafka topic
 //   - claim: the insert of a message id into processed_messages, in the
 //     handler's transaction; it detects duplicates
 //   - attempt: one run of the handler, in its own transaction
@@ -159,7 +160,7 @@
 //   - call: a request to an external provider; one step of a message
 //   - ledger: the table that records each call before it is sent
 //   - rate limit: a provider's request to slow down, usually a 429; the message waits
-//     and uses no attempt
+//     and uses no attempt, until its refusals add up to 5 minutes of waiting
 //   - error body: the provider's reason: the beginning of the body of its last
 //     error
 //   - stored reply: a provider's first answer to an idempotency key, which it

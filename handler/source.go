@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Source is where messages come from: a Kafka group member, a RabbitMQ
+// Source is where messages come from: a Kafka consumer group member, a RabbitMQ
 // consumer, a queue in memory.
 //
 // Run delivers messages to sink until ctx ends. Then it stops fetching and

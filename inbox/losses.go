@@ -25,7 +25,7 @@ import (
 // OccurredAt or Origin.Time, and without these to the time of its handling. If a consumer has
 // both a span and a gap in Kafka, accepting the span leaves the gap open.
 type Loss struct {
-	// Source is the Kafka group. It is empty for the sources that cannot go back.
+	// Source is the Kafka consumer group. It is empty for the sources that cannot go back.
 	Source string
 
 	// The offsets from FromOffset up to, but without, ToOffset must be read again.

@@ -87,7 +87,7 @@ type span struct {
 	began time.Time
 	end   func(handler.Outcome, error) // end is nil without a tracer, and after its call.
 
-	// group is the Kafka group that delivered the message, for the tracer.
+	// group is the Kafka consumer group that delivered the message, for the tracer.
 	group string
 
 	// endHandle is set between the two passes of a [handler.Prepared], which share one step.

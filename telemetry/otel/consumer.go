@@ -31,7 +31,7 @@ type (
 	// batchKey holds the cause whose trace contains the span of a batch.
 	batchKey struct{}
 
-	// groupKey holds the Kafka group of a delivery. It repeats the type in the library's
+	// groupKey holds the Kafka consumer group of a delivery. It repeats the type in the library's
 	// internal/control, which older libraries lack.
 	groupKey = struct{ SemelConsumerGroup struct{} }
 

@@ -46,7 +46,7 @@
 //   - An event that a handler writes without a [Writer] continues the trace from the handle span.
 //
 // A process span and its metrics name the consumer in semel.consumer.name. They have
-// messaging.consumer.group.name only for a delivery from a kafka.Source, where it is the Kafka
+// messaging.consumer.group.name only for a delivery from a kafka.Source, where it is the consumer
 // group. A stored message, a call of Process and other transports have no group.
 //
 // Only the W3C headers traceparent and tracestate are propagated, whatever the global

@@ -86,7 +86,7 @@ type Features struct {
 	Revoke bool
 
 	// Deadline bounds every wait for an expected event. Defaults to a minute,
-	// because a Kafka group waits for a crashed member's session to expire.
+	// because a Kafka consumer group waits for a crashed member's session to expire.
 	Deadline time.Duration
 
 	// Lease is the time after which the broker redelivers a message, unless the source renews its
