@@ -17,7 +17,11 @@ import (
 const maxSize = 64 << 20
 
 // Config holds the settings of [Keys]. Only Scope is required.
+//
+// The other usual fields are [Config.Retention] and [Config.Timeout].
 type Config struct {
+	// --- Recognising a repeat ---
+
 	// Scope returns the account of an authenticated request, in 1 to 255 bytes. Each account has
 	// its own keys. Any other result fails the request with 500. The result is stored unencoded,
 	// so it must be no secret. Scope must be safe for concurrent use.
@@ -49,12 +53,16 @@ type Config struct {
 	// If outer middleware has parsed a form, reads of r.Body fail: use the form of r.
 	Fingerprint func(r *http.Request) ([]byte, error)
 
+	// --- Storage ---
+
 	// Schema is the schema of Semel's tables. Defaults to [schema.Default].
 	Schema string
 
 	// Retention is the least time for which a key is kept. A change applies to new keys.
 	// Defaults to 24 hours, which is also the minimum.
 	Retention time.Duration
+
+	// --- Limits ---
 
 	// Timeout limits a request from the read of its body until its handler returns. It also
 	// frees the key of a frozen process. The COMMIT and the wait for a synchronous standby
@@ -82,6 +90,8 @@ type Config struct {
 	// MaxResponse limits a response with its headers, in bytes. A larger one fails the request
 	// with 500, without an effect. Defaults to 1 MiB, and is at most 64 MiB.
 	MaxResponse int
+
+	// --- Encoding and logging ---
 
 	// Codec encodes the headers and bodies of stored responses. By default they are stored as they are.
 	Codec handler.Codec

@@ -14,10 +14,20 @@ import (
 
 // Config holds the optional settings of a consumer. The zero value is ready to use.
 // [New] copies it and never writes to it.
+//
+// Most consumers need only a few of the fields:
+//
+//   - [Config.Workers] and [Config.HandlerTimeout]: how many handlers run at once, and for how long.
+//   - [Config.Retry]: the attempts and the backoff before a message becomes a dead letter.
+//   - [Config.Ordering] and [Config.Key]: which messages keep their order, also after a failure.
+//   - [Config.Gates]: the dependencies whose outage pauses the consumer.
+//   - [Config.Retention]: for how long a duplicate is recognised.
 type Config struct {
 	// Schema is the schema that holds Semel's tables. Defaults to
 	// [schema.Default], "semel".
 	Schema string
+
+	// --- Concurrency ---
 
 	// Workers is the number of messages that run at once, at most 10,000. It defaults to the
 	// pool's size minus 2, at least 1. That leaves connections for the engine's own writes.
@@ -54,6 +64,8 @@ type Config struct {
 	// them one by one.
 	MaxBatch int
 
+	// --- Timeouts ---
+
 	// HandlerTimeout limits one run of Prepare and one run of the handler. When it expires, the
 	// context is cancelled and the attempt fails. During an outage of the database, that
 	// attempt does not count. Defaults to 30 s.
@@ -75,6 +87,8 @@ type Config struct {
 	// StatementTimeout limits each round trip of the engine's own statements, and its wait
 	// for a pool connection. COMMIT may take HandlerTimeout. Defaults to 10 s.
 	StatementTimeout time.Duration
+
+	// --- Retries and backoff ---
 
 	// QuickAttempts is the number of attempts that a message gets in memory. They delay only
 	// later messages of its key. Then it is stored and acknowledged; see Retry. Defaults to
@@ -102,6 +116,8 @@ type Config struct {
 	// and a replay resets them. Give RetryOf to every process. A process without it erases the counts,
 	// and the earlier attempts then count for every schedule.
 	RetryOf func(err error) Retry
+
+	// --- Ordering ---
 
 	// Ordering selects the order guarantee for messages of one key. Defaults to [PerKey].
 	Ordering Ordering
@@ -132,6 +148,8 @@ type Config struct {
 	// receive messages of one key, only [ViaInbox] keeps those from running at the same time.
 	Key func(msg *handler.Message) []byte
 
+	// --- Stored messages ---
+
 	// MaxStored limits this consumer's messages in the inbox; it is checked every few
 	// seconds. MaxStoredPerKey limits the ordered messages of one key. At a limit,
 	// [Inbox.Store] returns [ErrFull], and deliveries wait in memory, which slows their
@@ -161,6 +179,8 @@ type Config struct {
 	// Defaults to the largest of 16, 4·Workers and 2·Workers·MaxBatch.
 	WorkAhead int
 
+	// --- Outages and rate limits ---
+
 	// OutageMaxDelay is the longest delay between two probes of an unavailable database.
 	// Defaults to 5 s.
 	OutageMaxDelay time.Duration
@@ -175,6 +195,8 @@ type Config struct {
 	// is a gate. Defaults to [HeldAuto].
 	Held HeldPolicy
 
+	// --- Memory and backpressure ---
+
 	// MaxPayload is the largest payload, in bytes, that is handled; a larger
 	// one goes to the dead letters. Defaults to 25 MB, the size of GitHub's
 	// largest webhooks.
@@ -184,6 +206,8 @@ type Config struct {
 	// that one Run holds at a time. Default to 10,000 and 64 MB.
 	MaxInFlight      int
 	MaxInFlightBytes int
+
+	// --- The handler's transaction ---
 
 	// TxOptions begin the handler's transaction. Defaults to the database's
 	// own. Read-only is an error: the claim is a write.
@@ -196,6 +220,8 @@ type Config struct {
 	// It runs for messages of every type, before all middleware. Prefer [handler.Prepared],
 	// which runs only for the valid messages that reach its route.
 	Prepare func(ctx context.Context, msg *handler.Message) error
+
+	// --- Deduplication ---
 
 	// ID, if set, returns the id under which a message is claimed, for example a natural key
 	// from the payload. After an error, BadID applies.
@@ -260,6 +286,8 @@ type Config struct {
 	// Defaults to [TooOldDeadLetter].
 	TooOld TooOldPolicy
 
+	// --- Dead letters and stored data ---
+
 	// DeadLetterOwner is the initial owner of this consumer's dead letters. Defaults to no
 	// owner.
 	DeadLetterOwner string
@@ -289,6 +317,8 @@ type Config struct {
 	// [outbox.AggregateType] sends it to the topic or exchange of that name. Consumers of
 	// ordinary events must not read that destination. See the package comment.
 	DeadLetterRoute string
+
+	// --- Observability ---
 
 	// Activity selects the records for the operator's page and for semel show; see package
 	// story. They are written every 10 s on a spare connection of the pool. If the pool is

@@ -46,6 +46,9 @@ type Quarantined struct {
 
 // RelayConfig holds the optional settings of a relay. The zero value is ready
 // to use.
+//
+// The usual fields are [RelayConfig.Retention], for how long published events are kept, and
+// [RelayConfig.MaxAge] and [RelayConfig.OnQuarantine], for events that keep failing.
 type RelayConfig struct {
 	// Schema is the schema that holds Semel's tables. Defaults to
 	// [schema.Default], "semel".
@@ -54,6 +57,8 @@ type RelayConfig struct {
 	// Name identifies the relay to operators. Defaults to host name and process
 	// id.
 	Name string
+
+	// --- Reading and publishing ---
 
 	// Engine, if set, replaces polling: use replication.Engine{} of package
 	// outbox/replication. All other settings and guarantees stay the same.
@@ -87,6 +92,8 @@ type RelayConfig struct {
 	// timeouts, lower Batch for Kafka, or Window for RabbitMQ.
 	AttemptTimeout time.Duration
 
+	// --- Retries and backoff ---
+
 	// RetryDelay and RetryMaxDelay set the backoff. After the n-th failed
 	// attempt, the delay is uniformly random between 0 and min(RetryMaxDelay,
 	// RetryDelay·2ⁿ). They default to 1 s and 30 s.
@@ -98,6 +105,8 @@ type RelayConfig struct {
 	// not. Repeated outage reports for one event count as failed attempts once
 	// a later event of its aggregate type is confirmed. Defaults to 24 h.
 	MaxAge time.Duration
+
+	// --- Polling and limits ---
 
 	// Poll is the longest polling interval of an idle relay that is not woken.
 	// Defaults to 1 s.
@@ -116,6 +125,8 @@ type RelayConfig struct {
 
 	// StatementTimeout bounds each statement of the relay. Defaults to 10 s.
 	StatementTimeout time.Duration
+
+	// --- Quarantined and published events ---
 
 	// Quarantine is the policy for the aggregate of a quarantined event.
 	// Defaults to [Hold].
@@ -141,6 +152,8 @@ type RelayConfig struct {
 	// ArchiveRetention is how long the archive must keep an object. It is
 	// recorded in the manifest. Defaults to ten years.
 	ArchiveRetention time.Duration
+
+	// --- Hooks and logging ---
 
 	// Codec decodes payloads written with [Writer.WithCodec], before Validate
 	// and the publisher see them. It gets at most half of AttemptTimeout.

@@ -11,7 +11,13 @@ import (
 )
 
 // Config configures a [Transport]. The zero value is ready to use.
+//
+// The usual field is [Config.RequestTimeout]. If you call one provider for many accounts, also set
+// [Config.Name] and [Config.MaxConcurrent], so that each account has its own breaker and its own
+// limit.
 type Config struct {
+	// --- Requests ---
+
 	// Base sends the requests. Defaults to a clone of [http.DefaultTransport]
 	// with ConnectTimeout. The caller keeps ownership of a custom Base.
 	Base http.RoundTripper
@@ -24,6 +30,8 @@ type Config struct {
 	// body. Defaults to 10 s. If it is negative, only the request's context
 	// applies.
 	RequestTimeout time.Duration
+
+	// --- Rate limits ---
 
 	// RateLimitWait is the longest requested wait that makes a 429 a rate limit, and no failure.
 	// It is also how long a host may refuse all requests before its 429s count as failures.
@@ -38,6 +46,8 @@ type Config struct {
 	// It gets every response except a 101, and must not modify or keep it. It can read the first
 	// 64 KiB of the body, and the caller still gets all of it. It must be safe for concurrent use.
 	RateLimit func(resp *http.Response) (wait time.Duration, limited bool)
+
+	// --- Breakers ---
 
 	// Name selects the breaker of a request. Defaults to the lower-case host of
 	// its URL, with the port unless that is the scheme's default. The inbox stores
@@ -63,6 +73,8 @@ type Config struct {
 	// Budget configures the retry budget of each breaker: requests of a message's
 	// second and later attempts take a token.
 	Budget breaker.BudgetConfig
+
+	// --- Observability ---
 
 	// OnChange is called for each state change. It must return quickly.
 	OnChange func(b *breaker.Breaker, from, to breaker.State)

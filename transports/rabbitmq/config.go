@@ -29,7 +29,12 @@ const orderedHoldTime = time.Minute
 type DialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // SourceConfig configures a [Source]. URL and Queue are required.
+//
+// The other usual fields are [SourceConfig.Declare], to create the queue, and
+// [SourceConfig.SingleActiveConsumer] or [SourceConfig.Exclusive], to keep its messages in order.
 type SourceConfig struct {
+	// --- The queue and its consumer ---
+
 	// URL is the broker: amqp://user:password@host:port/vhost, or amqps.
 	// It may list several nodes, as in amqp://user:password@a,b,c/vhost; see the
 	// package comment. It never appears in a log line or an error.
@@ -66,6 +71,8 @@ type SourceConfig struct {
 	// 255 bytes. Defaults to "semel-" and a random suffix.
 	ConsumerTag string
 
+	// --- Shutdown, pauses and redeliveries ---
+
 	// DrainTimeout is how long Run waits for its deliveries after its context has
 	// ended. A negative value means no limit. Defaults to 40 s, so that the
 	// engine's own drain timeout and grace period expire first.
@@ -94,6 +101,8 @@ type SourceConfig struct {
 	// below 20, it defaults to half of that, at least 3, and at most the limit. Set
 	// it if a policy lowers the limit: the source cannot see policies.
 	StoreAfter int
+
+	// --- Connection and logging ---
 
 	// ConnectTimeout bounds dialling, TLS and the AMQP handshake together, for
 	// each node. Defaults to 10 s.
@@ -157,7 +166,11 @@ func (c SourceConfig) link() link {
 }
 
 // PublisherConfig configures a [Publisher]. URL is required.
+//
+// The other usual fields are [PublisherConfig.Exchange] and [PublisherConfig.Declare].
 type PublisherConfig struct {
+	// --- Destination ---
+
 	// URL is the broker: amqp://user:password@host:port/vhost, or amqps.
 	// It may list several nodes, as in amqp://user:password@a,b,c/vhost; see the
 	// package comment. It never appears in a log line or an error.
@@ -180,6 +193,8 @@ type PublisherConfig struct {
 	// channel. If Declare is nil, the exchanges must exist.
 	Declare func(ch *amqp.Channel) error
 
+	// --- Limits ---
+
 	// Window is the maximum number of unconfirmed messages. Further messages
 	// wait. Defaults to 500.
 	Window int
@@ -188,6 +203,8 @@ type PublisherConfig struct {
 	// permanently without being sent. If the broker's max_message_size is lower,
 	// a message above that fails in the same way after it was sent. Defaults to 16 MB.
 	MaxPayload int
+
+	// --- Connection and logging ---
 
 	// ConnectTimeout bounds dialling, TLS and the AMQP handshake together, for
 	// each node. Defaults to 10 s.

@@ -19,12 +19,17 @@ import (
 type AcceptFunc func(ctx context.Context, msg *handler.Message) (handler.Outcome, error)
 
 // Config holds the optional settings of a [Handler]. The zero value works.
+//
+// The usual fields are [Config.Types], to drop the events that you do not handle, and
+// [Config.Endpoint], if several accounts of one provider share a consumer.
 type Config struct {
 	// Endpoint names this endpoint and prefixes every message id. Two accounts of
 	// one provider that share a consumer need different names. After a name
 	// change, resent callbacks count as new messages. At most 64 letters, digits
 	// and any of "._-/". Defaults to the preset's name.
 	Endpoint string
+
+	// --- Limits and timeouts ---
 
 	// MaxBody is the largest body accepted, in bytes. Defaults to 5 MB, for [GitHub] and
 	// [Shopify] to 25 MB. A body above the inbox's MaxPayload becomes a dead letter.
@@ -54,6 +59,8 @@ type Config struct {
 	// no time.
 	Tolerance time.Duration
 
+	// --- Selecting and shaping messages ---
+
 	// Types, if set, lists the message types to store. Other types get status 200
 	// and are dropped. A message without a readable type is always stored.
 	// The log names each dropped type once, up to 200 types.
@@ -75,6 +82,8 @@ type Config struct {
 
 	// Headers lists additional request headers to copy into the message.
 	Headers []string
+
+	// --- Hooks and logging ---
 
 	// Accept, if set, replaces Store, to handle a message while the provider
 	// waits. Its context ends when Timeout expires. The provider then gets status

@@ -13,9 +13,14 @@ import (
 
 // HMACConfig describes a provider that signs with a shared secret and has no preset of
 // its own. Secrets and Header are required.
+//
+// Most providers also need [HMACConfig.Prefix] or [HMACConfig.Encoding] for the form of the signature,
+// and [HMACConfig.ID] and [HMACConfig.Type] to find the event's id and type in the body.
 type HMACConfig struct {
 	// Name is the default of [Config.Endpoint]. Defaults to "hmac".
 	Name string
+
+	// --- The signature ---
 
 	// Secrets are the currently valid secrets, encoded as KeyForm specifies.
 	Secrets []string
@@ -41,6 +46,8 @@ type HMACConfig struct {
 	// Encoding of a signature: [Hex], [Base64] or [Base64URL]. Defaults to [Hex].
 	Encoding Encoding
 
+	// --- The signed content and time ---
+
 	// Template defines the signed content: literal text and the placeholders {id},
 	// {timestamp}, {url} and {body}, each at most once. {body} is required.
 	// Defaults to "{body}".
@@ -60,6 +67,8 @@ type HMACConfig struct {
 	// TimestampPrefix replaces TimestampHeader if the time is one of the parts of
 	// Header: "ts=" for "ts=...;h1=...". It needs Separator and Prefix.
 	TimestampPrefix string
+
+	// --- Reading the message ---
 
 	// IDHeader holds the id of the message. It is signed only if Template contains
 	// {id}. Otherwise an attacker can replay a captured request under another id.
