@@ -144,7 +144,7 @@ func checkClaim(consumer, id string) error {
 // Text returns the value of the message_text column: id if stored is its hash, and NULL if
 // stored is the id itself.
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 func Text(id string, stored ID) pgtype.Text {
 	return pgtype.Text{String: id, Valid: stored[6]>>4 == 8}
 }

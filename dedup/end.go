@@ -12,7 +12,7 @@ import (
 // End records the outcome that the handler chose for a message claimed by tx:
 // [handler.Superseded] or [handler.Skipped].
 //
-// Not for applications: it serves the engine of package inbox. A handler calls
+// Deprecated: Not for applications. It serves the engine of package inbox. A handler calls
 // [handler.Cause.End].
 func (s Store) End(ctx context.Context, tx pgx.Tx, consumerID int32, id ID, outcome handler.Outcome) error {
 	tag, err := tx.Exec(ctx, s.queries().sql("end"), consumerID, id, int16(outcome))

@@ -170,7 +170,7 @@ func (c PurgeConfig) retentions(retention time.Duration) (byID map[int32]time.Du
 // do not purge more often. If every is 0, the lease is always granted; a long purge renews
 // its lease this way.
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 //
 // [Store.Purge] does not check the lease.
 func (s Store) TakePurgeTurn(ctx context.Context, db DB, consumer string, every time.Duration) (taken bool, err error) {
@@ -185,7 +185,7 @@ func (s Store) TakePurgeTurn(ctx context.Context, db DB, consumer string, every 
 // Closing b calls report with that time, or with the zero time if nothing was purged. The
 // query must follow the claim in the same transaction.
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 //
 // Above READ COMMITTED, the transaction cannot see a purge that committed after
 // it began. QueueWatermark therefore registers the consumer again. That

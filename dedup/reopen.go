@@ -9,7 +9,7 @@ import (
 
 // Reopen changes the outcome of a message from skipped to stored.
 //
-// Not for applications: it serves the engine of package inbox. Call Store.Reopen of that
+// Deprecated: Not for applications. It serves the engine of package inbox. Call Store.Reopen of that
 // package.
 //
 // It reports false if the message has another outcome. If the record was

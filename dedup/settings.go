@@ -18,7 +18,7 @@ import (
 // Settings is the part of a consumer's configuration that `semel doctor` compares with the
 // database and the broker. Zero means unknown, and a negative duration means unlimited.
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 type Settings struct {
 	Workers  int // concurrent handlers
 	PoolSize int // maximum connections of the pool
@@ -46,7 +46,7 @@ type Settings struct {
 
 // ConsumerSettings are the recorded settings of one consumer.
 //
-// Not for applications: it serves the command semel and the console.
+// Deprecated: Not for applications. It serves the command semel and the console.
 type ConsumerSettings struct {
 	Consumer string
 
@@ -114,7 +114,7 @@ func (s *seconds) UnmarshalJSON(text []byte) error {
 // NoteSettings records a consumer's settings if they have changed or are over a day old. It
 // does nothing for an unregistered consumer.
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 //
 // It ignores a permission error, because only `semel doctor` needs the
 // settings. That error would abort a transaction, so db must be a pool or a
@@ -152,7 +152,7 @@ type Querier interface {
 // LoadSettings returns the settings of all registered consumers, ordered by name. It
 // reports unreadable settings in [ConsumerSettings.Err].
 //
-// Not for applications: it serves the command semel and the console.
+// Deprecated: Not for applications. It serves the command semel and the console.
 func (s Store) LoadSettings(ctx context.Context, db Querier) ([]ConsumerSettings, error) {
 	all, err := pgscan.All(ctx, db, decodeSettings, s.queries().sql("settings_load"))
 	if err != nil {

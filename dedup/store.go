@@ -68,7 +68,7 @@ type Entry struct {
 // Limits are the transaction-local timeouts that [Store.QueueClaim] sets. Create them once
 // with [NewLimits].
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 type Limits struct {
 	// lock and idle hold strings. They are boxed once, to avoid an allocation per message.
 	lock, idle any
@@ -76,7 +76,7 @@ type Limits struct {
 
 // NewLimits returns limits of at least 1 ms each, so neither can be disabled.
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 //
 // Lock bounds a claim's wait for a copy in flight elsewhere; the claim then
 // fails with SQLSTATE 55P03. The session's own lock_timeout is restored
@@ -88,12 +88,12 @@ func NewLimits(lock, idle time.Duration) Limits {
 
 // Lock returns the lock limit as a value for lock_timeout.
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 func (l Limits) Lock() any { return l.lock }
 
 // QueueClaim queues the claims of entries on b, directly after [pgx.Batch.BeginTx].
 //
-// Not for applications: it serves the engine of package inbox. Call [Store.Claim].
+// Deprecated: Not for applications. It serves the engine of package inbox. Call [Store.Claim].
 //
 // Set again if the caller already holds these messages, as in a replay. The
 // claim then takes over rows with outcome stored or dead.
@@ -115,7 +115,7 @@ func (s Store) QueueClaim(b *pgx.Batch, entries []Entry, again bool, limits Limi
 // ReadClaim reads and closes the results of a batch of BEGIN and claims. It sets claimed[i]
 // if the transaction owns entry i of [Store.QueueClaim].
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 func ReadClaim(results pgx.BatchResults, claimed []bool) error {
 	_, err := results.Exec() // BEGIN
 	for i := 0; i < len(claimed) && err == nil; i++ {
@@ -154,7 +154,7 @@ func (s Seen) Differs(fingerprint pgtype.Int8) bool {
 // QueueSeen queues on b a query for the record of a message. Closing b fills seen. The
 // query must follow the claim.
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 func (s Store) QueueSeen(b *pgx.Batch, consumerID int32, id ID, seen *Seen) {
 	b.Queue(s.queries().sql("seen"), consumerID, id).Query(func(rows pgx.Rows) error {
 		for rows.Next() {

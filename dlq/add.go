@@ -59,7 +59,7 @@ func (l *Letter) check() error {
 // Again counts a further copy of a message that is dead and has no usable id. It reports
 // false if there is no such dead letter.
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 func (s Store) Again(ctx context.Context, tx pgx.Tx, consumerID int32, messageID [16]byte) (bool, error) {
 	tag, err := tx.Exec(ctx, s.queries().sql("again"), consumerID, pgtype.UUID{Bytes: messageID, Valid: true})
 	if err != nil {
@@ -84,12 +84,12 @@ func (s Store) Resolve(ctx context.Context, tx pgx.Tx, id int64) (bool, error) {
 
 // QueueResolve queues the statement of [Store.Resolve] on b.
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 func (s Store) QueueResolve(b *pgx.Batch, id int64) { b.Queue(s.queries().sql("resolve"), id) }
 
 // Failure describes a failed replay to [Store.Fail].
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 type Failure struct {
 	// Reason is the letter's new reason. A mismatch keeps its reason.
 	Reason Reason
@@ -104,7 +104,7 @@ type Failure struct {
 // Fail records a failed replay and reopens the letter. It reports false if the letter is
 // neither open nor replaying.
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 func (s Store) Fail(ctx context.Context, tx pgx.Tx, id int64, f Failure) (bool, error) {
 	if f.Reason == "" || f.Reason == Mismatch {
 		return false, fmt.Errorf("record a failed replay of dead letter %d: %w: the reason cannot be %q", id, errIncomplete, f.Reason)

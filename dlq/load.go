@@ -41,7 +41,7 @@ func (s Store) Load(ctx context.Context, q Querier, id int64) (*Letter, error) {
 // is not replaying, is encoded, or has a payload above maxBytes. Read those with
 // [Store.Load].
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 func (s Store) LoadReplaying(ctx context.Context, q Querier, maxBytes int, ids ...int64) (map[int64]*Letter, error) {
 	letters, err := pgscan.All(ctx, q, decode, s.queries().sql("load_small"), ids, maxBytes)
 	if err != nil {

@@ -59,7 +59,7 @@ func (c *Cause) End(outcome Outcome) {
 
 // Outcome returns the outcome that the message gets if the handler returns nil.
 //
-// Not for applications: it serves the engine of package inbox, and unit tests of handlers.
+// Use it in the unit test of a handler that calls [Cause.End].
 func (c *Cause) Outcome() Outcome {
 	if c.outcome == 0 {
 		return Processed
@@ -79,7 +79,7 @@ func (c *Cause) AfterCommit(f func()) { c.afterCommit = append(c.afterCommit, f)
 
 // Committed runs the functions registered with [Cause.AfterCommit].
 //
-// Not for applications: it serves the engine of package inbox. A handler must not call it.
+// Semel calls it after the commit, and a handler's unit test may do so. A handler must not call it.
 func (c *Cause) Committed() {
 	for _, f := range c.afterCommit {
 		f()

@@ -100,7 +100,7 @@ func IsInFlight(err error) bool {
 
 // Outage marks err as the failure of a statement on Semel's own tables.
 //
-// Not for applications: it serves Semel's own packages. For a failed call to another
+// Deprecated: Not for applications. It serves Semel's own packages. For a failed call to another
 // service, use [Unavailable]. A transport uses [BrokerDown].
 //
 // If a probe finds the database unavailable, the message waits and spends no
@@ -116,7 +116,7 @@ func Outage(err error) error {
 
 // IsOutage reports whether err, or an error it wraps, was marked by [Outage].
 //
-// Not for applications: it serves the engine of package inbox.
+// Deprecated: Not for applications. It serves the engine of package inbox.
 func IsOutage(err error) bool {
 	var o *outageError
 	return errors.As(err, &o)

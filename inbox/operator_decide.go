@@ -62,7 +62,7 @@ func (s Store) replay(ctx context.Context, db DB, id int64, by string) (claimed 
 // in the state [dlq.Replaying] may have no queued message, if its row was deleted manually.
 // [Store.Replay] restores such a row.
 //
-// Not for applications: it serves the command semel.
+// Deprecated: Not for applications. It serves the command semel.
 func (s Store) IsReplaying(ctx context.Context, db DB, letter *dlq.Letter) (bool, error) {
 	if letter.State != dlq.Replaying {
 		return false, nil
