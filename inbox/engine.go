@@ -268,7 +268,7 @@ func (t *task) attempt(ctx context.Context) result.Result {
 	})
 }
 
-// admit finds the message's id and waits for copies of it in this process. It has a result
+// admit finds the message's id and waits for copies of it in this process. Its result stops the attempt
 // if the message cannot be handled, or if it is known to be a duplicate.
 func (t *task) admit(ctx context.Context) result.Result {
 	if res := t.identify(ctx); res.Stops() {

@@ -88,7 +88,7 @@ func (t *task) joinRead() {
 	}
 }
 
-// findDuplicate has a result if a read proves that j, which is the task's job, is a duplicate.
+// findDuplicate stops the attempt if a read proves that j, which is the task's job, is a duplicate.
 func (t *task) findDuplicate(ctx context.Context, j *attempt.Job) result.Result {
 	s, p := &t.in.shortcut, &t.place
 	if !t.mayTakeShortcut() || j.Rejection != nil {

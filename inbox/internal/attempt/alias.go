@@ -175,7 +175,7 @@ func (r *Runner) findCall(ctx context.Context, db stored.DB, query string, id de
 	return called, err
 }
 
-// findCopy has a result for a message that may have been handled under one of its aliases.
+// findCopy stops the attempt for a message that may have been handled under one of its aliases.
 func (j *Job) findCopy(records []*aliasRecord) result.Result {
 	for _, a := range records {
 		if a.former {

@@ -60,7 +60,7 @@ type batch struct {
 	// could overtake that message, so it is undone.
 	meetsLine bool
 
-	// collections has the messages that are gathered for batch functions; see collect.go.
+	// collections has the messages that are gathered for [handler.Batch] and [handler.Queued].
 	collections []*collection
 
 	// hasSavepoint reports that a handler of the batch has executed SAVEPOINT.

@@ -27,7 +27,7 @@ type NewID struct {
 	Shadow bool
 }
 
-// claimNewID has a result if a replay must not run because another message has its new id.
+// claimNewID stops the attempt if a replay must not run because another message has its new id.
 // The records commit before Prepare. Otherwise a copy could repeat the calls of a failed replay.
 func (r *Runner) claimNewID(ctx context.Context, j *Job) result.Result {
 	if j.NewID == nil {
@@ -44,7 +44,7 @@ func (r *Runner) claimNewID(ctx context.Context, j *Job) result.Result {
 	return res
 }
 
-// shareNewID has a result if a replay must not run beside other, which is the record of its new id.
+// shareNewID stops the attempt if a replay must not run beside other, which is the record of its new id.
 func (r *Runner) shareNewID(ctx context.Context, j *Job, other dedup.Seen) result.Result {
 	duplicate := result.Result{Kind: result.Recorded, Outcome: handler.Processed}
 	differs := other.Differs(j.NewID.Fingerprint) && other.Differs(j.Fingerprint) // an edit changes only the first

@@ -166,7 +166,7 @@ type room struct {
 	full      atomic.Bool
 }
 
-// checkRoom has a result if the inbox is full. One caller refreshes the cache when that is due.
+// checkRoom stops the attempt if the inbox is full. One caller refreshes the cache when that is due.
 func (r *Runner) checkRoom(ctx context.Context, j *Job) result.Result {
 	last, now := r.room.checkedAt.Load(), time.Now().UnixNano()
 	due := r.cfg.MaxStored >= 0 && now-last > int64(roomCheckEvery)

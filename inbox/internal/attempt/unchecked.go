@@ -8,7 +8,7 @@ import (
 // isBound reports whether the job may take effect only on one server.
 func (j *Job) isBound() bool { return !j.OnlyOn.Started.IsZero() }
 
-// checkServer has a result if the attempt has met a server that the job is not meant for.
+// checkServer stops the attempt if the attempt has met a server that the job is not meant for.
 // As in a shutdown, the message then goes back to its source and uses no attempt.
 func (j *Job) checkServer() result.Result {
 	if !j.isBound() || j.server.Is(j.OnlyOn) {
