@@ -126,7 +126,7 @@ func consumerObject(s consumerpause.State) output.Object {
 }
 
 const pauseNote = "Within a few seconds, no process of the consumer starts a handler. Running handlers finish, no attempt is spent, " +
-	"and webhooks are still stored. Processes of an older release ignore the pause.\n\n" + asApplication
+	"and webhooks are still stored.\n\n" + asApplication
 
 const resumeNote = "Each resume delays the purge of the consumer's records for 6 hours, even if it was not paused. " +
 	"So do not resume on a schedule.\n\n" + asApplication

@@ -23,7 +23,7 @@ import (
 )
 
 const splitNote = "Stop all consumers of the database, and run this without -clone to see whether it can be split. Then clone the database, " +
-	"and run it with -clone and -yes. The clone gets the buckets after those of -keep, and each half gets a copy of the Kafka group. " +
+	"and run it with -clone and -yes. The clone gets the buckets after those of -keep, and each half gets a copy of the consumer group. " +
 	"If the command fails, repeat it before you start a consumer.\n\n" +
 	"Even without -yes, the role needs the application privileges in both databases (\"semel migrate grants\")."
 
@@ -165,7 +165,7 @@ func (k kafkaGroups) CheckKnown(ctx context.Context, group string, offsets []act
 	}
 	for topic, known := range ids {
 		if len(commits[topic]) == 0 {
-			return fmt.Errorf("the Kafka group %q has no offsets of the topic %q: check -kafka, -keep and the ACLs; "+
+			return fmt.Errorf("the consumer group %q has no offsets of the topic %q: check -kafka, -keep and the ACLs; "+
 				"if the consumer no longer uses this group or topic, delete their rows from partition_offsets; "+
 				"after a restore, keep them for the recovery", group, topic)
 		}
@@ -206,15 +206,15 @@ func (k kafkaGroups) Check(ctx context.Context, from string, to []string, offset
 func (k kafkaGroups) checkEmpty(ctx context.Context, names []string) error {
 	groups, err := k.admin.DescribeGroups(ctx, names...)
 	if err != nil {
-		return fmt.Errorf("describe the Kafka groups %q: %w", names, err)
+		return fmt.Errorf("describe the consumer groups %q: %w", names, err)
 	}
 	modern, _ := k.admin.DescribeConsumerGroups(ctx, names...) // those of KIP-848, which older brokers do not know
 	for _, g := range groups.Sorted() {
 		switch {
 		case g.Err != nil && !errors.Is(g.Err, kerr.GroupIDNotFound):
-			return fmt.Errorf("describe the Kafka group %q: %w", g.Group, g.Err)
+			return fmt.Errorf("describe the consumer group %q: %w", g.Group, g.Err)
 		case len(g.Members)+len(modern[g.Group].Members) > 0:
-			return fmt.Errorf("the Kafka group %q has members: stop its processes, and wait until their sessions have ended", g.Group)
+			return fmt.Errorf("the consumer group %q has members: stop its processes, and wait until their sessions have ended", g.Group)
 		}
 	}
 	return nil
@@ -234,7 +234,7 @@ func (k kafkaGroups) checkNotAhead(ctx context.Context, group string, offsets []
 			}
 		}
 		if proven >= 0 && commit.At > proven {
-			return fmt.Errorf("the Kafka group %q is at offset %d of %s/%d, but the database at %d: run the consumer and semel recover, then clone again",
+			return fmt.Errorf("the consumer group %q is at offset %d of %s/%d, but the database at %d: run the consumer and semel recover, then clone again",
 				group, commit.At, commit.Topic, commit.Partition, proven)
 		}
 	}
@@ -253,7 +253,7 @@ func (k kafkaGroups) checkUnused(ctx context.Context, from, to string) error {
 	}
 	for _, commit := range existing.Sorted() {
 		if same, ok := original.Lookup(commit.Topic, commit.Partition); !ok || same.At != commit.At {
-			return fmt.Errorf("the Kafka group %q has offsets of its own: if no database has handled messages with it, delete it; "+
+			return fmt.Errorf("the consumer group %q has offsets of its own: if no database has handled messages with it, delete it; "+
 				"after a restore, keep it for the recovery", to)
 		}
 	}
@@ -273,7 +273,7 @@ func (k kafkaGroups) Copy(ctx context.Context, from string, to []string) error {
 		}
 		for _, target := range to {
 			if err := k.admin.CommitAllOffsets(ctx, target+suffix, commits.Offsets()); err != nil {
-				return fmt.Errorf("commit to the Kafka group %q: %w", target+suffix, err)
+				return fmt.Errorf("commit to the consumer group %q: %w", target+suffix, err)
 			}
 		}
 	}
@@ -287,7 +287,7 @@ func (k kafkaGroups) commits(ctx context.Context, group string) (kadm.OffsetResp
 		err = commits.Error()
 	}
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return nil, fmt.Errorf("fetch the offsets of the Kafka group %q: %w", group, err)
+		return nil, fmt.Errorf("fetch the offsets of the consumer group %q: %w", group, err)
 	}
 	return commits, nil
 }

@@ -62,8 +62,8 @@
 // The concerns of "semel check", such as open dead letters, are only warnings here. So the doctor
 // does not block the deploy that mends them. Lost commits do count as a problem.
 //
-// A consumer records its Kafka group when it gets its first partition, except in shadow mode or in
-// a loop of your own. Without a record, the doctor tries the Kafka group with the consumer's name.
+// A consumer records its consumer group when it gets its first partition, except in shadow mode or in
+// a loop of your own. Without a record, the doctor tries the consumer group with the consumer's name.
 // If that has no offsets, it reports "not checked", which does not change the exit code. Ignore
 // that report for a consumer that reads no Kafka. The doctor omits it if the consumer has stored a
 // retention for webhooks.

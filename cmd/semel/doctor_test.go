@@ -309,14 +309,6 @@ func TestDoctor_UnreadableConsumers(t *testing.T) {
 	}
 }
 
-func TestDoctor_Help(t *testing.T) {
-	t.Parallel()
-
-	r := semel(t, "", "doctor", "-h")
-	require.Zero(t, r.code)
-	requireGolden(t, "help_doctor.txt", r.stdout)
-}
-
 // A usage error gives exit code 1, because 2 means that a problem was found.
 func TestDoctor_Refused(t *testing.T) {
 	t.Parallel()

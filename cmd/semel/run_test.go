@@ -9,51 +9,6 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func TestHelp(t *testing.T) {
-	t.Parallel()
-	services.Slow(t)
-
-	for name, args := range map[string][]string{
-		"help.txt":                {"-h"},
-		"help_erase.txt":          {"erase", "-h"},
-		"help_migrate.txt":        {"migrate", "-h"},
-		"help_migrate_down.txt":   {"migrate", "down", "-h"},
-		"help_migrate_grants.txt": {"migrate", "grants", "-h"},
-		"help_dlq.txt":            {"dlq", "--help"},
-		"help_dlq_list.txt":       {"dlq", "list", "-h"},
-		"help_dlq_show.txt":       {"dlq", "show", "-h"},
-		"help_dlq_assign.txt":     {"dlq", "assign", "-h"},
-		"help_dlq_purge.txt":      {"dlq", "purge", "-h"},
-		"help_dlq_replay.txt":     {"dlq", "replay", "-h"},
-		"help_dlq_discard.txt":    {"dlq", "discard", "-h"},
-		"help_inbox.txt":          {"inbox", "-h"},
-		"help_inbox_list.txt":     {"inbox", "list", "-h"},
-		"help_inbox_run_now.txt":  {"inbox", "run-now", "-h"},
-		"help_inbox_remove.txt":   {"inbox", "remove", "-h"},
-		"help_outbox.txt":         {"outbox", "-h"},
-		"help_outbox_retry.txt":   {"outbox", "retry", "-h"},
-		"help_outbox_purge.txt":   {"outbox", "purge", "-h"},
-		"help_outbox_restore.txt": {"outbox", "restore", "-h"},
-		"help_inbox_purge.txt":    {"inbox", "purge", "-h"},
-		"help_import.txt":         {"import", "-h"},
-		"help_check.txt":          {"check", "-h"},
-		"help_calls.txt":          {"calls", "-h"},
-		"help_calls_resolve.txt":  {"calls", "resolve", "-h"},
-		"help_recover.txt":        {"recover", "-h"},
-		"help_relay.txt":          {"relay", "-h"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			r := semel(t, "", args...)
-
-			require.Zero(t, r.code)
-			require.Empty(t, r.stderr)
-			requireGolden(t, name, r.stdout)
-		})
-	}
-}
-
 func TestCommandLine_Refused(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

@@ -28,7 +28,7 @@ type Consumer struct {
 	// zero unknown.
 	Retention time.Duration
 
-	// Groups holds the Kafka groups that the consumer has recorded, the latest first. HasWebhooks
+	// Groups holds the consumer groups that the consumer has recorded, the latest first. HasWebhooks
 	// is set if a webhook preset has stored its retention, which not all presets do. Only [ReadSources] sets them.
 	Groups      []string
 	HasWebhooks bool
@@ -74,7 +74,7 @@ func samePool(recorded []dedup.ConsumerSettings, as dedup.ConsumerSettings) (oth
 	return others
 }
 
-// ReadSources fills in the Kafka groups, queues and webhooks that the consumers have recorded.
+// ReadSources fills in the consumer groups, queues and webhooks that the consumers have recorded.
 func ReadSources(ctx context.Context, db DB, schemaName string, consumers []Consumer) error {
 	var row Consumer
 	sql := sqlfiles.Load(queryFiles, schemaName)

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/doctor/brokers"
 )
 
-// backlog is a Kafka group and a RabbitMQ queue.
+// backlog is a consumer group and a RabbitMQ queue.
 type backlog struct{ waiting, consumers int64 }
 
 func (b backlog) Lag(context.Context, ...string) (kadm.DescribedGroupLags, error) {

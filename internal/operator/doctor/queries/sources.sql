@@ -1,4 +1,4 @@
--- Returns the Kafka groups of each consumer, the one with the latest write first.
+-- Returns the consumer groups of each consumer, the one with the latest write first.
 -- The third column says whether a webhook preset has stored a retention. The last one
 -- has the queues and partitions whose backlog a process has reported.
 -- Locks: nothing. Indexes: partition_offsets_pkey, activity_processes_consumer_id_idx.
