@@ -253,7 +253,8 @@ type Config struct {
 	// [Stats]. Ids are recorded, and retries and dead letters work as usual.
 	//
 	// A copy runs under the new id "shadow copy of <id>", so the ledger of calls treats it as a
-	// new message. Shadow therefore cannot be combined with Prepare.
+	// new message. Shadow therefore cannot be combined with Prepare, and a message that reaches
+	// a [handler.Prepared] becomes a dead letter without its call.
 	// The counts are [Stats.ShadowDuplicates] and [Stats.ShadowRejected].
 	//
 	// After you remove the setting, the copies of all messages that ran with it are recognised.

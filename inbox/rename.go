@@ -50,7 +50,7 @@ func (in *Inbox) warnOfUsedGroup(ctx context.Context, group string) {
 		return
 	}
 	if others := in.otherConsumers(ctx, in.store.t.sql("readers_of_group"), group); len(others) > 0 {
-		in.log().WarnContext(ctx, "new consumer has the Kafka group of another: after a rename, copies take effect again",
+		in.log().WarnContext(ctx, "new consumer has the consumer group of another: after a rename, copies take effect again",
 			slog.String("group", group), slog.String("other", display.Names(others)))
 	}
 }

@@ -65,7 +65,7 @@
 // unless it has Retry-After or Config.RateLimit recognises it.
 //
 // If one message was asked to wait for more than 5 minutes in total, further refusals use its
-// attempts. After each wait in the inbox, the 5 minutes begin again.
+// attempts. A line keeps that sum. After any other wait in the inbox, the 5 minutes begin again.
 //
 // A waiting message of a broker or the inbox holds up its key. The consumer's Config.Held says
 // where it waits. A message of Process or a webhook waits up to twice, for at most the

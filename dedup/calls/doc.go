@@ -154,7 +154,7 @@
 //
 //   - [handler.InFlight]: another worker holds the lease. The message waits and
 //     spends no attempt.
-//   - [handler.Outage]: a statement of the ledger failed, or a synchronous
+//   - An outage: a statement of the ledger failed, or a synchronous
 //     standby did not confirm the call's record.
 //   - [handler.Permanent]: an operator must resolve the call.
 //

@@ -33,6 +33,23 @@ func TestMain(m *testing.M) {
 	testkit.VerifyTestMain(m)
 }
 
+// The cases share one build of the command.
+func TestChanges(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	command := release.BuildCurrent(t, "../../../cmd/semel")
+	for name, test := range map[string]func(*testing.T, *bundle){
+		"ForwardsAndBack": forwardsAndBack, "Rename": rename, "ScheduleThroughKills": scheduleThroughKills, "StoppedSchedule": stoppedSchedule,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			test(t, setup(t, command))
+		})
+	}
+}
+
 // bundle is a database, the command for it, and the log of all its replicas.
 type bundle struct {
 	*inboxkit.Bundle
@@ -40,10 +57,9 @@ type bundle struct {
 	log     testkit.Log
 }
 
-func setup(t *testing.T) *bundle {
+func setup(t *testing.T, command string) *bundle {
 	t.Helper()
-	services.Slow(t)
-	b := &bundle{Bundle: inboxkit.Setup(t), command: release.BuildCurrent(t, "../../../cmd/semel")}
+	b := &bundle{Bundle: inboxkit.Setup(t), command: command}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("%.5000s", &b.log)

@@ -50,10 +50,7 @@ func (b *bundle) traffic(t *testing.T, topic *brokertest.Topic, producer *atomic
 }
 
 // A rollback dropped ten messages of a new type, while semel check stayed green.
-func TestDeploys_ForwardsAndBack(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
+func forwardsAndBack(t *testing.T, b *bundle) {
 	b.Exec(t, `CREATE TABLE sent (message_id text PRIMARY KEY)`)
 	ledger, err := calls.New(b.Pool, calls.Config{Schema: b.Schema})
 	require.NoError(t, err)

@@ -21,10 +21,8 @@ import (
 )
 
 // A consumer was renamed, and its old name retired. Its renewals never ran, and nothing needed a person.
-func TestRename_IsDetectedAndUndone(t *testing.T) {
-	t.Parallel()
-
-	b, topic := setup(t), brokertest.NewTopic(t, brokertest.TopicConfig{})
+func rename(t *testing.T, b *bundle) {
+	topic := brokertest.NewTopic(t, brokertest.TopicConfig{})
 	b.Exec(t, `CREATE TABLE subscriptions (customer text PRIMARY KEY, renews_at timestamptz)`)
 	start := func(name string) (stop func()) {
 		change := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {

@@ -75,10 +75,7 @@ const traps = `
 	CREATE CONSTRAINT TRIGGER tick_commit AFTER INSERT ON timers INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION trap();
 	CREATE CONSTRAINT TRIGGER run_commit AFTER INSERT ON runs INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION trap()`
 
-func TestSchedule_ThroughKills(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
+func scheduleThroughKills(t *testing.T, b *bundle) {
 	b.Exec(t, traps)
 	var replicas []*child.Process
 	restart := func(schedules ...time.Duration) {
@@ -122,10 +119,7 @@ func TestSchedule_ThroughKills(t *testing.T) {
 	b.awaitCheck(t, "")
 }
 
-func TestSchedule_StoppedNeedsAPerson(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
+func stoppedSchedule(t *testing.T, b *bundle) {
 	payouts := semel.Consumer{Name: "payouts", Schedule: every(time.Second), Handler: inboxkit.Effect}
 
 	b.Exec(t, `ALTER TABLE timers ADD CONSTRAINT refuses_all CHECK (false)`)
