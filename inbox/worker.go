@@ -240,8 +240,6 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 
 // delayAfter records a poll, and returns the time until the next one. Room is the number of rows that
 // the poll asked for, and taken the number that it got. Due is the time until the next row is ready.
-// delayAfter records a poll, and returns the time until the next one. Room is the number of rows that
-// the poll asked for, and taken the number that it got. Due is the time until the next row is ready.
 func (w *worker) delayAfter(taken, room int, due time.Duration) time.Duration {
 	expected := &w.in.worker.expected
 	expected.arrived(taken)
@@ -253,14 +251,15 @@ func (w *worker) delayAfter(taken, room int, due time.Duration) time.Duration {
 	}
 
 	// If a row is due but the poll did not take it, another transaction has locked it. Polling again at
-	// once would be a busy loop, so the delay doubles while polls take nothing.
+	// once would be a busy loop, so the delay doubles while a row is due and polls take nothing.
 	w.locked = min(max(2*w.locked, lockedDelay), lockedMaxDelay)
 	untilNextRow := max(due, w.locked)
 
 	// A timer that is overdue must not cause a busy loop either.
 	untilTimerCheck := max(time.Until(w.nextTimers), lockedDelay)
 
-	// Rows can also arrive unannounced, from another process or when a caller of StoreTx commits.
+	// Nothing wakes the worker when another process stores a row, or when a caller of StoreTx commits.
+	// So it looks for new rows regularly, and sooner while it expects such a commit.
 	untilNewRowCheck := expected.delay()
 
 	return min(untilNextRow, untilTimerCheck, untilNewRowCheck)

@@ -67,7 +67,7 @@ func TestRelay_ReadFromTheStartTimesOut(t *testing.T) {
 	services.Long(t)
 
 	b := setup(t)
-	b.exec(t, `SELECT setval('semel.outbox_seq_seq', 1000000000)`)
+	b.exec(t, `SELECT setval('outbox_seq_seq', 1000000000)`)
 	b.exec(t, `INSERT INTO semel.outbox (id, aggregatetype, aggregateid, type)
 		SELECT lpad(to_hex(n), 32, '0')::uuid, 'order', 'passed', 'OrderPaid' FROM generate_series(1, 3000000) AS n`)
 	_, err := b.begin(t).Exec(t.Context(), `SELECT pg_current_xact_id()`)

@@ -128,11 +128,6 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 //
 // A request of a message's second or later attempt also needs a token of the retry budget. A trial,
 // the request that tests an open breaker, needs none, because only one runs at a time.
-// admit decides whether a request may be sent. It first waits for a slot under MaxConcurrent, and for
-// the end of a rate limit. Then it asks the breaker.
-//
-// A request of a message's second or later attempt also needs a token of the retry budget. A trial,
-// the request that tests an open breaker, needs none, because only one runs at a time.
 func (d *dependency) admit(ctx context.Context, slot *ticket) (*breaker.Call, error) {
 	// The breaker is ready for a trial, but other messages already wait for it in the inbox, in its line.
 	// One of those must make the trial, because the inbox limits how many workers hang in their trials.
@@ -160,12 +155,6 @@ func (d *dependency) admit(ctx context.Context, slot *ticket) (*breaker.Call, er
 // A request that waits here occupies a worker. It is cheaper to return the error, so that the inbox
 // runs the message again later. But that repeats all that the attempt has done so far. So the time
 // that a request waits for a slot depends on its origin.
-// await waits for a slot and for the end of a rate limit, or returns an error that holds the request
-// back.
-//
-// A request that waits here occupies a worker. It is cheaper to return the error, so that the inbox
-// runs the message again later. But that repeats all that the attempt has done so far. So the time
-// that a request waits for a slot depends on its origin.
 func (d *dependency) await(ctx context.Context, slot *ticket) error {
 	if c := ratelimit.CallOf(ctx); c != nil {
 		// The request belongs to a call of the ledger, which knows whether that call may run again.
@@ -177,8 +166,9 @@ func (d *dependency) await(ctx context.Context, slot *ticket) error {
 		return ratelimit.Await(ctx, slot, ratelimit.FullWait, d)
 	}
 	patience := ratelimit.ShortWait // leaves most of the time for the request itself
+	isFirst := sender.NoteRequest()
 	switch {
-	case !sender.NoteRequest(): // the attempt has sent a request before, which another run would repeat
+	case !isFirst: // another run would repeat the attempt's earlier requests
 		patience = ratelimit.FullWait
 	case d.waitsElsewhere(ctx): // nothing would be repeated, so free the worker at once
 		patience = ratelimit.NoWait
@@ -199,9 +189,6 @@ func (d *dependency) Breaker() ratelimit.Breaker { return d.breaker }
 // Wait implements [ratelimit.Limit]. During a rate limit it sleeps for a short time, unless the
 // message can wait in the inbox instead. If the limit still lasts, the error tells the caller when to
 // try again.
-// Wait implements [ratelimit.Limit]. During a rate limit it sleeps for a short time, unless the
-// message can wait in the inbox instead. If the limit still lasts, the error tells the caller when to
-// try again.
 func (d *dependency) Wait(ctx context.Context) error {
 	left := d.limit.left()
 	if left > 0 && !d.waitsElsewhere(ctx) {
@@ -213,8 +200,6 @@ func (d *dependency) Wait(ctx context.Context) error {
 	return handler.RetryAfter(left, &breaker.OpenError{Breaker: d.breaker, RetryIn: left, Err: ratelimit.ErrHeld})
 }
 
-// waitsElsewhere reports whether the request's message can wait in the inbox, in the line of this
-// breaker, where it occupies no worker.
 // waitsElsewhere reports whether the request's message can wait in the inbox, in the line of this
 // breaker, where it occupies no worker.
 func (d *dependency) waitsElsewhere(ctx context.Context) bool {

@@ -34,8 +34,8 @@ import (
 // that run counts as an attempt. [part.resultInBatch] has the exceptions.
 
 const (
-	// maxBatchTime is the longest time until a batch's COMMIT. It bounds the delay that a
-	// slow handler causes its neighbours, unless that handler ignores its context.
+	// maxBatchTime is the time after which a batch's handlers are cancelled. It bounds the delay
+	// that a slow handler causes its neighbours, unless that handler ignores its context.
 	maxBatchTime = time.Second
 
 	// closeGuard closes the cursor of queries/batch_guard.sql. While that cursor is open, any COMMIT
@@ -94,12 +94,6 @@ func (r *Runner) SetBatchLockTimeout(d time.Duration) { r.batchLockTimeout.Store
 // The watchdog, which abandons a stuck handler, gets watched, which lasts a HandlerTimeout longer. So
 // a handler that is merely too slow for a batch does not count as stuck. Both contexts also end with
 // the context of any job, for example at a shutdown.
-// runBatch handles several jobs in one transaction, and writes the result of jobs[i] to results[i].
-//
-// It uses two contexts. The handlers get ctx, which ends after the short time that a batch may take.
-// The watchdog, which abandons a stuck handler, gets watched, which lasts a HandlerTimeout longer. So
-// a handler that is merely too slow for a batch does not count as stuck. Both contexts also end with
-// the context of any job, for example at a shutdown.
 func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
 	limit := min(r.BatchTime, r.cfg.HandlerTimeout)
 	watched, cancel := context.WithCancel(context.Background())
@@ -135,11 +129,6 @@ func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
 	}
 }
 
-// resultInBatch turns res, the result of the whole transaction, into the result of one message. Cause
-// is the part that ended the transaction early, or nil.
-//
-// After a rollback, even that part gets Undone and uses no attempt, because the writes of another
-// handler in the same transaction may have made it fail.
 // resultInBatch turns res, the result of the whole transaction, into the result of one message. Cause
 // is the part that ended the transaction early, or nil.
 //
@@ -259,10 +248,6 @@ func (tx *transaction) leaveTogether(ctx context.Context) result.Result {
 	return result.Result{}
 }
 
-// findBatchDuplicates finds out which messages are duplicates, because the batch's claim tells only
-// how many there are. It reads the records of other transactions, and gives each to its part. If the
-// numbers differ, for example after a purge in between, a handler could run without a claim. So the
-// batch is then undone.
 // findBatchDuplicates finds out which messages are duplicates, because the batch's claim tells only
 // how many there are. It reads the records of other transactions, and gives each to its part. If the
 // numbers differ, for example after a purge in between, a handler could run without a claim. So the

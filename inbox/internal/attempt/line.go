@@ -19,7 +19,8 @@ import (
 // key's previous message has committed before this claim begins. If another process adds a message to
 // a line during the wait, the check misses it, but a claim that did not wait would miss it too.
 
-// checksLine reports whether a single message needs the check. A batch makes it for all its messages at once.
+// checksLine reports whether a message that runs alone needs the check. A batch checks every message
+// that has FollowsLine, and is undone if one has a line.
 func (j *Job) checksLine() bool {
 	// A stored message is exempt if it has failed an attempt, or has a call to repeat. Its code has run
 	// before, so waiting for an earlier message of its key would come too late to keep their order.

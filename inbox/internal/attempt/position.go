@@ -28,14 +28,15 @@ const (
 	positionClaimed = "position of "
 
 	// positionReserved begins the text of the record that commits before a call. An earlier release would
-	// repeat the call under another key. The alias makes it write a dead letter instead.
+	// repeat the call under another key. It reads this text as an alias (see alias.go), and writes a
+	// dead letter instead.
 	positionReserved = "alias of "
 )
 
 // needsReservation reports whether a call must wait for [Runner.reservePosition]. The record that commits
 // with the claim is too late for a call inside the handler: a crash would leave the call without it.
 func (j *Job) needsReservation() bool {
-	return j.ByPosition != nil && !j.reserved && !j.IgnoresLinks // shadow mode has no second pass
+	return j.ByPosition != nil && !j.reserved && !j.IgnoresLinks // shadow mode cannot run the handler again
 }
 
 // reservePosition commits the record of the position that precedes a call.
@@ -45,17 +46,6 @@ func (r *Runner) reservePosition(ctx context.Context, j *Job) result.Result {
 	return res
 }
 
-// recordPosition records the message's position, unless an earlier release has already worked on this
-// delivery. It returns
-//
-//   - the zero result if none has, so the attempt continues;
-//   - Recorded if an earlier release has claimed the position, so the handler must not run;
-//   - Repeat if the ledger has calls under the position. The job then has the position as its
-//     identity, so that the next attempt finds those calls instead of sending them under new keys;
-//   - a failure if a statement fails.
-//
-// If the result stops the attempt, the caller must roll its claim back. A nil lockTimeout keeps the
-// limit of db.
 // recordPosition records the message's position, unless an earlier release has already worked on this
 // delivery. It returns
 //

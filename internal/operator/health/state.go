@@ -190,13 +190,13 @@ type Failures struct {
 	// Messages counts the messages of all three kinds.
 	Messages Count
 
-	// Once counts the messages of the first kind. Attempts is the sum of the failed attempts of the
-	// failing messages.
+	// Once counts the messages with exactly one failed attempt. Attempts is the sum of the failed
+	// attempts of the failing messages.
 	Once     int64
 	Attempts int64
 
-	// Since is the earliest first failure of a failing message or, if there is none, of a message of the
-	// first kind. RepeatedSince considers only the messages that have failed [repeatedAttempts] times, or
+	// Since is the earliest first failure of a failing message or, if there is none, of a message that
+	// Once counts. RepeatedSince considers only the messages that have failed [repeatedAttempts] times, or
 	// again after [repeatedAfter], which one short fault does not explain. Each is zero without such a
 	// message.
 	Since, RepeatedSince time.Time
@@ -208,7 +208,7 @@ type Failures struct {
 	PostponedSince time.Time
 
 	// Message is the id of an example for the operator, and Error its last error. It is the message that
-	// has been in trouble longest, and is of the first kind only if all are.
+	// has been in trouble longest, preferring those that Once does not count.
 	Message, Error string
 
 	// Panics counts up to 100 messages whose handler has panicked, with no success since their first

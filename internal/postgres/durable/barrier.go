@@ -32,8 +32,8 @@ type Barrier struct {
 	queue *commitQueue
 }
 
-// commitQueue is the queue of the callers that have read one server. Each server has its own,
-// so that a commit on a silent former primary holds up no reader of the new one.
+// commitQueue lets the callers that have read one server share a commit. A reader of another server
+// replaces the Barrier's queue, so that a commit on a silent former primary does not hold it up.
 type commitQueue struct {
 	server Server
 

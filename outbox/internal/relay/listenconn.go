@@ -228,7 +228,7 @@ func (l *listenConn) listenUntilChange(ctx context.Context, conn *pgx.Conn, list
 		switch {
 		case err == nil && l.wake(got.Channel, got.Payload):
 		case err == nil || waiting.Err() != nil && !conn.IsClosed():
-			return nil
+			return nil // a channel has lost its last subscriber, or one has joined: update the channels
 		default:
 			return err
 		}
