@@ -38,7 +38,7 @@ func recoverLosses(c *invocation) runFunc {
 	c.needsDatabase()
 	c.flags.StringVar(&r.consumer, "consumer", "", "only the losses of the consumer of this `name` (default all)")
 	c.flags.StringVar(&r.topic, "topic", "", "answer for the topic of this `name`, which has a new id: -yes if it was recreated, or else -accept")
-	c.flags.BoolVar(&r.yes, "yes", false, "make the Kafka consumers go back and read the lost records again")
+	c.flags.BoolVar(&r.yes, "yes", false, "rewind the Kafka consumers, so that they read the lost records again")
 	c.flags.BoolVar(&r.accept, "accept", false, "close the losses without going back: messages that are not sent again stay lost")
 	c.flags.BoolVar(&r.asJSON, "json", false, "print JSON")
 	by := c.byFlag()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/brokers/producers"
@@ -48,7 +47,7 @@ func (s Store) RemoveTimer(ctx context.Context, db inbox.DB, seen *inbox.Record,
 // onTimer acts under the timer's lock, which is the first in the lock order.
 func (s Store) onTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, act func(inbox.DB) error) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, s.sql("lock_timer"), seen.ConsumerID, dedup.ID(seen.MessageID), seen.StoredAt, seen.ReadyAt)
+		tag, err := tx.Exec(ctx, s.sql("lock_timer"), seen.ConsumerID, seen.MessageID, seen.StoredAt, seen.ReadyAt)
 		switch {
 		case err != nil:
 			return fmt.Errorf("lock timer %.255q: %w", seen.Message.ID, err)
