@@ -52,12 +52,14 @@ func TestPublisher_SilentQueue(t *testing.T) {
 	}
 	require.False(t, publish(t.Context(), "silent", 1))
 
-	var confirmed int
-	testkit.AwaitCount(t, "confirms of the healthy queue", 1000, func() int {
-		for confirmed < 1000 && publish(t.Context(), "healthy", 100*confirmed) {
-			confirmed++
+	// A few messages pass after each reconnection anyway, so only an unbroken series shows isolation.
+	testkit.Await(t, "a series of confirms of the healthy queue", func() bool {
+		for n := range 500 {
+			if !publish(t.Context(), "healthy", 200*n) {
+				return false
+			}
 		}
-		return confirmed
+		return true
 	})
 
 	stop()
