@@ -54,7 +54,8 @@ func (k *CallKeys) Compare(ctx context.Context, db DB, name string) (findings []
 	if len(k.byKey) == 0 {
 		return nil
 	}
-	schemas, err := texts(ctx, db, sqlfiles.Load(queryFiles, k.schema)("call_schemas"), maxCallSchemas, k.schema)
+	sql := sqlfiles.Load(queryFiles, k.schema)
+	schemas, err := texts(ctx, db, sql("call_schemas"), maxCallSchemas, k.schema)
 	if err != nil {
 		return []Finding{QueryFailed(CallKeyCheck, name, err)}
 	}
@@ -96,8 +97,9 @@ func (k *CallKeys) read(ctx context.Context, db DB, schemaName string) (calls []
 		if _, err := tx.Exec(ctx, "SET LOCAL lock_timeout = '1s'; SET LOCAL jit = off"); err != nil { // a locked tenant must not stop the doctor
 			return err
 		}
+		sql := sqlfiles.Load(queryFiles, schemaName)
 		targets := []any{&c.key, pgscan.Time(&c.created), &c.id, &c.message}
-		return pgscan.Each(ctx, tx, targets, func() { calls = append(calls, c) }, sqlfiles.Load(queryFiles, schemaName)("call_keys"), sampledCalls, k.messages)
+		return pgscan.Each(ctx, tx, targets, func() { calls = append(calls, c) }, sql("call_keys"), sampledCalls, k.messages)
 	})
 	return calls, err
 }
