@@ -181,3 +181,35 @@ func TestShadow_StallingCopyBecomesADeadLetter(t *testing.T) {
 
 	b.onlyLetter(t, "tablespace is full")
 }
+
+// The replay of a mismatch has a row in the inbox, but no record yet. A further copy of that mismatch
+// could not be stored under the same id, and was refused as if its key were full.
+func TestShadow_MismatchWhoseReplayWaits(t *testing.T) {
+	t.Parallel()
+
+	for _, way := range []string{"Store", "StoreTx"} {
+		t.Run(way, func(t *testing.T) {
+			t.Parallel()
+
+			b, other := setup(t), message("m1")
+			other.Payload = []byte(`{"other":true}`)
+			plain, inShadow := b.Inbox(t, effect, inbox.Config{}), b.Inbox(t, effect, inbox.Config{Shadow: true})
+			requireOutcome(t, plain, message("m1"), handler.Processed)
+			requireOutcome(t, plain, other, handler.Mismatch)
+			require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
+
+			var err error
+			if way == "Store" {
+				_, err = inShadow.Store(t.Context(), other)
+			} else {
+				err = pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
+					_, err := inShadow.StoreTx(t.Context(), tx, other)
+					return err
+				})
+			}
+
+			require.NoError(t, err)
+			require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM inbox_messages`), "the replay and the copy")
+		})
+	}
+}

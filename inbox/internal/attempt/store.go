@@ -55,7 +55,7 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 		return res
 	}
 	if !p.put.Inserted {
-		return keyFull(row)
+		return r.notInserted(ctx, tx, j, row)
 	}
 	j.reach(ctx, Storing)
 	res = tx.commit(ctx)
@@ -186,6 +186,21 @@ func (r *Runner) checkRoom(ctx context.Context, j *Job) result.Result {
 		return result.Result{Kind: result.Full, Err: fmt.Errorf("%w: it holds %d messages (MaxStored)", result.ErrFull, r.cfg.MaxStored)}
 	}
 	return result.Result{}
+}
+
+// notInserted explains why a claimed message got no row. Usually its key is full. But shadow mode
+// stores a mismatch under the same id as a replay does, and a waiting replay has a row without a record.
+func (r *Runner) notInserted(ctx context.Context, tx pgx.Tx, j *Job, row *stored.NewRow) result.Result {
+	if !r.cfg.Shadow || j.ReusedID == nil {
+		return keyFull(row)
+	}
+	switch isStored, err := r.rows.Has(ctx, tx, j.ID); {
+	case err != nil:
+		return engineFailed(ctx, "look for a replay of the message", err)
+	case isStored:
+		return result.Result{Kind: result.Recorded, Outcome: handler.Stored}
+	}
+	return keyFull(row)
 }
 
 func keyFull(row *stored.NewRow) result.Result {

@@ -64,8 +64,11 @@ func (r *Runner) claimAndWrite(ctx context.Context, tx pgx.Tx, j *Job) result.Re
 	if res.Stops() {
 		return res
 	}
-	if put, err := r.put(ctx, tx, row); err != nil || !put.Inserted {
-		return either(result.Failure(ctx, result.EngineFailed, err), keyFull(row))
+	switch put, err := r.put(ctx, tx, row); {
+	case err != nil:
+		return result.Failure(ctx, result.EngineFailed, err)
+	case !put.Inserted:
+		return r.notInserted(ctx, tx, j, row)
 	}
 	return storedAndReady()
 }

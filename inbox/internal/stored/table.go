@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
@@ -52,6 +53,12 @@ func (t *Table) IsFull(ctx context.Context, db DB, limit int) (full bool, err er
 	defer cancel()
 	err = db.QueryRow(ctx, t.sql("is_full"), t.consumer, int64(limit), t.schema).Scan(&full)
 	return full, err
+}
+
+// Has reports whether the inbox holds a message with this id.
+func (t *Table) Has(ctx context.Context, db DB, id dedup.ID) (bool, error) {
+	n, err := t.exec(ctx, db, t.sql("has_message"), id)
+	return n > 0, err
 }
 
 // HasPending reports whether a message of at least this age is ready, or leased for at most lease.
