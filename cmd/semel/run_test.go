@@ -21,9 +21,9 @@ func TestCommandLine_Refused(t *testing.T) {
 		code int
 		want string
 	}{
-		{name: "Nothing", code: 2, want: "semel needs a command: status, migrate, dlq, outbox, inbox, consumer, calls, show, audit, import, erase, check, doctor, recover, console, passwd, relay, completion, version\nRun \"semel -h\" for help."},
-		{name: "UnknownCommand", args: []string{"migrat"}, code: 2, want: `semel has no command "migrat"; its commands are: status, migrate, dlq, outbox`},
-		{name: "UnknownSubcommand", args: []string{"dlq", "lst"}, code: 2, want: "semel dlq has no command \"lst\"; its commands are: groups, list, show, assign, replay, discard, edit, jobs, stop, resume, purge\nRun \"semel dlq -h\" for help."},
+		{name: "Nothing", code: 2, want: "semel needs a command: status, show, check, doctor, console, audit, dlq, inbox, outbox, calls, consumer, recover, erase, migrate, import, relay, passwd, completion, version\nRun \"semel -h\" for help."},
+		{name: "UnknownCommand", args: []string{"migrat"}, code: 2, want: `semel has no command "migrat"; its commands are: status, show, check, doctor`},
+		{name: "UnknownSubcommand", args: []string{"dlq", "lst"}, code: 2, want: "semel dlq has no command \"lst\"; its commands are: groups, list, show, assign, replay, discard, edit, jobs, stop, resume, purge\nDid you mean this?\n  semel dlq list\nRun \"semel dlq -h\" for help."},
 		{name: "NoSubcommand", args: []string{"migrate"}, code: 2, want: "semel migrate needs a command: up, down, status, print, grants"},
 		{name: "UnknownFlag", args: []string{"migrate", "up", "-nope"}, code: 2, want: "flag provided but not defined: -nope"},
 		{name: "StrayArgument", args: []string{"migrate", "up", "now"}, code: 2, want: `semel migrate up takes no argument, but got "now"`},
