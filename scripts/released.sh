@@ -79,7 +79,7 @@ commands() {
 	help=$("$tmp/semel" "$@" -h 2>&1)
 	echo "$name"
 	awk -F '\t' -v name="$name" '/^  -/ { n = split($1, word, " "); print name, word[1] (n > 1 ? " VALUE" : "") }' <<<"$help"
-	for sub in $(awk '/^Usage: .* COMMAND$/ { group = 1 } group && /^  [a-z]/ { print $1 }' <<<"$help"); do
+	for sub in $(awk '/^Usage: .* COMMAND$/ { group = 1 } /^Example/ { group = 0 } group && /^  [a-z]/ { print $1 }' <<<"$help"); do
 		commands "$@" "$sub"
 	done
 }
