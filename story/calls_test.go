@@ -28,18 +28,3 @@ func TestFind_CallThatNoAttemptWillFinish(t *testing.T) {
 
 	require.Equal(t, map[string]string{"abandoned": "unknown", "running": "started"}, states)
 }
-
-// A charge that succeeded in a replay was listed as done before its failure.
-func TestFind_CallThatSucceedsLater(t *testing.T) {
-	t.Parallel()
-
-	b := setup(t)
-	process(t, b.inbox(t, "billing", refuse, inbox.Config{}), paid("evt_1"), handler.Dead)
-	b.exec(t, `
-		INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state, created_at, updated_at)
-		SELECT consumer_id, message_id, 'charge', 'key', 2, now() - interval '1 h', now() + interval '1 h' FROM processed_messages`)
-
-	steps := b.find(t, "evt_1").Messages[0].Steps
-
-	require.Equal(t, "charge: done", steps[len(steps)-1].Detail)
-}

@@ -85,6 +85,10 @@ func (f *finder) followTimers(ctx context.Context) error {
 // followCorrelations adds the dead timers that share a correlation id with the story. A handled
 // timer leaves no link to its cause, but it has passed that id on.
 func (f *finder) followCorrelations(ctx context.Context) error {
+	hasRun := slices.ContainsFunc(f.found, func(t *trail) bool { return t.outcome == "processed" })
+	if !hasRun && len(f.story.Events) == 0 { // a message that still waits has set no timer
+		return nil
+	}
 	var known []string
 	for _, t := range f.found {
 		known = append(known, t.CorrelationID)

@@ -176,7 +176,6 @@ func (t *trail) finish() {
 		t.ID = t.names[0]
 	}
 	t.addDeaths()
-	t.dateRetriedCalls()
 	if !t.storedAt.IsZero() && len(t.Letters) == 0 && t.lastStep(Stored) == nil {
 		t.Steps = append(t.Steps, Step{At: t.storedAt, Kind: Stored})
 	}
@@ -189,20 +188,6 @@ func (t *trail) finish() {
 		}
 	}
 	sortSteps(t.Steps)
-}
-
-// dateRetriedCalls moves a call that is done behind the failures that preceded its result.
-// At the time of its first request, it would read as a charge that a second one followed.
-func (t *trail) dateRetriedCalls() {
-	for _, c := range t.Calls {
-		failedBetween := func(s Step) bool {
-			return (s.Kind == AttemptFailed || s.Kind == Dead) && s.At.After(c.CreatedAt) && s.At.Before(c.UpdatedAt)
-		}
-		i := slices.IndexFunc(t.Steps, func(s Step) bool { return s.Kind == Called && s.Detail == c.Step+": done" })
-		if i >= 0 && slices.ContainsFunc(t.Steps, failedBetween) {
-			t.Steps[i].At = c.UpdatedAt
-		}
-	}
 }
 
 // addDeaths adds the deaths that only the letters know. A letter keeps the times of its
