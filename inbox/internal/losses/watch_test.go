@@ -3,6 +3,7 @@ package losses_test
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,7 +31,13 @@ func TestLossWatch_WithoutWork(t *testing.T) {
 	unblock := sync.OnceFunc(func() { close(release) })
 	defer unblock()
 	blocks := inbox.Config{Workers: 1, WorkAhead: 1, HandlerTimeout: time.Hour, DrainTimeout: time.Hour}
-	blocks.Prepare = func(context.Context, *handler.Message) error { <-release; return nil }
+	// A message counts as running before it reaches Prepare. Until then, it would not hold up a drain.
+	var blocked atomic.Int64
+	blocks.Prepare = func(context.Context, *handler.Message) error {
+		blocked.Add(1)
+		<-release
+		return nil
+	}
 	gate := inboxkit.NewProvider(breaker.Config{OpenFor: time.Hour, OpenMax: time.Hour})
 	paused, gated := b.Watch(t, "shipping", inbox.Config{}), b.Watch(t, "gated", gate.Gated())
 	full, draining := b.Watch(t, "full", blocks), b.Watch(t, "draining", blocks)
@@ -60,7 +67,7 @@ func TestLossWatch_WithoutWork(t *testing.T) {
 		require.NoError(t, err)
 	}
 	testkit.Await(t, "that no consumer polls", func() bool {
-		return paused.Stats().Paused && gated.Stats().Paused && full.Stats().Running == 1 && draining.Stats().Running == 1
+		return paused.Stats().Paused && gated.Stats().Paused && blocked.Load() == 2
 	})
 	drain()
 
