@@ -2,7 +2,7 @@
 # Runs the nodes of a private cluster of three, which a test may kill. KIND is kafka or rabbitmq.
 #
 #   scripts/services/cluster.sh installed KIND ''         Succeed if the broker is installed.
-#   scripts/services/cluster.sh ports KIND DIR            Choose ports, and print that of each node.
+#   scripts/services/cluster.sh init KIND DIR PORT        Give each node ten ports, from PORT up.
 #   scripts/services/cluster.sh run KIND DIR N OWNER      Exec node N (0 to 2), with its data in DIR/N.
 #   scripts/services/cluster.sh alone kafka DIR OWNER     Exec a single broker, with the settings of DIR/more.properties.
 #   scripts/services/cluster.sh epmd rabbitmq DIR OWNER   Exec the name server that the nodes share.
@@ -88,11 +88,9 @@ run_rabbitmq() {
 case $command-$kind in
 installed-kafka) [ -d "$jars" ] && command -v java ;;
 installed-rabbitmq) [ -x "$rabbitmq_server" ] ;;
-ports-*)
-	# Start at a random port, because other nodes choose concurrently.
-	state=$cluster choose_port "$kind" $((20000 + RANDOM % 1100 * 10)) 30 >"$cluster/port"
+init-*)
+	echo "$1" >"$cluster/port"
 	od -An -N16 -tx1 /dev/urandom | tr -d ' \n' >"$cluster/cookie"
-	for n in 0 1 2; do port_of $n; done
 	;;
 run-*) "run_$kind" "$@" ;;
 alone-kafka) run_kafka_alone "$@" ;;

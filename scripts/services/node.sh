@@ -1,15 +1,14 @@
 #!/usr/bin/env bash
 # Runs a private RabbitMQ node that a test may kill.
 #
-#   scripts/services/node.sh run DIR OWNER [management]    exec a node with its data in DIR/rabbitmq
+#   scripts/services/node.sh run DIR OWNER PORT [PLUGIN]   exec a node with its data in DIR/rabbitmq
 #   scripts/services/node.sh end DIR                       stop its epmd
 #   scripts/services/node.sh ctl DIR ...                   run rabbitmqctl on it
 #   scripts/services/node.sh installed ''                  succeed if RabbitMQ is installed
 #
-# DIR/rabbitmq/url holds the node's address. DIR/rabbitmq/management holds the
-# address of the management API, if enabled. Both stay the same across restarts.
+# The node uses ten ports from PORT up. The plugin rabbitmq_management listens on the last.
 # The node is killed when the process OWNER exits. With .services as DIR, ctl
-# works on the shared node. In place of management, run takes the name of any plugin.
+# works on the shared node.
 set -euo pipefail
 
 command=$1 state=$2
@@ -22,25 +21,18 @@ done
 dir=$state/rabbitmq
 
 run() {
-	local port
+	local owner=$1 port=$2 plugin=${3:-}
 	umask 077
 	mkdir -p "$dir"
-	if [ ! -s "$dir/port" ]; then
-		# Start at a random port, because other nodes choose concurrently.
-		choose_port rabbitmq $((20000 + RANDOM % 1100 * 10)) 10 >"$dir/port.new"
-		mv "$dir/port.new" "$dir/port"
-		echo "amqp://guest:guest@127.0.0.1:$(cat "$dir/port")/" >"$dir/url"
-	fi
-	port=$(cat "$dir/port")
-	if [ "${2:-}" = management ]; then
-		echo "http://guest:guest@127.0.0.1:$((port + 9))" >"$dir/management"
+	echo "$port" >"$dir/port"
+	if [ "$plugin" = rabbitmq_management ]; then
 		rabbitmq_config "$dir" $((port + 9))
 	else
 		rabbitmq_config "$dir"
-		echo "[${2:-}]." >"$dir/enabled_plugins"
+		echo "[$plugin]." >"$dir/enabled_plugins"
 	fi
 	rabbitmq_env "$port"
-	watch "$1" $$ >/dev/null 2>&1 </dev/null &
+	watch "$owner" $$ >/dev/null 2>&1 </dev/null &
 	# With ALLOW_INPUT the script becomes the server: its pid is the node's.
 	export RABBITMQ_ALLOW_INPUT=1 RABBITMQ_SERVER_START_ARGS="-noinput +S 2:2"
 	# Linux shares the CPU between sessions, so busy tests cannot starve a node in its own.

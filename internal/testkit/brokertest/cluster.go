@@ -3,13 +3,11 @@
 package brokertest
 
 import (
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -56,12 +54,12 @@ func newCluster(tb testing.TB, kind string) *Cluster {
 	if runtime.GOOS != "linux" || c.script(tb, "installed").Run() != nil {
 		services.NotInstalled(tb, "this test starts its own cluster of "+kind+", which is not installed: run 'make services-up' on Linux")
 	}
-	ports, err := c.script(tb, "ports").Output()
-	if err != nil {
-		tb.Fatalf("choose ports for %s: %v", kind, err)
+	port := reservePorts(tb)
+	if out, err := c.script(tb, "init", strconv.Itoa(port)).CombinedOutput(); err != nil {
+		tb.Fatalf("prepare a cluster of %s: %v\n%s", kind, err, out)
 	}
-	for port := range strings.FieldsSeq(string(ports)) {
-		c.Addresses = append(c.Addresses, net.JoinHostPort("127.0.0.1", port))
+	for n := range c.nodes {
+		c.Addresses = append(c.Addresses, loopback(port+n*portsPerNode))
 	}
 	tb.Cleanup(func() {
 		for _, node := range c.nodes {

@@ -15,44 +15,45 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
+const managementPlugin = "rabbitmq_management"
+
 // RabbitMQNode is a private RabbitMQ node that a test can kill and restart with
 // its data. It is not safe for concurrent use.
 type RabbitMQNode struct {
 	URL        string
 	Management string // URL of the management API, if enabled
 
-	managed bool
-	plugin  string
-	dir     string
-	server  *server
+	port   int
+	plugin string
+	dir    string
+	server *server
 }
 
 // NewRabbitMQNode starts a node. It ends with its test. Where RabbitMQ is not
 // installed the test is skipped, or fails (see [services.NotInstalled]).
 func NewRabbitMQNode(tb testing.TB) *RabbitMQNode {
 	tb.Helper()
-	return newRabbitMQNode(tb, &RabbitMQNode{})
+	return NewRabbitMQNodeWith(tb, "")
 }
 
 // NewManagedRabbitMQNode starts a node with the management API, which the
 // shared node lacks.
 func NewManagedRabbitMQNode(tb testing.TB) *RabbitMQNode {
 	tb.Helper()
-	return newRabbitMQNode(tb, &RabbitMQNode{managed: true})
+	return NewRabbitMQNodeWith(tb, managementPlugin)
 }
 
 // NewRabbitMQNodeWith starts a node with one of the plugins that come with RabbitMQ.
 func NewRabbitMQNodeWith(tb testing.TB, plugin string) *RabbitMQNode {
 	tb.Helper()
-	return newRabbitMQNode(tb, &RabbitMQNode{plugin: plugin})
-}
-
-func newRabbitMQNode(tb testing.TB, n *RabbitMQNode) *RabbitMQNode {
-	tb.Helper()
 	if _, err := nodeScript(tb, "installed", ""); err != nil || runtime.GOOS != "linux" {
 		services.NotInstalled(tb, "this test starts its own RabbitMQ, which is not installed: run 'make services-up' on Linux without "+services.RabbitMQVariable)
 	}
-	n.dir = tb.TempDir()
+	n := &RabbitMQNode{port: reservePorts(tb), plugin: plugin, dir: tb.TempDir()}
+	n.URL = "amqp://guest:guest@" + loopback(n.port) + "/"
+	if plugin == managementPlugin {
+		n.Management = "http://guest:guest@" + n.managementAddress()
+	}
 	tb.Cleanup(func() {
 		n.Kill(tb)
 		_, _ = nodeScript(tb, "end", n.dir)
@@ -64,12 +65,7 @@ func newRabbitMQNode(tb testing.TB, n *RabbitMQNode) *RabbitMQNode {
 // Start starts the node and waits until it answers. Its URL stays the same.
 func (n *RabbitMQNode) Start(tb testing.TB) {
 	tb.Helper()
-	args := []string{"run", n.dir, strconv.Itoa(os.Getpid())}
-	if n.managed {
-		args = append(args, "management")
-	} else if n.plugin != "" {
-		args = append(args, n.plugin)
-	}
+	args := []string{"run", n.dir, strconv.Itoa(os.Getpid()), strconv.Itoa(n.port), n.plugin}
 	n.server = startServer(tb, exec.Command(nodeScriptPath(tb), args...), filepath.Join(n.dir, "out"))
 	n.server.await(tb, n.isReady)
 }
@@ -102,29 +98,10 @@ func (n *RabbitMQNode) Kill(tb testing.TB) {
 
 // isReady reports whether the node accepts connections.
 func (n *RabbitMQNode) isReady() bool {
-	if n.managed {
-		n.Management = n.listensAt("management")
-		if n.Management == "" {
-			return false
-		}
-	}
-	n.URL = n.listensAt("url")
-	return n.URL != ""
+	return accepts(loopback(n.port)) && (n.Management == "" || accepts(n.managementAddress()))
 }
 
-// listensAt returns the URL in a file of the node, or "" if that address
-// accepts no connections yet.
-func (n *RabbitMQNode) listensAt(file string) string {
-	text, err := os.ReadFile(filepath.Join(n.dir, "rabbitmq", file))
-	if err != nil {
-		return ""
-	}
-	address, err := url.Parse(strings.TrimSpace(string(text)))
-	if err != nil || !accepts(address.Host) {
-		return ""
-	}
-	return address.String()
-}
+func (n *RabbitMQNode) managementAddress() string { return loopback(n.port + portsPerNode - 1) }
 
 // RabbitMQUser creates a user on the shared test broker, with the given
 // password and permission patterns. It returns a URL with these credentials.
