@@ -66,7 +66,7 @@ func Mux(routes map[string]Func, fallback Func) Func {
 func isSkip(h Func) bool { return reflect.ValueOf(h).Pointer() == reflect.ValueOf(Skip).Pointer() }
 
 func refuseUnknown(_ context.Context, _ pgx.Tx, msg *Message) error {
-	advice := "add a route and replay; to drop this type, let that route be handler.Skip"
+	advice := "add a route, and replay any dead letter; to drop this type, let that route be handler.Skip"
 	switch {
 	case msg.Origin.Transport == producers.Timer:
 		advice = "add a route for this timer; to drop it, let that route be handler.Skip"

@@ -49,7 +49,7 @@ func TestMux_UnknownTypeErrorText(t *testing.T) {
 	h := handler.Mux(nil, nil)
 
 	require.EqualError(t, h(t.Context(), nil, &handler.Message{Type: "order.paid", Payload: []byte("secret")}),
-		`route message of type "order.paid": unknown message type: add a route and replay; to drop this type, let that route be handler.Skip`)
+		`route message of type "order.paid": unknown message type: add a route, and replay any dead letter; to drop this type, let that route be handler.Skip`)
 
 	// The type is untrusted input, so the error quotes and truncates it.
 	err := h(t.Context(), nil, &handler.Message{Type: "line\nbreak" + strings.Repeat("x", 100_000)})
