@@ -213,3 +213,21 @@ func TestShadow_MismatchWhoseReplayWaits(t *testing.T) {
 		})
 	}
 }
+
+// The copy must not run first: if it died, it could not be parked, because the waiting replay has the row of its id.
+func TestShadow_StrictCopyWaitsBehindTheReplay(t *testing.T) {
+	t.Parallel()
+
+	b, first, other := setup(t), message("m1"), message("m1")
+	first.Key, other.Key, other.Payload = []byte("k"), []byte("k"), []byte(`{"other":true}`)
+	plain := b.Inbox(t, effect, inbox.Config{Ordering: inbox.Strict})
+	requireOutcome(t, plain, first, handler.Processed)
+	requireOutcome(t, plain, other, handler.Mismatch)
+	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
+	refuse := func(context.Context, pgx.Tx, *handler.Message) error { return handler.Permanent(errors.New("refused")) }
+
+	requireOutcome(t, b.Inbox(t, refuse, inbox.Config{Shadow: true, Ordering: inbox.Strict}), other, handler.Stored)
+
+	require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM inbox_messages`), "the replay and the copy")
+	require.Len(t, b.Letters(t), 1)
+}
