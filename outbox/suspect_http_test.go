@@ -2,6 +2,7 @@ package outbox_test
 
 import (
 	"encoding/base64"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -66,5 +68,24 @@ func TestRelay_BadEventsOverHTTP(t *testing.T) {
 			b.awaitPublished(t, 5)
 			b.awaitQuarantined(t, tt.bad)
 		})
+	}
+}
+
+// The publisher holds back the retries of an account that gets 403. The relay took that
+// for a pause of the whole endpoint, so single events of other accounts waited up to 27 s.
+func TestRelay_SingleEventsBesideAForbiddenAccount(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	b := setup(t)
+	b.write(t, orders("bad", 50, 1)...)
+	b.relay(t, endpoint(t, http.StatusForbidden), outbox.RelayConfig{Logger: slog.New(slog.DiscardHandler)})
+
+	for n := range 6 {
+		time.Sleep(6 * time.Second) // the relay's backoff grows while nothing is confirmed
+		began := time.Now()
+		b.write(t, order(fmt.Sprint("good", n), 1))
+		b.awaitPublished(t, n+1)
+		require.Less(t, time.Since(began), 5*time.Second)
 	}
 }

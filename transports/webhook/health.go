@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
 const (
@@ -30,6 +31,8 @@ const (
 	// maxLimited bounds the memory of limited or forbidden messages. A forgotten one causes one more pause or request.
 	maxLimited = 20_000
 )
+
+var errLockedOut = fmt.Errorf("rejects every request, so nothing was sent: %w", errCheckSecret)
 
 // health infers the availability of the endpoint from failed messages.
 type health struct {
@@ -127,7 +130,10 @@ func (h *health) admit(id string, now time.Time) error {
 		return nil
 	}
 	if wait := h.nextTrial.Sub(now); wait > 0 {
-		return handler.RetryAfter(wait, fmt.Errorf("rejects every request, so nothing was sent: %w", errCheckSecret))
+		if h.forbidden != nil { // a relay must go on with the other messages
+			return handler.RetryAfter(wait, fmt.Errorf("%w (%w)", errLockedOut, relayhint.ErrPartial))
+		}
+		return handler.RetryAfter(wait, errLockedOut)
 	}
 	if !h.nextTrial.IsZero() {
 		h.nextTrial = now.Add(lockedOutFor)

@@ -3,6 +3,7 @@ package webhook_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -152,7 +154,9 @@ func TestPublisher_Unauthorized(t *testing.T) {
 			require.ErrorContains(t, err, "check that the secret matches the endpoint's")
 			require.Equal(t, code == http.StatusForbidden, len(e.seen()) > sent, "only a 403 may concern one account")
 			sent = len(e.seen())
-			require.True(t, handler.IsUnavailable(publish(t, p, numbered(99))))
+			err = publish(t, p, numbered(99))
+			require.True(t, handler.IsUnavailable(err))
+			require.Equal(t, code == http.StatusForbidden, errors.Is(err, relayhint.ErrPartial), "only a 401 pauses a relay")
 			require.Len(t, e.seen(), sent, "a retry waits for the next trial")
 			require.Equal(t, 1, strings.Count(log.String(), "credentials refused"))
 			require.NotContains(t, log.String(), senderSecret)

@@ -24,6 +24,6 @@ type symptomError struct {
 
 func (e *symptomError) Unwrap() error { return e.error }
 
-// ErrPartial is wrapped by the error of a message that was not sent because its partition or queue
+// ErrPartial is wrapped by the error of a message that was not sent because its partition, queue or account
 // is unavailable. The rest of the broker works, so a relay goes on with other messages at full speed.
 var ErrPartial = errors.New("a part of the broker is unavailable")

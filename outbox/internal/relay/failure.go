@@ -157,7 +157,7 @@ func isCertainOutage(err error) bool { return claimsOutage(err) && handler.IsBro
 // asksForPause reports whether the publisher sends nothing for a while. That says nothing about one aggregate.
 func asksForPause(err error) bool {
 	_, asked := handler.RetryDelay(err)
-	return asked && isCertainOutage(err)
+	return asked && isCertainOutage(err) && !errors.Is(err, relayhint.ErrPartial)
 }
 
 // symptomOf is equal for failures of one kind.
