@@ -57,3 +57,14 @@ func TestMessage_StateOfACall(t *testing.T) {
 		require.Regexp(t, `<li class="`+want[0]+`">.*the call <bdi>[^<]*</bdi> `+want[1], b.visit(t, "ann").get("message?q=order-1").html)
 	}
 }
+
+// A charge that succeeded in a retry was drawn as done before its failures.
+func TestMessage_CallThatSucceedsLater(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.LoseAnswer(t, 1)
+	b.Exec(t, `UPDATE calls SET state = $1, attempts = 2`, int(calls.Done))
+
+	b.visit(t, "ann").get("message?q=order-1").says(http.StatusOK, "began, and was done later, at")
+}

@@ -92,6 +92,9 @@ func TestFind_DeadJobOfAHandledTimer(t *testing.T) {
 
 	require.Contains(t, states(b.find(t, "evt_1")), "billing charge dead")
 
+	b.exec(t, `UPDATE processed_messages SET outcome = 3 WHERE outcome = 1`)
+	require.Subset(t, states(b.find(t, "evt_1")), []string{"orders evt_1 skipped", "billing charge dead"})
+
 	b.exec(t, `DELETE FROM timers`) // now no row leads from the message to its correlation id
 	require.Contains(t, strings.Join(b.find(t, "evt_1").Limits, ""), `such as "charge" with the correlation id "req-8f2c"`)
 }

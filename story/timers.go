@@ -85,8 +85,7 @@ func (f *finder) followTimers(ctx context.Context) error {
 // followCorrelations adds the dead timers that share a correlation id with the story. A handled
 // timer leaves no link to its cause, but it has passed that id on.
 func (f *finder) followCorrelations(ctx context.Context) error {
-	hasRun := slices.ContainsFunc(f.found, func(t *trail) bool { return t.outcome == "processed" })
-	if !hasRun && len(f.story.Events) == 0 { // a message that still waits has set no timer
+	if !slices.ContainsFunc(f.found, (*trail).hasCommitted) && len(f.story.Events) == 0 { // a message that still waits has set no timer
 		return nil
 	}
 	var known []string
@@ -115,7 +114,7 @@ func (f *finder) followCorrelations(ctx context.Context) error {
 
 // noteUntracedTimers is for a handled message of which no row has kept the correlation id.
 func (f *finder) noteUntracedTimers(ctx context.Context) error {
-	i := slices.IndexFunc(f.found, func(t *trail) bool { return t.outcome == "processed" })
+	i := slices.IndexFunc(f.found, (*trail).hasCommitted)
 	if i < 0 {
 		return nil
 	}

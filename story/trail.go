@@ -190,6 +190,11 @@ func (t *trail) finish() {
 	sortSteps(t.Steps)
 }
 
+// hasCommitted reports whether the handler's writes have committed, which may include timers.
+func (t *trail) hasCommitted() bool {
+	return t.outcome == "processed" || t.outcome == "superseded" || t.outcome == "skipped"
+}
+
 // addDeaths adds the deaths that only the letters know. A letter keeps the times of its
 // first and its last death, and the latest error.
 func (t *trail) addDeaths() {

@@ -164,7 +164,7 @@ func printStory(w io.Writer, s *story.Story) {
 	for _, m := range s.Messages {
 		heading("message %s at %s: %s", m.ID, strconv.Quote(m.Consumer), messageState(&m)+deadTimersText(m.DeadTimers))
 		printNames(w, "type", m.Type, "key", m.Key, "correlation id", m.CorrelationID, "a timer of", m.SetBy)
-		printSteps(w, m.Steps)
+		printSteps(w, m.Steps, m.Calls)
 		for _, l := range m.Letters {
 			printNames(w, "dead letter", fmt.Sprintf("%d is %s", l.ID, l.State), "owner", l.Owner, "decided by", l.DecidedBy, "copies", fmt.Sprint(l.Copies), "from", l.Origin)
 		}
@@ -175,7 +175,7 @@ func printStory(w io.Writer, s *story.Story) {
 	for _, e := range s.Events {
 		heading("event %s: %s", e.ID, eventState(&e))
 		printNames(w, "type", e.Type, "aggregate", e.AggregateType+" "+e.AggregateID, "correlation id", e.CorrelationID, "caused by", e.CausationID, "source", e.Source)
-		printSteps(w, e.Steps)
+		printSteps(w, e.Steps, nil)
 	}
 	for _, limit := range s.Limits {
 		heading("Note: %s", limit)
@@ -255,10 +255,10 @@ func eventState(e *story.Event) string {
 }
 
 // printSteps prints an error only if it differs from the one before.
-func printSteps(w io.Writer, steps []story.Step) {
+func printSteps(w io.Writer, steps []story.Step, calls []story.Call) {
 	lastError := ""
 	for _, s := range steps {
-		text := stepText(s)
+		text := stepText(s) + laterResultText(s, calls)
 		if s.Process != "" {
 			text += cleanf(" in %s", s.Process)
 		}
@@ -271,6 +271,17 @@ func printSteps(w io.Writer, steps []story.Step) {
 		}
 		fmt.Fprintf(w, "  %s  %s\n", output.Time(s.At), text)
 	}
+}
+
+// laterResultText dates the result of a call that needed a retry or an operator. Its step has the
+// time of the first request, so "done" alone would read as a charge that further ones followed.
+func laterResultText(s story.Step, calls []story.Call) string {
+	for _, c := range calls {
+		if s.Kind == story.Called && s.Detail == c.Step+": done" && (c.Attempts > 1 || c.ResolvedBy != "") {
+			return " later, at " + output.Time(c.UpdatedAt)
+		}
+	}
+	return ""
 }
 
 func stepText(s story.Step) string {

@@ -53,6 +53,10 @@ func TestShow(t *testing.T) {
 	requireGolden(t, "story.json", asJSON)
 	require.NotContains(t, text+asJSON, "secret")
 
+	_, err = db.Pool.Exec(t.Context(), `UPDATE calls SET attempts = 2`)
+	require.NoError(t, err)
+	require.Regexp(t, `01:58:01Z +call send-receipt: done later, at 2026-03-01 01:58:02Z`, mustRun(t, operator, "show", "req-8f2c"))
+
 	unknown := semel(t, db.URL, "show", "-schema", db.Schema, "-json", "--", "-4711")
 	require.Equal(t, 1, unknown.code)
 	require.JSONEq(t, `{"messages": [], "events": [], "limits": []}`, unknown.stdout)
