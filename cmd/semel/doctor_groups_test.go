@@ -79,5 +79,5 @@ func TestDoctor_RecordedGroups(t *testing.T) {
 	require.NoError(t, err)
 	r = doctor(t, operator, nil, "-kafka", strings.Join(seeds, ","))
 	require.Zero(t, r.code, r.stdout+r.stderr)
-	require.Contains(t, oneSpaced(r.stdout), `not checked group, consumer "shipping": no consumer group of this consumer is known`)
+	require.Contains(t, oneSpaced(r.stdout), `not checked group, consumer "shipping": no Kafka group of this consumer is known`)
 }

@@ -58,7 +58,7 @@ func unsplit(owners []Owner, consumer string) Finding {
 	switch {
 	case len(names) > 1:
 		f.Level = Warning
-		f.Why = "with one consumer group, each database misses some of its messages; with two, they take effect twice"
+		f.Why = "with one Kafka group, each database misses some of its messages; with two, they take effect twice"
 		f.Do = "unless each database needs all its messages, stop it and run semel consumer split for it, or retire it in all databases but one"
 	case len(owners) == 1:
 		f.Level = NotChecked

@@ -55,7 +55,7 @@ func ProviderRetentions(ctx context.Context, db DB, schemaName string, consumers
 		if kept > 0 && kept < p.Needed {
 			f.Level = Warning
 			f.Why = "a webhook that is resent after the purge takes effect again"
-			f.Do = fmt.Sprintf("unset Config.Retention or raise it to %s, and upgrade the processes of older releases", Span(p.Needed))
+			f.Do = fmt.Sprintf("unset Config.Retention or raise it to %s, in every process", Span(p.Needed))
 		}
 		findings = append(findings, f)
 	}

@@ -91,7 +91,7 @@ func (g group) absent(consumer string) doctor.Finding {
 	}
 	if g.guessed {
 		f.Object = ""
-		f.Found = "no consumer group of this consumer is known"
+		f.Found = "no Kafka group of this consumer is known"
 		f.Why = "if it reads Kafka, " + f.Why
 		f.Do = "nothing if it reads only webhooks or RabbitMQ; otherwise give -consumer with -group or -topics"
 	}

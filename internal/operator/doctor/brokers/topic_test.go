@@ -166,7 +166,7 @@ func TestGroupTopics(t *testing.T) {
 	require.Equal(t, read, findings[0].Object)
 	require.NotEqual(t, unread, findings[0].Object)
 	require.Equal(t, "billing"+suffix, findings[1].Consumer)
-	require.Equal(t, "no consumer group of this consumer is known", findings[1].Found)
+	require.Equal(t, "no Kafka group of this consumer is known", findings[1].Found)
 	require.False(t, findings[1].Failed)
 
 	findings = brokers.GroupTopics(t.Context(), b.admin, "shipping"+suffix, consumers)
