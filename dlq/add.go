@@ -17,8 +17,8 @@ var errIncomplete = errors.New("incomplete dead letter")
 // Add stores a dead letter. It returns the letter's id and the number of copies of the
 // message so far.
 //
-// Not for applications: it serves the engine of package inbox. A handler returns a
-// [handler.Permanent] error instead.
+// Semel calls it for a failed message, and a test can call it to create a dead letter.
+// A handler returns a [handler.Permanent] error instead.
 //
 // If the consumer already has a letter for the message, Add reopens it with
 // this copy and sums copies and attempts. A [Mismatch] has one row per

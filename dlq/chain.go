@@ -17,10 +17,7 @@ const (
 )
 
 // Chain returns the texts of err and the errors it wraps, outermost first, and joined
-// errors in order.
-//
-// Not for applications: it serves the engine of package inbox, which stores them in
-// [Letter.Errors].
+// errors in order. Use it to fill [Letter.Errors].
 //
 // It omits a text that repeats the previous one, as with [handler.Permanent]. It
 // returns at most [MaxErrors] texts of at most [MaxErrorBytes], truncated at

@@ -64,5 +64,6 @@ func billMonth(ctx context.Context, tx pgx.Tx, customer string) (next time.Time,
 
 // chargeLater needs the id of a customer that no other tenant or database has, such as a UUID.
 func chargeLater(ctx context.Context, tx pgx.Tx, customer, period string, invoice []byte) error {
-	return inbox.NewTimers("", "charges").Set(ctx, tx, inbox.Timer{ID: customer + ":" + period, Key: []byte(customer), Payload: invoice})
+	job := inbox.Timer{ID: customer + ":" + period, Type: "invoice.due", Key: []byte(customer), Payload: invoice}
+	return inbox.NewTimers("", "charges").Set(ctx, tx, job)
 }
