@@ -36,12 +36,15 @@ port=$(choose_port "$server" 19324 1)
 
 # By default ElasticMQ listens on all interfaces. Java's second compiler would take a core from the tests.
 # On a busy machine, a message of 1 MiB can take longer than the default request timeout.
+# A FIFO queue spins while a long poll waits for its blocked group. In the default thread pool, a few
+# such queues keep all requests waiting for a whole visibility timeout. This pool serves them in turn.
 cat >"$state/$server/conf" <<END
 rest-sqs { bind-hostname = "127.0.0.1", bind-port = $port }
 rest-stats.enabled = false
 generate-node-address = true
 pekko.http.server.parsing.illegal-header-warnings = off
 pekko.http.server.request-timeout = infinite
+pekko.actor.default-dispatcher { executor = thread-pool-executor, thread-pool-executor.fixed-pool-size = 2 }
 END
 java -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dconfig.file="$state/$server/conf" \
 	-cp "$state/jars/*" org.elasticmq.server.Main >"$state/$server/out" 2>&1 9>&- &
