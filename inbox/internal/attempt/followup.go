@@ -29,9 +29,7 @@ func (r *Runner) writeFollowUp(ctx context.Context, tx pgx.Tx, j *Job) (res resu
 	case result.RecordMismatch:
 		return r.recordMismatch(ctx, tx, j)
 	case result.CountCopy:
-		if isCopy, err := r.countCopy(ctx, tx, j); !isCopy || err != nil {
-			return result.Result{Kind: result.Distinct}, err
-		}
+		return r.findLetter(ctx, tx, j)
 	case result.PutBehind:
 		b := &pgx.Batch{}
 		r.rows.QueuePutBehind(b, j.Row)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
@@ -26,6 +27,24 @@ const siblingPrefix = 10
 func SiblingID(surrogate dedup.ID) dedup.ID {
 	_, _ = rand.Read(surrogate[siblingPrefix:]) // never fails
 	return surrogate
+}
+
+// findLetter decides about a message whose surrogate id is taken. After a COMMIT without an answer,
+// the record cannot show who wrote it, but the letter's own id can.
+func (r *Runner) findLetter(ctx context.Context, tx pgx.Tx, j *Job) (result.Result, error) {
+	if letter := j.Plan.LetterInDoubt; letter != nil {
+		var isWritten bool
+		if err := tx.QueryRow(ctx, r.sql("has_letter"), letter.ID, r.consumer, j.ID).Scan(&isWritten); err != nil {
+			return result.Result{}, fmt.Errorf("look for the message's dead letter: %w", err)
+		}
+		if isWritten {
+			return result.Result{Kind: result.Committed, Outcome: handler.Dead, Letter: letter}, nil
+		}
+	}
+	if isCopy, err := r.countCopy(ctx, tx, j); !isCopy || err != nil {
+		return result.Result{Kind: result.Distinct}, err
+	}
+	return result.Result{Kind: result.Committed, Outcome: handler.Duplicate}, nil
 }
 
 // countCopy reports whether a message whose surrogate id is taken is a copy, and counts it in its letter.

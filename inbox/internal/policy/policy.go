@@ -72,7 +72,7 @@ func (d *decider) decide() Action {
 		}
 		return d.rerun(errors.New("the message's id is on record as an alias"))
 	case result.Distinct:
-		d.inDoubt, d.letter = false, nil // the record is another message's
+		d.inDoubt, d.Plan.LetterInDoubt = false, nil // the record is another message's
 		return Action{Kind: WriteAsSibling}
 	case result.Behind:
 		if d.s.Stored {
@@ -114,15 +114,17 @@ func (d *decider) decide() Action {
 // recorded decides about a message whose claim met a record.
 func (d *decider) recorded() Action {
 	switch outcome := d.r.Outcome; {
+	case d.s.Surrogate && !d.s.HasPosition: // the record may be that of another message with the same body
+		return d.followUp(result.CountCopy)
 	case d.inDoubt && !d.r.Differs && d.planned(outcome): // the COMMIT without an answer succeeded
-		return Action{Kind: Acknowledge, Outcome: outcome, Letter: d.letter}
+		return Action{Kind: Acknowledge, Outcome: outcome, Letter: d.Plan.LetterInDoubt}
 	case d.s.Stored && (outcome == handler.Stored || outcome == handler.Dead):
 		return d.repeat(errors.New("claim stored message: no row was written: the message was reopened meanwhile, or a trigger on processed_messages dropped the write"))
 	case d.s.Stored && outcome == handler.Skipped:
 		return d.followUp(result.RemoveSkipped)
 	case d.s.Stored:
 		return d.followUp(result.RemoveHandled)
-	case d.s.Surrogate && (!d.s.HasPosition || !d.r.Differs): // other content at the same position is a mismatch
+	case d.s.Surrogate && !d.r.Differs: // other content at the same position is a mismatch
 		return d.followUp(result.CountCopy)
 	case !d.r.Differs:
 		return Action{Kind: Acknowledge, Outcome: handler.Duplicate}
@@ -144,7 +146,7 @@ func (d *decider) planned(outcome handler.Outcome) bool {
 func (d *decider) gone() Action {
 	switch dead := d.Plan.Work == result.DeadLetter; {
 	case dead && d.inDoubt:
-		return Action{Kind: Acknowledge, Outcome: handler.Dead, Letter: d.letter}
+		return Action{Kind: Acknowledge, Outcome: handler.Dead, Letter: d.Plan.LetterInDoubt}
 	case dead && d.s.Replay:
 		return Action{Kind: Acknowledge, Outcome: handler.Duplicate}
 	}
@@ -152,8 +154,12 @@ func (d *decider) gone() Action {
 }
 
 func (d *decider) deadLetter(reason dlq.Reason, cause error) Action {
+	// The next claim resolves the doubt about other work. The doubt about a letter must stay,
+	// or a message without an id would take its own letter for another's, and write a second one.
+	if d.Plan.Work != result.DeadLetter {
+		d.inDoubt = false
+	}
 	d.Plan.Work, d.Plan.Reason, d.Plan.Err, d.Plan.Place = result.DeadLetter, reason, cause, nil
-	d.inDoubt, d.letter = false, nil // the next claim resolves the doubt about an earlier COMMIT
 	return Action{Kind: Write, Err: cause}
 }
 

@@ -98,9 +98,8 @@ type History struct {
 	// keyExpires reports that an attempt has left a call unfinished. A later one may be held before it gets there.
 	keyExpires bool
 
-	// inDoubt reports that a COMMIT got no answer. letter is the dead letter that it may have written.
+	// inDoubt reports that a COMMIT got no answer.
 	inDoubt bool
-	letter  *dlq.Letter
 
 	// These count the repeats that cost no attempt. Each count lengthens its own delays.
 	reruns  int // reruns counts the collisions in a row.

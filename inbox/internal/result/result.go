@@ -100,6 +100,7 @@ const (
 	// RecordMismatch writes the dead letter of a second payload.
 	RecordMismatch
 	// CountCopy counts a copy in the dead letter of a message without an id, unless it is Distinct.
+	// It first looks for the message's own [Plan.LetterInDoubt].
 	CountCopy
 	// PutBehind returns the message's row to its place in the key.
 	PutBehind
@@ -131,6 +132,9 @@ type Plan struct {
 
 	// If the database refused the dead letter or its event, a reduced one is written.
 	LetterRefused, EventRefused error
+
+	// LetterInDoubt is the dead letter that a COMMIT without an answer may have written.
+	LetterInDoubt *dlq.Letter
 
 	// ReplaceAlias removes another message's alias before the claim.
 	ReplaceAlias bool

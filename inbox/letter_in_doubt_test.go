@@ -1,0 +1,79 @@
+package inbox_test
+
+import (
+	"bytes"
+	"sync/atomic"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/services"
+)
+
+// A message without an id becomes a dead letter, and that COMMIT gets no answer. Near the delivery limit,
+// the message got a second letter. And if the COMMIT had failed, it took the letter of another message
+// with the same body for its own, and was lost.
+func TestBadID_LetterWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	tests := []struct {
+		name                 string
+		nearLimit, committed bool
+	}{
+		{name: "Committed", committed: true},
+		{name: "CommittedNearLimit", committed: true, nearLimit: true},
+		{name: "RolledBack"},
+		{name: "RolledBackNearLimit", nearLimit: true},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, source, body := setup(t), newScripted(), []byte("one more seat")
+			proxy, large := b.through(t, "")
+			config := large.Config()
+			config.MaxConns = 1 // so the probe needs a new connection
+			pool, err := pgxpool.NewWithConfig(t.Context(), config)
+			require.NoError(t, err)
+			t.Cleanup(pool.Close)
+			in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{Activity: inbox.ActivityOff})
+			r := start(t, in, source)
+			t.Cleanup(func() { require.NoError(t, <-r.Done) })
+			t.Cleanup(r.Stop)
+			var isWritten atomic.Bool
+			cut := proxy.CutReply(func(sent []byte) bool {
+				if _, rest, found := bytes.Cut(sent, body); found {
+					isWritten.Store(true)
+					sent = rest
+				}
+				commits := isWritten.Load() && bytes.Contains(bytes.ToLower(sent), []byte("commit\x00"))
+				if commits {
+					proxy.Refuse(true)
+				}
+				return commits
+			})
+			d := source.Delivery(&handler.Message{Key: []byte("ann"), Payload: body}, nil)
+			d.NearLimit = tt.nearLimit
+
+			require.NoError(t, r.Sink.Deliver(t.Context(), d))
+			<-cut
+			testkit.Await(t, "the letter", func() bool { return len(b.Letters(t)) == 1 })
+			if !tt.committed {
+				b.Exec(t, `DELETE FROM dead_letters; DELETE FROM processed_messages`)
+			}
+			requireOutcome(t, b.Inbox(t, effect, inbox.Config{}), &handler.Message{Key: []byte("ben"), Payload: body}, handler.Dead)
+			require.Empty(t, source.Answer(""), "the outage lasts")
+			proxy.Refuse(false)
+
+			testkit.Await(t, "the acknowledgement", func() bool { return source.Answer("") == "settled" })
+			require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM dead_letters WHERE key = 'ann'`))
+			require.Equal(t, 2, b.Count(t, `SELECT sum(count) FROM dead_letters`))
+			require.EqualValues(t, 1, in.Stats().Dead)
+		})
+	}
+}
