@@ -36,6 +36,7 @@ port=$(choose_port "$server" 19324 1)
 
 # By default ElasticMQ listens on all interfaces. Java's second compiler would take a core from the tests.
 # On a busy machine, a message of 1 MiB can take longer than the default request timeout.
+# The tests' clients leave idle connections. Beyond the default of 1,024, a new one waits up to a minute.
 # A FIFO queue spins while a long poll waits for its blocked group. In the default thread pool, a few
 # such queues keep all requests waiting for a whole visibility timeout. This pool serves them in turn.
 cat >"$state/$server/conf" <<END
@@ -44,6 +45,7 @@ rest-stats.enabled = false
 generate-node-address = true
 pekko.http.server.parsing.illegal-header-warnings = off
 pekko.http.server.request-timeout = infinite
+pekko.http.server.max-connections = 8192
 pekko.actor.default-dispatcher { executor = thread-pool-executor, thread-pool-executor.fixed-pool-size = 2 }
 END
 java -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dconfig.file="$state/$server/conf" \
