@@ -2,6 +2,7 @@ package inbox_test
 
 import (
 	"bytes"
+	"context"
 	"sync/atomic"
 	"testing"
 
@@ -76,4 +77,28 @@ func TestBadID_LetterWithoutAnAnswer(t *testing.T) {
 			require.EqualValues(t, 1, in.Stats().Dead)
 		})
 	}
+}
+
+// Store commits with its only statement, and a pooler can report a lost server after that commit.
+// Its error code was taken for a rollback, so shadow mode stored the message again as a copy.
+func TestStore_OutageCodeAfterItsCommit(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, `
+		CREATE FUNCTION crash() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'server lost' USING ERRCODE = '08P01'; END $$;
+		CREATE TRIGGER crash BEFORE INSERT ON inbox_messages FOR EACH ROW EXECUTE FUNCTION crash()`)
+	var tries atomic.Int64
+	supplyFirstCommit := inbox.ObserverFunc(func(ctx context.Context, e inbox.Event) {
+		if e.Kind == inbox.Storing && tries.Add(1) == 2 {
+			b.Exec(t, `DROP TRIGGER crash ON inbox_messages`)
+			_, err := b.Inbox(t, effect, inbox.Config{}).Store(ctx, message("m1"))
+			require.NoError(t, err)
+		}
+	})
+
+	_, err := b.Inbox(t, effect, inbox.Config{Shadow: true, Observer: supplyFirstCommit}).Store(t.Context(), message("m1"))
+
+	require.NoError(t, err)
+	require.Equal(t, 1, b.InboxRows(t))
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // roomCheckEvery is the time between two checks whether the inbox is full.
@@ -91,7 +90,7 @@ func (r *Runner) storeAtOnce(ctx context.Context, j *Job, row *stored.NewRow) re
 	claimed, err := r.rows.ClaimAndPut(timed, conn, row, r.storeLimits, &j.server)
 	conn.ReleaseAfter(timed, err)
 	switch {
-	case err != nil && sqlstate.Of(err) == "": // the statement commits by itself
+	case err != nil && !result.RolledBack(err): // the statement commits by itself
 		return result.Failure(ctx, result.CommitFailed, fmt.Errorf("store message: %w", err))
 	case err != nil:
 		return result.Failure(ctx, result.ClaimFailed, fmt.Errorf("store message: %w", err))

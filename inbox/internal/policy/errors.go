@@ -88,7 +88,6 @@ func (d *decider) commitFailed(err error) Action {
 		return d.fail(err) // for example a deferred constraint
 	}
 	// The next claim waits for this transaction and then knows. A SELECT would prove nothing.
-	d.inDoubt, d.Plan.LetterInDoubt = true, d.r.Letter
 	return d.repeat(err)
 }
 

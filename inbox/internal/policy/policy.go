@@ -49,6 +49,10 @@ type decider struct {
 }
 
 func (d *decider) decide() Action {
+	// The doubt must be noted even if this call gives up, because a delivery can go on with its history.
+	if d.r.Kind == result.CommitFailed && !result.RolledBack(d.r.Err) {
+		d.inDoubt, d.Plan.LetterInDoubt = true, d.r.Letter
+	}
 	leftTxUnchanged := d.r.Kind == result.Rejected || d.r.Kind == result.Alias
 	if d.s.InCallersTx && d.r.Err != nil && !leftTxUnchanged {
 		return Action{Kind: GiveBack, Err: d.r.Err} // only the caller can roll back

@@ -76,6 +76,7 @@ func TestDecide(t *testing.T) {
 		{name: "Stopped/Permanent", r: result.Result{Kind: result.HandlerFailed, Err: permanent, Stopped: result.ErrDraining}, want: givenBack, wantErr: result.ErrDraining},
 		{name: "Stopped/Engine", r: result.Result{Kind: result.EngineFailed, Err: context.Canceled, Stopped: result.ErrDraining}, want: givenBack, wantErr: result.ErrDraining},
 		{name: "Stopped/Commit", r: result.Result{Kind: result.Committed, Outcome: handler.Processed}, s: draining, want: acknowledged(handler.Processed)},
+		{name: "Stopped/UnansweredCommit", r: result.Result{Kind: result.CommitFailed, Err: io.EOF, Stopped: context.DeadlineExceeded}, want: verdict{kind: GiveBack, inDoubt: true}, wantErr: context.DeadlineExceeded},
 		{name: "Expired/Permanent", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: permanent}, want: failed, wantErr: result.ErrHandlerTimeout},
 		{name: "Expired/Outage", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: pgError("57P01"), ConnLost: true}, want: failed, wantErr: result.ErrHandlerTimeout},
 		{name: "Expired/Stuck", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: plain, Abandoned: true}, want: failed, wantErr: result.ErrHandlerTimeout},

@@ -26,7 +26,7 @@ func plants() map[string]Plant {
 			{"inbox/internal/policy/errors.go", "case b != nil && (", "case false && ("},
 			{"inbox/internal/policy/errors.go", "case b.Open:", "case false:"},
 		},
-		"assume-committed": {{"inbox/internal/policy/errors.go", "d.inDoubt, d.Plan.LetterInDoubt = true, d.r.Letter", "return Action{Kind: Acknowledge, Outcome: handler.Processed}"}},
+		"assume-committed": {{"inbox/internal/policy/policy.go", "d.inDoubt, d.Plan.LetterInDoubt = true, d.r.Letter", "return Action{Kind: Acknowledge, Outcome: handler.Processed}"}},
 		"no-lanes":         {{"inbox/task.go", "msg.Key) | 1", "msg.Key) & 0"}},
 		"settle-unhandled": {{"inbox/engine.go", "t.delivery.Returned(err)", "t.delivery.Settled()"}},
 		"not-lowest-seq": {
