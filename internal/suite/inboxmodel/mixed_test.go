@@ -42,6 +42,7 @@ import (
 //	mixed_seen_test.go      the observations of broker, handler and operator
 //	mixed_judge_test.go     the promises that those observations must keep
 //	mixed_shadow_test.go    the judge itself, with a shadow copy in either order
+//	mixed_rest_test.go      the judge itself, with a timer that runs after the rest
 //	mixed_shrink_test.go    from a failing history to a short one
 
 // Environment variables of the mixed test.
