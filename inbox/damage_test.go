@@ -104,11 +104,12 @@ func TestWork_DamagedRows(t *testing.T) {
 	require.Equal(t, len(tests)+1+len(tests)-stays, b.Count(t, `SELECT count(*) FROM effects`))
 	require.Empty(t, log.Lines("inbox poll failed"))
 
-	// Repaired rows are handled.
-	b.Exec(t, `UPDATE inbox_messages SET header_names = ARRAY['a', 'b'], header_values = ARRAY['v'::bytea, 'w'], dead_letter_id = NULL, parked_at = NULL`)
+	// Repaired rows are handled. They get a time at once, or a worker could find them stuck and run them first.
+	b.Exec(t, `
+		UPDATE inbox_messages SET header_names = ARRAY['a', 'b'], header_values = ARRAY['v'::bytea, 'w'],
+			dead_letter_id = NULL, parked_at = NULL, ready_at = coalesce(ready_at, '9999-01-01Z')`)
 	for _, tt := range tests {
 		if tt.want != handled {
-			b.Exec(t, `UPDATE inbox_messages SET ready_at = coalesce(ready_at, '9999-01-01Z') WHERE message_id = message_id($1)`, tt.name)
 			results, err := store.RunNow(t.Context(), b.Pool, "shipping", tt.name)
 			require.NoError(t, err)
 			require.True(t, results[0].Changed, "%s is %s", tt.name, results[0].State)
