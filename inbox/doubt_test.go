@@ -25,11 +25,13 @@ func TestBadID_LetterWithoutAnAnswer(t *testing.T) {
 	tests := []struct {
 		name                 string
 		nearLimit, committed bool
+		reusesID             bool
 	}{
 		{name: "Committed", committed: true},
 		{name: "CommittedNearLimit", committed: true, nearLimit: true},
 		{name: "RolledBack"},
 		{name: "RolledBackNearLimit", nearLimit: true},
+		{name: "RolledBackAndIDReused", reusesID: true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -67,6 +69,9 @@ func TestBadID_LetterWithoutAnAnswer(t *testing.T) {
 			if !tt.committed {
 				b.Exec(t, `DELETE FROM dead_letters; DELETE FROM processed_messages`)
 			}
+			if tt.reusesID { // as after a failover that loses the sequence's last step
+				b.Exec(t, `ALTER TABLE dead_letters ALTER id RESTART`)
+			}
 			requireOutcome(t, b.Inbox(t, effect, inbox.Config{}), &handler.Message{Key: []byte("ben"), Payload: body}, handler.Dead)
 			require.Empty(t, source.Answer(""), "the outage lasts")
 			proxy.Refuse(false)
@@ -81,24 +86,45 @@ func TestBadID_LetterWithoutAnAnswer(t *testing.T) {
 
 // Store commits with its only statement, and a pooler can report a lost server after that commit.
 // Its error code was taken for a rollback, so shadow mode stored the message again as a copy.
-func TestStore_OutageCodeAfterItsCommit(t *testing.T) {
+// A record with another payload cannot come from that commit, so shadow mode must still run the message.
+func TestStore_OutageCodeInShadowMode(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t)
-	b.Exec(t, `
-		CREATE FUNCTION crash() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'server lost' USING ERRCODE = '08P01'; END $$;
-		CREATE TRIGGER crash BEFORE INSERT ON inbox_messages FOR EACH ROW EXECUTE FUNCTION crash()`)
-	var tries atomic.Int64
-	supplyFirstCommit := inbox.ObserverFunc(func(ctx context.Context, e inbox.Event) {
-		if e.Kind == inbox.Storing && tries.Add(1) == 2 {
-			b.Exec(t, `DROP TRIGGER crash ON inbox_messages`)
-			_, err := b.Inbox(t, effect, inbox.Config{}).Store(ctx, message("m1"))
+	tests := []struct {
+		name     string
+		recorded []string // the payloads that are stored under the id before the second try
+		wantRows int
+	}{
+		{name: "OwnCommit", recorded: []string{"own"}, wantRows: 1},
+		{name: "Mismatch", recorded: []string{"other"}, wantRows: 2},
+		{name: "CopyOfAMismatch", recorded: []string{"other", "own"}, wantRows: 3},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			b.Exec(t, `
+				CREATE FUNCTION crash() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'server lost' USING ERRCODE = '08P01'; END $$;
+				CREATE TRIGGER crash BEFORE INSERT ON inbox_messages FOR EACH ROW EXECUTE FUNCTION crash()`)
+			other := b.Inbox(t, effect, inbox.Config{Shadow: true})
+			var tries atomic.Int64
+			record := inbox.ObserverFunc(func(ctx context.Context, e inbox.Event) {
+				if e.Kind != inbox.Storing || tries.Add(1) != 2 {
+					return
+				}
+				b.Exec(t, `DROP TRIGGER crash ON inbox_messages`)
+				for _, payload := range tt.recorded {
+					_, err := other.Store(ctx, &handler.Message{ID: "m1", Payload: []byte(payload)})
+					require.NoError(t, err)
+				}
+			})
+			in := b.Inbox(t, effect, inbox.Config{Shadow: true, Observer: record})
+
+			_, err := in.Store(t.Context(), &handler.Message{ID: "m1", Payload: []byte("own")})
+
 			require.NoError(t, err)
-		}
-	})
-
-	_, err := b.Inbox(t, effect, inbox.Config{Shadow: true, Observer: supplyFirstCommit}).Store(t.Context(), message("m1"))
-
-	require.NoError(t, err)
-	require.Equal(t, 1, b.InboxRows(t))
+			require.Equal(t, tt.wantRows, b.InboxRows(t))
+		})
+	}
 }

@@ -30,11 +30,12 @@ func SiblingID(surrogate dedup.ID) dedup.ID {
 }
 
 // findLetter decides about a message whose surrogate id is taken. After a COMMIT without an answer,
-// the record cannot show who wrote it, but the letter's own id can.
+// the record cannot show who wrote it, but the letter can.
 func (r *Runner) findLetter(ctx context.Context, tx pgx.Tx, j *Job) (result.Result, error) {
 	if letter := j.Plan.LetterInDoubt; letter != nil {
 		var isWritten bool
-		if err := tx.QueryRow(ctx, r.sql("has_letter"), letter.ID, r.consumer, j.ID).Scan(&isWritten); err != nil {
+		row := tx.QueryRow(ctx, r.sql("has_letter"), letter.ID, r.consumer, j.ID, letter.FirstFailedAt, letter.LastFailedAt)
+		if err := row.Scan(&isWritten); err != nil {
 			return result.Result{}, fmt.Errorf("look for the message's dead letter: %w", err)
 		}
 		if isWritten {

@@ -62,6 +62,7 @@ func (d *decider) decide() Action {
 	}
 	if outcome := d.shadowed(); outcome != 0 {
 		d.overruled++
+		d.inDoubt = false // the obstacle is another message's record
 		return Action{Kind: RunAnyway, Outcome: outcome, Err: d.r.Err}
 	}
 	switch err := d.r.Err; d.r.Kind {

@@ -14,7 +14,7 @@ const maxOverruled = 4
 // shadowed returns the outcome that shadow mode overrules, or 0. It never does so
 // for a record that the delivery itself may have written.
 func (d *decider) shadowed() handler.Outcome {
-	mayBeOwnRecord := d.s.Stored || d.inDoubt || d.Plan.Work == result.DeadLetter
+	mayBeOwnRecord := d.s.Stored || d.inDoubt && !d.r.Differs || d.Plan.Work == result.DeadLetter
 	if !d.c.Shadow || d.overruled >= maxOverruled || mayBeOwnRecord {
 		return 0
 	}
