@@ -28,6 +28,10 @@ func TestMixed_TimerRunsPastALetter(t *testing.T) {
 		SELECT consumer_id, message_id, 7, now(), id FROM dead_letters`)
 	require.NoError(t, w.judgeTimers(t.Context()))
 
+	b.Exec(t, `UPDATE dead_letters SET state = 'discarded', resolved_at = now()`)
+	require.ErrorContains(t, w.judgeTimers(t.Context()), lost, "a closed letter excuses nothing")
+
+	b.Exec(t, `UPDATE dead_letters SET state = 'open', resolved_at = NULL`)
 	b.Exec(t, `DELETE FROM inbox_messages WHERE message_text = 't1'`)
 	require.ErrorContains(t, w.judgeTimers(t.Context()), lost)
 }
