@@ -249,6 +249,9 @@ func (t *task) leaveSharedSlot(ctx context.Context) error {
 func (in *Inbox) runJobs(ctx context.Context, jobs []*attempt.Job, results []result.Result) {
 	began := time.Now()
 	in.runner.Run(ctx, jobs, results)
+	for i := range results {
+		results[i].Began = began
+	}
 	if in.cfg.MaxBatch == 1 {
 		return
 	}

@@ -350,6 +350,53 @@ func TestDependency_FailuresThatOpenedIt(t *testing.T) {
 	}
 }
 
+// A call fails during an outage, and another call closes the breaker before the handler has returned.
+// That failure used an attempt, and a permanent error became a dead letter.
+func TestDependency_RecoversDuringTheAttempt(t *testing.T) {
+	t.Parallel()
+
+	marks := map[string]func(error) error{"Failed": func(err error) error { return err }, "Permanent": handler.Permanent}
+	for name, mark := range marks {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, p := setup(t), inboxkit.NewProvider(breaker.Config{Failures: 1})
+			in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+				err := p.Handle(ctx, tx, msg)
+				if err == nil {
+					return nil
+				}
+				p.Down.Store(false)
+				testkit.Await(t, "the recovery", func() bool {
+					return p.Call(ctx, message("other")) == nil && p.Breaker.State() == breaker.Closed
+				})
+				return mark(err)
+			}, inbox.Config{})
+			p.Down.Store(true)
+
+			requireOutcome(t, in, message("evt_1"), handler.Processed)
+			b.RequireNothingSpent(t, in)
+		})
+	}
+}
+
+// An account's breaker is created by its first call. That is no recovery, so the failure counts.
+func TestDependency_CreatedDuringTheAttempt(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	var calls atomic.Int64
+	in := b.Inbox(t, func(ctx context.Context, _ pgx.Tx, msg *handler.Message) error {
+		calls.Add(1)
+		p := inboxkit.NewProvider(breaker.Config{})
+		p.Down.Store(true)
+		return handler.Permanent(p.Call(ctx, msg))
+	}, inbox.Config{})
+
+	requireOutcome(t, in, message("evt_1"), handler.Dead)
+	require.EqualValues(t, 1, calls.Load())
+}
+
 // Attempts fail and are counted while the breaker is closed. The last one opens
 // it, and all are refunded. Without a breaker, the message would be a dead
 // letter.

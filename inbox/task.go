@@ -243,7 +243,14 @@ func (t *task) addBreaker(ctx context.Context, s *policy.Situation, b *breaker.B
 	if s.Breakers == nil {
 		s.Breakers = make(map[*breaker.Breaker]policy.Breaker)
 	}
-	s.Breakers[b] = policy.Breaker{Open: b.State() != breaker.Closed, ClosedAt: b.ClosedAt(), RetryIn: b.RetryIn(), HasLine: t.in.hasLine(b), Line: t.lineOf(ctx, b)}
+	s.Breakers[b] = policy.Breaker{
+		Open:      b.State() != breaker.Closed,
+		ClosedAt:  b.ClosedAt(),
+		RetryIn:   b.RetryIn(),
+		HasOpened: b.Cause() != nil,
+		HasLine:   t.in.hasLine(b),
+		Line:      t.lineOf(ctx, b),
+	}
 }
 
 // tooOld returns the counter of expired messages in a row. Each run has its own, and all

@@ -36,7 +36,7 @@ func (d *decider) handlerFailed(err error) Action {
 		return d.inFlight(err)
 	case limited && !d.r.Expired && !d.s.Breakers[b].Open && d.handling():
 		return d.rateLimited(err)
-	case b != nil && (d.s.Breakers[b].Open && !ownFault || refusedByBreaker):
+	case b != nil && (d.s.Breakers[b].wasOpenSince(d.r.Began) && !ownFault || refusedByBreaker):
 		return d.waitForDependency(b, err)
 	case errors.Is(err, durable.ErrUnconfirmed), errors.Is(err, primary.ErrSilent): // even if the probe then succeeds
 		return d.repeat(err)

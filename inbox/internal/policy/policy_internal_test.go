@@ -54,6 +54,7 @@ func TestDecide(t *testing.T) {
 		draining   = Situation{Draining: true}
 		hasRow     = Situation{Stored: true}
 		open       = Situation{Breakers: map[*breaker.Breaker]Breaker{b: {Open: true}}}
+		recovered  = Situation{Breakers: map[*breaker.Breaker]Breaker{b: {HasOpened: true, ClosedAt: now.Add(-time.Second)}}}
 
 		retried   = verdict{kind: RetryHere}
 		failed    = verdict{kind: RetryHere, note: AttemptFailed, failed: true}
@@ -77,6 +78,9 @@ func TestDecide(t *testing.T) {
 		{name: "Stopped/Engine", r: result.Result{Kind: result.EngineFailed, Err: context.Canceled, Stopped: result.ErrDraining}, want: givenBack, wantErr: result.ErrDraining},
 		{name: "Stopped/Commit", r: result.Result{Kind: result.Committed, Outcome: handler.Processed}, s: draining, want: acknowledged(handler.Processed)},
 		{name: "Stopped/UnansweredCommit", r: result.Result{Kind: result.CommitFailed, Err: io.EOF, Stopped: context.DeadlineExceeded}, want: verdict{kind: GiveBack, inDoubt: true}, wantErr: context.DeadlineExceeded},
+		{name: "Recovered/DuringTheAttempt", r: result.Result{Kind: result.HandlerFailed, Err: called, Began: now.Add(-time.Minute)}, s: recovered, want: retried},
+		{name: "Recovered/BeforeTheAttempt", r: result.Result{Kind: result.HandlerFailed, Err: called, Began: now}, s: recovered, want: failed},
+		{name: "Recovered/WithoutAnAttempt", r: ofHandler(called), s: recovered, want: failed},
 		{name: "Expired/Permanent", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: permanent}, want: failed, wantErr: result.ErrHandlerTimeout},
 		{name: "Expired/Outage", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: pgError("57P01"), ConnLost: true}, want: failed, wantErr: result.ErrHandlerTimeout},
 		{name: "Expired/Stuck", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: plain, Abandoned: true}, want: failed, wantErr: result.ErrHandlerTimeout},

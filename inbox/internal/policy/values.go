@@ -149,9 +149,18 @@ type Breaker struct {
 	ClosedAt time.Time
 	RetryIn  time.Duration
 
+	// HasOpened is false if ClosedAt is only the time of the breaker's creation.
+	HasOpened bool
+
 	// HasLine reports that the breaker is no gate. Line is the name of its line.
 	HasLine bool
 	Line    string
+}
+
+// wasOpenSince reports whether the breaker is open, or has recovered after t. Another call can
+// close it while an attempt that failed in the outage is still rolling back.
+func (b Breaker) wasOpenSince(t time.Time) bool {
+	return b.Open || b.HasOpened && !t.IsZero() && b.ClosedAt.After(t)
 }
 
 // Situation is everything outside the history that [Decide] depends on.

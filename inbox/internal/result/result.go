@@ -47,6 +47,9 @@ type Result struct {
 	Outcome handler.Outcome
 	Err     error
 
+	// Began is the start of the attempt. It is zero for a result that precedes the first one.
+	Began time.Time
+
 	// Stopped is the cause of the context's end, if the attempt failed and its context has ended.
 	Stopped error
 
