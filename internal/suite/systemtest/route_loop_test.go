@@ -13,7 +13,6 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
-	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -58,8 +57,11 @@ func TestRoute_LetterReturns(t *testing.T) {
 func (b *testBundle) requireRoutedOnce(t *testing.T) {
 	t.Helper()
 	testkit.Await(t, "the letter has returned", func() bool { return len(b.letters(t)) >= 2 })
-	events := b.events(t)
-	require.Equal(t, 1, events[outbox.StatePending]+events[outbox.StatePublished])
+	var events int
+	for _, inState := range b.events(t) { // after a late confirmation, the event waits for a retry
+		events += inState
+	}
+	require.Equal(t, 1, events)
 	for _, letter := range b.letters(t) {
 		_, routed := letter.Message.Headers.First(dlq.HeaderReason)
 		require.Equal(t, !strings.HasSuffix(letter.Message.ID, "evt_1"), routed)
