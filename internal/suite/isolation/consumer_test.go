@@ -71,7 +71,7 @@ func TestConsumer(t *testing.T) {
 					msg := &handler.Message{ID: fmt.Sprint("healthy/", from+i), Key: []byte("healthy")}
 					require.NoError(t, queue.Publish(t.Context(), []*handler.Message{msg})[0])
 				}
-				awaitHealthy(t, from+wave, handled, func() int { return int(in.Stats().Stored + in.Stats().Dead) })
+				awaitHealthy(t, from+wave, handled, func() int { return tt.progress(in.Stats(), backlog) })
 			}
 
 			sendWave(0)
@@ -82,6 +82,16 @@ func TestConsumer(t *testing.T) {
 			sendWave(wave)
 		})
 	}
+}
+
+// progress measures how far the troubled backlog has come. A whole window of poison may fail twice
+// before its first message is stored. Later failures do not count, or endless retries would hide a stall.
+func (tt accountTrouble) progress(stats inbox.Stats, backlog int) int {
+	passed := int(stats.Stored + stats.Dead)
+	if tt.payload == "poison" {
+		return passed + min(int(stats.FailedAttempts), 2*backlog)
+	}
+	return passed
 }
 
 // maxPayload is low, so that a backlog of larger messages fits into the test's database.
