@@ -261,7 +261,11 @@ type Config struct {
 	// That includes a known id with other content, and a message with two ids. There are two
 	// exceptions. A message with neither a usable id nor a Kafka position has left no record, so
 	// its redelivery becomes a dead letter. Copies that are already stored or dead letters can
-	// still take effect. Defaults to false.
+	// still take effect.
+	//
+	// A mismatch that waits in the inbox or as a dead letter is recognised only for Retention after
+	// its arrival. Its outcome starts that time again if its id is the message's own ID field, or
+	// if a process with [Config.ID] replays it. Defaults to false.
 	Shadow bool
 
 	// Retention is how long the record of a handled message is kept. A later copy is handled

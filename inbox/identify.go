@@ -61,8 +61,10 @@ func (t *task) identityWithNewID(ctx context.Context) (attempt.Identity, result.
 		return attempt.Identity{}, res
 	}
 	identity := t.identityWithoutUserCode()
-	unchanged := current.ID == t.Replay.MessageID || attempt.MismatchID(current.ID, identity.Fingerprint.Int64) == identity.ID
-	if !current.Surrogate && !unchanged {
+	switch {
+	case attempt.MismatchID(current.ID, identity.Fingerprint.Int64) == identity.ID:
+		identity.ReusedID = new(current.ID)
+	case current.ID != t.Replay.MessageID && !current.Surrogate:
 		identity.NewID = &attempt.NewID{ID: current.ID, Fingerprint: current.Fingerprint, Shadow: t.in.cfg.Shadow}
 	}
 	return identity, result.Result{}
@@ -92,7 +94,8 @@ func (t *task) identityWithoutUserCode() attempt.Identity {
 		e := entryOf(t.Replay)
 		return attempt.Identity{ID: e.MessageID, Text: e.Text, Fingerprint: e.Fingerprint, ReusedID: reusedID(t.Replay), Known: true}
 	case t.Row != nil:
-		return attempt.Identity{ID: t.Row.ID, Text: textOf(t.Message, t.Row.ID), Fingerprint: t.Row.Fingerprint, Known: true}
+		reused := attempt.FindReusedID(t.Message.ID, t.Row.ID, t.Row.Fingerprint)
+		return attempt.Identity{ID: t.Row.ID, Text: textOf(t.Message, t.Row.ID), Fingerprint: t.Row.Fingerprint, ReusedID: reused, Known: true}
 	case !t.needsUserCode():
 		n = ownNames(t.Message)
 	case t.in.cfg.ID != nil:

@@ -189,8 +189,8 @@ func (s Store) removeRecord(ctx context.Context, db DB, r *Record, by string) (l
 	if r.DeadLetterID != 0 {
 		return r.DeadLetterID, s.Discard(ctx, db, r.DeadLetterID, by)
 	}
-	claim := entryOf(&dlq.Letter{ConsumerID: r.ConsumerID, MessageID: r.MessageID, Fingerprint: r.Fingerprint, Message: r.Message})
-	waiting := deadletters.Waiting{Claim: claim, Key: r.Message.Key, Seq: r.Seq, Errors: r.Errors}
+	letter := &dlq.Letter{ConsumerID: r.ConsumerID, MessageID: r.MessageID, Fingerprint: r.Fingerprint, Message: r.Message}
+	waiting := deadletters.Waiting{Claim: entryOf(letter), ReusedID: reusedID(letter), Key: r.Message.Key, Seq: r.Seq, Errors: r.Errors}
 	err = inDecisionTx(ctx, db, func(tx pgx.Tx) (err error) {
 		letterID, err = s.tables().decisions.Remove(ctx, tx, waiting, by, decisionLimits)
 		return err

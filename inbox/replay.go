@@ -127,10 +127,10 @@ func replayID(letter *dlq.Letter) dedup.ID {
 	return attempt.MismatchID(letter.MessageID, *letter.Fingerprint)
 }
 
-// reusedID is the id under which a mismatch arrived. It is nil for other letters.
+// reusedID is the id under which a mismatch arrived. It is nil for other messages.
 func reusedID(letter *dlq.Letter) *dedup.ID {
 	if letter.Reason != dlq.Mismatch {
-		return nil
+		return attempt.FindReusedID(letter.Message.ID, letter.MessageID, entryOf(letter).Fingerprint)
 	}
 	return new(dedup.ID(letter.MessageID))
 }

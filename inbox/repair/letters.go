@@ -54,6 +54,8 @@ func decodeLetter(row pgx.CollectableRow) (deadletters.Letter, error) {
 	if mismatch {
 		l.Claim.MessageID = attempt.MismatchID(id.Bytes, l.Claim.Fingerprint.Int64)
 		l.ReusedID = new(dedup.ID(id.Bytes))
+	} else {
+		l.ReusedID = attempt.FindReusedID(text, id.Bytes, l.Claim.Fingerprint)
 	}
 	if dedup.CheckID(text) == nil {
 		l.Claim.Text = dedup.Text(text, l.Claim.MessageID)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
@@ -41,6 +42,16 @@ func (a *aliasRecord) hasOwnRecord() bool { return a.seen.Found && a.seen.AliasO
 // MismatchID is the id under which a second payload of a message is replayed.
 func MismatchID(id dedup.ID, fingerprint int64) dedup.ID {
 	return dedup.HashID(id[:], binary.BigEndian.AppendUint64(nil, uint64(fingerprint)))
+}
+
+// FindReusedID returns the stored form of name if claimed is its [MismatchID], and otherwise nil.
+// Shadow mode stores and dead-letters a mismatch under that id, and those rows do not name the reused one.
+func FindReusedID(name string, claimed dedup.ID, fingerprint pgtype.Int8) *dedup.ID {
+	arrived := dedup.MessageID(name)
+	if arrived == claimed || MismatchID(arrived, fingerprint.Int64) != claimed {
+		return nil
+	}
+	return new(arrived)
 }
 
 // HasAliases reports whether the claim needs more than one statement.

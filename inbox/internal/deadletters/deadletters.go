@@ -178,14 +178,12 @@ func (s Store) Discard(ctx context.Context, tx pgx.Tx, letters []Letter, d Disca
 		return nil, err
 	}
 	b := &pgx.Batch{}
+	s.queueKeepReused(b, letters)
 	s.queueKeyLocks(b, letters)
 	for _, l := range letters {
 		rows := s.rowsOf(l)
 		rows.QueueRemove(b, l.Claim.MessageID, pgtype.UUID{}, nil)
 		rows.QueueNext(b, stored.KeyHash(l.Key), nil)
-		if l.ReusedID != nil {
-			rows.QueueKeepReused(b, *l.ReusedID, l.Claim)
-		}
 	}
 	s.queueForgetCrashes(b, letters)
 	queueGuard(b, tx, letters)
@@ -210,6 +208,9 @@ type Waiting struct {
 	Key    []byte
 	Seq    int64
 	Errors []string
+
+	// ReusedID is set for a mismatch that shadow mode has stored. It is the id under which the message arrived.
+	ReusedID *dedup.ID
 }
 
 // Remove is [Store.Discard] for a message that has no dead letter. It moves the message
@@ -221,7 +222,7 @@ func (s Store) Remove(ctx context.Context, tx pgx.Tx, w Waiting, by string, limi
 	if err != nil {
 		return 0, err
 	}
-	letter := Letter{Claim: w.Claim, Key: w.Key}
+	letter := Letter{Claim: w.Claim, ReusedID: w.ReusedID, Key: w.Key}
 	claimed, err := s.claimAsSkipped(ctx, tx, []Letter{letter}, limits)
 	if err != nil {
 		return 0, err
@@ -230,6 +231,7 @@ func (s Store) Remove(ctx context.Context, tx pgx.Tx, w Waiting, by string, limi
 		return 0, pgx.ErrNoRows
 	}
 	b := &pgx.Batch{}
+	s.queueKeepReused(b, claimed)
 	s.queueKeyLocks(b, claimed)
 	b.Queue(s.sql("remove"), w.Claim.ConsumerID, w.Claim.MessageID, w.Seq, by, w.Errors).
 		QueryRow(func(row pgx.Row) error { return row.Scan(&letter.ID) })
@@ -262,6 +264,16 @@ func (s Store) claimAsSkipped(ctx context.Context, tx pgx.Tx, letters []Letter, 
 		return nil, &ClaimError{Err: err}
 	}
 	return claimed, s.changeCalls(ctx, tx, s.sql("calls_unused"), claimed...)
+}
+
+// queueKeepReused renews the records through which copies of mismatches are recognised.
+// It may insert one, so it counts as a claim in the lock order.
+func (s Store) queueKeepReused(b *pgx.Batch, letters []Letter) {
+	for _, l := range letters {
+		if l.ReusedID != nil {
+			s.rowsOf(l).QueueKeepReused(b, *l.ReusedID, l.Claim)
+		}
+	}
 }
 
 // changeCalls runs a statement on the calls of each letter's message, if the role may.
