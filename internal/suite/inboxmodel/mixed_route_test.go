@@ -57,8 +57,9 @@ func (c *consumer) route(h handler.Func) handler.Func {
 		})
 	}
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		// A fix can turn an invalid message into a skipped one after it has passed the filter.
 		asJSON := *msg
-		asJSON.Payload = fmt.Appendf(nil, `{"Valid":%t}`, c.w.seen.unwanted(nameOf(msg)) != invalid)
+		asJSON.Payload = fmt.Appendf(nil, `{"Valid":%t}`, c.w.seen.unwanted(nameOf(msg)) == "")
 		return route(ctx, tx, &asJSON)
 	}
 }
