@@ -88,9 +88,8 @@ func (r *Runner) queueClaim(b *pgx.Batch, j *Job, outcome handler.Outcome, limit
 func (r *Runner) queueAfterClaim(b *pgx.Batch, p *part) {
 	switch p.Plan.Work {
 	case result.Store:
-		r.rows.QueuePut(b, p.row, &p.put)
-		if p.Plan.Place != nil {
-			r.rows.QueueJoin(b, p.row, p.Plan.Place)
+		if !p.HasAliases() { // otherwise see putAfterAliases
+			r.queuePut(b, p)
 		}
 	case result.Handle:
 		r.queueChecks(b, p.Job, &p.checks)

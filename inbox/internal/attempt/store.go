@@ -53,6 +53,9 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 	if _, res := tx.claim(ctx, handler.Stored); res.Stops() {
 		return res
 	}
+	if res := tx.putAfterAliases(ctx, p); res.Stops() {
+		return res
+	}
 	if !p.put.Inserted {
 		return r.notInserted(ctx, tx, j, row)
 	}
@@ -60,6 +63,32 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 	res = tx.commit(ctx)
 	res.Outcome, res.Readied = handler.Stored, p.put.Ready
 	return res
+}
+
+// queuePut queues the lock of the key, the insert of the row and its place in a line.
+func (r *Runner) queuePut(b *pgx.Batch, p *part) {
+	r.rows.QueuePut(b, p.row, &p.put)
+	if p.Plan.Place != nil {
+		r.rows.QueueJoin(b, p.row, p.Plan.Place)
+	}
+}
+
+// putAfterAliases inserts the row of a message with several ids. That cannot share
+// the first round trip, because all claims precede the key in the lock order.
+func (tx *transaction) putAfterAliases(ctx context.Context, p *part) result.Result {
+	if !p.HasAliases() {
+		return result.Result{}
+	}
+	r := tx.runner
+	b := &pgx.Batch{}
+	r.queuePut(b, p)
+	tx.limit(r.cfg.LockTimeout + r.cfg.StatementTimeout)
+	defer tx.limit(0)
+	if err := tx.SendBatch(ctx, b).Close(); err != nil {
+		closeIfMisconfigured(ctx, tx.conn, err)
+		return result.Failure(ctx, result.ClaimFailed, fmt.Errorf("store message: %w", err))
+	}
+	return result.Result{}
 }
 
 // checkPlace asks the ledger whether a held message must pass the backlog of its line. Its error cannot

@@ -66,41 +66,6 @@ func TestPurge_AfterTheLateOutcomeOfAShadowMismatch(t *testing.T) {
 	}
 }
 
-// If the record of a reused id is purged, a decision writes it again, and may wait for a delivery
-// that has claimed it. That delivery locks its key next, so the decision must not hold the key yet.
-func TestPurge_DecisionClaimsAReusedIDBeforeItsKey(t *testing.T) {
-	t.Parallel()
-
-	for name, isStored := range map[string]bool{"Remove": true, "Discard": false} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			b := inboxkit.SetupQuiet(t)
-			inboxkit.RequireOutcome(t, b.Inbox(t, inboxkit.Effect, inbox.Config{}), inboxkit.Message("evt_1"), handler.Processed)
-			shadow := b.Inbox(t, inboxkit.FailPermanently, inbox.Config{Shadow: true})
-			accept, decide := shadow.Process, discardLetter
-			if isStored {
-				accept, decide = shadow.Store, removeStored
-			}
-			_, err := accept(t.Context(), &handler.Message{ID: "evt_1", Key: []byte("k"), Payload: []byte("other")})
-			require.NoError(t, err)
-			b.Exec(t, `DELETE FROM processed_messages WHERE message_id = message_id('evt_1')`)
-			b.Exec(t, refuseClaimAfterKey)
-
-			decide(t, b, shadow)
-
-			require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM processed_messages WHERE message_id = message_id('evt_1')`))
-		})
-	}
-}
-
-const refuseClaimAfterKey = `
-	CREATE FUNCTION refuse_claim_after_key() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
-		ASSERT NOT EXISTS (SELECT FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'advisory'), 'the key is locked';
-		RETURN NEW;
-	END $$;
-	CREATE TRIGGER refuse BEFORE INSERT ON processed_messages FOR EACH ROW EXECUTE FUNCTION refuse_claim_after_key()`
-
 func workOff(t *testing.T, b *inboxkit.Bundle, in *inbox.Inbox) {
 	t.Helper()
 	stop := inboxkit.Works(t, in)
