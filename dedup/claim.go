@@ -102,33 +102,41 @@ func (s Store) claim(consumer, id string, tx driver) (bool, error) {
 	if err := checkClaim(consumer, id); err != nil {
 		return false, err
 	}
-	fail := func(err error) (bool, error) {
+	stored := MessageID(id)
+	claimed, err := s.tryClaim(stored, tx)
+	if errors.Is(err, ErrNoRecord) { // a purge may have deleted the record between the insert and the read
+		claimed, err = s.tryClaim(stored, tx)
+	}
+	if err != nil {
 		return false, fmt.Errorf("claim message %q for consumer %q: %w", id, consumer, err)
 	}
-	q, stored := s.queries(), MessageID(id)
+	return claimed, nil
+}
+
+// tryClaim writes the record of a message, or reads the one that is in its way.
+func (s Store) tryClaim(stored ID, tx driver) (bool, error) {
+	q := s.queries()
 	for _, query := range [...]string{q.sql("claim"), q.sql("claim_alias")} {
 		switch won, err := tx.write(query, stored); {
 		case err != nil:
-			return fail(err)
+			return false, err
 		case won:
 			return true, nil
 		}
 		var isAlias, hasStandby bool
 		switch err := tx.read(q.sql("is_alias"), stored).Scan(&isAlias, &hasStandby); {
 		case errors.Is(err, sql.ErrNoRows): // pgx.ErrNoRows wraps it
-			return fail(ErrNoRecord)
+			return false, ErrNoRecord
 		case err != nil:
-			return fail(err)
+			return false, err
 		case isAlias:
 			continue
 		case hasStandby:
-			if err := tx.exec(durable.ForceWait); err != nil {
-				return fail(err)
-			}
+			return false, tx.exec(durable.ForceWait)
 		}
 		return false, nil
 	}
-	return fail(ErrNoRecord)
+	return false, ErrNoRecord
 }
 
 func checkClaim(consumer, id string) error {

@@ -2,6 +2,7 @@ package dedup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
@@ -32,15 +33,22 @@ func (s Store) ClaimMany(ctx context.Context, tx pgx.Tx, consumerID int32, entri
 	}
 	claimed := make(map[ID]struct{}, len(entries))
 	var id pgtype.UUID
-	err := pgscan.Each(ctx, tx, []any{&id}, func() { claimed[id.Bytes] = struct{}{} },
-		s.queries().sql("claim_many"), consumerID, ids, fingerprints, texts, int16(outcome), variants)
-	if err == nil && len(claimed) < len(entries) {
-		err = s.checkRecorded(ctx, tx, consumerID, ids)
+	for isFirst := true; ; isFirst = false {
+		before := len(claimed)
+		err := pgscan.Each(ctx, tx, []any{&id}, func() { claimed[id.Bytes] = struct{}{} },
+			s.queries().sql("claim_many"), consumerID, ids, fingerprints, texts, int16(outcome), variants)
+		if err == nil && len(claimed) < len(entries) {
+			err = s.checkRecorded(ctx, tx, consumerID, ids)
+		}
+		if err == nil {
+			return claimed, nil
+		}
+		// A purge may have deleted records between the insert and the read. A repeat then claims them.
+		mayBePurged := errors.Is(err, ErrNoRecord) && (isFirst || len(claimed) > before)
+		if !mayBePurged {
+			return nil, fmt.Errorf("claim %d messages: %w", len(entries), err)
+		}
 	}
-	if err != nil {
-		return nil, fmt.Errorf("claim %d messages: %w", len(entries), err)
-	}
-	return claimed, nil
 }
 
 // checkRecorded verifies that all messages have a record. It makes the COMMIT of tx wait

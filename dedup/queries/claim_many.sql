@@ -1,6 +1,7 @@
 -- Claims many messages of one consumer for the calling transaction. Sorting by
 -- id prevents deadlocks between concurrent claims. Returns one row for each
 -- newly claimed id. If the input repeats an id, its first entry is recorded.
+-- The rare repeat after a purge leaves that order, so it can end in a deadlock error.
 -- Locks: the keys of the new rows, until the transaction ends. Index: processed_messages_pkey.
 INSERT INTO semel.processed_messages (consumer_id, message_id, fingerprint, message_text, outcome, variant)
 SELECT $1, m.message_id, m.fingerprint, m.message_text, $5, m.variant
