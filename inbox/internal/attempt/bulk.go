@@ -63,6 +63,8 @@ func (r *Runner) claimAll(ctx context.Context, tx pgx.Tx, rows []*stored.NewRow)
 		case first:
 			delete(won, id) // a later copy in the list is a duplicate
 			claimed, outcomes[i] = append(claimed, row), handler.Stored
+		case !seen[id].Found: // storing the messages one by one keeps their order
+			return nil, nil, errors.New("a record was purged between two reads")
 		case !seen[id].Differs(row.Claim.Fingerprint) && checkRepeated(row.Claim.Variant, seen[id]) == nil:
 			outcomes[i] = handler.Duplicate
 		}
