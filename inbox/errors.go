@@ -53,8 +53,8 @@ var (
 	// message's broker time is before the last purge, so it may have been handled. A replay
 	// handles it.
 	//
-	// After many such messages in a row, [Inbox.Process] returns ErrTooOld instead of
-	// writing more dead letters.
+	// After many such messages in a row, [Inbox.Process] and the methods that store return
+	// ErrTooOld instead of writing more dead letters.
 	ErrTooOld = result.ErrTooOld
 
 	// ErrPooler is returned at start when a transaction pooler loses the prepared statements

@@ -203,6 +203,9 @@ func (t *task) countOutcome(ctx context.Context, outcome handler.Outcome) {
 	if outcome == handler.Processed {
 		t.noteKey(ctx)
 	}
+	if outcome == handler.Stored {
+		t.resetTooOld()
+	}
 }
 
 func (t *task) recordAction(ctx context.Context, a policy.Action) {

@@ -25,7 +25,7 @@ const maxKeyLocks = 500
 //
 // With a nil error the caller may acknowledge the message. The outcome is Stored,
 // Duplicate, Mismatch or Dead. After an error, wait and repeat the message, as with [Inbox.Process].
-// The causes are the end of ctx, a failed start check, [ErrOutage] and [ErrFull].
+// The causes are the end of ctx, a failed start check, [ErrOutage], [ErrFull] and [ErrTooOld].
 func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	if err := in.accept(ctx, "store", msg); err != nil {
 		return 0, err

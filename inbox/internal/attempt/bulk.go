@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -28,9 +29,13 @@ func (r *Runner) StoreAll(ctx context.Context, jobs []*Job) (outcomes []handler.
 	var server durable.Server
 	err := r.transact(ctx, &server, func(tx pgx.Tx) (err error) {
 		rows, outcomes, err = r.claimAll(ctx, tx, rows)
-		if err == nil && len(rows) > 0 {
-			refused, err = r.rows.PutAll(ctx, tx, rows)
+		if err != nil || len(rows) == 0 {
+			return err
 		}
+		if res := r.checkAgeIn(ctx, tx, oldestStored(jobs, outcomes)); res.Stops() {
+			return res.Err
+		}
+		refused, err = r.rows.PutAll(ctx, tx, rows)
 		return err
 	})
 	if refused != nil {
@@ -39,6 +44,16 @@ func (r *Runner) StoreAll(ctx context.Context, jobs []*Job) (outcomes []handler.
 	res = either(result.Failure(ctx, result.EngineFailed, err), storedAndReady())
 	res.Server = server
 	return outcomes, res
+}
+
+// oldestStored returns the earliest [Job.SentAt] of the stored messages, or zero if none has one.
+func oldestStored(jobs []*Job, outcomes []handler.Outcome) (oldest time.Time) {
+	for i, j := range jobs {
+		if outcomes[i] == handler.Stored && !j.SentAt.IsZero() && (oldest.IsZero() || j.SentAt.Before(oldest)) {
+			oldest = j.SentAt
+		}
+	}
+	return oldest
 }
 
 // claimAll returns the rows that it has claimed, and an outcome for each of the given rows.

@@ -143,10 +143,10 @@ func (j *Job) seq() int64 {
 }
 
 func (c *checks) result(j *Job) result.Result {
+	if res := checkAge(j.SentAt, c.purgedBefore); res.Stops() {
+		return res
+	}
 	switch {
-	case j.SentAt.Before(c.purgedBefore):
-		return result.Result{Kind: result.TooOld, Err: fmt.Errorf("%w: its broker time is %s, and records are purged up to %s: find out whether it was handled, replay it if it was not",
-			result.ErrTooOld, j.SentAt.UTC().Format(time.RFC3339), c.purgedBefore.UTC().Format(time.RFC3339))}
 	case c.behind:
 		return result.Result{Kind: result.Behind}
 	case c.line.Valid:

@@ -33,10 +33,9 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 		return either(engineFailed(ctx, "put message off", r.rows.PutOff(ctx, r.cfg.Pool, j.Row, r.delay(j))), storedAndReady())
 	}
 	atOnce := !j.Ordered && !j.HasAliases() && j.Plan.Place == nil // one statement claims and stores, and reads the record itself
-	if j.ReadFirst && !atOnce {
-		seen, res := r.read(ctx, j, nil)
-		if res.Stops() || j.settledBy(seen) {
-			return either(res, j.recorded(seen))
+	if j.ReadFirst && !atOnce || !j.SentAt.IsZero() {
+		if res := r.checkUnknown(ctx, j); res.Stops() {
+			return res
 		}
 	}
 	row, res := r.newRow(ctx, j)
@@ -63,6 +62,23 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 	res = tx.commit(ctx)
 	res.Outcome, res.Readied = handler.Stored, p.put.Ready
 	return res
+}
+
+// checkUnknown stops a message that has a record, or whose record may be purged.
+func (r *Runner) checkUnknown(ctx context.Context, j *Job) result.Result {
+	var c *checks
+	if !j.SentAt.IsZero() {
+		c = new(checks)
+	}
+	switch seen, res := r.read(ctx, j, c); {
+	case res.Stops():
+		return res
+	case j.settledBy(seen):
+		return either(j.checkServer(), j.recorded(seen))
+	case c != nil:
+		return checkAge(j.SentAt, c.purgedBefore)
+	}
+	return result.Result{}
 }
 
 // queuePut queues the lock of the key, the insert of the row and its place in a line.

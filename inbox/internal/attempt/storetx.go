@@ -14,8 +14,8 @@ import (
 )
 
 // runIn follows a plan other than Handle in the caller's transaction, and changes none
-// of its settings. Committed means that the work commits with tx. After Recorded, Alias
-// and Rejected, tx has changed no row. After any other result it must be rolled back.
+// of its settings. Committed means that the work commits with tx. After Recorded, Alias,
+// TooOld and Rejected, tx has changed no row. After any other result it must be rolled back.
 func (r *Runner) runIn(ctx context.Context, tx pgx.Tx, j *Job) result.Result {
 	res := r.followPlanIn(ctx, tx, j)
 	if res.Kind != result.Recorded || !j.server.Standby {
@@ -82,6 +82,11 @@ func (r *Runner) claimIn(ctx context.Context, tx pgx.Tx, j *Job, outcome handler
 	// The read comes first, because a claim would wait for a worker that handles the message.
 	if seen, res := r.readIn(ctx, tx, j); res.Stops() || seen.Found {
 		return either(res, j.recorded(seen))
+	}
+	if outcome == handler.Stored {
+		if res := r.checkAgeIn(ctx, tx, j.SentAt); res.Stops() {
+			return res
+		}
 	}
 	switch won, err := r.claims.ClaimMany(ctx, tx, r.consumer, []dedup.Entry{r.entry(j, outcome)}, outcome); {
 	case err != nil:

@@ -53,7 +53,7 @@ func (d *decider) decide() Action {
 	if d.r.Kind == result.CommitFailed && !result.RolledBack(d.r.Err) {
 		d.inDoubt, d.Plan.LetterInDoubt = true, d.r.Letter
 	}
-	leftTxUnchanged := d.r.Kind == result.Rejected || d.r.Kind == result.Alias
+	leftTxUnchanged := d.r.Kind == result.Rejected || d.r.Kind == result.Alias || d.r.Kind == result.TooOld
 	if d.s.InCallersTx && d.r.Err != nil && !leftTxUnchanged {
 		return Action{Kind: GiveBack, Err: d.r.Err} // only the caller can roll back
 	}
