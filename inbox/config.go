@@ -506,7 +506,7 @@ type TooOldPolicy int
 
 const (
 	// TooOldDeadLetter sends it to the dead letters, reason too_old. After 100 in a
-	// row, Run pauses until a restart, and Process returns [ErrTooOld] for further ones.
+	// row, Run pauses until a restart, and the other methods return [ErrTooOld] for further ones.
 	TooOldDeadLetter TooOldPolicy = iota
 
 	// TooOldRun handles it as a new message, so its effect may happen twice.

@@ -46,7 +46,7 @@ type intake struct {
 	// stalled holds the messages that fail although the database is available.
 	stalled stalledSet
 
-	// tooOld counts the expired messages that Process has met in a row. A run has its own count.
+	// tooOld counts the expired messages that Process and Store have met in a row. A run has its own count.
 	tooOld atomic.Int64
 
 	// causes counts the causes that keep intake paused, so that only the last one logs a resume.

@@ -25,7 +25,8 @@ const maxKeyLocks = 500
 //
 // With a nil error the caller may acknowledge the message. The outcome is Stored,
 // Duplicate, Mismatch or Dead. After an error, wait and repeat the message, as with [Inbox.Process].
-// The causes are the end of ctx, a failed start check, [ErrOutage], [ErrFull] and [ErrTooOld].
+// The causes are the end of ctx, a failed start check, [ErrOutage] and [ErrFull].
+// A repeat does not cure [ErrTooOld]: an operator must correct the offsets.
 func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	if err := in.accept(ctx, "store", msg); err != nil {
 		return 0, err
@@ -39,7 +40,8 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 // because it blocks other writers of the same key.
 //
 // StoreTx waits for an uncommitted copy as long as the lock_timeout of tx allows. It
-// changes no setting of tx. After an error the caller must roll back.
+// changes no setting of tx. After an error the caller must roll back. Above READ COMMITTED,
+// the check of [Config.TooOld] can cause a serialization failure.
 //
 // Commit tx before you acknowledge the message, also after a duplicate. A synchronous standby
 // may still lack its record, so StoreTx makes the COMMIT wait for it. As with dedup.Claim,
@@ -64,6 +66,7 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 	t.CallersTx = tx
 	outcome, err := t.settle(ctx)
 	if outcome == handler.Stored {
+		t.resetTooOld()
 		in.worker.expected.add()
 		signal(in.worker.rowReady)
 	}
@@ -76,7 +79,7 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 // all messages with [Config.Shadow], and for the messages of a transaction that
 // failed.
 //
-// After an error, wait and repeat all. Those already stored are then duplicates.
+// After an error other than [ErrTooOld], wait and repeat all. Those already stored are then duplicates.
 func (in *Inbox) StoreAll(ctx context.Context, msgs []*handler.Message) ([]handler.Outcome, error) {
 	if err := in.accept(ctx, "store", msgs...); err != nil {
 		return nil, err

@@ -141,7 +141,7 @@ func (in *Inbox) storedTask(row *stored.Row, msg *handler.Message, letter *dlq.L
 	}
 	t := in.keyedTask(in.cfg.formOf(msg), caller) // the row has its place under the stored key
 	t.Row, t.Replay = row, letter
-	t.SentAt = time.Time{} // its age was checked before it was stored
+	t.SentAt = time.Time{} // the age is checked only on the way into the inbox
 	t.entry.Passes = true  // it may pass a delivery that waits for room in the inbox
 	// In its turn the message has waited already, and its provider's limit must not go unused.
 	// But a trial will probably fail, and may hang.

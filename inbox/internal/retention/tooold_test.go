@@ -57,17 +57,23 @@ func TestTooOld_IsNotStored(t *testing.T) {
 func TestTooOld_StoredMessageEndsTheSeries(t *testing.T) {
 	t.Parallel()
 
-	b := setupPurged(t)
-	in := b.Inbox(t, inboxkit.Effect, inbox.Config{Ordering: inbox.ViaInbox})
-	for n := range 100 {
-		inboxkit.RequireOutcome(t, in, inboxkit.Old(fmt.Sprint("old_", n), expiredAge), handler.Dead)
+	for way, accept := range inboxkit.WaysToAccept() {
+		t.Run(way, func(t *testing.T) {
+			t.Parallel()
+
+			b := setupPurged(t)
+			in := b.Inbox(t, inboxkit.Effect, inbox.Config{Ordering: inbox.ViaInbox})
+			for n := range 100 {
+				inboxkit.RequireOutcome(t, in, inboxkit.Old(fmt.Sprint("old_", n), expiredAge), handler.Dead)
+			}
+			_, err := in.Store(t.Context(), inboxkit.Old("evt_1", expiredAge))
+			require.ErrorIs(t, err, inbox.ErrTooOld)
+
+			require.Equal(t, handler.Stored, accept(t, b, in, inboxkit.Message("young")))
+
+			inboxkit.RequireOutcome(t, in, inboxkit.Old("evt_1", expiredAge), handler.Dead)
+		})
 	}
-	_, err := in.Store(t.Context(), inboxkit.Old("evt_1", expiredAge))
-	require.ErrorIs(t, err, inbox.ErrTooOld)
-
-	inboxkit.RequireOutcome(t, in, inboxkit.Message("young"), handler.Stored)
-
-	inboxkit.RequireOutcome(t, in, inboxkit.Old("evt_1", expiredAge), handler.Dead)
 }
 
 func TestTooOld_RewindPausesViaInbox(t *testing.T) {
