@@ -159,8 +159,7 @@ func (t *task) mayShare() bool {
 	}
 	// A message that has failed before, or may have crashed a process, could undo the batch.
 	neverFailed := t.Failures.Attempts == 0 && t.Plan.Claim == nil && t.Replay == nil && !t.isSuspect()
-	inLine := t.Row != nil && t.Row.Line.Valid
-	return t.Plan.Work == result.Handle && neverFailed && !inLine && !isNamedTimer(t.Message)
+	return t.Plan.Work == result.Handle && neverFailed && !isNamedTimer(t.Message)
 }
 
 // awaitsItsPoll reports whether the task waits for the other rows of the worker's poll, so that they
@@ -203,7 +202,7 @@ func (t *task) joinBatch() bool {
 	res := t.identify(ctx)
 	if !res.Stops() && t.copies().take(t.ID, t) == nil {
 		res = t.takeUp(ctx)
-		if !res.Stops() && t.mayShare() {
+		if !res.Stops() && t.mayShare() && !t.lineForbidsBatch() {
 			return true
 		}
 	}
@@ -263,8 +262,8 @@ func (in *Inbox) runJobs(ctx context.Context, jobs []*attempt.Job, results []res
 	if undone >= 0 {
 		in.counters.batchesUndone.Add(1)
 		in.log().DebugContext(ctx, "batch rolled back: its messages run alone", slog.Int("messages", len(jobs)), slog.Any("error", results[undone].Err))
-		if errors.Is(results[undone].Err, result.ErrUnprepared) { // that type joins no later batch
-			return
+		if cause := results[undone].Err; errors.Is(cause, result.ErrUnprepared) || errors.Is(cause, result.ErrMetLine) {
+			return // that type or key joins no later batch, so smaller batches would not help
 		}
 	}
 

@@ -20,6 +20,7 @@ import (
 //  1. The policy plans a place in the line (internal/policy/line.go), and an attempt stores the message there.
 //  2. Package lines decides when the line has a turn.
 //  3. Before each poll, the worker takes the messages of those turns. They run as all stored messages do.
+//  4. While the line drains, new deliveries of its keys wait in memory, so that it ends (lines_drain.go).
 //
 // The order of a key depends on none of this. Each claim looks for an earlier message of its key in a line.
 
@@ -62,23 +63,46 @@ func (t *task) asSender(run context.Context) context.Context {
 	return s
 }
 
-// noteJoin tells the lines if the message has joined one.
-func (t *task) noteJoin(outcome handler.Outcome) {
-	in, place := t.in, t.Plan.Place
+// tellLines notes the outcome of a message that has joined a line, or has needed none.
+func (t *task) tellLines(outcome handler.Outcome) {
 	switch {
-	case place == nil || outcome != handler.Stored:
-		return
-	case place.Breaker == nil: // its predecessor may have left before it could see this row
-		in.lines.NoteKey(stored.KeyHash(t.Message.Key).Int64)
-	default:
+	case outcome == handler.Stored && t.Plan.Place != nil:
+		t.noteJoin(t.Plan.Place)
+	case outcome != handler.Stored && t.run != nil && t.Row == nil && !t.in.heldKeys.IsEmpty():
+		t.in.heldKeys.NoteHandled(t.keyHash())
+	}
+}
+
+func (t *task) noteJoin(place *result.Place) {
+	in := t.in
+	if len(t.Message.Key) > 0 {
+		in.heldKeys.Add(t.keyHash(), place.Line)
+	}
+	if place.Breaker == nil { // its predecessor may have left before it could see this row
+		in.lines.NoteKey(t.keyHash())
+	} else {
 		in.lines.Join(place)
 		in.intake.monitor.Notice(place.Breaker)
 	}
 	signal(in.worker.rowReady)
 }
 
+// noteTaken tells the lines that the worker holds a row.
+func (w *worker) noteTaken(row *stored.Row) {
+	keys := w.in.heldKeys
+	if row.Key.Valid && row.Line.Valid {
+		keys.Add(row.Key.Int64, row.Line.String)
+	}
+	if row.Key.Valid && !keys.IsEmpty() {
+		keys.SetTaken(row.Key.Int64, true)
+	}
+}
+
 // noteEnd tells the lines that the worker no longer holds a row.
 func (w *worker) noteEnd(row *stored.Row) {
+	if keys := w.in.heldKeys; row.Key.Valid && !keys.IsEmpty() {
+		keys.SetTaken(row.Key.Int64, false)
+	}
 	if !row.Line.Valid {
 		return
 	}

@@ -9,6 +9,7 @@ import "context"
 //	worker.pollUntilEnd  takes ready rows and timers    every second, and when this process readies one
 //	worker.renewAll      renews their leases            three times in a first lease
 //	worker.checkDates    readies rows dated too late    every minute, or less often
+//	Inbox.watchHeldKeys  sees lines advance             ten times a second, while keys wait in lines
 //	retention.Purge      deletes expired rows           every 6 hours, in one of the processes
 //	retention.CatchUp    records the settings           every StatementTimeout, if a write has failed
 //	clock.keepSet        repairs a schedule's timer     every minute
@@ -45,6 +46,7 @@ func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
 	in.serve(ctx, w, draining, func(r *run) {
 		r.helpers.Go(func() { in.retention.Purge(ctx) })
 		r.helpers.Go(func() { w.checkDates(ctx) })
+		r.helpers.Go(func() { in.watchHeldKeys(ctx) })
 		r.helpers.Go(func() { in.retention.CatchUp(ctx) })
 		r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
 		r.helpers.Go(func() { in.clock.keepSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity, in.log()) })

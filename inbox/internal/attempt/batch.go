@@ -179,13 +179,16 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		return nil
 	})
 	var unordered []*part
-	var keys []int64
+	var keys, seqs []int64
 	for i := range tx.parts {
 		p := &tx.parts[i]
 		r.queueChecks(b, p.Job, &p.checks)
 		r.queueLeaseCheck(b, p)
 		if p.FollowsLine {
 			keys = append(keys, stored.KeyHash(p.Message.Key).Int64)
+			if p.Row != nil {
+				seqs = append(seqs, p.Row.Seq)
+			}
 		}
 		switch {
 		case p.Row == nil: // the message is not stored, so it has no row to remove
@@ -196,7 +199,7 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		}
 	}
 	if len(keys) > 0 {
-		r.rows.QueueAnyInLine(b, keys, &tx.batch.meetsLine)
+		r.rows.QueueAnyInLine(b, keys, seqs, &tx.batch.meetsLine)
 	}
 	r.queueRemoval(b, unordered)
 }

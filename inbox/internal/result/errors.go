@@ -33,6 +33,9 @@ var (
 // ErrUnprepared is the error of [Unprepared], and of the messages whose batch it has undone.
 var ErrUnprepared = errors.New("a message must be prepared outside the transaction")
 
+// ErrMetLine is the error of the messages whose batch was undone before its first handler, by a key in a line.
+var ErrMetLine = errors.New("a message must wait behind a line")
+
 // EventError says that a dead letter could be written, but not its event.
 type EventError struct{ Err error }
 

@@ -24,9 +24,9 @@ func (e *Entry) Group() []*Entry {
 	return e.group.members
 }
 
-// nextGroup returns the group that gets the next slot, or nil if one entry gets it.
-func (s *Schedule) nextGroup() *group {
-	head, n := s.ready.head, 0
+// groupFrom returns the group that shares the slot of the ready entry head, or nil if head runs alone.
+func (s *Schedule) groupFrom(head *Entry) *group {
+	n := 0
 	for e := head; e != nil && n < s.groupSize; e = e.links[byState].next {
 		if !e.mayJoinGroup() || e.Intake != head.Intake || s.isHeld(e) {
 			break

@@ -1,0 +1,213 @@
+package lines
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// The worker reads the first rows of the known keys every readEvery, and readPerKey later for each key.
+	readEvery, readPerKey = 100 * time.Millisecond, 100 * time.Microsecond
+
+	// advanceLasts is how long a line counts as advancing after a message has left it.
+	advanceLasts = time.Second
+
+	// maxStoring bounds the time of [Keys.Passed], because a trial may have hung for much longer.
+	maxStoring = time.Second
+
+	// catchUp is how long a key that has left its line does not count as healthy.
+	catchUp = time.Minute
+)
+
+// Keys is this process's view of the message keys that wait in lines. It tells the engine which messages
+// would undo a batch, and whether a line advances. The view comes from the table, so it includes the
+// work of other processes. It may be incomplete or stale, because only a claim decides about the order.
+//
+// Keys are given as their stored hashes. It is safe for concurrent use.
+type Keys struct {
+	// count is the size of waiting. A consumer without lines reads nothing else.
+	count atomic.Int64
+
+	// added has capacity 1. See [Keys.Added].
+	added chan struct{}
+
+	mu      sync.Mutex // guards the fields below, and each key
+	waiting map[int64]*key
+
+	// left has the keys that have left their lines within catchUp.
+	left map[int64]time.Time
+
+	// advanced has, for each advancing line, the time of the last read that showed its advance.
+	advanced map[string]time.Time
+
+	// healthy is the latest key whose message was handled outside the lines, if hasHealthy is set.
+	healthy    int64
+	hasHealthy bool
+}
+
+type key struct {
+	line string
+
+	// first is the seq of the key's first row at the last read, or 0 before that read.
+	first int64
+
+	// isNewer reports that the key was noted during a read, which may therefore miss its row.
+	isNewer bool
+
+	// isTaken reports that the worker of this process holds a row of the key.
+	isTaken bool
+
+	// storeUntil is set by [Keys.Passed].
+	storeUntil time.Time
+}
+
+// KeyState describes one key. It is zero for a key that is not known to wait in a line.
+type KeyState struct {
+	Line string
+
+	// Advances reports that a message of any key has just left that line.
+	Advances bool
+
+	// IsTaken reports that the worker of this process holds a row of the key.
+	IsTaken bool
+
+	// MustStore reports that the key's deliveries have their turn: see [Keys.Passed].
+	MustStore bool
+}
+
+// NewKeys returns a view without keys.
+func NewKeys() *Keys {
+	return &Keys{
+		added:   make(chan struct{}, 1),
+		waiting: make(map[int64]*key), left: make(map[int64]time.Time), advanced: make(map[string]time.Time),
+	}
+}
+
+// IsEmpty reports whether no key is known. It takes no lock.
+func (ks *Keys) IsEmpty() bool { return ks.count.Load() == 0 }
+
+// Added receives after [Keys.Add] has added a key.
+func (ks *Keys) Added() <-chan struct{} { return ks.added }
+
+// Add notes that a message of the key is in a line. Beyond maxKnown keys it does nothing.
+func (ks *Keys) Add(hash int64, line string) {
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	if k := ks.waiting[hash]; k != nil {
+		k.line, k.isNewer = line, true
+		return
+	}
+	ks.hasHealthy = ks.hasHealthy && ks.healthy != hash && len(ks.waiting) > 0
+	if len(ks.waiting) == maxKnown {
+		return
+	}
+	ks.waiting[hash] = &key{line: line}
+	ks.count.Add(1)
+	select {
+	case ks.added <- struct{}{}:
+	default:
+	}
+}
+
+// State returns the state of a key, and whether it is known to wait in a line.
+func (ks *Keys) State(hash int64) (_ KeyState, waits bool) {
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	k := ks.waiting[hash]
+	if k == nil {
+		return KeyState{}, false
+	}
+	return KeyState{Line: k.line, Advances: ks.isRecent(ks.advanced[k.line]), IsTaken: k.isTaken, MustStore: time.Now().Before(k.storeUntil)}, true
+}
+
+// isRecent allows for the time until the next read can show a further advance.
+func (ks *Keys) isRecent(advance time.Time) bool {
+	return time.Since(advance) < advanceLasts+ks.ReadDelay()
+}
+
+// SetTaken notes whether the worker holds a row of the key.
+func (ks *Keys) SetTaken(hash int64, isTaken bool) {
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	if k := ks.waiting[hash]; k != nil {
+		k.isTaken = isTaken
+	}
+}
+
+// Passed notes that a row has passed the deliveries of its key, and has delayed them by took. They may
+// now be stored for as long. Otherwise slow rows would let only a few deliveries through between
+// them, and the others would fill their source's window.
+func (ks *Keys) Passed(hash int64, took time.Duration) {
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	if k := ks.waiting[hash]; k != nil {
+		k.storeUntil = time.Now().Add(min(took, maxStoring))
+	}
+}
+
+// NoteHandled notes that a delivery has ended without a wait in the inbox.
+func (ks *Keys) NoteHandled(hash int64) {
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	if _, hasLeft := ks.left[hash]; !hasLeft && ks.waiting[hash] == nil {
+		ks.healthy, ks.hasHealthy = hash, true
+	}
+}
+
+// HasHealthy reports whether the consumer has had traffic that the present lines do not concern.
+func (ks *Keys) HasHealthy() bool {
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	return ks.hasHealthy
+}
+
+// ReadDelay returns the time between two reads. It grows with the keys, so that the reads stay cheap.
+func (ks *Keys) ReadDelay() time.Duration {
+	return readEvery + time.Duration(ks.count.Load())*readPerKey
+}
+
+// BeginRead returns the keys whose first rows the worker must read. Only one goroutine may call
+// it and [Keys.EndRead].
+func (ks *Keys) BeginRead() []int64 {
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	for _, k := range ks.waiting {
+		k.isNewer = false
+	}
+	return slices.Collect(maps.Keys(ks.waiting))
+}
+
+// EndRead notes the result of a read. First has the seq of the first row of each key that still waits.
+func (ks *Keys) EndRead(hashes []int64, first map[int64]int64) {
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(ks.advanced, func(_ string, at time.Time) bool { return !ks.isRecent(at) })
+	maps.DeleteFunc(ks.left, func(_ int64, at time.Time) bool { return now.Sub(at) > catchUp })
+	for _, hash := range hashes {
+		k := ks.waiting[hash]
+		seq, waits := first[hash]
+		if !waits || k.first != 0 && seq != k.first {
+			ks.advanced[k.line] = now
+		}
+		k.first = seq
+		if !waits && !k.isNewer {
+			ks.remove(hash, now)
+		}
+	}
+}
+
+// remove forgets a key that has left its line. The caller holds mu.
+func (ks *Keys) remove(hash int64, now time.Time) {
+	delete(ks.waiting, hash)
+	switch remaining := ks.count.Add(-1); {
+	case remaining == 0: // the next trouble may concern other keys
+		clear(ks.left)
+		clear(ks.advanced)
+	case len(ks.left) < maxKnown:
+		ks.left[hash] = now
+	}
+}

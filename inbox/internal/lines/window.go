@@ -1,0 +1,106 @@
+package lines
+
+import (
+	"maps"
+	"sync"
+	"time"
+)
+
+const (
+	// period is the time over which a [Window] watches a partition. It needs two to find it stopped.
+	period = time.Second
+
+	// A stopped partition's deliveries are stored for longRelief if healthy keys are known. Otherwise
+	// storing would only slow the line, so shortRelief merely looks for such keys further on.
+	longRelief, shortRelief = 20 * time.Second, 500 * time.Millisecond
+)
+
+// Window decides whether the deliveries of one source may wait in memory for a line that advances.
+//
+// A source stops when it has too many unacknowledged messages, and the healthy keys then stop too.
+// The engine does not know that limit: RabbitMQ counts messages, and Kafka the offsets and bytes of
+// each partition. So the window watches for the symptoms. A full source delivers nothing, or one
+// message for each that is acknowledged. A quiet source looks the same, but has little to store.
+//
+// It is safe for concurrent use.
+type Window struct {
+	// maxArrivals ends a wait before the source is full. Kafka would resume only when it is half empty.
+	maxArrivals int
+
+	mu       sync.Mutex // guards the fields below, and each watch
+	arrivals int
+	watches  map[Partition]*watch
+}
+
+// Partition is a part of a source that can stop on its own. A queue has only one.
+type Partition struct {
+	Topic  string
+	Number int32
+}
+
+// watch observes a partition while its deliveries wait.
+type watch struct {
+	// began is the start of the present period. During a relief it lies in the future.
+	began time.Time
+
+	// arrivalsBefore is Window.arrivals at the start of the first period.
+	arrivalsBefore int
+
+	// peak is the most deliveries that the engine held at an arrival in this period, or 0 without
+	// an arrival. lastPeak is that of the period before, if hasLast is set.
+	peak, lastPeak int
+	hasLast        bool
+
+	// isRelieved reports that the partition was found stopped. The watch then ends at began.
+	isRelieved bool
+}
+
+// NewWindow returns the window of a source of which the engine holds at most maxInFlight deliveries.
+func NewWindow(maxInFlight int) *Window {
+	return &Window{maxArrivals: maxInFlight / 2, watches: make(map[Partition]*watch)}
+}
+
+// Arrive notes a delivery. Held counts the source's unanswered deliveries, including this one.
+func (w *Window) Arrive(p Partition, held int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.arrivals++
+	if watch := w.watches[p]; watch != nil {
+		watch.peak = max(watch.peak, held)
+	}
+}
+
+// MayWait reports whether a delivery of p may wait, or go on waiting. A waiting delivery must ask
+// regularly. HasHealthy is the result of [Keys.HasHealthy].
+func (w *Window) MayWait(p Partition, hasHealthy bool) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := time.Now()
+	watch := w.watchOf(p, now)
+	switch {
+	case now.Sub(watch.began) < period:
+	case !watch.hasLast || watch.hasRoom() && w.arrivals-watch.arrivalsBefore <= w.maxArrivals:
+		watch.began, watch.peak, watch.lastPeak, watch.hasLast = now, 0, watch.peak, true
+	case hasHealthy:
+		watch.began, watch.isRelieved = now.Add(longRelief), true
+	default:
+		watch.began, watch.isRelieved = now.Add(shortRelief), true
+	}
+	return !watch.isRelieved
+}
+
+// watchOf returns the present watch of a partition, or begins one. The caller holds mu.
+func (w *Window) watchOf(p Partition, now time.Time) *watch {
+	if current := w.watches[p]; current == nil || current.isOver(now) {
+		maps.DeleteFunc(w.watches, func(_ Partition, other *watch) bool { return other.isOver(now) })
+		w.watches[p] = &watch{began: now, arrivalsBefore: w.arrivals}
+	}
+	return w.watches[p]
+}
+
+func (w *watch) hasRoom() bool { return w.peak != 0 && w.peak != w.lastPeak }
+
+// isOver reports whether the relief has ended, or no delivery has asked for several periods.
+func (w *watch) isOver(now time.Time) bool {
+	return w.isRelieved && now.After(w.began) || now.Sub(w.began) > 3*period
+}

@@ -1,0 +1,14 @@
+-- Returns, for each of the keys that has messages in a line, the seq of the first one.
+-- Locks: nothing. Index: inbox_messages_line_key_idx.
+SELECT k.hash, first.seq
+FROM unnest($2::bigint[]) AS k (hash)
+CROSS JOIN LATERAL (
+    SELECT seq
+    FROM semel.inbox_messages
+    WHERE consumer_id = $1
+        AND key_hash = k.hash
+        AND waits_for IS NOT NULL
+        AND parked_at IS NULL
+    ORDER BY seq
+    LIMIT 1
+) AS first

@@ -1,0 +1,14 @@
+-- Is line_first.sql for ordered messages, which wait behind a line without being in it.
+-- A key that waits for an operator is left out.
+-- Locks: nothing. Index: inbox_messages_consumer_id_key_hash_seq_idx.
+SELECT k.hash, first.seq
+FROM unnest($2::bigint[]) AS k (hash)
+CROSS JOIN LATERAL (
+    SELECT seq, parked_at
+    FROM semel.inbox_messages
+    WHERE consumer_id = $1
+        AND key_hash = k.hash
+    ORDER BY seq
+    LIMIT 1
+) AS first
+WHERE first.parked_at IS NULL
