@@ -25,6 +25,12 @@
 //
 // If the state changed during a call, its result does not affect the state.
 //
+// # Several processes
+//
+// Each process has its own breakers, but takes the held messages of the others from the inbox.
+// If the breaker has had no answer since such a message was held, it treats that message's call
+// like a trial: one failure, or one refusal of the credentials, opens it.
+//
 // # Stored errors
 //
 // A provider may store an error under an idempotency key and send it for every repeat.
@@ -81,6 +87,9 @@ type Breaker struct {
 	since    time.Time
 	closedAt time.Time
 
+	// answered is the start of the latest call that has got an answer.
+	answered time.Time
+
 	// notBefore is the end of the open period. No trial starts before it.
 	notBefore time.Time
 
@@ -98,6 +107,9 @@ type Breaker struct {
 
 	// refused is set if refusals opened the breaker.
 	refused bool
+
+	// confirmed is set if a failure has confirmed the outage that another process met.
+	confirmed bool
 
 	// last is the most recent failure, and cause the one that opened the breaker.
 	last  error
@@ -131,7 +143,7 @@ func New(name string, cfg Config) *Breaker {
 		Name:    name,
 		Timeout: 1, // notBefore controls how long it stays open
 		ReadyToTrip: func(c gobreaker.Counts) bool {
-			return b.refused || c.ConsecutiveFailures >= b.cfg.Failures
+			return b.refused || b.confirmed || c.ConsecutiveFailures >= b.cfg.Failures
 		},
 		IsExcluded:    func(err error) bool { return errors.Is(err, errIgnored) },
 		OnStateChange: func(_ string, from, to gobreaker.State) { b.transition(State(from.String()), State(to.String())) },
@@ -257,7 +269,7 @@ func (b *Breaker) transition(from, to State) {
 		}
 	case Closed:
 		b.closedAt, b.hold = b.since, time.Time{}
-		b.failedTrials, b.refused = 0, false
+		b.failedTrials, b.refused, b.confirmed = 0, false, false
 	}
 	if b.cfg.OnChange != nil {
 		b.pending = append(b.pending, change{from, to})

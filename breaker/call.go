@@ -20,8 +20,11 @@ type Call struct {
 	trial      bool
 	began      time.Time
 
-	// ended is guarded by the breaker's mu.
+	// The breaker's mu guards the fields below.
 	ended bool
+
+	// confirms is set by [Call.noteOtherOutage].
+	confirms bool
 }
 
 // Start admits a call or returns an [OpenError]. Use it instead of [Breaker.Do]
@@ -80,12 +83,24 @@ func (c *Call) Trial() bool { return c.trial }
 // context; its cancellation is not a failure. Done returns a [FailureError] if
 // err counted as a failure, and otherwise err.
 func (c *Call) Done(ctx context.Context, err error) error {
-	verdict := c.classify(ctx, err)
+	confirms := err != nil && c.noteOtherOutage(ctx)
+	verdict := c.classify(ctx, err, confirms)
 	c.end(verdict, err)
 	if verdict == failed || verdict == refused && c.breaker.State() != Closed {
 		return &FailureError{Breaker: c.breaker, Err: err}
 	}
 	return err
+}
+
+// noteOtherOutage reports whether a failure of the call would confirm an outage that has made another
+// process hold the call's message. Waiting for more failures would use that message's attempts.
+func (c *Call) noteOtherOutage(ctx context.Context) (confirms bool) {
+	b := c.breaker
+	held := ratelimit.HeldElsewhere(ctx, b) // before the lock, because the inbox's lines lock breakers
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	c.confirms = !c.trial && held.After(b.answered)
+	return c.confirms
 }
 
 // Abort ends a call that panicked or whose goroutine exited. It does nothing
@@ -122,7 +137,7 @@ const (
 	limited
 )
 
-func (c *Call) classify(ctx context.Context, err error) verdict {
+func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 	cfg := &c.breaker.cfg
 	switch ended := ctx.Err(); {
 	case errors.Is(err, twopass.ErrPending): // as middleware, the breaker judges the handler's second pass
@@ -143,7 +158,7 @@ func (c *Call) classify(ctx context.Context, err error) verdict {
 	case isRefused(err):
 		return refused
 	case cfg.IsFailure == nil || cfg.IsFailure(err):
-		if storedreply.Suspected(ctx, err) && c.breaker.State() == Closed {
+		if storedreply.Suspected(ctx, err) && c.breaker.State() == Closed && !confirms {
 			return unknown // one key must not open the breaker for all others
 		}
 		return failed
@@ -175,10 +190,14 @@ func (b *Breaker) conclude(c *Call, v verdict, err error) {
 		if c.generation == b.generation {
 			b.refusals = 0
 		}
+		if c.began.After(b.answered) {
+			b.answered = c.began
+		}
 		c.report(nil)
 
 	case failed:
 		b.fail(c, err)
+		b.confirmed = c.confirms && c.generation == b.generation
 		c.report(errFailed)
 
 	case refused:
@@ -215,11 +234,14 @@ func (b *Breaker) refuse(c *Call, err error) {
 		return
 	}
 	b.refusals++
-	tooMany := b.cfg.Refusals > 0 && b.refusals >= b.cfg.Refusals
+	isCertain := b.refusals >= b.cfg.Refusals || b.refused || c.confirms
 	switch {
-	case tooMany:
+	case isCertain && b.cfg.Refusals > 0:
 		b.refused = true
 		b.last = fmt.Errorf("%w %d times in a row: %w", ErrRefused, b.refusals, err)
+		if c.confirms {
+			b.last = fmt.Errorf("%w for a message that another process has held: %w", ErrRefused, err)
+		}
 		if c.trial {
 			b.failedTrials++
 		}

@@ -60,7 +60,18 @@ func (t *task) asSender(run context.Context) context.Context {
 	if isInTurn := t.Row != nil && t.Row.InTurn; t.mayJoinLine() && !isInTurn {
 		s.Lines = t.in.lines
 	}
+	if t.Row != nil && t.Row.Line.Valid && !s.WasRefused { // a rate limit is no outage
+		s.HeldElsewhere = t.heldElsewhere
+	}
 	return s
+}
+
+// heldElsewhere is [ratelimit.Sender.HeldElsewhere] for a row in a line.
+func (t *task) heldElsewhere(b ratelimit.Breaker) (since time.Time) {
+	if !t.in.lines.IsInherited(t.Row.Line.String, b) {
+		return time.Time{}
+	}
+	return t.Row.TakenAt.Add(-t.Row.InLineFor)
 }
 
 // tellLines notes the outcome of a message that has joined a line, or has needed none.

@@ -44,6 +44,12 @@ func (ls *Lines) Has(b ratelimit.Breaker) bool {
 	return ls.indexOfOwn(namesOf(b), b) >= 0
 }
 
+// IsInherited reports whether line has the name of b, although b has held none of its messages.
+// The breaker of another process has then done so.
+func (ls *Lines) IsInherited(line string, b ratelimit.Breaker) bool {
+	return slices.Contains(namesOf(b), line) && !ls.Has(b)
+}
+
 // indexOfOwn finds the first of these lines that b holds. The caller holds mu.
 func (ls *Lines) indexOfOwn(names []string, b ratelimit.Breaker) int {
 	return slices.IndexFunc(names, func(name string) bool {

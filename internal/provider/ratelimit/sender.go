@@ -3,6 +3,7 @@ package ratelimit
 import (
 	"context"
 	"sync/atomic"
+	"time"
 )
 
 // Sender is the context of a message that a source or the worker has delivered. The inbox can
@@ -15,6 +16,10 @@ type Sender struct {
 
 	// Lines is set if the message may join a line, and is not in a line's turn now.
 	Lines interface{ Has(Breaker) bool }
+
+	// HeldElsewhere may be nil. It returns the time at which another process's breaker for the same
+	// dependency held the message, or zero. It must be safe for concurrent use.
+	HeldElsewhere func(Breaker) (since time.Time)
 
 	requests atomic.Int32
 }
@@ -49,6 +54,15 @@ func (s *Sender) NoteUnsent() { s.requests.Add(-1) }
 func HasSent(ctx context.Context) bool {
 	s := SenderOf(ctx)
 	return s != nil && s.requests.Load() > 0
+}
+
+// HeldElsewhere is [Sender.HeldElsewhere] for the message of ctx.
+func HeldElsewhere(ctx context.Context, b Breaker) (since time.Time) {
+	s := SenderOf(ctx)
+	if s == nil || s.HeldElsewhere == nil {
+		return time.Time{}
+	}
+	return s.HeldElsewhere(b)
 }
 
 // LeavesTrialsToLine reports whether the message of ctx must not test b, because messages wait in its line.
