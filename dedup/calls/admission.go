@@ -114,17 +114,17 @@ func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, limit rate
 	var held error
 	sleep := func() { held = ratelimit.Await(ratelimit.WithoutLines(ctx), s, ratelimit.ShortWait, limit) }
 	isFull := s.Take(ctx, ratelimit.NoWait) != nil
-	awaitsSlot := isFull && ratelimit.HasSent(ctx) // after a line, that earlier request would be repeated
+	mayJoinLine := a.repeatable && ratelimit.HasLine(ctx, limit.Breaker())
+	waitsHere := ratelimit.HasSent(ctx) && (isFull || limit.EndsSoon(ctx)) // after a line, that earlier request would be repeated
 	switch {
-	case a.repeatable && ratelimit.HasLine(ctx, limit.Breaker()) && !awaitsSlot:
+	case mayJoinLine && !waitsHere:
 		held = ratelimit.Await(ctx, s, ratelimit.NoWait, limit)
-		a.stopped = held
 	case a.suspend == nil:
 		sleep()
 	case isFull, limit.Lasts():
 		a.stopped = a.suspend(sleep)
 	}
-	if a.stopped == nil && ratelimit.CapOf(held) != nil { // an SDK may hide this error, or retry at once
+	if a.stopped == nil && (mayJoinLine || ratelimit.CapOf(held) != nil) { // an SDK may hide this error, or retry at once
 		a.stopped = held
 	}
 	if held != nil {

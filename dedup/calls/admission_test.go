@@ -113,9 +113,10 @@ func (noCap) Keep() (release func())                         { return func() {} 
 // sleepingHold is a hold that ends when its function returns.
 type sleepingHold func()
 
-func (h sleepingHold) Wait(context.Context) error { h(); return nil }
-func (sleepingHold) Lasts() bool                  { return true }
-func (sleepingHold) Breaker() ratelimit.Breaker   { return nil }
+func (h sleepingHold) Wait(context.Context) error  { h(); return nil }
+func (sleepingHold) EndsSoon(context.Context) bool { return true }
+func (sleepingHold) Lasts() bool                   { return true }
+func (sleepingHold) Breaker() ratelimit.Breaker    { return nil }
 
 // A process freezes while its request sleeps. Another makes the call without an operator, so the first must not send.
 func TestRateLimit_TakenOverDuringSleep(t *testing.T) {

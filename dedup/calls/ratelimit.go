@@ -50,7 +50,12 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 	if limit == nil {
 		return nil
 	}
-	err := limit.Wait(ctx)
+	var err error
+	if ratelimit.HasSent(ctx) {
+		err = ratelimit.WaitAfterRequest(ctx, limit)
+	} else {
+		err = limit.Wait(ctx)
+	}
 	if err != nil {
 		k.remember(c, limit)
 	}

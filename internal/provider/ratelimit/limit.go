@@ -11,6 +11,9 @@ type Limit interface {
 	// Lasts reports whether the limit holds requests back now.
 	Lasts() bool
 
+	// EndsSoon reports whether the limit lasts, but no longer than Wait may sleep.
+	EndsSoon(ctx context.Context) bool
+
 	// Breaker returns the breaker that the limit belongs to.
 	Breaker() Breaker
 }
@@ -31,6 +34,15 @@ type Call interface {
 // WithoutLines returns a context whose held requests sleep.
 func WithoutLines(ctx context.Context) context.Context {
 	return WithLines(ctx, func(Breaker) bool { return false })
+}
+
+// WaitAfterRequest is limit.Wait for an attempt that has sent a request already. A wait in a line would
+// repeat that request, so it sleeps through a short hold. A long one would only waste the worker.
+func WaitAfterRequest(ctx context.Context, limit Limit) error {
+	if limit.EndsSoon(ctx) {
+		ctx = WithoutLines(ctx)
+	}
+	return limit.Wait(ctx)
 }
 
 type callKey struct{}
