@@ -1,6 +1,10 @@
 package breaker
 
-import "context"
+import (
+	"context"
+
+	"github.com/semel-go/semel/internal/provider/ratelimit"
+)
 
 // Do calls fn if the breaker admits the call, and records the result. Its error
 // is
@@ -18,7 +22,7 @@ func (b *Breaker) Do(ctx context.Context, fn func(ctx context.Context) error) er
 	}
 	call, err := b.Start()
 	if err != nil {
-		return err
+		return ratelimit.Give(ctx, err)
 	}
 	defer call.Abort()
 	callCtx := ctx

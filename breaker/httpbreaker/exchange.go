@@ -214,7 +214,7 @@ func (x *exchange) finish(err error) error {
 func (x *exchange) recordError(e *RequestError) error {
 	err := x.call.Done(x.caller.Context(), e)
 	if breaker.Of(err) == x.breaker {
-		return handler.Unavailable(err)
+		return ratelimit.Give(x.caller.Context(), handler.Unavailable(err))
 	}
 	return err
 }

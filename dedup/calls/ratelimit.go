@@ -59,7 +59,7 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 	if err != nil {
 		k.remember(c, limit)
 	}
-	return err
+	return ratelimit.Give(ctx, err)
 }
 
 // admissionOf returns the admission for the requests of t. A function is repeatable if a 429

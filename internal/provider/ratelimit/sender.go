@@ -22,6 +22,7 @@ type Sender struct {
 	HeldElsewhere func(Breaker) (since time.Time)
 
 	requests atomic.Int32
+	given    givenErrors
 }
 
 type senderKey struct{}
@@ -41,7 +42,10 @@ func (s *Sender) Value(key any) any {
 }
 
 // BeginAttempt forgets the requests of earlier attempts.
-func (s *Sender) BeginAttempt() { s.requests.Store(0) }
+func (s *Sender) BeginAttempt() {
+	s.requests.Store(0)
+	s.given.reset()
+}
 
 // NoteRequest records a request outside the ledger, and reports whether it is the attempt's first.
 // Another run would repeat that request, whereas it would skip a completed call of the ledger.

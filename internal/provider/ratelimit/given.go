@@ -1,0 +1,46 @@
+package ratelimit
+
+import (
+	"context"
+	"strings"
+	"sync"
+)
+
+// maxGiven bounds the errors that an attempt remembers, because a client may repeat a held request in a loop.
+const maxGiven = 16
+
+// givenErrors holds the errors that the requests of one attempt have got. It is safe for concurrent use.
+type givenErrors struct {
+	mu   sync.Mutex // guards errs
+	errs []error
+}
+
+// Give returns err, and remembers it for [Sender.QuotedIn] if ctx belongs to a sender.
+// Beyond maxGiven errors it replaces the newest, because clients report their first or their last error.
+func Give(ctx context.Context, err error) error {
+	if s := SenderOf(ctx); s != nil && err != nil {
+		g := &s.given
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.errs = append(g.errs[:min(len(g.errs), maxGiven-1)], err)
+	}
+	return err
+}
+
+// QuotedIn returns the newest error of the attempt's requests whose own text occurs in text, or nil.
+func (s *Sender) QuotedIn(text string) (quoted error) {
+	s.given.mu.Lock()
+	defer s.given.mu.Unlock()
+	for _, err := range s.given.errs {
+		if strings.Contains(text, err.Error()) {
+			quoted = err
+		}
+	}
+	return quoted
+}
+
+func (g *givenErrors) reset() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.errs = nil
+}
