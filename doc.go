@@ -1,78 +1,123 @@
 // Package semel is a library for services that may receive a message more than
 // once and must act on it once.
 //
-// Kafka, RabbitMQ and webhook senders redeliver messages after a crash, a
+// Kafka, RabbitMQ, SQS and webhook senders redeliver messages after a crash, a
 // rebalance or a lost acknowledgement. Semel records a message in the same
 // PostgreSQL transaction as its effect, and acknowledges it after the commit.
 // Either the effect happens once, or the message becomes a dead letter for an
 // operator. These exactly-once effects rest on the patterns known as idempotent
 // consumer, inbox and transactional outbox.
 //
-// # Service
+// # Write a handler
 //
-// Most programs start with a [Service]. It runs consumers, relays, HTTP servers
-// and your own tasks, and shuts them down in order:
+// A handler applies the effect of one message, through the transaction that Semel
+// gives it. This one marks an order as paid, and writes an event about that:
 //
-//	service, err := semel.New(pool, semel.Config{
-//		Consumers: []semel.Consumer{{Name: "payments", Handler: markPaid, Source: source}},
-//		Relays:    []semel.Relay{{Publisher: publisher}},
-//		Migrate:   true,
-//	})
-//	if err != nil {
-//		return err
+//	type Payment struct {
+//		OrderID int64 `json:"order_id"`
 //	}
-//	return service.Run(ctx)
 //
-// A Service changes no guarantee of its parts. Its shutdown publishes the last
-// events if the database and the broker answer in time. Otherwise, and after a
-// crash, the next process does so.
+//	func markPaid(ctx context.Context, tx pgx.Tx, p Payment, msg *handler.Message) error {
+//		if _, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, p.OrderID); err != nil {
+//			return err
+//		}
+//		return outbox.Write(ctx, tx, outbox.Event{
+//			AggregateType: "order", AggregateID: fmt.Sprint(p.OrderID),
+//			Type: "order.paid", Payload: msg.Payload,
+//		})
+//	}
 //
-// # Without a service
+// If the handler returns nil, Semel commits the update, the event and the message's
+// id together. A later copy finds that id, and is skipped.
 //
-// A program that calls inbox.New or outbox.NewRelay does the work of a Service itself:
+// If it returns an error, Semel rolls back, and retries with backoff for one to four
+// hours. The message then becomes a dead letter, which an operator can replay. If no
+// retry can help, wrap the error with [handler.Permanent].
 //
-//   - Create the tables with "semel migrate up".
-//   - Answer health probes with Inbox.Ready and Relay.Ready. Both wait for a connection of the
-//     pool.
-//   - If consumers share a pool, set their Workers so that together they leave 2 connections free.
-//     Otherwise handlers can hold up dead letters, leases and a relay. The command semel doctor
-//     warns of that, but can miss consumers that last started in different processes.
-//   - For a consumer without a source, some process must call Inbox.Work. Otherwise webhooks are
-//     stored, but never handled.
-//   - At shutdown, first stop all code that writes events. Then call Relay.Flush with a deadline,
-//     and only then end the context of Relay.Run.
-//   - Allow Inbox.Run more than 35 seconds before SIGKILL, for DrainTimeout and WatchdogGrace. With
-//     Kafka, add 5 seconds for the last write of the offsets.
+// [outbox.Write] only stores the event. After the commit, a relay publishes it at least
+// once, always with the same id. The events of one aggregate, here an order, are
+// published in order. For that, update the aggregate's row before you write its event.
+//
+// # Run it in a service
+//
+// A [Service] runs consumers and relays, and also HTTP servers and your own tasks. This
+// one passes the records of the Kafka topic "payments" to the handler, and publishes the
+// events to the topic "order", their aggregate type. Create both topics first.
+//
+//	func runOrders(ctx context.Context, pool *pgxpool.Pool, brokers []string) error {
+//		seeds := kgo.SeedBrokers(brokers...)
+//		source := kafka.NewSource(kafka.SourceConfig{Group: "orders", Topics: []string{"payments"}}, seeds)
+//
+//		// WithinAttempt ends the client's own retries within one attempt of the relay.
+//		client, err := kgo.NewClient(append(kafka.WithinAttempt(5*time.Second), seeds)...)
+//		if err != nil {
+//			return err
+//		}
+//		defer client.Close()
+//
+//		service, err := semel.New(pool, semel.Config{
+//			Consumers: []semel.Consumer{{Name: "orders", Handler: handler.JSON(markPaid), Source: source}},
+//			Relays:    []semel.Relay{{Publisher: kafka.NewPublisher(client).Route(outbox.AggregateType)}},
+//			Migrate:   true, // creates Semel's tables
+//		})
+//		if err != nil {
+//			return err
+//		}
+//		return service.Run(ctx)
+//	}
+//
+// The pool is from [github.com/jackc/pgx/v5/pgxpool], and kgo is
+// [github.com/twmb/franz-go/pkg/kgo]. A pool of 10 connections lets 8 handlers run at once.
+// Any number of processes can run this service. Keep the consumer's Name, because Semel
+// records the handled ids under it.
+//
+// [Service.Run] blocks until ctx ends, so take ctx from [os/signal.NotifyContext]. It then
+// lets running handlers finish, and publishes the last events if the database and the
+// broker answer in time. Otherwise, and after a crash, the next process does so.
+//
+// # Limits
+//
+//   - Only writes through tx happen once. A handler can run again after a rollback or a
+//     crash, so make external calls, such as a charge, through package dedup/calls.
+//   - A producer must send the same id with every copy, for example in the header message-id.
+//   - By default, a copy is recognised for 14 days: see [inbox.Config.Retention].
+//   - Only messages with the same key are ordered. By default, later messages overtake
+//     one that keeps failing: see [inbox.Ordering].
+//   - A restore, or a failover to an asynchronous standby, can lose acknowledged messages.
 //
 // # Packages
 //
-// The parts also work without a Service, and without each other.
+// Each package is a folder of github.com/semel-go/semel. Most services need these:
 //
-//   - inbox: runs handlers. [github.com/semel-go/semel/inbox.Inbox.Run]
-//     consumes a source, [github.com/semel-go/semel/inbox.Inbox.Process]
-//     handles one message.
-//   - outbox: writes events in your transaction, then publishes and archives
-//     them.
-//   - transports/sqs: a source and a publisher for Amazon SQS, in a separate module.
-//   - transports/kafka, transports/rabbitmq, transports/memory: sources and
-//     publishers.
+//   - [handler]: messages, handlers, middleware and the transport interfaces.
+//   - [inbox]: the consumer, with its settings for retries and ordering, and timers.
+//   - [outbox]: writes events in your transaction, then publishes and archives them.
+//   - transports/kafka, transports/rabbitmq, transports/sqs, transports/memory: sources
+//     and publishers. SQS is in a separate module.
 //   - transports/webhook: receives and sends signed webhooks.
-//   - transports/transporttest: conformance tests for sources and publishers.
-//   - dedup: the claim and the version guard, for your own transactions.
-//   - dedup/calls: the ledger of external calls.
-//   - idempotency: answers a repeated request to your own HTTP API with its first
-//     response.
+//   - inbox/inboxtest: tests your handler under rollbacks and concurrency.
+//
+// For further tasks:
+//
+//   - handler/sqltx: handlers that use database/sql, GORM, ent, bun or sqlx.
+//   - dedup: deduplication and the version guard, for your own transactions.
+//   - dedup/calls: the ledger, which repeats an external call only when that is safe.
 //   - breaker, breaker/httpbreaker: circuit breakers and retry budgets.
+//   - idempotency: answers a repeated request to your own HTTP API with its first response.
+//   - transports/transporttest: conformance tests for your own sources and publishers.
+//
+// For operators and their tools:
+//
+//   - cmd/semel, console: the command-line tool and the web page.
+//   - [schema]: migrations and database privileges.
+//   - telemetry/prometheus, telemetry/otel: metrics and traces, in separate modules.
 //   - dlq: stores, lists and groups dead letters.
 //   - inbox/repair: jobs on many dead letters, and edits of a payload.
+//   - story: tells what happened to a message, and reads the recorded activity.
 //   - audit: the record of operators' decisions.
-//   - story: tells what happened to a message, and reads the activity.
-//   - handler: messages, handlers, middleware and the transport interfaces.
-//   - handler/sqltx: handlers that use database/sql, GORM, ent, bun or sqlx.
-//   - schema: migrations and database privileges.
-//   - telemetry/prometheus, telemetry/otel: metrics and traces, in separate modules.
-//   - console: the operator's web page.
-//   - cmd/semel: the command-line tool for operators.
 //
-// docs/README.md is the index of the manual.
+// A Service changes no guarantee of its parts. They also work without it, and without
+// each other; docs/guides/service.md lists your program's duties in that case.
+//
+// docs/README.md is the index of the manual, and docs/reference/glossary.md defines the terms.
 package semel
