@@ -99,8 +99,8 @@
 // id is unsigned too, the replay can carry a new id. An unchanged request that
 // is replayed within the tolerance is a duplicate.
 //
-// The handler does not limit concurrent requests, and each request holds its
-// body in memory until it is stored. Put a limiter in front of a public
+// The handler bounds the memory of all bodies together (see [Config.MaxBody]), but
+// not the number of requests. So put a limiter in front of a public
 // endpoint. Also set ReadHeaderTimeout on the [net/http.Server], because only
 // the server can bound the time for headers.
 //
