@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	// configTable matches the heading of a struct, and the table below it.
-	configTable = regexp.MustCompile("(?m)^### `(.+)`\n(?:[^|#\\n].*\n|\n)*((?:\\|.*\n)+)")
+	// configTable matches the heading of a struct, and the tables below it, which can have headings of their own.
+	configTable = regexp.MustCompile("(?m)^### `(.+)`\n((?:[^#\n].*\n|#### .*\n|\n)+)")
 
 	configType = regexp.MustCompile(`(Config|Options|^Retry)$`)
 	notPublic  = regexp.MustCompile(`^(bench|cmd|examples)/|(^|/)internal/|_test\.go$`)
