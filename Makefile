@@ -67,6 +67,10 @@ BENCH_FLAGS ?=
 # For make mixed: how long it draws new seeds.
 MIXED_FOR ?= 5m
 
+# For make lines: the number of seeds, and the first one. An empty SEED is a random one.
+SEEDS ?= 50
+SEED ?=
+
 # For make soak: the duration, and the messages per second for each broker.
 SOAK_FOR  ?= 1h
 SOAK_RATE ?= 300
@@ -152,7 +156,7 @@ test-suites-root:
 # The fresh seeds use all processors for minutes. System tests beside them would time out.
 .PHONY: test-seeds
 test-seeds: services-up
-	@$(with_services) SEMEL_TEST_ALL=1 scripts/gotest.sh './internal/suite/inboxmodel ./internal/suite/relaymodel' \
+	@$(with_services) SEMEL_TEST_ALL=1 scripts/gotest.sh './internal/suite/inboxmodel ./internal/suite/relaymodel ./internal/suite/linemodel' \
 		$(RACE_FLAGS) -p 1 -run '^Test(Mixed|Random)_FreshSeeds$$'
 
 # The examples start their own PostgreSQL and Kafka. Only RabbitMQ cannot be embedded.
@@ -334,6 +338,11 @@ plants: services-up ## plant known bugs one by one; fail unless a test catches e
 mixed: services-up ## play random mixes of the inbox's features until one breaks a promise (MIXED_FOR=5m PLANT=)
 	@$(with_services) SEMEL_TEST_ALL=1 SEMEL_TEST_MIXED='$(MIXED_FOR)' SEMEL_TEST_PLANT='$(PLANT)' \
 		go test -vet=off -v -count=1 -timeout 0 -run '^TestMixed_FreshSeeds$$' ./internal/suite/inboxmodel
+
+.PHONY: lines
+lines: services-up ## compare waiting in lines with waiting in memory, in random histories (SEEDS=50 SEED=)
+	@$(with_services) SEMEL_TEST_ALL=1 SEMEL_TEST_SEEDS='$(SEEDS)' SEMEL_TEST_SEED='$(SEED)' \
+		go test -vet=off -v -count=1 -timeout 0 -run '^TestRandom_FreshSeeds$$' ./internal/suite/linemodel
 
 .PHONY: chaos
 chaos: services-up ## kill consumers, callers, archivers and relays at every crash point (N=300 EVENTS=100000 POINT= BROKER= PLANT= OLD= BATCH= ENGINE=)

@@ -1,0 +1,125 @@
+package linemodel_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A breaker opens at its third failure, or at its fifth 401. The earlier ones count against their messages.
+const (
+	failuresWhileClosed = 2
+	refusalsWhileClosed = 4
+)
+
+// judge holds the counts of both sides. Each of its tolerances is a method.
+type judge struct {
+	history
+	memory, lines counts
+}
+
+// compare plays a history, and reports each promise that the side with lines has broken.
+func compare(t *testing.T, h history) (memory, lines counts) {
+	memory, lines = play(t, h)
+	for _, c := range []counts{memory, lines} {
+		require.Equal(t, c.Sent, c.Effects+c.Dead, "PROMISE BROKEN: each message has an effect or a dead letter")
+		require.Zero(t, c.Doubled, "PROMISE BROKEN: doubled effects")
+	}
+	atMost := func(what string, got, limit int) {
+		if got > limit {
+			t.Errorf("PROMISE BROKEN: %s: %d, want at most %d", what, got, limit)
+		}
+	}
+	j := judge{history: h, memory: memory, lines: lines}
+	atMost("overtaken without a failure", lines.OvertakenUnfailed, 0)
+	atMost("overtaken messages", lines.Overtaken, j.maxOvertaken())
+	if !h.hidesCause() {
+		atMost("overtaken after a wait in a line", lines.OvertakenHeld, 0)
+	}
+	atMost("failed attempts", lines.Attempts, j.maxAttempts())
+	atMost("dead letters", lines.Dead, j.maxDead())
+	atMost("repeated requests", lines.Repeated, j.maxRepeated())
+	atMost("repeats without a refusal", lines.Needless, j.maxNeedless())
+	atMost("stored messages of healthy keys", lines.HealthyStored, 0)
+	atMost("undone batches", lines.Undone, j.maxUndone())
+	atMost("messages stored after the recovery", lines.LateStored, j.maxLateStored())
+	if least := j.minBatched(); lines.Batched < least {
+		t.Errorf("PROMISE BROKEN: messages in batches after the recovery: %d, want at least %d", lines.Batched, least)
+	}
+	return memory, lines
+}
+
+// notClearlyMore is the limit for a count that depends on scheduling. Backoffs are random, so two
+// runs in memory differ too, but by less than a factor of two. A small count can also differ by the
+// messages that run when the episode begins and ends, which is two for each worker.
+func (j judge) notClearlyMore(inMemory int) int { return 2*inMemory + 2*j.Replicas*j.Workers }
+
+// maxOvertaken is zero, because a held message has not failed. Where messages also fail in memory,
+// chance decides how many of those are overtaken. So maxAttempts limits the failures instead.
+func (j judge) maxOvertaken() int {
+	if j.hidesCause() || j.suspectsStoredReply() {
+		return j.lines.Attempts / quickAttempts
+	}
+	return 0
+}
+
+func (j judge) maxAttempts() int {
+	switch {
+	case j.hidesCause():
+		return j.notClearlyMore(j.memory.Attempts)
+	case j.suspectsStoredReply(): // by chance, the first messages use their quick attempts before the breaker opens
+		return j.notClearlyMore(j.memory.Attempts) + quickAttempts*failuresWhileClosed*j.Troubled*j.Partitions
+	case j.isRateLimit():
+		return 0
+	case j.Status == http.StatusUnauthorized: // each dead letter has used one
+		return j.maxDead()
+	default: // the episode can end before a breaker opens, and its failures are then not refunded
+		return j.memory.Attempts + failuresWhileClosed*j.Troubled*j.Replicas
+	}
+}
+
+// maxDead allows the 401s that open the breakers of the replicas with a partition. The side in
+// memory can have fewer by chance. Its spare replicas make no request, so they must add none here.
+func (j judge) maxDead() int {
+	if j.Status != http.StatusUnauthorized {
+		return j.memory.Dead
+	}
+	return max(j.memory.Dead, refusalsWhileClosed*j.Troubled*j.Partitions)
+}
+
+// maxRepeated also allows for the spare replicas. Each tests the provider on its own, so it may be
+// refused as often as a replica in memory, and the requests of those messages are repeated.
+func (j judge) maxRepeated() int {
+	trials := j.memory.Refused * (j.Replicas - j.Partitions) / j.Partitions
+	return j.notClearlyMore(j.memory.Repeated) + trials*j.requestsPerMessage()
+}
+
+// maxNeedless has a limit of its own, because the refusals of a long episode would hide these repeats.
+// An undone batch repeats the requests of its first messages. Their number is chance, up to all keys.
+func (j judge) maxNeedless() int {
+	limit := j.notClearlyMore(j.memory.Needless)
+	if j.MaxBatch > 1 {
+		limit += j.Keys * j.requestsPerMessage()
+	}
+	return limit
+}
+
+// maxUndone protects the healthy keys, whose messages run again after each undone batch, and then
+// in smaller ones. Only a request shows that a key is held, so each troubled key may undo one more.
+func (j judge) maxUndone() int { return j.notClearlyMore(j.memory.Undone) + j.troubledKeys() }
+
+// maxLateStored lets messages join a line while it drains, so that other keys go on. If one joins
+// for every two that leave, as on a half-busy consumer, their total is the line's first length.
+// A further quarter of the late messages allows for a backlog, which arrives faster than that.
+func (j judge) maxLateStored() int { return j.memory.LateStored + j.lines.Lag + j.lines.Late/4 }
+
+// minBatched is a quarter of the count in memory, because each undone batch halves the size, and two
+// more of them are chance. The messages that waited at the recovery may leave their line one by one.
+// Without a late backlog, free workers take most messages alone on both sides.
+func (j judge) minBatched() int {
+	if j.LateBacklog == 0 {
+		return 0
+	}
+	return (j.memory.Batched - j.memory.Lag) / 4
+}
