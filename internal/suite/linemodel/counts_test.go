@@ -10,9 +10,11 @@ type counts struct {
 	Sent, Effects, Doubled, Dead int
 
 	// Overtaken counts the effects after that of a later message of their key.
-	// OvertakenUnfailed counts those of them whose message was never stored for a retry,
-	// and OvertakenHeld those whose message had waited in a line.
-	Overtaken, OvertakenUnfailed, OvertakenHeld int
+	// OvertakenUnfailed counts those of them whose message was never stored for a retry.
+	Overtaken, OvertakenUnfailed int
+
+	// HeldThenFailed counts the messages that left a line because they had used up their quick attempts.
+	HeldThenFailed int
 
 	// Attempts counts the failed attempts that were not refunded.
 	Attempts int
@@ -42,12 +44,13 @@ type counts struct {
 
 func (s *side) count() counts {
 	c := counts{
-		Sent:          s.journal.count(func(entry) bool { return true }),
-		HealthyStored: s.journal.count(func(e entry) bool { return e.isHealthy && e.wasStored }),
-		Unfinished:    s.unfinished(),
-		Lag:           s.atRecovery.Unfinished,
-		Late:          s.journal.count(func(e entry) bool { return e.isLate }),
-		LateStored:    s.journal.count(func(e entry) bool { return e.isLate && e.wasStored }),
+		Sent:           s.journal.count(func(entry) bool { return true }),
+		HealthyStored:  s.journal.count(func(e entry) bool { return e.isHealthy && e.wasStored }),
+		HeldThenFailed: s.journal.count(func(e entry) bool { return e.wasHeld && e.hasFailed }),
+		Unfinished:     s.unfinished(),
+		Lag:            s.atRecovery.Unfinished,
+		Late:           s.journal.count(func(e entry) bool { return e.isLate }),
+		LateStored:     s.journal.count(func(e entry) bool { return e.isLate && e.wasStored }),
 	}
 	c.Refused, c.Repeated = s.provider.totals()
 	c.Needless = max(0, c.Repeated-c.Refused*s.history.requestsPerMessage())
@@ -77,9 +80,6 @@ func (s *side) countEffects(c *counts) {
 		e := s.journal.entry(id)
 		if e.number < newest[e.key] {
 			c.Overtaken++
-			if e.wasHeld {
-				c.OvertakenHeld++
-			}
 			if !e.hasFailed {
 				c.OvertakenUnfailed++
 			}

@@ -30,7 +30,7 @@ func TestFixed_OutageOnTwoReplicas(t *testing.T) {
 	compare(t, history{
 		Replicas: 2, Partitions: 1, Workers: 4, MaxBatch: 1, Window: 1000, Client: wraps, Prepared: true, Ledger: true,
 		Keys: 30, Accounts: 10, Troubled: 10, Status: http.StatusInternalServerError,
-		Backlog: 90, PerRound: 1, EpisodeRounds: 20, LaterRounds: 2,
+		Backlog: 60, PerRound: 1, EpisodeRounds: 30, LaterRounds: 2,
 	})
 }
 

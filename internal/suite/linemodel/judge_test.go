@@ -35,7 +35,7 @@ func compare(t *testing.T, h history) (memory, lines counts) {
 	atMost("overtaken without a failure", lines.OvertakenUnfailed, 0)
 	atMost("overtaken messages", lines.Overtaken, j.maxOvertaken())
 	if !h.hidesCause() {
-		atMost("overtaken after a wait in a line", lines.OvertakenHeld, 0)
+		atMost("messages that lost their place in a line", lines.HeldThenFailed, 0)
 	}
 	atMost("failed attempts", lines.Attempts, j.maxAttempts())
 	atMost("dead letters", lines.Dead, j.maxDead())
@@ -55,6 +55,32 @@ func compare(t *testing.T, h history) (memory, lines counts) {
 // messages that run when the episode begins and ends, which is two for each worker.
 func (j judge) notClearlyMore(inMemory int) int { return 2*inMemory + 2*j.Replicas*j.Workers }
 
+// rejectedRuns allows for an open breaker, which rejects requests at once. Within one open period, one
+// side may run the first message of every troubled key, while the other gets no processor.
+// A rate limit needs no such allowance: in memory, its requests wait in their workers.
+func (j judge) rejectedRuns() int {
+	switch {
+	case j.isRateLimit():
+		return 0
+	case j.hidesCause():
+		return quickAttempts * j.troubledKeys()
+	default:
+		return j.troubledKeys()
+	}
+}
+
+// chanceRepeats allows for the mails of those runs, and for undone batches. A batch repeats the
+// requests of the messages before its failure, and it may hold a message of every key.
+func (j judge) chanceRepeats() (n int) {
+	if j.SendsMail {
+		n += j.rejectedRuns()
+	}
+	if j.MaxBatch > 1 {
+		n += j.Keys * j.requestsPerMessage()
+	}
+	return n
+}
+
 // maxOvertaken is zero, because a held message has not failed. Where messages also fail in memory,
 // chance decides how many of those are overtaken. So maxAttempts limits the failures instead.
 func (j judge) maxOvertaken() int {
@@ -67,7 +93,7 @@ func (j judge) maxOvertaken() int {
 func (j judge) maxAttempts() int {
 	switch {
 	case j.hidesCause():
-		return j.notClearlyMore(j.memory.Attempts)
+		return j.notClearlyMore(j.memory.Attempts) + j.rejectedRuns()
 	case j.suspectsStoredReply(): // by chance, the first messages use their quick attempts before the breaker opens
 		return j.notClearlyMore(j.memory.Attempts) + quickAttempts*failuresWhileClosed*j.Troubled*j.Partitions
 	case j.isRateLimit():
@@ -92,18 +118,11 @@ func (j judge) maxDead() int {
 // refused as often as a replica in memory, and the requests of those messages are repeated.
 func (j judge) maxRepeated() int {
 	trials := j.memory.Refused * (j.Replicas - j.Partitions) / j.Partitions
-	return j.notClearlyMore(j.memory.Repeated) + trials*j.requestsPerMessage()
+	return j.notClearlyMore(j.memory.Repeated) + j.chanceRepeats() + trials*j.requestsPerMessage()
 }
 
 // maxNeedless has a limit of its own, because the refusals of a long episode would hide these repeats.
-// An undone batch repeats the requests of its first messages. Their number is chance, up to all keys.
-func (j judge) maxNeedless() int {
-	limit := j.notClearlyMore(j.memory.Needless)
-	if j.MaxBatch > 1 {
-		limit += j.Keys * j.requestsPerMessage()
-	}
-	return limit
-}
+func (j judge) maxNeedless() int { return j.notClearlyMore(j.memory.Needless) + j.chanceRepeats() }
 
 // maxUndone protects the healthy keys, whose messages run again after each undone batch, and then
 // in smaller ones. Only a request shows that a key is held, so each troubled key may undo one more.
