@@ -83,7 +83,7 @@ func (c *Call) Trial() bool { return c.trial }
 // context; its cancellation is not a failure. Done returns a [FailureError] if
 // err counted as a failure, and otherwise err.
 func (c *Call) Done(ctx context.Context, err error) error {
-	confirms := err != nil && c.noteOtherOutage(ctx)
+	confirms := err != nil && c.noteOtherOutage(ctx, err)
 	verdict := c.classify(ctx, err, confirms)
 	c.end(verdict, err)
 	if verdict == failed || verdict == refused && c.breaker.State() != Closed {
@@ -94,9 +94,9 @@ func (c *Call) Done(ctx context.Context, err error) error {
 
 // noteOtherOutage reports whether a failure of the call would confirm an outage that has made another
 // process hold the call's message. Waiting for more failures would use that message's attempts.
-func (c *Call) noteOtherOutage(ctx context.Context) (confirms bool) {
+func (c *Call) noteOtherOutage(ctx context.Context, err error) (confirms bool) {
 	b := c.breaker
-	held := ratelimit.HeldElsewhere(ctx, b) // before the lock, because the inbox's lines lock breakers
+	held := ratelimit.HeldElsewhere(ctx, b, err) // before the lock, because the inbox's lines lock breakers
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c.confirms = !c.trial && held.After(b.answered)

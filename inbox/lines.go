@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/storedreply"
 )
 
 // A message that a breaker or a rate limit holds waits in the inbox, in that breaker's line (ADR 32).
@@ -67,11 +68,15 @@ func (t *task) asSender(run context.Context) context.Context {
 }
 
 // heldElsewhere is [ratelimit.Sender.HeldElsewhere] for a row in a line.
-func (t *task) heldElsewhere(b ratelimit.Breaker) (since time.Time) {
-	if !t.in.lines.IsInherited(t.Row.Line.String, b) {
+func (t *task) heldElsewhere(b ratelimit.Breaker, failure error) (since time.Time) {
+	line, joined := t.Row.Line.String, t.Row.TakenAt.Add(-t.Row.InLineFor)
+	// A provider may answer 500 to one call for ever. If that opened the breaker again after each
+	// restart, and no other message can close it, the message would never free its key.
+	mayFailAlone := storedreply.IsPossible(failure) && t.in.lines.IsLeftOver(line, joined)
+	if mayFailAlone || !t.in.lines.IsInherited(line, b) {
 		return time.Time{}
 	}
-	return t.Row.TakenAt.Add(-t.Row.InLineFor)
+	return joined
 }
 
 // tellLines notes the outcome of a message that has joined a line, or has needed none.

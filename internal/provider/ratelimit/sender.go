@@ -18,8 +18,9 @@ type Sender struct {
 	Lines interface{ Has(Breaker) bool }
 
 	// HeldElsewhere may be nil. It returns the time at which another process's breaker for the same
-	// dependency held the message, or zero. It must be safe for concurrent use.
-	HeldElsewhere func(Breaker) (since time.Time)
+	// dependency held the message, or zero if the failure cannot confirm an outage.
+	// It must be safe for concurrent use.
+	HeldElsewhere func(b Breaker, failure error) (since time.Time)
 
 	requests atomic.Int32
 	given    givenErrors
@@ -61,12 +62,12 @@ func HasSent(ctx context.Context) bool {
 }
 
 // HeldElsewhere is [Sender.HeldElsewhere] for the message of ctx.
-func HeldElsewhere(ctx context.Context, b Breaker) (since time.Time) {
+func HeldElsewhere(ctx context.Context, b Breaker, failure error) (since time.Time) {
 	s := SenderOf(ctx)
 	if s == nil || s.HeldElsewhere == nil {
 		return time.Time{}
 	}
-	return s.HeldElsewhere(b)
+	return s.HeldElsewhere(b, failure)
 }
 
 // LeavesTrialsToLine reports whether the message of ctx must not test b, because messages wait in its line.

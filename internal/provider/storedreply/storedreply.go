@@ -28,8 +28,11 @@ func Marked(err error) bool {
 // Suspected reports whether err may be a stored reply without a mark:
 // status 500 in answer to a repeat.
 func Suspected(ctx context.Context, err error) bool {
-	return ctx.Value(repeatKey{}) != nil && Status(err) == statusInternal
+	return ctx.Value(repeatKey{}) != nil && IsPossible(err)
 }
+
+// IsPossible reports whether err has the status that a provider may store without a mark.
+func IsPossible(err error) bool { return Status(err) == statusInternal }
 
 // Status returns the HTTP status of the answer that err reports, or 0.
 func Status(err error) int {

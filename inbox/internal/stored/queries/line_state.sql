@@ -1,4 +1,4 @@
--- Returns whether line $2 exists, and the time until another turn is useful.
+-- Counts up to two messages of line $2 that are not behind their key, and returns the time until another turn is useful.
 -- That time is limited, because other processes change the line too.
 -- Locks: nothing. Index: inbox_messages_line_idx.
 WITH line AS NOT MATERIALIZED (
@@ -9,7 +9,7 @@ WITH line AS NOT MATERIALIZED (
         AND ready_at IS NOT NULL
 )
 SELECT
-    (SELECT true FROM line ORDER BY waits_until LIMIT 1) IS NOT NULL,
+    (SELECT count(*) FROM (SELECT FROM line ORDER BY waits_until LIMIT 2) AS first),
     interval_send(coalesce(
         (SELECT least(waits_until, now() + interval '10 seconds') - clock_timestamp() FROM line WHERE waits_until > now() ORDER BY waits_until LIMIT 1),
         interval '1 second'
