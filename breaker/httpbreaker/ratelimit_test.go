@@ -322,3 +322,38 @@ func TestRateLimit_RowRemembersTheRefusal(t *testing.T) {
 		require.Equal(t, 5, h.requests)
 	})
 }
+
+// A message has sent a mail, which a wait in the line would repeat. It sleeps through a short
+// hold, but keeps no worker for a hold that would outlast its sleep.
+func TestRateLimit_AfterAnEarlierRequest(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name, retryAfter   string
+		timeout, wantSleep time.Duration
+	}{
+		{name: "Short", retryAfter: "2", timeout: time.Minute, wantSleep: 2 * time.Second},
+		{name: "Long", retryAfter: "3", timeout: time.Minute},
+		{name: "NearTheDeadline", retryAfter: "2", timeout: 7 * time.Second},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			synctest.Test(t, func(t *testing.T) {
+				h, began := newLimitedHost(tt.retryAfter, httpbreaker.Config{}), time.Now()
+				require.Error(t, h.post(t.Context(), 0))
+				h.serve = answer(http.StatusOK)
+				sender := &ratelimit.Sender{Context: ratelimit.WithLines(t.Context(), func(ratelimit.Breaker) bool { return true })}
+				sender.NoteRequest()
+				ctx, cancel := context.WithTimeout(sender, tt.timeout)
+				defer cancel()
+
+				err := h.post(ctx, 1)
+
+				require.Equal(t, tt.wantSleep, time.Since(began))
+				require.Equal(t, tt.wantSleep == 0, errors.Is(err, ratelimit.ErrHeld), err)
+			})
+		})
+	}
+}

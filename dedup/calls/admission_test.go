@@ -204,3 +204,29 @@ func TestMaxConcurrent_LeavesNoCallUnknown(t *testing.T) {
 		})
 	}
 }
+
+// A message has sent a mail, and its call then meets a hold. It waits for a short one, because a line would repeat the mail.
+func TestRateLimit_AfterARequestOutsideTheLedger(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	for retryAfter, want := range map[string]string{"2": "done", "120": "ready"} {
+		for way, heldBefore := range map[string]bool{"NewLimit": false, "KnownLimit": true} {
+			t.Run(way+"/"+want, func(t *testing.T) {
+				t.Parallel()
+
+				b, send, o := setup(t), answering(t, retryAfter, "", 429, 200), calls.Options{Timeout: time.Minute}
+				sender := &ratelimit.Sender{Context: ratelimit.WithLines(b.context(t.Context()), func(ratelimit.Breaker) bool { return true })}
+				sender.NoteRequest()
+				beginHold(t, send)
+				if heldBefore {
+					_ = b.doInLine(t, send, o)
+				}
+
+				_, _ = b.ledger.Do(sender, b.msg, step, send, o)
+
+				require.Equal(t, want, b.row(t).State)
+			})
+		}
+	}
+}

@@ -81,3 +81,21 @@ func TestLines_RefusalLetsOthersTry(t *testing.T) {
 
 	require.Equal(t, lines.OldestUntried, turns[0].First)
 }
+
+// Another process has begun a line, whose provider may hang. One message tests it before the others follow.
+func TestLines_FoundLineBeginsWithATrial(t *testing.T) {
+	t.Parallel()
+
+	ls := lines.New(4, 16, nil)
+	ls.Add("a")
+	turns, _ := ls.Begin(16)
+	require.Equal(t, []lines.Turn{{Line: "a", Limit: 1, First: lines.OldestUntried, IsTrial: true}}, turns)
+	turns[0].Found = lines.Found{Exists: true, Taken: 1}
+	ls.End(turns)
+	ls.Done("a")
+	ls.Add("a")
+
+	turns, _ = ls.Begin(16)
+
+	require.Equal(t, []lines.Turn{{Line: "a", Limit: 5}}, turns)
+}

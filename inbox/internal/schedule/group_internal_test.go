@@ -103,3 +103,19 @@ func TestSubmit(t *testing.T) {
 	running, waiting := s.Counts()
 	require.Zero(t, running+waiting)
 }
+
+// While a line supplied preferred entries, the others got every fourth slot one by one, and not as a group.
+func TestGroup_BetweenPreferred(t *testing.T) {
+	t.Parallel()
+
+	s, ordinary, preferred := setup(1), sharing(), entries{{}, {}, {}, {}}
+	for _, e := range preferred {
+		s.Prefer(e)
+	}
+	s.release(append(preferred, ordinary...)...)
+	for _, e := range preferred[:maxPreferred] {
+		s.Leave(e, nil)
+	}
+
+	require.Len(t, ordinary[0].Group(), 3)
+}

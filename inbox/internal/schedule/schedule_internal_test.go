@@ -228,3 +228,29 @@ func TestSchedule_PreferredLeaveSlots(t *testing.T) {
 
 	require.True(t, slices.Equal(slices.Concat(entries{first}, preferred[:3], entries{ordinary}, preferred[3:]), s.started))
 }
+
+// A delivery steps aside for its line. Rows and callers pass it, but later deliveries do not.
+func TestSchedule_StepAside(t *testing.T) {
+	t.Parallel()
+
+	s := setup(4)
+	first, second, caller := &Entry{Key: 1}, &Entry{Key: 1}, &Entry{Key: 1}
+	rows := entries{{Key: 1, Passes: true}, {Key: 1, Passes: true}, {Key: 1, Passes: true}}
+	s.enter(first, second, rows[0])
+
+	s.StepAside(first)
+	s.Leave(rows[0], nil)
+	require.True(t, s.Enter(caller))
+	s.enter(rows[1])
+	s.Resume(first)
+	s.enter(rows[2])
+	s.Leave(caller, nil)
+	require.Empty(t, first.Granted(), "a row of its key runs")
+
+	s.Leave(rows[1], nil)
+	require.Len(t, first.Granted(), 1)
+	s.Leave(first, nil)
+	s.Leave(second, nil)
+	require.True(t, slices.Equal(entries{first, rows[0], rows[1], second, rows[2]}, s.started))
+	require.Empty(t, s.aside)
+}

@@ -1,0 +1,63 @@
+package inbox_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
+)
+
+// A client keeps only the text of a held request's error. Its message waits without an attempt,
+// unless the handler has given that error another meaning.
+func TestRun_FlattenedHold(t *testing.T) {
+	t.Parallel()
+
+	const held, dead, done = `inbox_messages WHERE waits_for = 'bank' AND attempts = 0`, `dead_letters`, `effects`
+	flatten := func(err error) error { return errors.New("charge: " + err.Error()) }
+	tests := []struct {
+		name   string
+		report func(errs []error) error
+		want   string
+	}{
+		{name: "First", report: func(errs []error) error { return flatten(errs[0]) }, want: held},
+		{name: "LastOfMany", report: func(errs []error) error { return flatten(errs[len(errs)-1]) }, want: held},
+		{name: "Permanent", report: func(errs []error) error { return handler.Permanent(flatten(errs[0])) }, want: dead},
+		{name: "Panic", report: func(errs []error) error { panic(errs[0].Error()) }, want: dead},
+		{name: "OtherError", report: func([]error) error { return errors.New("no stock") }, want: dead},
+		{name: "Nil", report: func([]error) error { return nil }, want: done},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := inboxkit.Setup(t)
+			in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+				errs := make([]error, 100)
+				for i := range errs { // each error names another wait
+					bank := breaker.New("bank", breaker.Config{Failures: 1, OpenFor: time.Duration(i+1) * time.Hour})
+					for range 2 {
+						errs[i] = bank.Do(ctx, func(context.Context) error { return errors.New("unavailable") })
+					}
+				}
+				return errors.Join(inboxkit.Effect(ctx, tx, msg), tt.report(errs))
+			}, inbox.Config{Retry: inbox.Retry{Attempts: 1}})
+			_, err := in.Store(t.Context(), inboxkit.Message("m"))
+			require.NoError(t, err)
+
+			inboxkit.Works(t, in)
+
+			testkit.Await(t, "an outcome", func() bool { return len(b.Events.Kinds(inbox.Settled)) > 0 })
+			require.Equal(t, 1, b.Count(t, fmt.Sprint(`SELECT count(*) FROM `, tt.want)))
+		})
+	}
+}

@@ -1,0 +1,114 @@
+package lines_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/inbox/internal/lines"
+)
+
+type firstRows = map[int64]int64
+
+func read(ks *lines.Keys, first firstRows) { ks.EndRead(ks.BeginRead(), first) }
+
+func stateOf(ks *lines.Keys, hash int64) lines.KeyState {
+	state, _ := ks.State(hash)
+	return state
+}
+
+// A message of one key leaves its line, in any process. That line advances for all its keys, until it stands still.
+func TestKeys_Advance(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		ks := lines.NewKeys()
+		ks.Add(1, "a")
+		ks.Add(2, "a")
+		ks.Add(3, "b")
+		read(ks, firstRows{1: 10, 2: 20, 3: 30})
+		require.False(t, stateOf(ks, 2).Advances)
+
+		advanced := lasts(func(int) bool {
+			read(ks, firstRows{1: 11, 2: 20, 3: 30})
+			require.False(t, stateOf(ks, 3).Advances)
+			return stateOf(ks, 2).Advances
+		})
+
+		require.Equal(t, 1200*time.Millisecond, advanced)
+	})
+}
+
+// A message joins while a read finds its key free. Only the next read may forget that key.
+func TestKeys_JoinDuringARead(t *testing.T) {
+	t.Parallel()
+
+	ks := lines.NewKeys()
+	ks.Add(1, "a")
+	hashes := ks.BeginRead()
+	ks.Add(1, "a")
+	ks.EndRead(hashes, nil)
+	require.False(t, ks.IsEmpty())
+
+	read(ks, nil)
+	require.True(t, ks.IsEmpty())
+}
+
+func TestKeys_Healthy(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		ks := lines.NewKeys()
+		ks.Add(1, "a")
+		ks.NoteHandled(2)
+		require.True(t, ks.HasHealthy())
+
+		ks.Add(2, "a")
+		require.False(t, ks.HasHealthy(), "the trouble has only reached that key later")
+
+		read(ks, firstRows{1: 10})
+		ks.NoteHandled(2)
+		require.False(t, ks.HasHealthy(), "the key is catching up")
+
+		time.Sleep(time.Minute + tick)
+		read(ks, firstRows{1: 10})
+		ks.NoteHandled(2)
+		require.True(t, ks.HasHealthy())
+
+		read(ks, nil)
+		ks.Add(1, "a")
+		require.False(t, ks.HasHealthy(), "new trouble may concern all keys")
+	})
+}
+
+// A slow row has passed the deliveries of its key. They get as much time, but no more than a second.
+func TestKeys_Passed(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		ks := lines.NewKeys()
+		ks.Add(1, "a")
+		for took, want := range map[time.Duration]time.Duration{3 * tick: 3 * tick, time.Hour: time.Second} {
+			ks.Passed(1, took)
+			require.Equal(t, want, lasts(func(int) bool { return stateOf(ks, 1).MustStore }))
+		}
+	})
+}
+
+// More keys wait than the view holds. It does not know the others, until it has room again.
+func TestKeys_BeyondTheBound(t *testing.T) {
+	t.Parallel()
+
+	ks := lines.NewKeys()
+	for hash := range int64(100_000) {
+		ks.Add(hash, "a")
+	}
+	require.Len(t, ks.BeginRead(), 10_000)
+	require.Zero(t, stateOf(ks, 99_999))
+
+	read(ks, firstRows{1: 10})
+	ks.Add(99_999, "a")
+	require.Equal(t, "a", stateOf(ks, 99_999).Line)
+}

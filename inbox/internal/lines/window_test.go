@@ -1,0 +1,73 @@
+package lines_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/inbox/internal/lines"
+)
+
+const tick = 100 * time.Millisecond
+
+// lasts returns for how long a condition holds, but at most a minute.
+func lasts(holds func(ticks int) bool) time.Duration {
+	began := time.Now()
+	for n := 0; holds(n) && time.Since(began) < time.Minute; n++ {
+		time.Sleep(tick)
+	}
+	return time.Since(began)
+}
+
+func TestWindow_EndsAWaitThatStopsTheSource(t *testing.T) {
+	t.Parallel()
+
+	own, other := lines.Partition{Number: 1}, lines.Partition{Number: 2}
+	tests := []struct {
+		name        string
+		from        lines.Partition
+		held        func(ticks int) int
+		maxInFlight int
+		want        time.Duration
+	}{
+		{name: "Filling", from: own, held: func(n int) int { return n + 1 }, maxInFlight: 10_000, want: time.Minute},
+		{name: "Emptying", from: own, held: func(n int) int { return 1000 - n }, maxInFlight: 10_000, want: time.Minute},
+		{name: "OneForEachAcknowledgement", from: own, held: func(int) int { return 200 }, maxInFlight: 10_000, want: 2 * time.Second},
+		{name: "OnlyOtherPartitions", from: other, held: func(n int) int { return n + 1 }, maxInFlight: 10_000, want: 2 * time.Second},
+		{name: "HalfOfMaxInFlight", from: own, held: func(n int) int { return n + 1 }, maxInFlight: 190, want: 10 * time.Second},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			synctest.Test(t, func(t *testing.T) {
+				w := lines.NewWindow(tt.maxInFlight)
+
+				waited := lasts(func(n int) bool {
+					w.Arrive(tt.from, tt.held(n))
+					return w.MayWait(own, true)
+				})
+
+				require.Equal(t, tt.want, waited)
+				require.True(t, w.MayWait(other, true))
+			})
+		})
+	}
+}
+
+// A stopped source stores its deliveries for long only if healthy keys gain by it. Then they may wait again.
+func TestWindow_Relief(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		for hasHealthy, want := range map[bool]time.Duration{true: 20 * time.Second, false: 500 * time.Millisecond} {
+			w := lines.NewWindow(100)
+			for range 2 {
+				require.Equal(t, 2*time.Second, lasts(func(int) bool { return w.MayWait(lines.Partition{}, hasHealthy) }))
+				require.Equal(t, want+tick, lasts(func(int) bool { return !w.MayWait(lines.Partition{}, hasHealthy) }))
+			}
+		}
+	})
+}
