@@ -57,8 +57,9 @@
 //
 // A held request sleeps for at most 2.5 s, and a quarter of the time until its context's deadline.
 // If the hold lasts longer, the request fails with a [breaker.OpenError]. The breaker stays closed,
-// and no attempt is used. It fails at once if its message can wait in a line. So wrap the errors
-// of your client with %w. Package calls has its own rules for both.
+// and no attempt is used. It fails at once if its message can wait in a line, unless the attempt
+// has sent an earlier request and the sleep would outlast the hold. The inbox also recognises that
+// error if your client formats it with %v. Package calls has further rules.
 //
 // If a host refuses all requests for longer than RateLimitWait, its 429s count as failures.
 // So does a 429 in answer to a trial. So does one that leaves a call of the ledger to an operator,
