@@ -75,6 +75,7 @@ func benchmarks() []benchmark {
 		{"calls.beside_200_held_s", atMost(3), besideHeld(200)},
 		{"calls.beside_2000_held_s", atMost(3), besideHeld(2000)},
 		{"calls.held_vs_allowed", atLeast(0.8), (*bench).heldShare},
+		{"calls.catch_up_vs_memory", atMost(2), (*bench).catchUp},
 		{"calls.slow_per_s", atLeast(250), (*bench).slowCalls},
 		{"inline.strict_vs_handwritten", atLeast(0.85), (*bench).strict},
 		{"sqltx.vs_stdlib", atLeast(0.9), (*bench).sqlTx},

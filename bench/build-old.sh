@@ -29,5 +29,6 @@ tags=
 [[ -e $dir/library/service.go ]] || tags+=,noservice
 [[ -e $dir/library/transports/kafka/buckets.go ]] || tags+=,nobuckets
 grep -rqs '^func Queued(' "$dir/library/handler" || tags+=,noqueued
+grep -rqs '^type HeldPolicy ' "$dir/library/inbox" || tags+=,nolines
 go build -tags "$tags" -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
 echo "$dir/bench"
