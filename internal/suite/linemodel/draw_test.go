@@ -32,6 +32,12 @@ func draw(seed uint64) history {
 	h.Prepared = h.MaxBatch == 1 && oneOf(r, false, true, true, true) // prepared messages join no batch
 	// Without a status, the ledger can wait for a call's lease, which outlasts the history.
 	h.Ledger = h.Prepared && h.Client == wraps && h.Status != silence && oneOf(r, false, true, true, true)
+	// In every eighth seed, a spare replica repeats calls that got a 500. By chance, only one seed in 50 would.
+	if seed%8 == 0 {
+		h.Replicas, h.Partitions = max(h.Replicas, 2), 1
+		h.MaxBatch, h.Client, h.Prepared, h.Ledger = 1, wraps, true, true
+		h.Status, h.EpisodeRounds = http.StatusInternalServerError, 30
+	}
 	return h
 }
 
