@@ -180,11 +180,10 @@ check_together() {
 	run_program TestStart_WholeService
 }
 
-# commit_of_release prints the commit that the table in Upgrading gives for release $1.
+# commit_of_release prints the commit that the tables in Upgrading and its older page give for release $1.
 commit_of_release() {
-	local page=docs/operating/upgrading.md
-	awk -F '[|` ]+' -v name="$1" '/^\|/ && $2 == name { print $3 }' "$checkout/$page" | grep -xE '[0-9a-f]+' ||
-		fail "the table of releases in $page has no commit for $1"
+	awk -F '[|` ]+' -v name="$1" '/^\|/ && $2 == name { print $3 }' "$checkout"/docs/operating/upgrading*.md | grep -xE '[0-9a-f]+' ||
+		fail "the tables of releases in docs/operating/upgrading*.md have no commit for $1"
 }
 
 # check_older builds the telemetry modules of commit $2 with the newest library, as after an upgrade of the library alone.
