@@ -50,12 +50,14 @@ func TestUpgrade_Takeover(t *testing.T) {
 	t.Parallel()
 
 	schema25, schema28 := release.Schema25.Build(t, replicaSource), release.Schema28.Build(t, replicaSource)
-	current := release.BuildCurrent(t, replicaSource)
+	schema29, current := release.Schema29.Build(t, replicaSource), release.BuildCurrent(t, replicaSource)
 	for name, f := range map[string]*fleet{
 		"FromSchema25": {owner: schema25, other: current, lease: time.Minute},
 		"ToSchema25":   {owner: current, other: schema25, lease: 10 * time.Second},
 		"FromSchema28": {owner: schema28, other: current, lease: 10 * time.Second},
 		"ToSchema28":   {owner: current, other: schema28, lease: 10 * time.Second},
+		"FromSchema29": {owner: schema29, other: current, lease: 10 * time.Second},
+		"ToSchema29":   {owner: current, other: schema29, lease: 10 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

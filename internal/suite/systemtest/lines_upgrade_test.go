@@ -15,12 +15,13 @@ import (
 )
 
 // During a hold, a partition moves to an old process that is not held. It overtakes nothing.
-// Release schema25 knows no lines, so with PerKey the new process needs HeldInMemory, as Upgrading says.
+// Release schema25 knows no lines, so with PerKey the new process needs HeldInMemory, as upgrading-older.md says.
 func TestUpgrade_Lines(t *testing.T) {
 	t.Parallel()
 
 	t.Run("Schema25", func(t *testing.T) { testLinesBeside(t, release.Schema25, inbox.HeldInMemory) })
 	t.Run("Schema28", func(t *testing.T) { testLinesBeside(t, release.Schema28, inbox.HeldAuto) })
+	t.Run("Schema29", func(t *testing.T) { testLinesBeside(t, release.Schema29, inbox.HeldAuto) })
 }
 
 func testLinesBeside(t *testing.T, old release.Commit, perKey inbox.HeldPolicy) {
@@ -55,4 +56,55 @@ func testLinesBeside(t *testing.T, old release.Commit, perKey inbox.HeldPolicy) 
 			b.requireAllInOrder(t, sent)
 		})
 	}
+}
+
+// One release fills a line, and a worker of the other joins it. Both are held, and more messages arrive.
+// Then the bank recovers for only one of them, which must empty the line in order.
+func TestUpgrade_SharedLine(t *testing.T) {
+	t.Parallel()
+
+	const source = "testdata/payer/main.go"
+	schema29, current := release.Schema29.Build(t, source), release.BuildCurrent(t, source)
+	tests := []struct {
+		name             string
+		filler, finisher string
+	}{
+		{name: "FromSchema29", filler: schema29, finisher: current},
+		{name: "ToSchema29", filler: current, finisher: schema29},
+	}
+	for _, tt := range tests {
+		for trouble, status := range troubles {
+			t.Run(tt.name+"/"+trouble, func(t *testing.T) {
+				t.Parallel()
+
+				b, sent := setupDatabase(t), payments("held", 18, 3)
+				ofFiller, ofFinisher := newBank(t, "held", status), newBank(t, "held", status)
+				in := b.inbox(t, b.Pool, effect, inbox.Config{})
+				_, err := in.StoreAll(t.Context(), sent[:9])
+				require.NoError(t, err)
+				b.startPayer(t, tt.filler, ofFiller)
+				b.awaitRows(t, 9, `waits_for IS NOT NULL`)
+
+				b.startPayer(t, tt.finisher, ofFinisher)
+				testkit.Await(t, "a turn of the second worker", func() bool { _, n := ofFinisher.seen(); return n > 0 })
+				sent = append(sent, payments("other", 1, 1)...)
+				_, err = in.StoreAll(t.Context(), sent[9:])
+				require.NoError(t, err)
+				testkit.Await(t, "the other account's message", func() bool { return b.effects(t)["other/000"] > 0 })
+				ofFinisher.recovers()
+
+				b.requireAllInOrder(t, sent)
+				b.awaitRows(t, 0, `true`)
+			})
+		}
+	}
+}
+
+// startPayer runs a build of testdata/payer until the test ends.
+func (b *testBundle) startPayer(t *testing.T, binary string, p *bank) {
+	t.Helper()
+	worker := exec.CommandContext(t.Context(), binary, b.URL, b.Schema, consumer, p.url)
+	worker.Stderr = b.log
+	require.NoError(t, worker.Start())
+	t.Cleanup(func() { _ = worker.Wait() })
 }

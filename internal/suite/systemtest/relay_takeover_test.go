@@ -46,12 +46,14 @@ func TestUpgrade_RelayPair(t *testing.T) {
 	t.Parallel()
 
 	schema25, schema28 := release.Schema25.Build(t, relayPairSource), release.Schema28.Build(t, relayPairSource)
-	current := release.BuildCurrent(t, relayPairSource)
+	schema29, current := release.Schema29.Build(t, relayPairSource), release.BuildCurrent(t, relayPairSource)
 	for name, binaries := range map[string][]string{
 		"FromSchema25": {schema25, current},
 		"ToSchema25":   {current, schema25},
 		"FromSchema28": {schema28, current},
 		"ToSchema28":   {current, schema28},
+		"FromSchema29": {schema29, current},
+		"ToSchema29":   {current, schema29},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

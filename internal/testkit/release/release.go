@@ -26,6 +26,7 @@ const (
 	Schema18 Commit = "de8d662f3cb89a99f1d3a4cf686a77e43e70c3e2"
 	Schema25 Commit = "fa78e7c0bd4d6cd0320dcce387878063fb1e91d3"
 	Schema28 Commit = "2bb3642abc1bf9e3f1a442f0a2f9b69a03f7ee1c"
+	Schema29 Commit = "99c9917593a25b20594f6a2bfe177819b9109276"
 )
 
 const testPrefix = "TestUpgrade_"

@@ -14,7 +14,7 @@ import (
 func TestUpgrade_BuildsTheOldLibrary(t *testing.T) {
 	t.Parallel()
 
-	for commit, want := range map[release.Commit]string{release.Schema18: "18", release.Schema25: "25", release.Schema28: "28"} {
+	for commit, want := range map[release.Commit]string{release.Schema18: "18", release.Schema25: "25", release.Schema28: "28", release.Schema29: "29"} {
 		out, err := exec.CommandContext(t.Context(), commit.Build(t, "testdata/version.go")).Output()
 
 		require.NoError(t, err)
