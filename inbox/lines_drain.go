@@ -28,11 +28,12 @@ func (t *task) noteBehind(res result.Result) (stepsAside bool) {
 		return false
 	}
 	key, _ := t.keyInLine()
-	return !key.MustStore && (key.IsTaken || t.mayAwaitLine())
+	return key.HasRowToPass || t.mayAwaitLine()
 }
 
 // stepAside lets the rows of the task's key go first: those that the worker has taken already, and
-// further ones while the task may wait. A shutdown ends the wait, so that the message is stored.
+// further ones while the task may wait. A shutdown returns the waiting messages to their source,
+// because storing thousands of them would take too long.
 func (t *task) stepAside(ctx context.Context) error {
 	keys := t.in.heldKeys
 	t.releaseCopies(0) // one of the rows may be its own copy
@@ -42,7 +43,7 @@ func (t *task) stepAside(ctx context.Context) error {
 		case <-time.After(keys.ReadDelay()):
 			waits = t.mayAwaitLine()
 		case <-t.run.drain.begun:
-			waits = false
+			return ErrDraining
 		case <-t.delivery.Revoked:
 			waits = false
 		}
@@ -75,7 +76,7 @@ func (t *task) lineForbidsBatch() bool {
 	case !row.Line.Valid:
 		return waits && t.FollowsLine
 	default:
-		return row.InTurn || row.NeedsRepeat || !t.in.isDraining(key)
+		return row.IsTrial || row.NeedsRepeat || !t.in.isDraining(key)
 	}
 }
 

@@ -15,8 +15,9 @@ const (
 	// advanceLasts is how long a line counts as advancing after a message has left it.
 	advanceLasts = time.Second
 
-	// maxStoring bounds the time of [Keys.Passed], because a trial may have hung for much longer.
-	maxStoring = time.Second
+	// After [Keys.Passed], deliveries get storingShare times the time of the row. They get at most
+	// maxStoring, because a trial may have hung for much longer.
+	storingShare, maxStoring = 3, time.Second
 
 	// catchUp is how long a key that has left its line does not count as healthy.
 	catchUp = time.Minute
@@ -71,11 +72,9 @@ type KeyState struct {
 	// Advances reports that a message of any key has just left that line.
 	Advances bool
 
-	// IsTaken reports that the worker of this process holds a row of the key.
-	IsTaken bool
-
-	// MustStore reports that the key's deliveries have their turn: see [Keys.Passed].
-	MustStore bool
+	// HasRowToPass reports that the worker of this process holds a row of the key, and that this row
+	// goes before the key's deliveries. See [Keys.Passed].
+	HasRowToPass bool
 }
 
 // NewKeys returns a view without keys.
@@ -120,7 +119,7 @@ func (ks *Keys) State(hash int64) (_ KeyState, waits bool) {
 	if k == nil {
 		return KeyState{}, false
 	}
-	return KeyState{Line: k.line, Advances: ks.isRecent(ks.advanced[k.line]), IsTaken: k.isTaken, MustStore: time.Now().Before(k.storeUntil)}, true
+	return KeyState{Line: k.line, Advances: ks.isRecent(ks.advanced[k.line]), HasRowToPass: k.isTaken && !time.Now().Before(k.storeUntil)}, true
 }
 
 // isRecent allows for the time until the next read can show a further advance.
@@ -137,14 +136,14 @@ func (ks *Keys) SetTaken(hash int64, isTaken bool) {
 	}
 }
 
-// Passed notes that a row has passed the deliveries of its key, and has delayed them by took. They may
-// now be stored for as long. Otherwise slow rows would let only a few deliveries through between
+// Passed notes that a row has passed the deliveries of its key, and has delayed them by took. The next row
+// leaves them some time to be stored. Otherwise slow rows would let only a few deliveries through between
 // them, and the others would fill their source's window.
 func (ks *Keys) Passed(hash int64, took time.Duration) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	if k := ks.waiting[hash]; k != nil {
-		k.storeUntil = time.Now().Add(min(took, maxStoring))
+		k.storeUntil = time.Now().Add(min(storingShare*took, maxStoring))
 	}
 }
 

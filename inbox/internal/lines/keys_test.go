@@ -83,16 +83,17 @@ func TestKeys_Healthy(t *testing.T) {
 	})
 }
 
-// A slow row has passed the deliveries of its key. They get as much time, but no more than a second.
+// A slow row has passed the deliveries of its key. They get three times as long, but no more than a second.
 func TestKeys_Passed(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
 		ks := lines.NewKeys()
 		ks.Add(1, "a")
-		for took, want := range map[time.Duration]time.Duration{3 * tick: 3 * tick, time.Hour: time.Second} {
+		ks.SetTaken(1, true)
+		for took, want := range map[time.Duration]time.Duration{tick: 3 * tick, time.Hour: time.Second} {
 			ks.Passed(1, took)
-			require.Equal(t, want, lasts(func(int) bool { return stateOf(ks, 1).MustStore }))
+			require.Equal(t, want, lasts(func(int) bool { return !stateOf(ks, 1).HasRowToPass }))
 		}
 	})
 }

@@ -11,8 +11,9 @@ const (
 	period = time.Second
 
 	// A stopped partition's deliveries are stored for longRelief if healthy keys are known. Otherwise
-	// storing would only slow the line, so shortRelief merely looks for such keys further on.
-	longRelief, shortRelief = 20 * time.Second, 500 * time.Millisecond
+	// storing may only slow the line. But such keys could be further on, so the time doubles from
+	// shortRelief with each stop.
+	longRelief, shortRelief = 20 * time.Second, time.Second
 )
 
 // Window decides whether the deliveries of one source may wait in memory for a line that advances.
@@ -51,8 +52,8 @@ type watch struct {
 	peak, lastPeak int
 	hasLast        bool
 
-	// isRelieved reports that the partition was found stopped. The watch then ends at began.
-	isRelieved bool
+	// relief is the length of the last relief, or 0.
+	relief time.Duration
 }
 
 // NewWindow returns the window of a source of which the engine holds at most maxInFlight deliveries.
@@ -78,15 +79,17 @@ func (w *Window) MayWait(p Partition, hasHealthy bool) bool {
 	now := time.Now()
 	watch := w.watchOf(p, now)
 	switch {
+	case now.Before(watch.began):
+		watch.arrivalsBefore, watch.peak = w.arrivals, 0
 	case now.Sub(watch.began) < period:
 	case !watch.hasLast || watch.hasRoom() && w.arrivals-watch.arrivalsBefore <= w.maxArrivals:
 		watch.began, watch.peak, watch.lastPeak, watch.hasLast = now, 0, watch.peak, true
 	case hasHealthy:
-		watch.began, watch.isRelieved = now.Add(longRelief), true
+		watch.relieve(now, longRelief)
 	default:
-		watch.began, watch.isRelieved = now.Add(shortRelief), true
+		watch.relieve(now, min(max(2*watch.relief, shortRelief), longRelief))
 	}
-	return !watch.isRelieved
+	return !now.Before(watch.began)
 }
 
 // watchOf returns the present watch of a partition, or begins one. The caller holds mu.
@@ -100,7 +103,9 @@ func (w *Window) watchOf(p Partition, now time.Time) *watch {
 
 func (w *watch) hasRoom() bool { return w.peak != 0 && w.peak != w.lastPeak }
 
-// isOver reports whether the relief has ended, or no delivery has asked for several periods.
-func (w *watch) isOver(now time.Time) bool {
-	return w.isRelieved && now.After(w.began) || now.Sub(w.began) > 3*period
+func (w *watch) relieve(now time.Time, relief time.Duration) {
+	w.began, w.relief, w.hasLast = now.Add(relief), relief, false
 }
+
+// isOver reports whether no delivery has asked for several periods.
+func (w *watch) isOver(now time.Time) bool { return now.Sub(w.began) > 3*period }

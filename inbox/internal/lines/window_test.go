@@ -57,16 +57,17 @@ func TestWindow_EndsAWaitThatStopsTheSource(t *testing.T) {
 	}
 }
 
-// A stopped source stores its deliveries for long only if healthy keys gain by it. Then they may wait again.
+// A stopped source stores its deliveries for long if healthy keys gain by it. If none is known,
+// that time must grow, or the source would never get through a bulk import to find them.
 func TestWindow_Relief(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		for hasHealthy, want := range map[bool]time.Duration{true: 20 * time.Second, false: 500 * time.Millisecond} {
+		for hasHealthy, seconds := range map[bool][]int{true: {20, 20}, false: {1, 2, 4, 8, 16, 20, 20}} {
 			w := lines.NewWindow(100)
-			for range 2 {
+			for _, want := range seconds {
 				require.Equal(t, 2*time.Second, lasts(func(int) bool { return w.MayWait(lines.Partition{}, hasHealthy) }))
-				require.Equal(t, want+tick, lasts(func(int) bool { return !w.MayWait(lines.Partition{}, hasHealthy) }))
+				require.Equal(t, time.Duration(want)*time.Second, lasts(func(int) bool { return !w.MayWait(lines.Partition{}, hasHealthy) }))
 			}
 		}
 	})

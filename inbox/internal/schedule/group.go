@@ -1,5 +1,8 @@
 package schedule
 
+// maxPassedOver bounds the search for the members of a group, which holds the schedule's lock.
+const maxPassedOver = 1000
+
 // group is the entries that share one slot. The slot is free when the last one frees it.
 type group struct {
 	members []*Entry
@@ -26,21 +29,35 @@ func (e *Entry) Group() []*Entry {
 
 // groupFrom returns the group that shares the slot of the ready entry head, or nil if head runs alone.
 func (s *Schedule) groupFrom(head *Entry) *group {
-	n := 0
-	for e := head; e != nil && n < s.groupSize; e = e.links[byState].next {
-		if !e.mayJoinGroup() || e.Intake != head.Intake || s.isHeld(e) {
-			break
-		}
-		n++
+	if s.groupSize < 2 || !head.mayJoinGroup() {
+		return nil
 	}
+	n := 0
+	s.eachMember(head, func(*Entry) { n++ })
 	if n < 2 {
 		return nil
 	}
-	g := &group{members: make([]*Entry, n), running: n}
-	for i, e := 0, head; i < n; i, e = i+1, e.links[byState].next {
-		g.members[i] = e
-	}
+	g := &group{members: make([]*Entry, 0, n), running: n}
+	s.eachMember(head, func(e *Entry) { g.members = append(g.members, e) })
 	return g
+}
+
+// eachMember visits the entries that can share the slot of head. They start in the order of their
+// intake. But they pass over other intakes and over entries that have run before, which lose no
+// slot by that. Otherwise the rows and the deliveries of a line would cut each other's groups.
+func (s *Schedule) eachMember(head *Entry, visit func(*Entry)) {
+	members, passed := 0, 0
+	for e := head; e != nil && members < s.groupSize && passed <= maxPassedOver; e = e.links[byState].next {
+		switch {
+		case e.Intake != head.Intake, e.started:
+			passed++
+		case !e.mayJoinGroup(), s.isHeld(e):
+			return
+		default:
+			members++
+			visit(e)
+		}
+	}
 }
 
 // mayJoinGroup reports whether e may share the slot that it waits for. That must be its

@@ -29,7 +29,7 @@ func TestGroup_Members(t *testing.T) {
 	}{
 		{name: "UpToTheSize", change: func(*testBundle, entries) {}, want: []int{0, 1, 2}},
 		{name: "OneOfAKey", change: func(_ *testBundle, e entries) { e[1].Key = 1 }, want: []int{0, 2, 3}},
-		{name: "OneIntake", change: func(s *testBundle, e entries) { e[2].Intake = s.other }, want: []int{0, 1}},
+		{name: "OneIntake", change: func(s *testBundle, e entries) { e[2].Intake = s.other }, want: []int{0, 1, 3}},
 		{name: "NoOvertaking", change: func(_ *testBundle, e entries) { e[1].Shares = false }, want: []int{0}},
 	}
 	for _, tt := range tests {
@@ -118,4 +118,19 @@ func TestGroup_BetweenPreferred(t *testing.T) {
 	}
 
 	require.Len(t, ordinary[0].Group(), 3)
+}
+
+func TestGroup_SearchIsBounded(t *testing.T) {
+	t.Parallel()
+
+	for between, want := range map[int]int{maxPassedOver: 2, maxPassedOver + 1: 1} {
+		s, queue := setup(1), entries{{Shares: true}}
+		for range between {
+			queue = append(queue, &Entry{Intake: s.other})
+		}
+
+		s.release(append(queue, &Entry{Shares: true})...)
+
+		require.Len(t, s.started, want)
+	}
 }
