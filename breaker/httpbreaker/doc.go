@@ -98,6 +98,19 @@
 // A call of the ledger keeps its slot from one request to the next. An attempt can reuse the slot of
 // a response that it has not closed yet. Outside an inbox, close each response before the next request.
 //
+// # Connections
+//
+// The default [Config.Base] keeps up to 100 idle connections.
+// It closes a connection that has been idle for 4 s, because a call on one that the server has dropped
+// can have an unknown outcome. If you have set MaxIdleConnsPerHost of [net/http.DefaultTransport],
+// that value and its IdleConnTimeout apply instead.
+//
+// With HTTP/2, all requests to a host share a connection. If that is silent for RequestTimeout
+// plus 4 s, the default Base sends a ping. Without an answer in 3 s it closes the connection, and the
+// next request opens a new one. With a negative RequestTimeout it sends no such pings.
+//
+// A custom Base is used as it is. If it speaks HTTP/2, set [net/http.HTTP2Config.SendPingTimeout].
+//
 // # Resending and redirects
 //
 // The transport does not resend requests. After a reused connection fails,

@@ -246,6 +246,9 @@ func (c *certificates) download(ctx context.Context, url string) (chain []*x509.
 	if err != nil {
 		return nil, false, err
 	}
+	// The client is the application's, and may send no pings. If it kept a silent HTTP/2
+	// connection, all later fetches would fail too.
+	request.Close = true
 	host := request.URL.Hostname()
 	response, err := c.client.Do(request)
 	if err != nil {

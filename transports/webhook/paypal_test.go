@@ -144,6 +144,23 @@ func payPalRequest(t testing.TB, key *rsa.PrivateKey, url string) *http.Request 
 	return r
 }
 
+// A silent HTTP/2 connection must not serve the next fetch, also if the client sends no pings.
+func TestPayPal_KeepsNoConnection(t *testing.T) {
+	t.Parallel()
+
+	p := newFakePayPal(t)
+	var closes atomic.Bool
+	serve := p.serve
+	p.serve = func(r *http.Request) (*http.Response, error) {
+		closes.Store(r.Close)
+		return serve(r)
+	}
+
+	p.endpoint(t).serve(payPalRequest(t, rsaKeys().payPal, payPalURL))
+
+	require.True(t, closes.Load())
+}
+
 // payPalOfVectors certifies the key of the vectors under PayPal's name, which their own certificate lacks.
 func payPalOfVectors(t *testing.T, file *vectors.File) webhook.Preset {
 	t.Helper()

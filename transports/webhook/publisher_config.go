@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/provider/httpconn"
 )
 
 // PublisherConfig holds the optional settings of a [Publisher]. The zero value
@@ -47,7 +48,7 @@ type PublisherConfig struct {
 
 	// Transport sends the requests. Set it to use a proxy or custom certificates.
 	// It must not follow redirects or resend requests. Defaults to a transport
-	// that uses ConnectTimeout.
+	// that uses ConnectTimeout, and closes idle and silent connections as package httpbreaker describes.
 	Transport http.RoundTripper
 
 	// Clock returns the time to sign. Defaults to [time.Now].
@@ -91,12 +92,7 @@ func (c PublisherConfig) validate() error {
 // transport keeps an idle connection for each concurrent request. It disables
 // compression, because response bodies are unused.
 func (c PublisherConfig) transport() *http.Transport {
-	t := &http.Transport{Proxy: http.ProxyFromEnvironment}
-	if standard, ok := http.DefaultTransport.(*http.Transport); ok {
-		t = standard.Clone()
-	}
-	t.DialContext = (&net.Dialer{Timeout: c.ConnectTimeout, KeepAlive: 30 * time.Second}).DialContext
-	t.TLSHandshakeTimeout = c.ConnectTimeout
+	t := httpconn.NewTransport(c.ConnectTimeout, c.RequestTimeout)
 	t.MaxIdleConns, t.MaxIdleConnsPerHost = 0, c.Concurrency
 	t.DisableCompression = true
 	t.ForceAttemptHTTP2 = true

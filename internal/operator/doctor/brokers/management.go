@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/semel-go/semel/internal/provider/httpconn"
 )
 
 // Management is a client of RabbitMQ's management API. It is safe for
@@ -58,7 +60,7 @@ func NewManagement(addresses ...string) (*Management, error) {
 		m.nodes = append(m.nodes, managementNode{
 			base: u.Scheme + "://" + u.Host + strings.TrimSuffix(u.EscapedPath(), "/"),
 			user: u.User.Username(), password: password,
-			client: &http.Client{Timeout: managementTimeout},
+			client: &http.Client{Timeout: managementTimeout, Transport: httpconn.NewTransport(managementTimeout, managementTimeout)},
 		})
 	}
 	return m, nil
