@@ -42,6 +42,7 @@ func (k *Keys) serve(w http.ResponseWriter, r *http.Request, h handlerFunc) {
 		}
 	case resp.replayed:
 		outcome = &k.requests.Repeated
+		req.reserved.holdResponse(resp.size()) // a codec may have stored it in fewer bytes
 	default:
 		outcome = &k.requests.Ran
 	}

@@ -45,6 +45,6 @@
 // # Resources
 //
 // Responses are stored in the table responses. A request holds one connection while its handler
-// runs, and a waiting request holds its body in memory, within [Config.MaxBuffered].
+// runs. Its body and its unsent response are in memory, and count towards [Config.MaxBuffered].
 // PgBouncer's transaction mode works.
 package idempotency

@@ -9,6 +9,9 @@ import (
 // requestOverhead stands for the goroutine and the headers of a request, so that empty requests count too.
 const requestOverhead = 16 << 10
 
+// smallResponse is the size up to which requestOverhead also covers the response.
+const smallResponse = 4 << 10
+
 // errOverloaded refuses a request that has not run.
 var errOverloaded = errors.New("too many requests are in progress for MaxBuffered")
 
@@ -28,6 +31,12 @@ type reservation struct {
 
 	// account is empty until the body is read, because Config.Scope may need the body.
 	account string
+
+	// response is the part of size that stands for the response.
+	response int
+
+	// started is set once the request may run. It is never refused after that.
+	started bool
 }
 
 // grow adds n bytes. It must precede assign.
@@ -55,6 +64,34 @@ func (r *reservation) assign(account string) error {
 	return nil
 }
 
+// start refuses a request if unsent responses have exceeded a limit while it waited for its turn.
+// Otherwise thousands of small waiting requests could each add a large response.
+func (r *reservation) start() error {
+	m := r.memory
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !r.started && (m.used > m.limit || m.byAccount[r.account] > m.limit/2) {
+		return errOverloaded
+	}
+	r.started = true
+	return nil
+}
+
+// holdResponse counts a response of n bytes in place of any earlier one. It may exceed the limits,
+// because the response of a committed request must be sent. It must follow assign.
+func (r *reservation) holdResponse(n int) {
+	change := max(n-smallResponse, 0) - r.response
+	if change == 0 {
+		return
+	}
+	m := r.memory
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.used += change
+	m.byAccount[r.account] += change
+	r.size, r.response = r.size+change, r.response+change
+}
+
 // release may be called repeatedly.
 func (r *reservation) release() {
 	m := r.memory
@@ -66,7 +103,7 @@ func (r *reservation) release() {
 	} else {
 		delete(m.byAccount, r.account)
 	}
-	r.size, r.account = 0, ""
+	r.size, r.response, r.account = 0, 0, ""
 }
 
 // readAll reserves the bytes as they arrive, so a client cannot reserve memory by only declaring a length.

@@ -34,6 +34,18 @@ func problem(status int, detail string) *response {
 	return &response{status: status, header: header, body: append(body, '\n')}
 }
 
+// size returns the bytes of the headers and the body.
+func (r *response) size() int {
+	n := len(r.body)
+	for name, values := range r.header {
+		n += len(name)
+		for _, value := range values {
+			n += len(value)
+		}
+	}
+	return n
+}
+
 func (r *response) send(w http.ResponseWriter) {
 	outer := w.Header()
 	for name, values := range r.header {
@@ -73,16 +85,12 @@ func (w *recorder) WriteHeader(status int) {
 		return
 	}
 	w.written.status, w.written.header = status, w.header.Clone()
-	for name, values := range w.written.header {
+	for name := range w.written.header {
 		if name == "Trailer" || strings.HasPrefix(name, http.TrailerPrefix) {
 			delete(w.written.header, name)
-			continue
-		}
-		w.size += len(name)
-		for _, value := range values {
-			w.size += len(value)
 		}
 	}
+	w.size = w.written.size()
 }
 
 // Write implements [http.ResponseWriter].

@@ -61,6 +61,9 @@ func (s *session) open(ctx context.Context) (err error) {
 		}
 		s.shared = shared
 	}
+	if err := s.req.reserved.start(); err != nil {
+		return fmt.Errorf("account %q: %w", s.req.scope, err)
+	}
 	s.conn, err = k.pool.Acquire(ctx)
 	if err != nil {
 		return databaseError("connect", err)

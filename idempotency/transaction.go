@@ -125,6 +125,7 @@ func (t *transaction) load(ctx context.Context) (*record, error) {
 		return nil, databaseError("load the response", err)
 	}
 	found.content.KeyID, found.content.Encoded = keyID.String, keyID.Valid
+	t.req.reserved.holdResponse(len(found.content.Bytes))
 	return &found, nil
 }
 
@@ -134,6 +135,7 @@ func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error
 	t.txEnd.Context = ctx
 	err := h(w, t.req.copy(handler.WithCause(&t.txEnd, &t.cause)), &handlerTx{Tx: t.tx, cause: &t.cause})
 	resp, tooLarge := w.finish()
+	t.req.reserved.holdResponse(resp.size()) // before the next request gets this one's permit
 	switch pg := t.tx.Conn().PgConn(); {
 	case tooLarge != nil:
 		return nil, tooLarge
