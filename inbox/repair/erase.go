@@ -19,6 +19,7 @@ type Erasure struct {
 
 	// Texts are searched as whole words in all columns. Each needs at least four letters or digits,
 	// or two Chinese or Korean characters. Case matters, except in an email address, a name of several words, or a UUID.
+	// Such a name also matches its exact upper case: "Ali Kır" matches "ALI KIR" and "ALİ KIR", but not "Ali Kir".
 	//
 	// The characters "_-.+@" join words, so cus_1 does not match cus_10 or cus_1-2. Only a UUID or a
 	// long random id matches beside any punctuation. See also [Erased.Doubtful].

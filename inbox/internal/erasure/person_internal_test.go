@@ -37,6 +37,16 @@ func TestFind(t *testing.T) {
 			text: "Zoë Müller", same: []string{"ZOË MÜLLER", "to=Zo%C3%AB+M%C3%BCller&a=1", "for+Zo%C3%AB+M%C3%BCller+and+Bob", "İ\xff zoë müller"},
 			similar: []string{"Zoë Müller-Ray", "Zoë+Müller-Ray"}, another: []string{"ZOË MÜLLERIN", "Zoe Muller"},
 		},
+		// A bank writes names in capitals. These once stayed, because their lower case is another name.
+		{
+			text: "Ayşe Yılmaz", same: []string{"AYŞE YILMAZ", `"AY\u015eE YILMAZ"`, "to=AY%C5%9EE+YILMAZ&a=1", "ayşe yılmaz"},
+			doubtful: []string{"FATMA AYŞE YILMAZ"}, another: []string{"Ayşe Yilmaz", "Ayşe+Yilmaz", "AYŞE YİLMAZ", "AYŞE YILMAZER"},
+		},
+		{text: "Ali Kır", same: []string{"ALI KIR", "ALİ KIR"}, another: []string{"Ali Kir", "ali kir", "ALİ KİR"}},
+		{text: "Ali Kir", same: []string{"ALI KIR", "ALİ KİR"}, another: []string{"Ali Kır", "ALİ KIR"}},
+		{text: "Jan Weiß", same: []string{"JAN WEISS", "JAN WEIß"}, another: []string{"Jan Weiss"}},
+		{text: "kır_1", another: []string{"KIR_1"}},
+		{text: "kır@example.com", another: []string{"KIR@EXAMPLE.COM"}},
 		{text: "Νίκος", similar: []string{"ΝΊΚΟΣ"}},
 		{text: "éric+a@example.com", same: []string{"Éric+a@example.com"}, another: []string{"éric a@example.com"}},
 		{text: "0d809693-7a8e-4929-922e-9faca57951ba", same: []string{"0D809693-7A8E-4929-922E-9FACA57951BA"}},

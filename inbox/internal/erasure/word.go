@@ -3,6 +3,7 @@ package erasure
 import (
 	"bytes"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -125,6 +126,9 @@ type word struct {
 	// anyCase is not set for an id, because ids that differ in case belong to different people.
 	anyCase bool
 
+	// isExact is set for a name's upper case, whose other cases are another name: KIR stands for Kır, but Kir does not.
+	isExact bool
+
 	// mayBeRandom is set for a long id whose form does not prove that it is random.
 	mayBeRandom bool
 
@@ -132,7 +136,8 @@ type word struct {
 	isPlain bool
 }
 
-// spellings returns a word for each reading of a text. If one has spaces, it adds the word as a web form encodes it.
+// spellings returns a word for each reading of a text, and for the upper cases of a name.
+// If one has spaces, it adds the word as a web form encodes it.
 func spellings(text string) (words []word) {
 	for r := range readings([]byte(strings.TrimSpace(text))) {
 		if !r.isUsual && !isLongEnough(string(r.text)) { // &quot; must not become a search for quotes
@@ -145,6 +150,11 @@ func spellings(text string) (words []word) {
 			w.joiners = ""
 		}
 		words = append(words, w)
+		if w.kind == fullName {
+			words = append(words, w.upperCases()...)
+		}
+	}
+	for _, w := range words {
 		if bytes.ContainsRune(w.text, ' ') {
 			w.text = bytes.ReplaceAll(w.text, []byte(" "), []byte("+"))
 			w.lower, w.joiners = appendLower(nil, w.text), strings.ReplaceAll(joiners, "+", "")
@@ -154,9 +164,25 @@ func spellings(text string) (words []word) {
 	return words
 }
 
+// upperCases returns the upper cases of a name that a search in lower case misses.
+// The capital of ı is I, that of ß is SS, and in Turkish that of i is İ.
+func (w *word) upperCases() (words []word) {
+	simple := bytes.ToUpper(w.text)
+	texts := [][]byte{bytes.ReplaceAll(simple, []byte("ß"), []byte("SS")), simple, bytes.ToUpperSpecial(unicode.TurkishCase, w.text)}
+	for _, text := range slices.CompactFunc(texts, bytes.Equal) {
+		if lower := appendLower(nil, text); !bytes.Equal(lower, w.lower) {
+			words = append(words, word{text: text, lower: lower, kind: w.kind, joiners: w.joiners, isExact: true})
+		}
+	}
+	return words
+}
+
 // matchAt judges the bytes of a reading that begin at from, and equal w in lower case.
 func (w *word) matchAt(r reading, from int) match {
 	raw := hitIn(r.text, from, from+len(w.text))
+	if w.isExact && !bytes.Equal(raw.text, w.text) {
+		return match{}
+	}
 	h := raw.withDecodedNeighbours()
 	s := w.judge(h)
 	if r.isUsual && s < doubtful && w.judge(raw) >= doubtful {
