@@ -10,8 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
+	"github.com/semel-go/semel/internal/postgres/poolconfig"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
@@ -90,10 +89,7 @@ func (r *run) askOutsidePool(ctx context.Context) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	// A pool of one connection runs the user's hooks, which may fetch a password or set a role.
-	config := r.pool.Config()
-	config.MaxConns, config.MinConns, config.MinIdleConns = 1, 0, 0
-	temporary, err := pgxpool.NewWithConfig(ctx, config)
+	temporary, err := poolconfig.Open(ctx, r.pool.Config(), 1)
 	if err != nil {
 		return err
 	}

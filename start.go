@@ -148,7 +148,7 @@ func (r *run) retryInOutage(ctx context.Context, f func(context.Context) error) 
 // isOutage reports whether a failed start may succeed without an operator's change to the service.
 func isOutage(err error) bool {
 	refusal, answered := errors.AsType[*pgconn.PgError](err)
-	if answered && errors.As(err, new(*pgconn.ConnectError)) {
+	if answered && sqlstate.IsFailedConnect(err) {
 		// The server's answer decides, because a wrong password also fails to connect.
 		return sqlstate.IsOutage(refusal) || refusal.Code == sqlstate.NotAccepting
 	}

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/primary"
@@ -70,5 +68,5 @@ func (t *tenant) ready(ctx context.Context) error {
 
 // affectsAll reports whether a check has failed for the server, so that no other tenant needs one.
 func affectsAll(err error) bool {
-	return errors.As(err, new(*pgconn.ConnectError)) || errors.Is(err, primary.ErrReadOnly) || errors.Is(err, durable.ErrUnconfirmed)
+	return sqlstate.IsFailedConnect(err) || errors.Is(err, primary.ErrReadOnly) || errors.Is(err, durable.ErrUnconfirmed)
 }

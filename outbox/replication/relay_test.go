@@ -105,7 +105,14 @@ func (b *testBundle) relay(t *testing.T, cfg outbox.RelayConfig) *running {
 	config.MaxConns, config.ConnConfig.DialFunc = 4, r.dial
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
+	return b.runOn(t, pool, r, cfg)
+}
+
+// runOn runs the relay of r on a pool, which it closes at the end.
+func (b *testBundle) runOn(t *testing.T, pool *pgxpool.Pool, r *running, cfg outbox.RelayConfig) *running {
+	t.Helper()
 	cfg.Logger = slog.New(slog.NewTextHandler(r, nil))
+	var err error
 	r.Relay, err = outbox.NewRelay(pool, b.broker, cfg)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))

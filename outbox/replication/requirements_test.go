@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/commitlog"
@@ -120,6 +121,28 @@ func TestEngine_AdviceForTheOwner(t *testing.T) {
 			b.requireFollows(t, relay)
 		})
 	}
+}
+
+// The settings of a pool from pgxpool.New2 cannot open a replication connection, and the
+// process panicked. The relay polls and asks for Engine.Conn, with which it follows the log.
+func TestEngine_New2(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t, "")
+	own, err := pgx.ParseConfig(b.url)
+	require.NoError(t, err)
+	for want, conn := range map[string]*pgx.ConnConfig{"set Engine.Conn": nil, "relay follows the log": own} {
+		pool, err := pgxpool.New2(t.Context(), b.url, pgxpool.Options{})
+		require.NoError(t, err)
+		cfg := neverPolls()
+		cfg.Engine, cfg.Poll = replication.Engine{Conn: conn}, tick
+		relay := b.runOn(t, pool, &running{}, cfg)
+		relay.awaitLog(t, want)
+		b.publish(t, "1")
+		relay.stop()
+	}
+	b.requirePublishedOnce(t)
 }
 
 // Only the role of Engine.Conn may replicate.

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/internal/commitlog"
+	"github.com/semel-go/semel/internal/postgres/poolconfig"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
@@ -112,6 +113,9 @@ func (s *session) settings(ctx context.Context, given *pgx.ConnConfig) (*pgx.Con
 		return given.Copy(), nil
 	}
 	pool := s.pool.Config()
+	if !poolconfig.IsParsed(pool) { // its connection string alone would lack the hooks for TLS and passwords
+		return nil, errors.New("connect for replication: pgxpool.New2 does not support replication connections: set Engine.Conn")
+	}
 	if pool.BeforeConnect != nil {
 		if err := pool.BeforeConnect(ctx, pool.ConnConfig); err != nil {
 			return nil, fmt.Errorf("connect for replication: %w", err)

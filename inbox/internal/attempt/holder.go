@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/postgres/poolconfig"
 )
 
 // FindHolder describes the sessions that hold a lock which the message needs.
@@ -31,9 +31,7 @@ func (r *Runner) FindHolder(ctx context.Context, j *Job) (session string, err er
 	}
 
 	// The pool may have no second connection to spare. This one connects on first use.
-	config := r.cfg.Pool.Config()
-	config.MinConns, config.MinIdleConns = 0, 0
-	watcher, err := pgxpool.NewWithConfig(ctx, config)
+	watcher, err := poolconfig.Open(ctx, r.cfg.Pool.Config(), 1)
 	if err != nil {
 		return "", err
 	}

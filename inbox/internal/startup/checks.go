@@ -95,13 +95,13 @@ func (c *Checks) checkSession(ctx context.Context, conn *pgxpool.Conn) error {
 
 // checkPooler returns [pooler.ErrLoses] if the pool relies on prepared statements and loses them.
 func (c *Checks) checkPooler(ctx context.Context, first *pgxpool.Conn) error {
-	cfg := c.cfg.Pool.Config()
-	if cfg.ConnConfig.DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
+	// A pool from pgxpool.New2 shows the mode only in its connections.
+	if first.Conn().Config().DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
 		return nil
 	}
 	between, err := pooler.IsBetween(ctx, first.Conn())
 	c.pooled.Store(between)
-	if !between || cfg.MaxConns < 2 { // one connection may always get the same session
+	if !between || c.cfg.Pool.Config().MaxConns < 2 { // one connection may always get the same session
 		return err
 	}
 	waiting, cancel := context.WithTimeout(ctx, time.Second)

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/internal/postgres/perpool"
+	"github.com/semel-go/semel/internal/postgres/poolconfig"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
@@ -49,10 +50,7 @@ func (c *Checks) connect(ctx context.Context) (conn *pgxpool.Conn, release func(
 
 // connectOutsidePool calls releasePermit once it has no temporary connection any more.
 func (c *Checks) connectOutsidePool(ctx context.Context, releasePermit func()) (conn *pgxpool.Conn, release func(), err error) {
-	// A pool of one connection runs the user's hooks, which may fetch a password or set a role.
-	config := c.cfg.Pool.Config()
-	config.MaxConns, config.MinConns, config.MinIdleConns = 1, 0, 0
-	temporary, err := pgxpool.NewWithConfig(ctx, config)
+	temporary, err := poolconfig.Open(ctx, c.cfg.Pool.Config(), 1)
 	if err != nil {
 		releasePermit()
 		return nil, nil, err

@@ -257,6 +257,23 @@ func TestPgBouncer_PreparedStatements(t *testing.T) {
 	require.Zero(t, b.Effects(t, "evt_1"))
 }
 
+// A pool from pgxpool.New2 does not show its query mode, so the start skipped this check.
+func TestPgBouncer_New2(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := inboxkit.SetupQuiet(t)
+	pool, err := pgxpool.New2(t.Context(), b.PgBouncer(t)+"&pool_min_conns=2&pool_health_check_period=50ms", pgxpool.Options{})
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	require.Eventually(t, func() bool { return pool.Stat().IdleConns() >= 2 }, inboxkit.Deadline, inboxkit.Tick)
+	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{})
+
+	_, err = in.Process(t.Context(), inboxkit.Message("evt_1"))
+
+	require.ErrorIs(t, err, inbox.ErrPooler)
+}
+
 // A pool of one connection cannot detect the pooler at start. Later errors
 // count as an outage, never as a failed attempt.
 func TestPgBouncer_PreparedStatementsNoticedLate(t *testing.T) {

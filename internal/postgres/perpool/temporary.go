@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/internal/postgres/poolconfig"
 )
 
 // Temporary is a few connections outside of a busy pool. They stay open while they have users,
@@ -60,14 +62,12 @@ func (t *Temporary) Acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	return pool.Acquire(ctx)
 }
 
-// open does no I/O. Only a pool runs the user's hooks, which may fetch a password or set a role.
+// open does no I/O.
 func (t *Temporary) open(ctx context.Context) (_ *pgxpool.Pool, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.pool == nil {
-		config := t.original.Config()
-		config.MaxConns, config.MinConns, config.MinIdleConns = t.size, 0, 0
-		t.pool, err = pgxpool.NewWithConfig(ctx, config)
+		t.pool, err = poolconfig.Open(ctx, t.original.Config(), t.size)
 	}
 	return t.pool, err
 }

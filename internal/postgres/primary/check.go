@@ -10,6 +10,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/internal/postgres/poolconfig"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 const (
@@ -75,7 +78,7 @@ func (p *Pool) overdue() (addresses []string) {
 // pingIdle tests all idle connections at once. pgx would ping them one after another, and
 // block the place of each that fails.
 func (p *Pool) pingIdle() {
-	ctx, cancel := context.WithTimeout(context.Background(), p.Config().ConnConfig.ConnectTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), p.silentAfter())
 	defer cancel()
 	var pings sync.WaitGroup
 	for _, conn := range p.AcquireAllIdle(ctx) {
@@ -118,36 +121,27 @@ func (p *Pool) markSilent(address string) (sockets []net.Conn) {
 }
 
 // isSilent reports whether a new connection to address times out. A refusal is an answer.
+// So is a login, because a busy pooler answers it but queues each query.
 func (p *Pool) isSilent(address string) bool {
 	config := p.Config()
-	config.ConnConfig.Fallbacks = nil
-	config.ConnConfig.ValidateConnect = nil // a busy pooler answers the login, but queues this query
-	config.ConnConfig.LookupFunc = func(context.Context, string) ([]string, error) { return []string{address}, nil }
+	poolconfig.Pin(config, address)
 	_, err := reach(config)
-	return isConnectTimeout(err)
+	return isConnectTimeout(err) && !poolconfig.FailedAfterLogin(err)
 }
 
 // isReplaced reports whether the connection string leads to another server than the silent one.
 func (p *Pool) isReplaced(silent string) bool {
 	config := p.Config()
-	dial := config.ConnConfig.DialFunc
-	config.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
-		if address == silent {
-			return nil, ErrSilent
-		}
-		return dial(ctx, network, address)
-	}
+	poolconfig.Skip(config, silent)
 	address, err := reach(config)
 	return err == nil && address != silent
 }
 
-// reach opens and closes a connection, and returns the address of its server. It uses a pool
-// of its own, because only a pool runs the user's hooks, which may fetch a password.
+// reach opens and closes a connection, and returns the address of its server.
 func reach(config *pgxpool.Config) (address string, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // connect_timeout does not bound the hooks
 	defer cancel()
-	config.MinConns, config.MinIdleConns = 0, 0
-	temporary, err := pgxpool.NewWithConfig(ctx, config)
+	temporary, err := poolconfig.Open(ctx, config, 1)
 	if err != nil {
 		return "", err
 	}
@@ -169,5 +163,5 @@ func addressOf(socket net.Conn) string {
 }
 
 func isConnectTimeout(err error) bool {
-	return errors.As(err, new(*pgconn.ConnectError)) && (pgconn.Timeout(err) || errors.Is(err, context.DeadlineExceeded))
+	return sqlstate.IsFailedConnect(err) && (pgconn.Timeout(err) || errors.Is(err, context.DeadlineExceeded))
 }

@@ -17,12 +17,14 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/internal/postgres/perpool"
+	"github.com/semel-go/semel/internal/postgres/poolconfig"
 )
 
 // ErrSilent marks an error whose cause is a server that accepts no connection in time.
@@ -48,9 +50,11 @@ type Pool struct {
 
 // common is the state that a pool and its shares have in common.
 type common struct {
-	whole   *Pool
-	watches func() bool
-	spare   *spare
+	whole *Pool
+	spare *spare
+
+	// silentAfter returns connect_timeout, or zero if the pool is not watched.
+	silentAfter func() time.Duration
 
 	// isShared reports that several schemas have a share.
 	isShared atomic.Bool
@@ -80,9 +84,11 @@ func Watch(pool *pgxpool.Pool) *Pool {
 
 func newPool(pool *pgxpool.Pool) *Pool {
 	c := &common{spare: newSpare(pool), held: map[*Conn]connUse{}, shares: map[string]func() *share{}}
-	c.watches = sync.OnceValue(func() bool {
-		config := pool.Config().ConnConfig
-		return config.ValidateConnect != nil && config.ConnectTimeout > 0
+	c.silentAfter = sync.OnceValue(func() time.Duration {
+		if timeout, choosesServer := poolconfig.Failover(pool.Config()); choosesServer {
+			return timeout
+		}
+		return 0
 	})
 	c.whole = &Pool{Pool: pool, common: c}
 	return c.whole
@@ -109,6 +115,8 @@ func (p *Pool) acquirePooled(ctx context.Context) (*Conn, error) {
 	}
 	return &Conn{acquired: conn}, nil
 }
+
+func (p *Pool) watches() bool { return p.silentAfter() > 0 }
 
 // acquireWatched also watches the wait. The pool pings one idle connection after another, and
 // each ping that times out blocks a place.

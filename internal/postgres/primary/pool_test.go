@@ -206,3 +206,28 @@ func TestWatch_SilentPrimaryWithoutSuccessor(t *testing.T) {
 
 	require.NoError(t, patient.Ping(t.Context()))
 }
+
+// A pool from pgxpool.New2 does not show its parsed connection string, so the watch was off.
+// A statement then waited for the frozen primary although the standby had taken its place.
+func TestWatch_New2LeavesAFrozenPrimary(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	original, err := pgxpool.New2(t.Context(), b.pair.URL()+"&connect_timeout=2&pool_ping_timeout=1s", pgxpool.Options{})
+	require.NoError(t, err)
+	b.pools = append(b.pools, original)
+	pool := primary.Watch(original)
+	conn := acquire(t, pool)
+	defer conn.Release()
+	b.freeze(t)
+	b.pair.Promote(t)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
+	defer cancel()
+
+	err = conn.Ping(ctx)
+
+	require.NoError(t, ctx.Err())
+	require.ErrorIs(t, conn.Explain(err), primary.ErrSilent)
+	testkit.Await(t, "the new primary", func() bool { return pool.RequireWritable(t.Context()) == nil })
+}

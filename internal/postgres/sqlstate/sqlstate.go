@@ -66,9 +66,18 @@ func IsOutage(err error) bool {
 		adminShutdown, crashShutdown, starting = "57P01", "57P02", "57P03"
 		configuredLimit                        = "53400"
 	)
-	cannotConnect := errors.As(err, new(*pgconn.ConnectError))
 	cannotServe := Is(err, connection, resources, system, adminShutdown, crashShutdown, starting, ReadOnly) && !Is(err, configuredLimit)
-	return cannotConnect || cannotServe
+	return IsFailedConnect(err) || cannotServe
+}
+
+// IsFailedConnect reports a failed attempt to connect to a server.
+func IsFailedConnect(err error) bool {
+	// A pool from pgxpool.New2 has a type of its own. It also uses that type for an invalid
+	// connection string and for a failed password hook, which say nothing about the server.
+	if failure, ok := errors.AsType[*pgconn.ConnectionError](err); ok {
+		return failure.Phase != "input" && failure.Phase != "credentials"
+	}
+	return errors.As(err, new(*pgconn.ConnectError))
 }
 
 // IsUnanswered reports a broken connection or an expired deadline.
