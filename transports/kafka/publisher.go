@@ -15,6 +15,9 @@ import (
 
 var _ handler.OrderedPublisher = (*Publisher)(nil)
 
+// maxTopicBytes is Kafka's limit for the name of a topic.
+const maxTopicBytes = 249
+
 // Errors of [Publisher.Publish]. All are [handler.Permanent].
 var (
 	// ErrNoTopic is returned when neither the publisher nor the client names a
@@ -382,6 +385,8 @@ func (p *Publisher) record(msg *handler.Message, topic string) (*kgo.Record, err
 		err = ErrUnsafeClient
 	case topic == "":
 		err = ErrNoTopic
+	case len(topic) > maxTopicBytes: // the client's own error has no type, and would pass for an outage
+		err = fmt.Errorf("the topic's name has %d bytes, at most %d are allowed: %w", len(topic), maxTopicBytes, kerr.InvalidTopicException)
 	}
 	if err != nil {
 		return nil, handler.Permanent(fmt.Errorf("publish message %.255q to Kafka: %w", msg.ID, err))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -123,6 +124,27 @@ func TestPublisher_Permanent(t *testing.T) {
 	require.False(t, handler.IsPermanent(errs[4]) || handler.IsUnavailable(errs[4]), "a missing topic is a failed attempt")
 	require.ErrorContains(t, errs[3], `publish message "large" to Kafka`)
 	require.Len(t, b.consume(t, b.topic, 2), 2)
+}
+
+// A route made a topic name that Kafka cannot have. The client refuses it with a plain
+// error, which passed for an outage of the brokers, so a relay retried it for ever.
+func TestPublisher_TopicNameTooLong(t *testing.T) {
+	t.Parallel()
+
+	longest := strings.Repeat("t", 249)
+	cluster, err := kfake.NewCluster(kfake.SeedTopics(1, longest))
+	require.NoError(t, err)
+	defer cluster.Close()
+	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...))
+	require.NoError(t, err)
+	defer client.Close()
+	p := kafka.NewPublisher(client).Route(func(m *handler.Message) string { return m.Type })
+
+	errs := p.Publish(t.Context(), []*handler.Message{{ID: "too long", Type: longest + "t"}, {ID: "longest", Type: longest}})
+
+	require.True(t, handler.IsPermanent(errs[0]), errs[0])
+	require.ErrorIs(t, errs[0], kerr.InvalidTopicException)
+	require.NoError(t, errs[1])
 }
 
 // The client caches topic ids. Without a purge, it cannot publish to a
