@@ -43,7 +43,8 @@ func classify(err error) (todo string, isFatal bool) {
 	return "", false
 }
 
-// fetchFailed handles an error that the client returned from a poll.
+// fetchFailed handles an error that the client returned from a poll. An error of the
+// whole client has no topic.
 func (m *member) fetchFailed(p partition, err error) {
 	var loss *kgo.ErrDataLoss
 	var session *kgo.ErrGroupSession
@@ -62,6 +63,10 @@ func (m *member) fetchFailed(p partition, err error) {
 			"check the brokers' health and whether handlers delay rebalances")
 	case errors.As(err, &loss):
 		m.report.problem("the brokers lost records", err, "see the brokers' logs: an unclean leader election loses records")
+	case p.topic == "" && isFatal:
+		m.fail(fmt.Errorf("fetch records: %w: %s", err, todo))
+	case p.topic == "":
+		m.report.problem("fetch failed; retrying", err, "check that the client's TLS, SASL and size limits match the brokers")
 	case isFatal:
 		m.fail(fmt.Errorf("fetch %s/%d: %w: %s", p.topic, p.id, err, todo))
 	default:
