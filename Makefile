@@ -324,6 +324,11 @@ vuln: ## check the public modules and this version of Go for known vulnerabiliti
 		bin/govulncheck -C $$module $(if $(VULNDB),-db '$(VULNDB)') ./... || status=1; \
 	done; exit $$status
 
+# Not in .ci/run: a new release of a dependency can fail a commit that has not changed.
+.PHONY: test-newest
+test-newest: ## run make test with the newest dependencies, in a temporary copy (PKG= RUN=)
+	@scripts/newest.sh
+
 .PHONY: fmt
 fmt: tools ## format all Go files
 	@for module in . examples $(INTEGRATIONS) $(THIRD_PARTY) bench bench/peers $(EMBEDDED) telemetry/otel telemetry/prometheus transports/sqs; do \

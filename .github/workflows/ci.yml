@@ -101,3 +101,21 @@ jobs:
           check-latest: true
 
       - run: make vuln
+
+  # This result also depends on the day. A new release of Go or of a dependency must not fail a pull request.
+  newest:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          check-latest: true
+          cache: false
+
+      - run: make test-newest
