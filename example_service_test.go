@@ -2,6 +2,7 @@ package semel_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 
@@ -33,8 +34,12 @@ func ExampleService() {
 	publisher := printer{afterwards: shutDown}
 
 	markPaid := func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
-		if _, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = 42`); err != nil {
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = 42`)
+		if err != nil {
 			return err
+		}
+		if tag.RowsAffected() == 0 {
+			return errors.New("there is no order 42")
 		}
 		return outbox.Write(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: "42", Type: "order.paid"})
 	}

@@ -23,8 +23,12 @@ type Payment struct {
 }
 
 func markPaid(ctx context.Context, tx pgx.Tx, p Payment, msg *handler.Message) error {
-	if _, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, p.OrderID); err != nil {
+	tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, p.OrderID)
+	if err != nil {
 		return err
+	}
+	if tag.RowsAffected() == 0 {
+		return fmt.Errorf("there is no order %d", p.OrderID) // Semel retries the message
 	}
 	return outbox.Write(ctx, tx, outbox.Event{
 		AggregateType: "order", AggregateID: fmt.Sprint(p.OrderID),

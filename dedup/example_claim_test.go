@@ -24,7 +24,10 @@ func ExampleClaim() {
 			if err != nil || !claimed {
 				return err // nil: a duplicate, its effect is committed
 			}
-			_, err = tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, order)
+			tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, order)
+			if err == nil && tag.RowsAffected() == 0 {
+				return fmt.Errorf("there is no order %d", order)
+			}
 			return err
 		})
 		if err != nil {

@@ -19,8 +19,8 @@ func ExampleClaimSQL() {
 		if err != nil || !claimed {
 			return err // nil: a duplicate, its effect is committed
 		}
-		_, err = tx.ExecContext(ctx, `UPDATE orders SET status = status || ', PAID' WHERE id = $1`, order)
-		return err
+		// A missing order gives sql.ErrNoRows, so that its message does not count as handled.
+		return tx.QueryRowContext(ctx, `UPDATE orders SET status = status || ', PAID' WHERE id = $1 RETURNING id`, order).Scan(&order)
 	}
 
 	ctx := context.Background()

@@ -2,6 +2,7 @@ package dedup_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 
@@ -20,7 +21,10 @@ func ExampleVersionGuard() {
 	defer done()
 
 	h := dedup.VersionGuard(dedup.GuardConfig{})(func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		_, err := tx.Exec(ctx, `UPDATE orders SET status = $1 WHERE id = 42`, string(msg.Payload))
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = $1 WHERE id = 42`, string(msg.Payload))
+		if err == nil && tag.RowsAffected() == 0 {
+			return errors.New("there is no order 42")
+		}
 		return err
 	})
 

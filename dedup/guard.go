@@ -88,7 +88,8 @@ type GuardConfig struct {
 // The handler must decide such ties. If the states have a fixed order, rank them by
 // event type or status, and never lower the rank (see examples/payments/invoice.go):
 //
-//	UPDATE invoices SET status = $2, rank = $3 WHERE id = $1 AND rank < $3
+//	INSERT INTO invoices (id, status, rank) VALUES ($1, $2, $3)
+//	ON CONFLICT (id) DO UPDATE SET status = $2, rank = $3 WHERE invoices.rank < $3
 //
 // Otherwise ignore the state in the message and fetch the object from the provider.
 // Fetch it in the guarded handler: the guard locks the entity, so an earlier fetch

@@ -4,7 +4,10 @@
 // A handler is a function that receives the transaction as an argument:
 //
 //	h := handler.JSON(func(ctx context.Context, tx pgx.Tx, order Order, msg *handler.Message) error {
-//		_, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, order.ID)
+//		tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, order.ID)
+//		if err == nil && tag.RowsAffected() == 0 {
+//			return fmt.Errorf("there is no order %d", order.ID) // Semel retries the message
+//		}
 //		return err
 //	})
 //

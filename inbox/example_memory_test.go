@@ -2,6 +2,7 @@ package inbox_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 
@@ -20,7 +21,10 @@ func ExampleInbox_Run_memory() {
 	pool, done := exampledb.Open()
 	defer done()
 	in, err := inbox.New(pool, "shipping", func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
-		_, err := tx.Exec(ctx, `UPDATE orders SET status = status || ', PAID' WHERE id = 42`)
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = status || ', PAID' WHERE id = 42`)
+		if err == nil && tag.RowsAffected() == 0 {
+			return errors.New("there is no order 42")
+		}
 		return err
 	}, inbox.Config{})
 	if err != nil {

@@ -69,7 +69,10 @@ func Example_prepared() {
 		return io.ReadAll(resp.Body)
 	}
 	record := func(ctx context.Context, tx pgx.Tx, p authorized, status []byte, _ *handler.Message) error {
-		_, err := tx.Exec(ctx, `UPDATE orders SET status = $2 WHERE id = $1`, p.Order, string(status))
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = $2 WHERE id = $1`, p.Order, string(status))
+		if err == nil && tag.RowsAffected() == 0 {
+			return fmt.Errorf("there is no order %d", p.Order)
+		}
 		return err
 	}
 	routes := handler.Mux(map[string]handler.Func{

@@ -25,7 +25,10 @@ func ExampleInbox_Work_webhook() {
 	pool, done := exampledb.Open()
 	defer done()
 	in, err := inbox.New(pool, "payments", handler.JSON(func(ctx context.Context, tx pgx.Tx, event struct{ Order int64 }, msg *handler.Message) error {
-		_, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, event.Order)
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, event.Order)
+		if err == nil && tag.RowsAffected() == 0 {
+			return fmt.Errorf("there is no order %d", event.Order)
+		}
 		return err
 	}), inbox.Config{})
 	if err != nil {

@@ -2,6 +2,7 @@ package outbox_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"time"
@@ -55,8 +56,12 @@ func ExampleWrite() {
 	defer done()
 
 	err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, 42); err != nil {
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, 42)
+		if err != nil {
 			return err
+		}
+		if tag.RowsAffected() == 0 {
+			return errors.New("there is no order 42")
 		}
 		return outbox.Write(ctx, tx, outbox.Event{
 			AggregateType: "order", AggregateID: "42", Type: "OrderPaid", Version: 1, Payload: []byte(`{"id": 42}`),

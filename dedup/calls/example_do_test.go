@@ -2,6 +2,7 @@ package calls_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 
@@ -35,7 +36,10 @@ func ExampleLedger_Do() {
 		if err != nil {
 			return err
 		}
-		_, err = tx.Exec(ctx, `UPDATE orders SET status = $1 WHERE id = 42`, string(number))
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = $1 WHERE id = 42`, string(number))
+		if err == nil && tag.RowsAffected() == 0 {
+			return errors.New("there is no order 42")
+		}
 		return err
 	}
 	in, err := inbox.New(pool, "billing", handle, inbox.Config{Prepare: prepare})

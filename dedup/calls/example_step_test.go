@@ -41,7 +41,10 @@ func ExampleStep() {
 		return []byte("INV-7"), nil
 	}
 	record := func(ctx context.Context, tx pgx.Tx, order paidOrder, number []byte, _ *handler.Message) error {
-		_, err := tx.Exec(ctx, `UPDATE orders SET status = $2 WHERE id = $1`, order.ID, string(number))
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = $2 WHERE id = $1`, order.ID, string(number))
+		if err == nil && tag.RowsAffected() == 0 {
+			return fmt.Errorf("there is no order %d", order.ID)
+		}
 		return err
 	}
 	routes := handler.Mux(map[string]handler.Func{

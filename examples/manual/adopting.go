@@ -3,6 +3,7 @@ package manual
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log"
 	"time"
 
@@ -67,7 +68,10 @@ func MarkPaid(ctx context.Context, pool *pgxpool.Pool, id, order string) error {
 		if err != nil || !claimed {
 			return err // nil for a duplicate
 		}
-		_, err = tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, order)
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, order)
+		if err == nil && tag.RowsAffected() == 0 {
+			return fmt.Errorf("there is no order %q", order)
+		}
 		return err
 	})
 }

@@ -59,7 +59,10 @@ func (to provider) send(ctx context.Context, key string, p authorized) ([]byte, 
 
 // record gets the result of send, in the message's transaction.
 func record(ctx context.Context, tx pgx.Tx, p authorized, status []byte, _ *handler.Message) error {
-	_, err := tx.Exec(ctx, `UPDATE orders SET status = $2 WHERE id = $1`, p.Order, string(status))
+	tag, err := tx.Exec(ctx, `UPDATE orders SET status = $2 WHERE id = $1`, p.Order, string(status))
+	if err == nil && tag.RowsAffected() == 0 {
+		return fmt.Errorf("there is no order %d", p.Order)
+	}
 	return err
 }
 

@@ -3,6 +3,7 @@ package manual
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -18,7 +19,10 @@ type payment struct {
 }
 
 func markPaid(ctx context.Context, tx pgx.Tx, p payment, _ *handler.Message) error {
-	_, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, p.OrderID)
+	tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, p.OrderID)
+	if err == nil && tag.RowsAffected() == 0 {
+		return fmt.Errorf("there is no order %d", p.OrderID) // Semel retries the message
+	}
 	return err
 }
 

@@ -2,6 +2,7 @@ package manual
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -17,8 +18,12 @@ import (
 // Pay updates an order and writes its event. Both commit, or neither does.
 func Pay(ctx context.Context, pool *pgxpool.Pool, orderID string, payload []byte) error {
 	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, orderID); err != nil {
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, orderID)
+		if err != nil {
 			return err
+		}
+		if tag.RowsAffected() == 0 {
+			return fmt.Errorf("there is no order %q", orderID)
 		}
 		return outbox.Write(ctx, tx, outbox.Event{
 			AggregateType: "order", AggregateID: orderID, Type: "OrderPaid", Payload: payload,

@@ -3,6 +3,7 @@ package manual
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -38,10 +39,14 @@ func renew(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 }
 
 func unsubscribe(ctx context.Context, tx pgx.Tx, customer string) error {
-	if _, err := tx.Exec(ctx, `UPDATE subscriptions SET active = false WHERE customer = $1`, customer); err != nil {
+	tag, err := tx.Exec(ctx, `UPDATE subscriptions SET active = false WHERE customer = $1`, customer)
+	if err != nil {
 		return err
 	}
-	_, err := billingTimers.Cancel(ctx, tx, "renew:"+customer)
+	if tag.RowsAffected() == 0 {
+		return fmt.Errorf("there is no subscription of %q", customer)
+	}
+	_, err = billingTimers.Cancel(ctx, tx, "renew:"+customer)
 	return err
 }
 

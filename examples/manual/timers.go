@@ -2,6 +2,7 @@ package manual
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -31,9 +32,14 @@ func Expiry() semel.Consumer {
 }
 
 func payOrder(ctx context.Context, tx pgx.Tx, id string) error {
-	tag, err := tx.Exec(ctx, `UPDATE orders SET state = 'paid' WHERE id = $1 AND state = 'unpaid'`, id)
-	if err != nil || tag.RowsAffected() == 0 {
-		return err // an expired order needs a refund
+	tag, err := tx.Exec(ctx, `
+		UPDATE orders SET state = CASE state WHEN 'unpaid' THEN 'paid' WHEN 'expired' THEN 'refund_due' ELSE state END
+		WHERE id = $1`, id)
+	if err != nil {
+		return err
+	}
+	if tag.RowsAffected() == 0 {
+		return fmt.Errorf("there is no order %q", id)
 	}
 	_, err = expiry.Cancel(ctx, tx, "expire:"+id) // if that is too late, expireOrder finds the order paid
 	return err

@@ -22,5 +22,8 @@ func TestExpiry(t *testing.T) {
 	require.NoError(t, pgx.BeginFunc(t.Context(), db.Pool, func(tx pgx.Tx) error { return payOrder(t.Context(), tx, "7") }))
 	var state string
 	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT state FROM orders`).Scan(&state))
-	require.Equal(t, "expired", state)
+	require.Equal(t, "refund_due", state, "a payment after the expiry leaves a trace")
+
+	err := pgx.BeginFunc(t.Context(), db.Pool, func(tx pgx.Tx) error { return payOrder(t.Context(), tx, "8") })
+	require.ErrorContains(t, err, "there is no order")
 }

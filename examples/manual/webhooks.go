@@ -3,6 +3,7 @@ package manual
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -21,7 +22,10 @@ func invoicePaid(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	if err := json.Unmarshal(msg.Payload, &event); err != nil {
 		return handler.Permanent(err)
 	}
-	_, err := tx.Exec(ctx, `UPDATE invoices SET status = 'PAID' WHERE id = $1`, event.Data.Object.ID)
+	tag, err := tx.Exec(ctx, `UPDATE invoices SET status = 'PAID' WHERE id = $1`, event.Data.Object.ID)
+	if err == nil && tag.RowsAffected() == 0 {
+		return fmt.Errorf("there is no invoice %q", event.Data.Object.ID) // Semel retries the message
+	}
 	return err
 }
 

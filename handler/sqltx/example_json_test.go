@@ -19,8 +19,9 @@ func ExampleJSON() {
 
 	type payment struct{ Order int64 }
 	pay := sqltx.JSON(func(ctx context.Context, tx *sql.Tx, p payment, _ *handler.Message) error {
-		if _, err := tx.ExecContext(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, p.Order); err != nil {
-			return err
+		err := tx.QueryRowContext(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1 RETURNING id`, p.Order).Scan(&p.Order)
+		if err != nil { // also if there is no such order
+			return fmt.Errorf("pay order %d: %w", p.Order, err)
 		}
 		return outbox.WriteSQL(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: fmt.Sprint(p.Order), Type: "order.paid"})
 	})

@@ -3,6 +3,7 @@ package inboxtest_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 
@@ -38,7 +39,10 @@ func TestExamples(test *testing.T) {
 func ExampleCheck() {
 	type deposit struct{ Account, Cents int64 }
 	book := handler.JSON(func(ctx context.Context, tx pgx.Tx, d deposit, _ *handler.Message) error {
-		_, err := tx.Exec(ctx, `UPDATE accounts SET cents = cents + $2 WHERE id = $1`, d.Account, d.Cents)
+		tag, err := tx.Exec(ctx, `UPDATE accounts SET cents = cents + $2 WHERE id = $1`, d.Account, d.Cents)
+		if err == nil && tag.RowsAffected() == 0 {
+			return fmt.Errorf("there is no account %d", d.Account)
+		}
 		return err
 	})
 
@@ -59,7 +63,10 @@ func ExampleInOrder() {
 		Status string
 	}
 	update := handler.JSON(func(ctx context.Context, tx pgx.Tx, c change, _ *handler.Message) error {
-		_, err := tx.Exec(ctx, `UPDATE orders SET status = $2 WHERE id = $1`, c.Order, c.Status)
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = $2 WHERE id = $1`, c.Order, c.Status)
+		if err == nil && tag.RowsAffected() == 0 {
+			return fmt.Errorf("there is no order %d", c.Order)
+		}
 		return err
 	})
 

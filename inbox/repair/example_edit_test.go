@@ -23,7 +23,10 @@ func ExampleStore_Edit() {
 	defer done()
 	type payment struct{ Order int64 }
 	markPaid := handler.JSON(func(ctx context.Context, tx pgx.Tx, p payment, _ *handler.Message) error {
-		_, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, p.Order)
+		tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, p.Order)
+		if err == nil && tag.RowsAffected() == 0 {
+			return fmt.Errorf("there is no order %d", p.Order)
+		}
 		return err
 	})
 	in, err := inbox.New(pool, "payments", markPaid, inbox.Config{})
