@@ -12,7 +12,9 @@ import (
 //
 // It must not execute COMMIT or ROLLBACK, or turn synchronous_commit off. If it
 // returns nil after ctx has ended, or after a statement that failed or was not
-// sent, nothing is committed.
+// sent, nothing is committed. The exception is a failure in a savepoint (tx.Begin) that
+// it has rolled back: its other writes commit. If that failure was a deadlock, the engine
+// logs a warning. Return that error instead, and the handler runs again.
 type Func func(ctx context.Context, tx pgx.Tx, msg *Message) error
 
 // Middleware wraps a [Func]. It runs inside the transaction and must be safe

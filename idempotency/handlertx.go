@@ -20,7 +20,8 @@ var (
 // would commit by itself, in every attempt.
 type handlerTx struct {
 	pgx.Tx
-	cause *handler.Cause
+	cause     *handler.Cause
+	deadlocks *deadlockWatch
 }
 
 // Commit refuses.
@@ -35,7 +36,7 @@ func (tx *handlerTx) Begin(ctx context.Context) (pgx.Tx, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &savepointTx{handlerTx: handlerTx{Tx: nested, cause: tx.cause}, before: *tx.cause}, nil
+	return &savepointTx{handlerTx: handlerTx{Tx: nested, cause: tx.cause, deadlocks: tx.deadlocks}, before: *tx.cause}, nil
 }
 
 // Exec implements [pgx.Tx].
@@ -43,7 +44,8 @@ func (tx *handlerTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.
 	if tx.hasEnded() {
 		return refusal().Exec()
 	}
-	return tx.Tx.Exec(ctx, sql, args...)
+	tag, err := tx.Tx.Exec(ctx, sql, args...)
+	return tag, tx.deadlocks.note(err)
 }
 
 // Query implements [pgx.Tx].
@@ -51,7 +53,8 @@ func (tx *handlerTx) Query(ctx context.Context, sql string, args ...any) (pgx.Ro
 	if tx.hasEnded() {
 		return refusal().Query()
 	}
-	return tx.Tx.Query(ctx, sql, args...)
+	rows, err := tx.Tx.Query(ctx, sql, args...)
+	return watchedRows{rows, tx.deadlocks}, tx.deadlocks.note(err)
 }
 
 // QueryRow implements [pgx.Tx].
@@ -59,7 +62,7 @@ func (tx *handlerTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.
 	if tx.hasEnded() {
 		return refusal().QueryRow()
 	}
-	return tx.Tx.QueryRow(ctx, sql, args...)
+	return watchedRow{tx.Tx.QueryRow(ctx, sql, args...), tx.deadlocks}
 }
 
 // SendBatch implements [pgx.Tx].
@@ -67,7 +70,7 @@ func (tx *handlerTx) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResul
 	if tx.hasEnded() {
 		return refusal()
 	}
-	return tx.Tx.SendBatch(ctx, b)
+	return watchedBatch{tx.Tx.SendBatch(ctx, b), tx.deadlocks}
 }
 
 // CopyFrom implements [pgx.Tx].
@@ -75,7 +78,8 @@ func (tx *handlerTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns
 	if tx.hasEnded() {
 		return 0, errEnded
 	}
-	return tx.Tx.CopyFrom(ctx, table, columns, rows)
+	n, err := tx.Tx.CopyFrom(ctx, table, columns, rows)
+	return n, tx.deadlocks.note(err)
 }
 
 func (tx *handlerTx) hasEnded() bool { return tx.Conn().PgConn().TxStatus() == 'I' }

@@ -101,6 +101,7 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // tx has the pool's default isolation level. After a serialization failure or a deadlock, h
 // runs again, up to 10 times in all. If the client disconnects or [Config.Timeout] passes
 // before h returns, the request's context ends and nothing is kept.
+// If h ignores a deadlock in a savepoint, its other writes commit, and the log warns once for each route.
 //
 // If h still runs a second after Timeout, it is logged as stuck. Its connection is closed, which
 // frees its key and its place for other requests. Its client gets an answer only when h returns.

@@ -42,6 +42,8 @@ type transaction struct {
 
 	// txEnd is the context of the handler.
 	txEnd control.TxEnd
+
+	deadlocks deadlockWatch
 }
 
 // run is the transaction that the promise rests on. It returns the response that it has
@@ -133,7 +135,7 @@ func (t *transaction) load(ctx context.Context) (*record, error) {
 func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error) {
 	w := &recorder{header: http.Header{}, limit: t.keys.cfg.MaxResponse}
 	t.txEnd.Context = ctx
-	err := h(w, t.req.copy(handler.WithCause(&t.txEnd, &t.cause)), &handlerTx{Tx: t.tx, cause: &t.cause})
+	err := h(w, t.req.copy(handler.WithCause(&t.txEnd, &t.cause)), &handlerTx{Tx: t.tx, cause: &t.cause, deadlocks: &t.deadlocks})
 	resp, tooLarge := w.finish()
 	t.req.reserved.holdResponse(resp.size()) // before the next request gets this one's permit
 	switch pg := t.tx.Conn().PgConn(); {

@@ -20,17 +20,17 @@ type warnings struct {
 type warning struct{ pattern, message string }
 
 func (w *warnings) check(ctx context.Context, req *request, resp *response) {
-	var message string
 	switch {
 	case resp.implicit:
-		message = "handler committed without writing a response: write its status to the ResponseWriter that it is given"
+		w.logOnce(ctx, req, resp, "handler committed without writing a response: write its status to the ResponseWriter that it is given")
 	case resp.invitesRepeat() && !req.keyless:
-		message = "temporary refusal stored for all repeats: return an error from the handler to keep the key free"
-	default:
-		return
+		w.logOnce(ctx, req, resp, "temporary refusal stored for all repeats: return an error from the handler to keep the key free")
 	}
+}
+
+func (w *warnings) logOnce(ctx context.Context, req *request, resp *response, message string) {
 	if _, logged := w.logged.LoadOrStore(warning{req.original.Pattern, message}, nil); !logged {
-		w.log.WarnContext(ctx, message, slog.String("route", routeOf(req.original)), slog.Int("status", resp.status)) //nolint:sloglint // one of two constants
+		w.log.WarnContext(ctx, message, slog.String("route", routeOf(req.original)), slog.Int("status", resp.status)) //nolint:sloglint // each caller passes a constant
 	}
 }
 

@@ -44,6 +44,9 @@ func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 	if a.Letter != nil {
 		t.announce(context.WithoutCancel(ctx), a.Letter)
 	}
+	if res.HidDeadlock && in.logged.hiddenDeadlock.Due() {
+		t.log().WarnContext(ctx, "handler committed after a deadlock in a savepoint: its writes may be incomplete")
+	}
 	if res.Readied && t.Plan.Delay < pollAtRest {
 		signal(in.worker.rowReady)
 	}
@@ -170,6 +173,7 @@ func (in *Inbox) log() *slog.Logger { return in.cfg.Logger.With(slog.String("con
 // logLimits limits the log lines that every message could cause.
 type logLimits struct {
 	fullDisk, untyped, sameName pace.Throttle
+	hiddenDeadlock              pace.Throttle
 	missingID, groupAsEntity    sync.Once
 	skippedTypes                display.TypeLog
 }

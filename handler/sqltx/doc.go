@@ -28,8 +28,15 @@
 //
 // # Ignored errors
 //
-// If a handler ignores a failed statement, the engine commits nothing. The
-// exception is a call that database/sql rejects without calling its driver:
+// If a handler ignores a failed statement, the engine commits nothing. There are two exceptions.
+//
+// The first is a rollback to a savepoint, as in GORM's Transaction: the handler's other
+// writes are committed. A successful savepoint keeps its locks until the engine commits, so
+// code that ran as separate transactions can now deadlock. Return that error, and the engine
+// runs the handler again. If the handler returns nil instead, the engine commits without
+// the writes of that savepoint, and logs a warning at most every 10 seconds.
+//
+// The second is a call that database/sql rejects without calling its driver:
 //
 //   - The handler passed a context of its own, which had already ended.
 //   - The *sql.Stmt is closed, or belongs to another *sql.DB.

@@ -219,7 +219,7 @@ func (tx *transaction) resultOf(ctx context.Context, p *part, res result.Result)
 }
 
 func (p *part) committed() result.Result {
-	return result.Result{Kind: result.Committed, Outcome: p.cause.Outcome(), Readied: p.readied}
+	return result.Result{Kind: result.Committed, Outcome: p.cause.Outcome(), Readied: p.readied, HidDeadlock: p.state.deadlocked}
 }
 
 // FailAfterContext fails a handler or Prepare that returns nil after its context has ended:

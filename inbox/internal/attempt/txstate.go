@@ -61,6 +61,9 @@ type txState struct {
 	// Unlike unsent, it survives a rollback to a savepoint.
 	mustRunAlone error
 
+	// deadlocked reports that a statement was the victim of a deadlock. It too survives such a rollback.
+	deadlocked bool
+
 	// collection holds the handler's postponed work, see [handlerTx.Collect].
 	collection *collection
 }
@@ -107,8 +110,12 @@ func (s *txState) take() error {
 func (s *txState) release(err error) {
 	s.update(func() {
 		s.inUse = false
+		if err == nil {
+			return
+		}
+		s.deadlocked = s.deadlocked || sqlstate.Is(err, sqlstate.Deadlock)
 		// Alone, the statement would have waited. The handler may ignore its error in a savepoint.
-		if s.batched && err != nil && sqlstate.Is(err, sqlstate.LockTimeout, sqlstate.Deadlock) {
+		if s.batched && sqlstate.Is(err, sqlstate.LockTimeout, sqlstate.Deadlock) {
 			s.mustRunAlone = fmt.Errorf("a statement did not get its lock: %w", err)
 		}
 	})
