@@ -55,3 +55,18 @@ func TestConfigure_LostResponse(t *testing.T) {
 	require.Equal(t, 1, b.Number(t, `SELECT count(*) FROM configurations`))
 	require.Equal(t, 2, b.Number(t, `SELECT calls FROM idempotency_keys WHERE key = 'mer_1'`))
 }
+
+// An expired key or a rate limit made a dead letter of every message at once.
+func TestConfigure_OnlyABadRequestIsPermanent(t *testing.T) {
+	t.Parallel()
+
+	for status, permanent := range map[int]bool{400: true, 422: true, 401: false, 403: false, 429: false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+		t.Cleanup(server.Close)
+
+		err := configure(t.Context(), server.Client(), server.URL, &handler.Message{Payload: []byte(`{"merchant_id":"mer_1"}`)})
+
+		require.Error(t, err)
+		require.Equal(t, permanent, handler.IsPermanent(err), "status %d", status)
+	}
+}

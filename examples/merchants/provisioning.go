@@ -57,9 +57,9 @@ func configure(ctx context.Context, client *http.Client, api string, msg *handle
 	switch {
 	case resp.StatusCode < 300:
 		return nil
-	case resp.StatusCode < 500:
+	case resp.StatusCode == http.StatusBadRequest, resp.StatusCode == http.StatusUnprocessableEntity:
 		return handler.Permanent(fmt.Errorf("configure merchant %q: API rejected the request with %s", e.MerchantID, resp.Status))
-	default:
+	default: // also an expired key or a rate limit, which is no fault of this message
 		return handler.Unavailable(fmt.Errorf("configure merchant %q: API returned %s", e.MerchantID, resp.Status))
 	}
 }
