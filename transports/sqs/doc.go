@@ -46,6 +46,7 @@
 //
 //	sqs-message-id           MessageId
 //	sqs-group-id             MessageGroupId
+//	sqs-deduplication-id     MessageDeduplicationId
 //	sqs-sender-id            SenderId
 //	sqs-receive-count        ApproximateReceiveCount
 //	sqs-trace-header         AWSTraceHeader, of X-Ray

@@ -31,6 +31,7 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 	}
 	addField(msg, "sqs-message-id", aws.ToString(m.MessageId)) // by this, the inbox recognizes a redelivery without an id
 	addField(msg, "sqs-group-id", m.Attributes["MessageGroupId"])
+	addField(msg, "sqs-deduplication-id", m.Attributes["MessageDeduplicationId"])
 	addField(msg, "sqs-sender-id", m.Attributes["SenderId"])
 	addField(msg, "sqs-receive-count", m.Attributes["ApproximateReceiveCount"])
 	addField(msg, "sqs-trace-header", m.Attributes["AWSTraceHeader"])
@@ -72,7 +73,7 @@ func (s *Source) warnOfIgnoredID(ctx context.Context, msg *handler.Message) {
 	if _, ok := msg.Headers.First("ce-id"); ok {
 		s.health.ignoredIDLog.Do(func() {
 			s.health.log.WarnContext(ctx, "AWS's id wins over the attribute ce-id: a producer's retry takes effect again",
-				slog.String("todo", "send the attribute message-id, or return ce-source and ce-id from inbox.Config.ID"))
+				slog.String("todo", "name the attributes with an underscore: ce_specversion, ce_id, ce_source and ce_type"))
 		})
 	}
 }

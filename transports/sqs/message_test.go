@@ -40,6 +40,10 @@ func TestMessage(t *testing.T) {
 	}{
 		{name: "GroupIsKey", fifo: true, body: "x", key: "group", headers: texts{"sqs-group-id": "group", "sqs-receive-count": "1"}},
 		{name: "HeaderBeforeGroup", fifo: true, body: "x", attributes: texts{"message-key": "k"}, key: "k"},
+		{ // the remedy of the warning about ce-id
+			name: "CloudEventWithUnderscores", config: sqs.SourceConfig{FallBackToMessageID: true}, body: "x", id: "/shop 1", kind: "paid",
+			attributes: texts{"ce_specversion": "1.0", "ce_id": "1", "ce_source": "/shop", "ce_type": "paid"},
+		},
 		{name: "SNSNotAskedFor", body: notification("x", "")},
 		{name: "EventBridgeNotAskedFor", body: event},
 		{name: "NoEnvelope", config: both, body: `{"id":"order-1","source":"web","Type":"Notification","Message":"x"}`},
@@ -115,6 +119,24 @@ func TestMessage_TraceHeader(t *testing.T) {
 	require.Empty(t, msg.WriteHeaders(), "a publisher passes none of AWS's fields on")
 }
 
+// A producer put its id only into MessageDeduplicationId, which the handler could not see.
+func TestMessage_DeduplicationID(t *testing.T) {
+	t.Parallel()
+
+	q := sqstest.NewQueue(t, sqstest.Spec{FIFO: true, Visibility: hour})
+	sent, err := sqstest.Client().SendMessage(t.Context(), &awssqs.SendMessageInput{
+		QueueUrl: &q.URL, MessageBody: new("x"), MessageGroupId: new("group"), MessageDeduplicationId: new("pay_1"),
+	})
+	require.NoError(t, err)
+
+	sink, _ := consume(t, newSource(sqs.SourceConfig{QueueURL: q.URL, FallBackToMessageID: true}))
+
+	msg := sink.Next(t).Message
+	require.Equal(t, [][]byte{[]byte("pay_1")}, msg.Headers.All("sqs-deduplication-id"))
+	require.Equal(t, *sent.MessageId, msg.ID, "ids are stored data")
+	require.Empty(t, msg.WriteHeaders().All("sqs-deduplication-id"))
+}
+
 // An event with ce-id was sent twice. AWS's ids won, so it took effect twice, and no log line said why.
 func TestMessage_WarnsOfAnIgnoredID(t *testing.T) {
 	t.Parallel()
@@ -129,7 +151,7 @@ func TestMessage_WarnsOfAnIgnoredID(t *testing.T) {
 		{name: "MessageID", body: "x", attributes: event, config: sqs.SourceConfig{FallBackToMessageID: true}, warnings: 1},
 		{name: "SNS", body: notification("x", `"ce-id":{"Type":"String","Value":"1"}`), config: sqs.SourceConfig{UnwrapSNS: true}, warnings: 1},
 		{name: "NoIDOfAWS", body: "x", attributes: event},
-		{name: "Remedy", body: "x", attributes: map[string]string{"ce-id": "1", "message-id": "1"}, config: sqs.SourceConfig{FallBackToMessageID: true}},
+		{name: "OwnID", body: "x", attributes: map[string]string{"ce-id": "1", "message-id": "1"}, config: sqs.SourceConfig{FallBackToMessageID: true}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -143,7 +165,7 @@ func TestMessage_WarnsOfAnIgnoredID(t *testing.T) {
 				sink.Next(t)
 			}
 
-			require.Equal(t, tt.warnings, log.count("Config.ID"))
+			require.Equal(t, tt.warnings, log.count("ce_type"))
 		})
 	}
 }

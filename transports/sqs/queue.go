@@ -83,6 +83,7 @@ func (q queue) receive(ctx context.Context, attemptID string, n int, wait, visib
 			types.MessageSystemAttributeNameApproximateReceiveCount,
 			types.MessageSystemAttributeNameSentTimestamp,
 			types.MessageSystemAttributeNameMessageGroupId,
+			types.MessageSystemAttributeNameMessageDeduplicationId,
 			types.MessageSystemAttributeNameAWSTraceHeader,
 			types.MessageSystemAttributeNameSenderId,
 		},
