@@ -324,7 +324,7 @@ func (c *publishing) collect(ctx context.Context, answers <-chan answer, sent in
 	for range sent {
 		select {
 		case got := <-answers:
-			c.errs[got.i] = publishError(c.msgs[got.i], got.err)
+			c.errs[got.i] = publishError(c.msgs[got.i], explainTopic(got.record.Topic, got.err))
 			if isBatchError(got.err) && c.limits.admit(got.record) { // a larger record has ended its round
 				c.refusals.note(got.record.Topic)
 			}
@@ -423,6 +423,18 @@ func publishError(msg *handler.Message, err error) error {
 	// A partition without a leader is an outage, even while other partitions
 	// work.
 	return handler.BrokerDown(err)
+}
+
+// explainTopic adds the topic and the likely cause to an error about that topic. Kafka's own
+// text names neither, and reads like a fault of the broker.
+func explainTopic(topic string, err error) error {
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return fmt.Errorf("topic %.255q may be mistyped or not created: %w", topic, err)
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return fmt.Errorf("topic %.255q may be mistyped or lack an ACL: %w", topic, err)
+	}
+	return err
 }
 
 // isBatchError reports whether another record in the batch may have caused err.

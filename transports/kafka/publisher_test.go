@@ -121,6 +121,7 @@ func TestPublisher_Permanent(t *testing.T) {
 		require.True(t, handler.IsPermanent(errs[i]), "message %d: %v", i, errs[i])
 	}
 	require.ErrorIs(t, errs[4], kerr.UnknownTopicOrPartition)
+	require.ErrorContains(t, errs[4], `topic "no-such-topic" may be mistyped`)
 	require.False(t, handler.IsPermanent(errs[4]) || handler.IsUnavailable(errs[4]), "a missing topic is a failed attempt")
 	require.ErrorContains(t, errs[3], `publish message "large" to Kafka`)
 	require.Len(t, b.consume(t, b.topic, 2), 2)

@@ -28,7 +28,7 @@ var ErrMessageRefused = errors.New("the broker refuses the message")
 // ErrNotConfirmed is returned by [Publisher.Publish] when the broker nacks a
 // message, for example because a queue is full or a node fails. The broker may
 // still have stored the message.
-var ErrNotConfirmed = errors.New("the broker did not confirm it")
+var ErrNotConfirmed = errors.New("the broker did not confirm it: a subscriber's queue may be full, or its node may have failed")
 
 // ErrPublisherClosed is returned by [Publisher.Publish] after [Publisher.Close].
 var ErrPublisherClosed = errors.New("publisher is closed")

@@ -107,6 +107,7 @@ func TestPublisher_Nack(t *testing.T) {
 	err = publishOne(t.Context(), p, &handler.Message{ID: "b"})
 
 	require.ErrorIs(t, err, rabbitmq.ErrNotConfirmed)
+	require.ErrorContains(t, err, "queue may be full")
 	require.False(t, handler.IsPermanent(err))
 	require.Equal(t, uint64(0), p.Stats().Failures, "a nack is not a connection failure")
 }

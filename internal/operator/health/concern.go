@@ -47,7 +47,7 @@ const (
 // The kinds without a consumer.
 const (
 	NoRelay       Kind = "no_relay"       // events wait, and no relay runs
-	NoBroker      Kind = "no_broker"      // a relay cannot reach its broker
+	NoBroker      Kind = "no_broker"      // a relay cannot publish to its broker
 	FailingEvents Kind = "failing_events" // events fail and are tried again
 	StoppedEvents Kind = "stopped_events" // a relay has stopped an aggregate type at its MaxBlocked
 	LateEvents    Kind = "late_events"    // events wait without a known reason

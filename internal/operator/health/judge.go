@@ -514,5 +514,5 @@ func (j *judge) events(o *Outbox) {
 	}
 }
 
-// Outage returns the open outage of a relay that cannot reach its broker, or nil.
+// Outage returns the open outage of a relay that cannot publish to its broker, or nil.
 func (o *Outbox) Outage() *story.Pause { return gravest(o.Outages) }

@@ -120,6 +120,9 @@ func (s *State) waiting(c *Consumer, p *story.Pause, since time.Time) Concern {
 	found := s.heldUp(Outage, c, since)
 	found.Summary, found.Error = fmt.Sprintf("%s waits for %s", c.quoted(), dependency(p)), p.Error
 	found.Action = "check " + dependency(p) + "; the consumer continues when it is back, and spends no attempt"
+	if p.Cause == story.PauseBroker {
+		found.Action = "read the error: a topic or queue may be mistyped or missing, or the broker may be down; the consumer spends no attempt"
+	}
 	if c.Lines.Of(p) == nil {
 		return found
 	}
@@ -303,8 +306,9 @@ func noRelay(o *Outbox, since time.Time) Concern {
 
 func noBroker(o *Outbox, p *story.Pause, since time.Time) Concern {
 	found := ofEvents(NoBroker, o.Unpublished(), since)
-	found.Summary, found.Error = "the relay cannot reach its broker to publish "+found.Count.of("event"), p.Error
-	found.Action = "check the broker; when it is back, the relay publishes the pending events in order"
+	found.Summary, found.Error = "the relay cannot publish "+found.Count.of("event")+" to its broker", p.Error
+	found.Action = "read the error: a topic, exchange or queue may be mistyped, missing or full, or the broker may be down; " +
+		"after the fix, the relay publishes the pending events in order"
 	return found
 }
 

@@ -1,0 +1,31 @@
+package health_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/story"
+)
+
+// A topic's name was mistyped. The advice sent the operator to a healthy broker, to wait for its return.
+func TestWording_MissingTopic(t *testing.T) {
+	t.Parallel()
+
+	outages := []story.Pause{outageOf(story.PauseBroker, ago(9), time.Time{})}
+	events := health.Events{Count: health.Count{N: 3}, Oldest: ago(9), Since: ago(9)}
+
+	concerns := health.Judge(&health.State{
+		At:        ago(0),
+		Consumers: []*health.Consumer{{Name: "orders", Running: true, Outages: outages}},
+		Outbox:    health.Outbox{Relays: 1, Pending: events, Free: events, Outages: outages},
+	})
+
+	require.Len(t, concerns, 2)
+	for _, c := range concerns {
+		require.Contains(t, c.Action, "mistyped", c.Kind)
+		require.NotContains(t, c.Summary, "cannot reach")
+	}
+}
