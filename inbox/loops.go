@@ -49,7 +49,7 @@ func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
 		r.helpers.Go(func() { in.watchHeldKeys(ctx) })
 		r.helpers.Go(func() { in.retention.CatchUp(ctx) })
 		r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
-		r.helpers.Go(func() { in.clock.keepSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity, in.log()) })
+		r.helpers.Go(func() { in.clock.keepSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity) })
 		r.helpers.Go(func() { in.warnOfLeftTimers(ctx) })
 		w.run(ctx, r)
 	})

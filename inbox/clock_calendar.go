@@ -1,0 +1,126 @@
+package inbox
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// maxMissed bounds the steps through missed times. After more, the period ends at the present.
+	maxMissed = 100_000
+
+	// repeatedAsks is high enough to find jitter that has only two values.
+	repeatedAsks = 16
+)
+
+// calendar derives the times of a clock from the user's schedule. It is safe for concurrent use.
+//
+// If the schedule does not name the clock's stored time, another schedule has set it, and it gets no run.
+// But a schedule with jitter, or one that reads the present time, cannot name its own time again.
+// Such a schedule varies: it gives different answers for one argument. Its stored time is trusted.
+type calendar struct {
+	schedule func(after time.Time) time.Time
+
+	// firstArgument and firstAnswer are kept because some answers change only when their time has passed.
+	firstArgument, firstAnswer time.Time
+
+	varies atomic.Bool
+}
+
+// newCalendar refuses a schedule that panics, or that neither advances nor varies.
+func newCalendar(schedule func(time.Time) time.Time, now time.Time) (*calendar, error) {
+	c := &calendar{schedule: schedule, firstArgument: now}
+	first, err := c.ask(now)
+	if err != nil {
+		return nil, err
+	}
+	c.firstAnswer = first
+	if first.IsZero() || c.detectVarying(first) {
+		return c, nil
+	}
+	for _, t := range []time.Time{now, first} {
+		if _, err := c.next(t); err != nil {
+			return nil, err
+		}
+	}
+	return c, nil
+}
+
+// ask returns the schedule's answer, or its panic as an error.
+func (c *calendar) ask(t time.Time) (answer time.Time, err error) {
+	if panicked := recovered(func() { answer = c.schedule(t).UTC() }); panicked != nil {
+		return answer, panicked
+	}
+	return answer, nil
+}
+
+// detectVarying asks about t and the first argument, and reports whether the schedule has ever varied.
+func (c *calendar) detectVarying(t time.Time) bool {
+	answer, err := c.ask(t)
+	if err == nil && (c.contradicts(t, answer) || c.contradicts(c.firstArgument, c.firstAnswer)) {
+		c.varies.Store(true)
+	}
+	return c.varies.Load()
+}
+
+func (c *calendar) contradicts(t, answer time.Time) bool {
+	for range repeatedAsks {
+		if again, err := c.ask(t); err == nil && !again.Equal(answer) {
+			return true
+		}
+	}
+	return false
+}
+
+// next returns the first scheduled time after t, or zero if the schedule has ended.
+func (c *calendar) next(t time.Time) (time.Time, error) {
+	next, err := c.ask(t)
+	if err == nil && !next.IsZero() && !next.After(t) {
+		err = fmt.Errorf("it returns no time after %s: check its arguments, such as hour, minute and zone", t.Format(time.RFC3339))
+	}
+	return next, err
+}
+
+// around returns the latest scheduled time between from and now, or else from, and the time after that.
+func (c *calendar) around(from, now time.Time) (last, next time.Time, err error) {
+	last = from
+	for range maxMissed {
+		next, err = c.next(last)
+		if err != nil || next.IsZero() || next.After(now) {
+			return last, next, err
+		}
+		last = next
+	}
+	next, err = c.next(now)
+	return now, next, err
+}
+
+// periodEnd decides a tick of a clock that was set to due. It returns the end of the period that
+// began at from, and the clock's next time. If the tick starts no run, that end is from.
+func (c *calendar) periodEnd(from, due, now time.Time) (to, next time.Time, err error) {
+	switch {
+	case now.Before(due) && now.After(from): // an operator has run the clock early
+		return c.around(now, now)
+	case c.varies.Load() && due.After(from) && !due.After(now):
+		return c.around(due, now)
+	}
+	to, next, err = c.around(from, now)
+	if to.Before(due) { // another schedule has set that time
+		to = from
+	}
+	return to, next, err
+}
+
+// replaces reports whether the clock must move from its stored time to next. For a varying schedule, two
+// of its times must precede the stored one. Otherwise the repairs would draw until no jitter is left.
+func (c *calendar) replaces(next, stored time.Time) bool {
+	if !next.Before(stored) {
+		return false
+	}
+	if !c.varies.Load() {
+		return true
+	}
+	second, err := c.ask(next)
+	return err == nil && second.Before(stored)
+}
