@@ -1,0 +1,64 @@
+package semel_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
+)
+
+// crowded returns a service with a pool of 10, and with schedules beside the consumer payments.
+// The handler of payments returns only at the end of the test.
+func crowded(t *testing.T, schedules int) *testBundle {
+	t.Helper()
+	b := setup(t)
+	b.pool, b.cfg.Relays = b.db.NewPool(t, 10), nil
+	b.cfg.Consumers[0].Config.HandlerTimeout = time.Hour
+	b.cfg.Consumers[0].Handler = func(context.Context, pgx.Tx, *handler.Message) error {
+		<-t.Context().Done()
+		return nil
+	}
+	for _, name := range numbered("nightly", schedules) {
+		c := b.consumer(name, handler.Skip)
+		c.Schedule = rarely
+		b.cfg.Consumers = append(b.cfg.Consumers, c)
+	}
+	return b
+}
+
+// handlersAtOnce gives payments more messages than it can start, and counts the running ones.
+func handlersAtOnce(t *testing.T, service *semel.Service) int {
+	t.Helper()
+	const messages = 20
+	in := service.Inbox(payments)
+	var callers sync.WaitGroup
+	t.Cleanup(callers.Wait)
+	for _, id := range numbered("evt_", messages) {
+		callers.Go(func() { _, _ = in.Process(t.Context(), &handler.Message{ID: id}) })
+	}
+	testkit.AwaitCount(t, "entered messages", messages, func() int { s := in.Stats(); return s.Running + s.Waiting })
+	return in.Stats().Running
+}
+
+// Seven nightly schedules each reserved a connection all day, which left one for the busy consumer.
+func TestShare_SchedulesReserveOneConnection(t *testing.T) {
+	t.Parallel()
+
+	for name, tt := range map[string]struct{ ownWorkers, want int }{"Defaults": {0, 7}, "OneHasWorkers": {2, 5}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := crowded(t, 7)
+			b.cfg.Consumers[1].Config.Workers = tt.ownWorkers
+
+			require.Equal(t, tt.want, handlersAtOnce(t, b.newService(t)))
+		})
+	}
+}
