@@ -2,6 +2,7 @@ package semel_test
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -59,6 +60,39 @@ func TestShare_SchedulesReserveOneConnection(t *testing.T) {
 			b.cfg.Consumers[1].Config.Workers = tt.ownWorkers
 
 			require.Equal(t, tt.want, handlersAtOnce(t, b.newService(t)))
+		})
+	}
+}
+
+// An operator raised Workers from 8 to 16. The consumer then ran 2 handlers instead of 8, and no log line said why.
+func TestShare_OfWorkersBeyondThePool(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name                                  string
+		schedules, others, theirWorkers, want int
+	}{
+		{name: "TwoOthers", others: 2, want: 2},
+		{name: "OnlySchedules", schedules: 7, want: 7},
+		{name: "AnotherAsksForAll", schedules: 7, others: 1, theirWorkers: 8, want: 3},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := crowded(t, tt.schedules)
+			b.cfg.Consumers[0].Config.Workers = 16
+			for _, name := range numbered("idle", tt.others) {
+				c := b.consumer(name, handler.Skip)
+				c.Config.Workers = tt.theirWorkers
+				b.cfg.Consumers = append(b.cfg.Consumers, c)
+			}
+
+			require.Equal(t, tt.want, handlersAtOnce(t, b.start(t).Service))
+
+			logged := b.log.Lines("consumer is limited to its share of the pool")
+			require.Len(t, logged, 1)
+			require.Contains(t, logged[0], fmt.Sprintf("consumer=payments workers=16 transactions=%d max_workers_without_share=8", tt.want))
 		})
 	}
 }

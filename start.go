@@ -46,6 +46,7 @@ func (r *run) start(ctx context.Context) error {
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
+	r.logShares(ctx)
 	r.log.InfoContext(ctx, "service started")
 	for _, t := range ready {
 		close(t.started)
