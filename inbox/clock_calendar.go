@@ -112,6 +112,22 @@ func (c *calendar) periodEnd(from, due, now time.Time) (to, next time.Time, err 
 	return to, next, err
 }
 
+// nextRun returns due, unless the tick at that time will start no run. It then returns the clock's next time.
+func (c *calendar) nextRun(from, due, now time.Time) time.Time {
+	if c.varies.Load() {
+		return due
+	}
+	tick := due
+	if now.After(due) {
+		tick = now
+	}
+	to, next, err := c.periodEnd(from, due, tick)
+	if err != nil || to.After(from) { // the tick itself reports an error
+		return due
+	}
+	return next
+}
+
 // replaces reports whether the clock must move from its stored time to next. For a varying schedule, two
 // of its times must precede the stored one. Otherwise the repairs would draw until no jitter is left.
 func (c *calendar) replaces(next, stored time.Time) bool {
