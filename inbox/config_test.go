@@ -125,6 +125,49 @@ func TestNew_LeaseOutlastsAnAttempt(t *testing.T) {
 	}
 }
 
+// A Delay of one minute was refused for a MaxDelay that the user had never set.
+func TestNew_DefaultsFitTheSettings(t *testing.T) {
+	t.Parallel()
+
+	const ms, second, minute, day = time.Millisecond, time.Second, time.Minute, 24 * time.Hour
+	type times struct{ delay, maxDelay, maxAge, retention time.Duration }
+	tests := []struct {
+		name        string
+		given, want times
+	}{
+		{"LongDelay", times{delay: minute}, times{minute, minute, day, 14 * day}},
+		{"DelayOfWeeks", times{delay: 14 * day}, times{14 * day, 14 * day, 14 * day, 29 * day}},
+		{"ShortMaxDelay", times{maxDelay: ms}, times{ms, ms, day, 14 * day}},
+		{"LongMaxDelay", times{maxDelay: 2 * day}, times{second, 2 * day, 2 * day, 14 * day}},
+		{"ShortMaxAge", times{maxAge: ms}, times{ms, ms, ms, 14 * day}},
+		{"LongMaxAge", times{maxAge: 30 * day}, times{second, 30 * second, 30 * day, 31*day + 30*second}},
+		{"ShortRetention", times{retention: day}, times{second, 30 * second, day / 2, day}},
+		{"LittleRoom", times{maxAge: day, retention: day + 10*second}, times{second, 5 * second, day, day + 10*second}},
+		{"JustEnoughRoom", times{retention: day + 31*second}, times{second, 30 * second, day, day + 31*second}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			retry := inbox.Retry{Attempts: 8, Delay: tt.given.delay, MaxDelay: tt.given.maxDelay, MaxAge: tt.given.maxAge}
+			in, err := inbox.New(lazyPool(t, "10"), "shipping", nothing, inbox.Config{Retry: retry, Retention: tt.given.retention})
+			require.NoError(t, err)
+
+			cfg := inbox.ConfigOf(in)
+			require.Equal(t, tt.want, times{cfg.Retry.Delay, cfg.Retry.MaxDelay, cfg.Retry.MaxAge, cfg.Retention})
+		})
+	}
+}
+
+func TestNew_AcceptsOneEndOfABackoff(t *testing.T) {
+	t.Parallel()
+
+	for _, cfg := range []inbox.Config{{QuickDelay: time.Minute}, {QuickMaxDelay: time.Millisecond}, {Retry: inbox.Retry{Delay: time.Hour}}} {
+		_, err := inbox.New(lazyPool(t, "10"), "shipping", nothing, cfg)
+		require.NoError(t, err)
+	}
+}
+
 func TestNew_ImpossibleValues(t *testing.T) {
 	t.Parallel()
 
@@ -142,7 +185,7 @@ func TestNew_ImpossibleValues(t *testing.T) {
 		{name: "NegativeWorkers", consumer: "c", handler: nothing, cfg: inbox.Config{Workers: -1}, want: "Workers is -1"},
 		{name: "NegativeTimeout", consumer: "c", handler: nothing, cfg: inbox.Config{HandlerTimeout: -time.Second}, want: "HandlerTimeout is -1s"},
 		{name: "TinyLockTimeout", consumer: "c", handler: nothing, cfg: inbox.Config{LockTimeout: 1}, want: "LockTimeout is 1ns"},
-		{name: "CapBelowBase", consumer: "c", handler: nothing, cfg: inbox.Config{QuickDelay: 2 * time.Second}, want: "QuickMaxDelay is 1s"},
+		{name: "CapBelowBase", consumer: "c", handler: nothing, cfg: inbox.Config{QuickDelay: 2 * time.Second, QuickMaxDelay: time.Second}, want: "QuickMaxDelay is 1s"},
 		{name: "ReadOnly", consumer: "c", handler: nothing, cfg: inbox.Config{TxOptions: pgx.TxOptions{AccessMode: pgx.ReadOnly}}, want: "read-only"},
 		{name: "CommitQuery", consumer: "c", handler: nothing, cfg: inbox.Config{TxOptions: pgx.TxOptions{CommitQuery: "commit and chain"}}, want: "CommitQuery"},
 		{name: "UnknownPolicy", consumer: "c", handler: nothing, cfg: inbox.Config{BadID: 7}, want: "BadID is 7"},
@@ -168,15 +211,15 @@ func TestNew_ImpossibleValues(t *testing.T) {
 		},
 		{name: "NegativeDelay", consumer: "c", handler: nothing, cfg: inbox.Config{Retry: inbox.Retry{Delay: -1}}, want: "Retry.Delay is -1ns"},
 		{
-			name: "MaxDelayBelowDelay", consumer: "c", handler: nothing, cfg: inbox.Config{Retry: inbox.Retry{Attempts: 8, Delay: time.Minute}},
+			name: "MaxDelayBelowDelay", consumer: "c", handler: nothing, cfg: inbox.Config{Retry: inbox.Retry{Delay: time.Minute, MaxDelay: 30 * time.Second}},
 			want: "Retry.MaxDelay is 30s; it must not be below Retry.Delay, which is 1m0s",
 		},
 		{
-			name: "MaxAgeBelowMaxDelay", consumer: "c", handler: nothing, cfg: inbox.Config{Retry: inbox.Retry{MaxDelay: 25 * time.Hour}},
+			name: "MaxAgeBelowMaxDelay", consumer: "c", handler: nothing, cfg: inbox.Config{Retry: inbox.Retry{MaxDelay: 25 * time.Hour, MaxAge: 24 * time.Hour}},
 			want: "Retry.MaxAge is 24h0m0s; it must be between Retry.MaxDelay, which is 25h0m0s",
 		},
 		{
-			name: "RetentionBelowTheSchedule", consumer: "c", handler: nothing, cfg: inbox.Config{Retry: inbox.Retry{MaxAge: 14 * 24 * time.Hour}},
+			name: "RetentionBelowTheSchedule", consumer: "c", handler: nothing, cfg: inbox.Config{Retention: 14 * 24 * time.Hour, Retry: inbox.Retry{MaxAge: 14 * 24 * time.Hour}},
 			want: "Retention is 336h0m0s; it must be longer than Retry.MaxAge and Retry.MaxDelay together",
 		},
 		{name: "BadActivity", consumer: "c", handler: nothing, cfg: inbox.Config{Activity: 3}, want: "Activity is 3; it must be ActivityFailures"},

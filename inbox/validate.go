@@ -21,6 +21,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
+// withDefaults fits each default to the values that are set, so that only those can conflict.
 func (c Config) withDefaults(maxConns int32) Config {
 	c.Schema = cmp.Or(c.Schema, schema.Default)
 	c.Workers = cmp.Or(c.Workers, control.HandlerConns(maxConns))
@@ -38,18 +39,26 @@ func (c Config) withDefaults(maxConns int32) Config {
 	c.MaxStoredPerKey = cmp.Or(c.MaxStoredPerKey, 100_000)
 	c.Lease = cmp.Or(c.Lease, min(max(time.Minute, 2*c.HandlerTimeout), 24*time.Hour))
 	c.WorkAhead = cmp.Or(c.WorkAhead, max(4*c.Workers, 2*c.Workers*c.MaxBatch, 16))
-	c.QuickDelay = cmp.Or(c.QuickDelay, 50*time.Millisecond)
-	c.QuickMaxDelay = cmp.Or(c.QuickMaxDelay, time.Second)
+	c.QuickDelay = cmp.Or(c.QuickDelay, atMost(50*time.Millisecond, c.QuickMaxDelay))
+	c.QuickMaxDelay = cmp.Or(c.QuickMaxDelay, max(time.Second, c.QuickDelay))
 	c.OutageMaxDelay = cmp.Or(c.OutageMaxDelay, 5*time.Second)
 	c.MaxPayload = cmp.Or(c.MaxPayload, 25<<20)
 	c.MaxInFlight = cmp.Or(c.MaxInFlight, 10_000)
 	c.MaxInFlightBytes = cmp.Or(c.MaxInFlightBytes, 64<<20)
-	c.Retention = cmp.Or(c.Retention, 14*24*time.Hour)
+	c.Retention = cmp.Or(c.Retention, c.Retry.defaultRetention())
 	c.ActivityRetention = cmp.Or(c.ActivityRetention, activity.DefaultRetention)
 	c.Retry = c.Retry.withDefaults(c.QuickAttempts, c.Retention)
 	c.Gates = slices.Clone(c.Gates)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return c
+}
+
+// atMost lowers a default to limit. It ignores a limit that is unset, or too low for a valid setting.
+func atMost(d, limit time.Duration) time.Duration {
+	if limit < time.Millisecond {
+		return d
+	}
+	return min(d, limit)
 }
 
 // validate names every impossible value: the field, its bound, the value.
@@ -180,17 +189,43 @@ const (
 const shortMaxDelay = 30 * time.Second
 
 func (r Retry) withDefaults(quick int, retention time.Duration) Retry {
-	r.Delay = cmp.Or(r.Delay, time.Second)
-	r.MaxAge = cmp.Or(r.MaxAge, 24*time.Hour)
+	r.Delay = cmp.Or(r.Delay, atMost(time.Second, cmp.Or(r.MaxDelay, r.MaxAge)))
+	r.MaxAge = cmp.Or(r.MaxAge, r.defaultMaxAge(retention))
 	retainedLongEnough := retention < 0 || retention > r.MaxAge+defaultMaxDelay
 	// For other settings with that many Attempts, the policy raises MaxDelay, so that a RetryOf with few keeps its short delays.
 	needsLongDelays := r.Attempts == 0 || r.Attempts-defaultStoredAttempts >= quick && r.Delay > shortMaxDelay
 	if needsLongDelays && r.MaxAge >= defaultMaxDelay && retainedLongEnough {
-		r.MaxDelay = cmp.Or(r.MaxDelay, defaultMaxDelay)
+		r.MaxDelay = cmp.Or(r.MaxDelay, max(defaultMaxDelay, r.Delay))
 	}
-	r.MaxDelay = cmp.Or(r.MaxDelay, shortMaxDelay)
+	short := atMost(shortMaxDelay, r.MaxAge)
+	if room := retention - r.MaxAge; room <= short {
+		short = atMost(short, room/2)
+	}
+	r.MaxDelay = cmp.Or(r.MaxDelay, max(short, r.Delay))
 	r.Attempts = cmp.Or(r.Attempts, max(quick+defaultStoredAttempts, quick)) // the sum may overflow
 	return r
+}
+
+// leastMaxDelay returns MaxDelay, or its default for few attempts. The other defaults leave room for it.
+func (r Retry) leastMaxDelay() time.Duration {
+	return cmp.Or(r.MaxDelay, max(shortMaxDelay, r.Delay))
+}
+
+func (r Retry) defaultMaxAge(retention time.Duration) time.Duration {
+	age := 24 * time.Hour
+	if retention <= age+r.leastMaxDelay() {
+		age = atMost(age, retention/2)
+	}
+	return max(age, r.leastMaxDelay())
+}
+
+func (r Retry) defaultRetention() time.Duration {
+	const day = 24 * time.Hour
+	lastAttempt := cmp.Or(r.MaxAge, r.defaultMaxAge(KeepForever)) + r.leastMaxDelay()
+	if lastAttempt < 14*day {
+		return 14 * day
+	}
+	return lastAttempt + day
 }
 
 const maxRetryAge = 365 * 24 * time.Hour

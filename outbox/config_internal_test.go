@@ -39,3 +39,23 @@ func TestRelayConfig_ShortLease(t *testing.T) {
 	require.Equal(t, time.Minute, RelayConfig{}.shortLease(slowPublisher{}))
 	require.Equal(t, 25*time.Second, RelayConfig{}.withDefaultsFor(slowPublisher{}).AttemptTimeout)
 }
+
+// A RetryDelay of one minute was refused for a RetryMaxDelay that the user had never set.
+func TestRelayConfig_DefaultsFitTheSettings(t *testing.T) {
+	t.Parallel()
+
+	for _, d := range []time.Duration{time.Minute, 100 * time.Millisecond, 9 * time.Second, 48 * time.Hour} {
+		for _, cfg := range []RelayConfig{
+			{RetryDelay: d},
+			{RetryMaxDelay: d},
+			{Lease: d},
+			{AttemptTimeout: d},
+			{MaxAge: d},
+			{MaxAge: d + time.Second, RetryDelay: d},
+			{MaxAge: d + time.Second, AttemptTimeout: d},
+		} {
+			require.NoError(t, cfg.withDefaults().validate(minConnections), "%+v", cfg)
+			require.NoError(t, cfg.withDefaultsFor(slowPublisher{}).validate(minConnections), "%+v", cfg)
+		}
+	}
+}

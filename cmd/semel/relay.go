@@ -42,7 +42,7 @@ func relay(c *invocation) runFunc {
 	c.flags.StringVar(&cfg.Name, "name", "", "`name` of this relay in logs and status output (default host and process id)")
 	c.flags.IntVar(&cfg.Batch, "batch", 100, "how many events to read and publish at once")
 	c.flags.IntVar(&cfg.MaxBlocked, "max-blocked", 1000, "how many aggregates may wait behind a failed event before their aggregate type stops")
-	lease := c.flags.Duration("lease", 0, "how long the shards of a killed relay stay reserved (default 12s; 1m under overload, or if an attempt may exceed 5s)")
+	lease := c.flags.Duration("lease", 0, "how long the shards of a killed relay stay reserved (default 12s; 1m under overload, or if an attempt may exceed 5s; at least two attempts)")
 	c.flags.DurationVar(&cfg.AttemptTimeout, "attempt-timeout", 0, "how long one attempt to publish may take; at most half of -lease (default 5s; HTTP: 25s)")
 	fromLog := c.flags.Bool("replication", false, "follow PostgreSQL's log by logical replication, and poll only while it is unavailable")
 	retention := age(7 * 24 * time.Hour)
@@ -53,7 +53,7 @@ func relay(c *invocation) runFunc {
 		if retention == 0 {
 			cfg.Retention = outbox.KeepForever
 		}
-		cfg.Lease = time.Minute // The longest default limits the timeouts.
+		cfg.Lease = max(time.Minute, 2*cfg.AttemptTimeout, http.timeout*5/2) // The default makes room for the timeouts.
 		if c.givenFlags()["lease"] {
 			cfg.Lease = *lease
 		}

@@ -355,7 +355,7 @@ func TestRelay_Refused(t *testing.T) {
 		{name: "KeyAsPath", args: []string{"-kafka", "a:1", "-kafka-cert", "hunter2"}, code: 2, want: "read the file of -kafka-cert: no such file"},
 		{name: "ScopesWithoutLogin", args: []string{"-kafka", "a:1", "-kafka-oauth-scopes", "x"}, code: 2, want: "need -kafka-login oauthbearer"},
 		{name: "NegativeAttempt", args: []string{"-kafka", "a:1", "-attempt-timeout", "-1s"}, code: 2, want: "-attempt-timeout is -1s; it must be at least 100ms"},
-		{name: "AttemptBeyondLease", args: []string{"-amqp", "amqp://a", "-attempt-timeout", "31s"}, code: 2, want: "-attempt-timeout is 31s and -lease is 1m0s; an attempt must end within half of the lease: raise -lease to 1m2s"},
+		{name: "AttemptBeyondLease", args: []string{"-amqp", "amqp://a", "-attempt-timeout", "31s", "-lease", "1m"}, code: 2, want: "-attempt-timeout is 31s and -lease is 1m0s; an attempt must end within half of the lease: raise -lease to 1m2s"},
 		{name: "RequestBeyondAttempt", args: []string{"-http", "https://a/", "-http-timeout", "10s", "-attempt-timeout", "10s"}, env: []string{"WEBHOOK_SECRET=" + signingSecret}, code: 2, want: "at most four fifths of -attempt-timeout, 8s"},
 		{name: "ExchangeWithoutURL", args: []string{"-exchange", "x"}, code: 2, want: "no RabbitMQ: give -amqp or set $AMQP_URL"},
 		{name: "TwoExchanges", args: []string{"-amqp", "amqp://a", "-exchange", "x", "-exchange-prefix", "y"}, code: 2, want: "are mutually exclusive"},
@@ -398,7 +398,7 @@ func TestRelay_Lease(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	for flag, want := range map[string]int{"-batch=100": 12, "-lease=1m": 60, "-attempt-timeout=30s": 60} {
+	for flag, want := range map[string]int{"-batch=100": 12, "-lease=1m": 60, "-attempt-timeout=30s": 60, "-attempt-timeout=45s": 90} {
 		t.Run(flag, func(t *testing.T) {
 			t.Parallel()
 

@@ -104,6 +104,16 @@ func TestNewHandler_BadConfig(t *testing.T) {
 	}
 }
 
+// A ReadTimeout was refused for a Timeout that the user had never set.
+func TestNewHandler_DefaultsFitTheSettings(t *testing.T) {
+	t.Parallel()
+
+	for _, timeout := range []time.Duration{5 * time.Second, 4 * time.Minute} {
+		_, err := webhook.NewHandler(&fakeStore{}, webhook.GitHub("secret"), webhook.Config{ReadTimeout: timeout})
+		require.NoError(t, err)
+	}
+}
+
 func TestNewHandler_NeedsAStorer(t *testing.T) {
 	t.Parallel()
 
