@@ -22,10 +22,11 @@ const (
 type calendar struct {
 	schedule func(after time.Time) time.Time
 
-	// firstArgument and firstAnswer are kept because some answers change only when their time has passed.
-	firstArgument, firstAnswer time.Time
-
 	varies atomic.Bool
+
+	// firstArgument and its latest answer are kept because some answers change only when their time has passed.
+	firstArgument time.Time
+	firstAnswer   atomic.Pointer[time.Time]
 }
 
 // newCalendar refuses a schedule that panics, or that neither advances nor varies.
@@ -35,7 +36,7 @@ func newCalendar(schedule func(time.Time) time.Time, now time.Time) (*calendar, 
 	if err != nil {
 		return nil, err
 	}
-	c.firstAnswer = first
+	c.firstAnswer.Store(&first)
 	if first.IsZero() || c.detectVarying(first) {
 		return c, nil
 	}
@@ -58,10 +59,23 @@ func (c *calendar) ask(t time.Time) (answer time.Time, err error) {
 // detectVarying asks about t and the first argument, and reports whether the schedule has ever varied.
 func (c *calendar) detectVarying(t time.Time) bool {
 	answer, err := c.ask(t)
-	if err == nil && (c.contradicts(t, answer) || c.contradicts(c.firstArgument, c.firstAnswer)) {
+	if err == nil && (c.contradicts(t, answer) || c.followsThePresent()) {
 		c.varies.Store(true)
 	}
 	return c.varies.Load()
+}
+
+// followsThePresent reports whether the first answer has moved into the future after its time had passed.
+// Any other change comes from new settings, such as a further holiday, whose former time must get no run.
+func (c *calendar) followsThePresent() bool {
+	before := time.Now()
+	answer, err := c.ask(c.firstArgument)
+	if err != nil {
+		return false
+	}
+	former := *c.firstAnswer.Swap(&answer)
+	hasPassed := !former.IsZero() && !former.After(time.Now())
+	return hasPassed && answer.After(former) && answer.After(before)
 }
 
 func (c *calendar) contradicts(t, answer time.Time) bool {
@@ -75,9 +89,13 @@ func (c *calendar) contradicts(t, answer time.Time) bool {
 
 // next returns the first scheduled time after t, or zero if the schedule has ended.
 func (c *calendar) next(t time.Time) (time.Time, error) {
-	next, err := c.ask(t)
+	ask := c.ask
+	if c.varies.Load() {
+		ask = c.draw
+	}
+	next, err := ask(t)
 	if err == nil && !next.IsZero() && !next.After(t) {
-		err = fmt.Errorf("it returns no time after %s: check its arguments, such as hour, minute and zone", t.Format(time.RFC3339))
+		err = fmt.Errorf("it returns no time after %s: check its arguments, such as hour, minute and zone, and that it does not use time.Now", t.Format(time.RFC3339))
 	}
 	return next, err
 }
@@ -85,7 +103,11 @@ func (c *calendar) next(t time.Time) (time.Time, error) {
 // around returns the latest scheduled time between from and now, or else from, and the time after that.
 func (c *calendar) around(from, now time.Time) (last, next time.Time, err error) {
 	last = from
-	for range maxMissed {
+	steps := maxMissed
+	if c.varies.Load() {
+		steps /= samples
+	}
+	for range steps {
 		next, err = c.next(last)
 		if err != nil || next.IsZero() || next.After(now) {
 			return last, next, err
@@ -137,6 +159,6 @@ func (c *calendar) replaces(next, stored time.Time) bool {
 	if !c.varies.Load() {
 		return true
 	}
-	second, err := c.ask(next)
+	second, err := c.draw(next)
 	return err == nil && second.Before(stored)
 }

@@ -1,0 +1,65 @@
+package inbox
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// A schedule with jitter draws its time inside a window, such as a random minute between 02:00 and 03:00.
+// After a run at 02:16 it may answer 02:37, and the job would run twice in that night.
+// One answer cannot show that, but many can: some are in the same window, and the others in the next.
+
+const (
+	// samples is the number of answers that show a window.
+	samples = 128
+
+	// earliestSamples are never chosen. After a time at the very start of its window, all answers
+	// could be later in that window, and would look like the next one.
+	earliestSamples = samples / 8
+)
+
+// draw is [calendar.ask] for a schedule that varies. If t is inside a window, it returns a time of the next one.
+func (c *calendar) draw(t time.Time) (time.Time, error) {
+	answers, err := c.sample(t)
+	if err != nil {
+		return time.Time{}, err
+	}
+	if past := pastWindow(t, answers); past.After(t) {
+		answers, err = c.sample(past)
+		if err != nil {
+			return time.Time{}, err
+		}
+	}
+	return answers[earliestSamples+rand.N(samples-earliestSamples)], nil
+}
+
+// sample returns many answers for t, in order.
+func (c *calendar) sample(t time.Time) (answers []time.Time, err error) {
+	answers = make([]time.Time, samples)
+	for i := range answers {
+		answers[i], err = c.ask(t)
+		if err != nil {
+			return nil, err
+		}
+	}
+	slices.SortFunc(answers, time.Time.Compare)
+	return answers, nil
+}
+
+// pastWindow returns a time after the window that t is in, or else t. Answers are the samples for t.
+func pastWindow(t time.Time, answers []time.Time) time.Time {
+	earliest, latest := answers[0], answers[len(answers)-1]
+	switch {
+	case earliest.IsZero(): // the schedule ends
+		return t
+	case !earliest.After(t): // negative jitter has put t before its undisturbed time, which may end the window
+		return latest.Add(latest.Sub(earliest) / 4)
+	}
+	for i, answer := range answers[:len(answers)-1] {
+		if gap := answers[i+1].Sub(answer); gap > latest.Sub(t)/2 { // the answers lie in two windows
+			return answer.Add(gap / 2)
+		}
+	}
+	return t
+}
