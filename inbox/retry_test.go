@@ -333,10 +333,14 @@ func TestRetry_DefaultsOutlastAnHour(t *testing.T) {
 			require.NoError(t, err)
 
 			works(t, in)
-			require.Eventually(t, func() bool {
-				_, err := in.Store(t.Context(), message(time.Now().String())) // wakes the worker
-				return err == nil && in.Stats().Dead == 1
-			}, deadline, tick)
+			testkit.AwaitCount(t, "failed attempts", 60, func() int {
+				if b.InboxRows(t) == 1 { // another message wakes the worker, but a backlog would delay the retry
+					_, err := in.Store(t.Context(), message(time.Now().String()))
+					require.NoError(t, err)
+				}
+				return int(in.Stats().FailedAttempts)
+			})
+			testkit.Await(t, "the dead letter", func() bool { return in.Stats().Dead == 1 })
 
 			letter := b.Letters(t)[0]
 			require.WithinRange(t, letter.LastFailedAt, letter.FirstFailedAt.Add(time.Hour), letter.FirstFailedAt.Add(24*time.Hour))
