@@ -44,8 +44,8 @@
 // # Recreated topics
 //
 // If a topic is deleted and recreated during Run, Run returns an error, because
-// the offsets refer to different records. A deletion alone usually ends Run too.
-// If the group rebalances first, Run instead waits for the missing topic.
+// the offsets refer to different records. After a deletion alone, Run usually logs that
+// it waits for the missing topic. It ends too if the client reports the deletion.
 //
 // Older brokers, such as Kafka 3.9, take commits by the topic's name. So the last commit of that Run
 // can land on the new topic. The next source finds in the inbox's database that this offset belongs

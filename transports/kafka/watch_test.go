@@ -34,26 +34,34 @@ func TestSource_MissingTopicServerSide(t *testing.T) {
 	})
 }
 
-// shortBackoff speeds up the client's retries. The client reports a deleted topic
+// shortBackoff speeds up the client's retries. The client reports a recreated topic
 // only after six failed fetches, which by default takes 18 seconds.
 func shortBackoff() kgo.Opt {
 	return kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond })
 }
 
-// A topic that is deleted while the source fetches from it ends Run, which names
-// it.
+// A topic is deleted while the source fetches from it, and Run logs that it waits.
+// Recreating the topic ends Run, which names it.
 func TestSource_TopicDeleted(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
 	eachBroker(t, 1, func(t *testing.T, b *testBundle) {
 		b.produce(t, 0, numbered(0, 2)...)
-		r := start(t, b.source(shortBackoff()), transporttest.SinkConfig{})
+		var logged log
+		config := b.config()
+		config.Logger = logged.logger()
+		source := b.sourceOf(config, shortBackoff())
+		source.SetWatchInterval(200 * time.Millisecond)
+		r := start(t, source, transporttest.SinkConfig{})
 		out := r.take(t, 2)
 		out[0].Settled()
 		b.awaitCommitted(t, 0, 1)
 		b.deleteTopic(t)
 		out[1].Settled() // cannot be committed
+		logged.await(t, "a topic does not exist; waiting for it")
+
+		b.createTopic(t, b.topic, 1, nil)
 
 		err := r.await(t)
 		require.ErrorIs(t, err, kerr.UnknownTopicID)
