@@ -9,6 +9,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,6 +32,9 @@ var troubles = map[string]int{"Limit": http.StatusTooManyRequests, "Outage": htt
 type bank struct {
 	url string
 
+	// retryAfter is the wait that each answer asks for, in seconds.
+	retryAfter atomic.Int64
+
 	mu       sync.Mutex // guards the fields below
 	status   func(id string) int
 	requests map[string]int
@@ -51,7 +55,7 @@ func newBank(t *testing.T, prefix string, status int) *bank {
 		defer p.mu.Unlock()
 		id := r.URL.Path[1:]
 		p.requests[id]++
-		w.Header().Set("Retry-After", "0")
+		w.Header().Set("Retry-After", fmt.Sprint(p.retryAfter.Load()))
 		w.WriteHeader(p.status(id))
 	}))
 	t.Cleanup(server.Close)

@@ -428,6 +428,7 @@ func TestLines_UnreadableBacklogStaysUntried(t *testing.T) {
 	b.storeAndWork(t, b.payer(t, p), cfg)
 	b.awaitRows(t, len(sent), `errors IS NOT NULL`)
 
+	p.retryAfter.Store(110) // on a busy machine, a short hold ends before the next message meets it
 	codec.failures.Store(0)
 
 	b.awaitRows(t, len(sent), `needs_repeat OR waits_until IS NULL`)
