@@ -19,9 +19,15 @@ var ErrRefused = errors.New("credentials refused")
 
 // Causes for a trial that failed without returning an error.
 var (
-	errHung    = errors.New("the trial timed out")
+	errHung    = hungError{}
 	errAborted = errors.New("the trial panicked, or its goroutine ended")
 )
+
+// hungError is a timeout, so that the inbox expects the next trial to hang too.
+type hungError struct{}
+
+func (hungError) Error() string { return "the trial timed out" }
+func (hungError) Timeout() bool { return true }
 
 // OpenError is the error of a rejected call. Nothing was sent, so no attempt is
 // spent. It matches [ErrOpen].

@@ -28,7 +28,9 @@ func (t *task) noteBehind(res result.Result) (stepsAside bool) {
 		return false
 	}
 	key, _ := t.keyInLine()
-	return key.HasRowToPass || t.mayAwaitLine()
+	// A hanging trial holds its key. The deliveries must be stored first, or they would stop their source meanwhile.
+	rowPasses := key.HasRowToPass && !t.in.lines.MayHang(key.Line)
+	return rowPasses || t.mayAwaitLine()
 }
 
 // stepAside lets the rows of the task's key go first: those that the worker has taken already, and

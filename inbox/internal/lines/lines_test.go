@@ -1,6 +1,8 @@
 package lines_test
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -98,4 +100,17 @@ func TestLines_FoundLineBeginsWithATrial(t *testing.T) {
 	turns, _ = ls.Begin(16)
 
 	require.Equal(t, []lines.Turn{{Line: "a", Limit: 5}}, turns)
+}
+
+func TestLines_MayHangAfterATimeout(t *testing.T) {
+	t.Parallel()
+
+	for cause, want := range map[error]bool{context.DeadlineExceeded: true, errors.New("connection refused"): false} {
+		ls, b := lines.New(4, 16, nil), breaker.New("a", breaker.Config{Failures: 1})
+		require.Error(t, b.Do(t.Context(), func(context.Context) error { return cause }))
+
+		ls.Join(&result.Place{Line: "a", Breaker: b})
+
+		require.Equal(t, want, ls.MayHang("a"), cause)
+	}
 }
