@@ -29,7 +29,7 @@ func (c Config) defaultWorkers(maxConns int32) int {
 	left, among := c.divisible(maxConns)
 	sharing := 0
 	for _, consumer := range among {
-		if workers := consumer.Config.Workers; workers == 0 || workers > control.HandlerConns(maxConns) {
+		if workers := consumer.ownWorkers(); workers == 0 || workers > control.HandlerConns(maxConns) {
 			sharing++
 		} else {
 			left -= max(workers, 0)

@@ -31,7 +31,7 @@ type Settings struct {
 	Retention      time.Duration // of message records
 	HandlerTimeout time.Duration // of one attempt
 	MaxPayload     int           // bytes
-	Ordering       string        // "per_key", "strict", "via_inbox"
+	Ordering       string        // "per_key", "strict", "via_inbox", "serial"
 	TooOld         string        // action for a message older than the purge watermark: "dead_letter", "run"
 
 	RetryAttempts int           // total attempts before dead-lettering

@@ -150,8 +150,8 @@ type keptHistory struct {
 	stalls policy.Stalls
 	claim  *result.Claim
 
-	// failures is kept for such a message if it opens a breaker by itself. Otherwise each
-	// delivery would begin with all attempts.
+	// failures is kept for such a message if it opens a breaker by itself, or stops a serial consumer.
+	// Otherwise each delivery would begin with all attempts.
 	failures result.Failures
 
 	// relapses is kept for a stored message too.
@@ -170,12 +170,13 @@ func (hs *histories) keep(t *task, outcome handler.Outcome) {
 	var kept keptHistory
 	id := t.ID
 	hasFailedCall := t.history.Relapses != policy.Relapses{}
+	failedInPlace := t.Failures.Attempts > 0 && t.keepsPlace()
 	switch h := &t.history; {
 	case t.caller == policy.Store:
 		return
-	case outcome == 0 && (h.Stalls != policy.Stalls{} || h.Plan.Claim != nil || hasFailedCall):
+	case outcome == 0 && (h.Stalls != policy.Stalls{} || h.Plan.Claim != nil || hasFailedCall || failedInPlace):
 		id, kept = t.lockedID, keptHistory{stalls: h.Stalls, claim: h.Plan.Claim, relapses: h.Relapses}
-		if h.Relapses.Exceeded() {
+		if h.Relapses.Exceeded() || failedInPlace {
 			kept.failures = h.Failures
 		}
 	case outcome == handler.Stored && h.Plan.Place != nil && (h.Stalls != policy.Stalls{} || hasFailedCall):

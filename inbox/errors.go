@@ -77,7 +77,7 @@ var (
 	ErrReadOnlyDatabase = startup.ErrReadOnlyDatabase
 
 	// ErrIsolation is returned at start when [Strict] or [ViaInbox] is set and transactions
-	// are not READ COMMITTED.
+	// are not READ COMMITTED. With [Config.Serial], it is returned for REPEATABLE READ.
 	ErrIsolation = startup.ErrIsolation
 
 	// ErrUnordered is returned by [Inbox.Run] when ordering [Strict] is asked for and

@@ -72,7 +72,8 @@ func (in *Inbox) checkOrder(src handler.Source) error {
 // no consumers, because a second replica can come at any time.
 func (in *Inbox) warnOfDisorder(ctx context.Context, src handler.Source) {
 	ordered, ok := src.(handler.OrderedSource)
-	if !ok || in.cfg.Ordering != ViaInbox && in.cfg.Key == nil {
+	asksForOrder := in.cfg.Ordering == ViaInbox || in.cfg.Key != nil || in.cfg.Serial
+	if !ok || !asksForOrder {
 		return
 	}
 	if err := ordered.KeepsOrder(); err != nil {

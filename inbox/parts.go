@@ -31,6 +31,7 @@ func (in *Inbox) newStartup() *startup.Checks {
 		Route:     in.cfg.forRoute(),
 		Codec:     in.cfg.Codec,
 		Shadow:    in.cfg.Shadow,
+		Serial:    in.cfg.Serial,
 		Logger:    in.log(),
 		Timeout:   in.cfg.StatementTimeout,
 		TxOptions: in.cfg.TxOptions,

@@ -71,9 +71,13 @@ func (t *task) reportNote(ctx context.Context, a policy.Action) {
 	switch a.Note {
 	case policy.AttemptFailed:
 		number, delay := slog.Int("attempt", t.Failures.Attempts), slog.Duration("retry_in", a.After)
-		if a.Kind == policy.RetryHere {
+		switch a.Kind {
+		case policy.RetryHere:
 			t.log().WarnContext(ctx, "attempt failed", number, delay, cause)
-		} else {
+		case policy.RetryInPlace:
+			t.log().WarnContext(ctx, "attempt failed: all later messages wait for the next one",
+				number, delay, slog.Int("attempts_left", a.AttemptsLeft), t.failingFor(), cause)
+		default:
 			t.log().WarnContext(ctx, "attempt failed: the message waits in the inbox for the next one",
 				number, delay, slog.Int("attempts_left", a.AttemptsLeft), t.failingFor(), cause)
 		}
@@ -173,7 +177,7 @@ func (in *Inbox) log() *slog.Logger { return in.cfg.Logger.With(slog.String("con
 // logLimits limits the log lines that every message could cause.
 type logLimits struct {
 	fullDisk, untyped, sameName pace.Throttle
-	hiddenDeadlock              pace.Throttle
+	hiddenDeadlock, lostPlace   pace.Throttle
 	missingID, groupAsEntity    sync.Once
 	skippedTypes                display.TypeLog
 }
@@ -209,6 +213,7 @@ func (t *task) countOutcome(ctx context.Context, outcome handler.Outcome) {
 	}
 	if outcome == handler.Stored {
 		t.resetTooOld()
+		t.warnOfLostPlace(ctx, cmp.Or(t.Plan.Err, errBehindStored))
 	}
 }
 

@@ -72,7 +72,7 @@ type sourceLink struct {
 }
 
 func (l *sourceLink) AlarmUnordered(subject string, cause error) (end func()) {
-	if l.in.cfg.Ordering == PerKey {
+	if l.in.cfg.Ordering == PerKey && !l.in.cfg.Serial {
 		return func() {}
 	}
 	return l.in.activity.Alarm(activity.Unordered, subject, cause)

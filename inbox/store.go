@@ -156,14 +156,14 @@ func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, t *task) 
 	} else if !d.NearLimit {
 		return false
 	}
-	if isClosed(r.drain.begun) || r.hasDelivery(t.entry.Key) {
+	if isClosed(r.drain.begun) || r.hasDelivery(t) {
 		return false
 	}
 	began, storing := time.Now(), r.in.newTask(d.Message, policy.Store)
 	outcome, err := storing.storeDelivered(ctx)
 	mayBeStored := err == nil || storing.history.InDoubt()
-	if mayBeStored && t.entry.Key != 0 && r.in.cfg.Ordering == PerKey {
-		r.storedKeys.Store(t.entry.Key, nil)
+	if mayBeStored && t.keyLane != 0 && r.in.cfg.Ordering == PerKey {
+		r.storedKeys.Store(t.keyLane, nil)
 	}
 	if err != nil {
 		t.log().DebugContext(ctx, "message near the delivery limit was not stored", slog.Any("error", err))
@@ -171,6 +171,9 @@ func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, t *task) 
 			t.Identity, t.history = storing.Identity, storing.history
 		}
 		return false
+	}
+	if outcome == handler.Stored {
+		t.warnOfLostPlace(ctx, errNearLimit)
 	}
 	r.in.observe(ctx, Event{Kind: Settled, Message: t.Message, Outcome: outcome, Took: time.Since(began)})
 	d.Settled()
@@ -180,16 +183,16 @@ func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, t *task) 
 // followsStored reports whether t would overtake a message that storeNearLimit
 // stored. Only PerKey needs this: the other orderings check with every claim.
 func (r *run) followsStored(ctx context.Context, t *task) bool {
-	if _, ok := r.storedKeys.Load(t.entry.Key); !ok {
+	if _, ok := r.storedKeys.Load(t.keyLane); !ok {
 		return false
 	}
-	if r.hasDelivery(t.entry.Key) { // that delivery is about to be stored
+	if r.hasDelivery(t) { // that delivery is about to be stored
 		return true
 	}
 	if waits, err := r.in.rows.HasKey(ctx, r.in.watched, t.Message.Key); waits || err != nil {
 		return true
 	}
-	r.storedKeys.Delete(t.entry.Key)
+	r.storedKeys.Delete(t.keyLane)
 	return false
 }
 
@@ -210,13 +213,13 @@ func (t *task) storeDelivered(ctx context.Context) (handler.Outcome, error) {
 	return t.settle(ctx)
 }
 
-// hasDelivery reports whether a message of key is in progress and not stored. A
+// hasDelivery reports whether a message with the key of next is in progress and not stored. A
 // later message must not reach the inbox before it. Revoked deliveries do not
 // count, because their source delivers them again.
-func (r *run) hasDelivery(key uint64) bool {
-	return r.in.schedule.InLane(key, func(e *schedule.Entry) bool {
+func (r *run) hasDelivery(next *task) bool {
+	return next.keyLane != 0 && r.in.schedule.InLane(next.entry.Key, func(e *schedule.Entry) bool {
 		t := taskOf(e)
 		revoked := t.delivery != nil && isClosed(t.delivery.Revoked)
-		return t.Row == nil && !revoked
+		return t.keyLane == next.keyLane && t.Row == nil && !revoked
 	})
 }

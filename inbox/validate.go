@@ -23,6 +23,7 @@ import (
 
 // withDefaults fits each default to the values that are set, so that only those can conflict.
 func (c Config) withDefaults(maxConns int32) Config {
+	c = c.withSerialDefaults()
 	c.Schema = cmp.Or(c.Schema, schema.Default)
 	c.Workers = cmp.Or(c.Workers, control.HandlerConns(maxConns))
 	c.MaxBatch = cmp.Or(c.MaxBatch, 1)
@@ -258,8 +259,12 @@ func (c Config) settings(maxConns int32, retries policy.Config) dedup.Settings {
 	if c.TooOld == TooOldRun {
 		tooOld = "run"
 	}
-	if c.Prepare != nil {
+	if c.Prepare != nil || c.Serial {
 		c.MaxBatch = 0
+	}
+	ordering := c.Ordering.String()
+	if c.Serial {
+		ordering = control.SerialOrdering
 	}
 	shortest, longest := retries.Window()
 	return dedup.Settings{
@@ -268,7 +273,7 @@ func (c Config) settings(maxConns int32, retries policy.Config) dedup.Settings {
 		Retention:           c.Retention,
 		HandlerTimeout:      c.HandlerTimeout,
 		MaxPayload:          c.MaxPayload,
-		Ordering:            c.Ordering.String(),
+		Ordering:            ordering,
 		TooOld:              tooOld,
 		MaxBatch:            c.MaxBatch,
 		RetryAttempts:       c.Retry.Attempts,

@@ -40,13 +40,22 @@ func (t *task) waitOut(ctx context.Context, action policy.Action) error {
 	return t.await(ctx, nil, nil, nil)
 }
 
-// waitForLimit waits for a provider's rate limit. A drain does not wait, because that can take minutes.
+// waitForLimit waits for a provider's rate limit.
 func (t *task) waitForLimit(ctx context.Context, action policy.Action) error {
 	if action.Prefer {
 		t.in.schedule.Prefer(&t.entry)
 	}
+	return t.restUntilDrain(ctx, action.After)
+}
+
+// restUntilDrain is rest for a delay that can be minutes, so a drain does not wait for it.
+func (t *task) restUntilDrain(ctx context.Context, d time.Duration) error {
+	var draining <-chan struct{}
+	if t.run != nil {
+		draining = t.run.drain.begun
+	}
 	t.in.schedule.Rest(&t.entry)
-	return t.await(ctx, time.After(action.After), nil, t.run.drain.begun)
+	return t.await(ctx, time.After(d), nil, draining)
 }
 
 // probe tests the database. If the task is cancelled or revoked first, it returns that cause.

@@ -25,6 +25,9 @@ const scenarioTimeout = 2 * time.Minute
 //   - Messages of different keys share a transaction. This applies to a [handler.Batch] and a
 //     [handler.Queued], unless [Config] sets MaxBatch to 1, and to any handler if it sets a higher one.
 //
+// With [inbox.Config.Serial], it skips the scenarios with another order, concurrency or a batch, and logs that.
+// To learn whether Serial must stay, check without it. A pass covers only the given messages.
+//
 // It reports the first mistake with t.Errorf. The options must include messages
 // and an [Effect].
 //
@@ -74,7 +77,10 @@ func (c *check) run(ctx context.Context) error {
 	if err := c.findLanes(); err != nil {
 		return err
 	}
-	if len(c.lanes()) == 1 {
+	switch {
+	case c.config.Serial:
+		c.logf("inboxtest: order, lost updates and batches are not checked, because Config.Serial is set")
+	case len(c.lanes()) == 1:
 		c.logf("inboxtest: order and lost updates are not checked: add a message with another key")
 	}
 	c.db.checking <- struct{}{}
@@ -91,18 +97,22 @@ func (c *check) run(ctx context.Context) error {
 	for _, s := range []struct {
 		name string
 		play func(*scenario, context.Context) error
+		skip bool
 	}{
-		{"each message once", (*scenario).baseline},
-		{"rolled back, then delivered again", (*scenario).rolledBack},
-		{"keys in reverse order", (*scenario).reversed},
-		{"all keys concurrently", (*scenario).concurrent},
-		{"connection cut or handler cancelled", (*scenario).interrupted},
+		{"each message once", (*scenario).baseline, false},
+		{"rolled back, then delivered again", (*scenario).rolledBack, false},
+		{"keys in reverse order", (*scenario).reversed, c.config.Serial},
+		{"all keys concurrently", (*scenario).concurrent, c.config.Serial},
+		{"connection cut or handler cancelled", (*scenario).interrupted, false},
 	} {
+		if s.skip {
+			continue
+		}
 		if err := c.inCopy(ctx, s.play); err != nil {
 			return fmt.Errorf("%w\n  scenario: %s", err, s.name)
 		}
 	}
-	if c.maxBatch() <= 1 {
+	if c.config.Serial || c.maxBatch() <= 1 {
 		return nil
 	}
 	if err := c.inCopy(ctx, (*scenario).batched); err != nil {

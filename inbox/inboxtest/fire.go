@@ -39,7 +39,7 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 		return errors.New("the database is nil")
 	}
 	cfg.QuickAttempts, cfg.Retry, cfg.RetryOf = 1, inbox.Retry{Attempts: 1}, nil
-	cfg.Workers, cfg.WorkAhead, cfg.Logger = workers, 0, cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
+	cfg.Workers, cfg.WorkAhead, cfg.Logger = workersOf(cfg), 0, cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	in, err := inbox.New(db.Pool, consumer, h, cfg)
 	if err != nil {
 		return err

@@ -48,7 +48,14 @@ func newScenario(c *check, fail context.CancelCauseFunc) (*scenario, error) {
 	if s.handler == nil {
 		return nil, errors.New("the handler is nil")
 	}
-	return s, s.open(workers, 1, s.handle)
+	return s, s.open(workersOf(c.config), 1, s.handle)
+}
+
+func workersOf(cfg inbox.Config) int {
+	if cfg.Serial {
+		return 1
+	}
+	return workers
 }
 
 // open sets the scenario's inbox.

@@ -60,6 +60,7 @@ func (r *Runner) FindHolder(ctx context.Context, j *Job) (session string, err er
 func (r *Runner) locksOf(j *Job) *pgx.Batch {
 	b := &pgx.Batch{}
 	limits := dedup.NewLimits(r.cfg.StatementTimeout, r.cfg.StatementTimeout)
+	r.serial.queue(b, j)
 	r.claims.QueueClaim(b, []dedup.Entry{r.entry(j, handler.Processed)}, j.Row != nil, limits)
 	if j.Ordered {
 		r.rows.QueueLock(b, stored.KeyHash(j.Message.Key))

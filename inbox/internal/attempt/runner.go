@@ -44,6 +44,9 @@ type Config struct {
 	// Shadow refuses the messages that reach a [handler.Prepared].
 	Shadow bool
 
+	// Serial makes each handler's transaction take the [serialLock].
+	Serial bool
+
 	TxOptions       pgx.TxOptions
 	Codec           handler.Codec
 	Route           route.Route
@@ -76,6 +79,7 @@ type Runner struct {
 
 	limits     dedup.Limits
 	lineClaims lineClaims
+	serial     *serialLock
 
 	// batchLockTimeout is in milliseconds. See [Runner.SetBatchLockTimeout].
 	batchLockTimeout atomic.Int64
@@ -101,12 +105,13 @@ type Runner struct {
 func New(cfg Config, rows *stored.Table) *Runner {
 	idle := cfg.HandlerTimeout + cfg.WatchdogGrace
 	cfg.Handler = sealing(allowingSteps(cfg.Handler, cfg.Shadow))
-	claims := dedup.NewStore(cfg.Schema)
+	claims, sql := dedup.NewStore(cfg.Schema), sqlfiles.Load(queries, cfg.Schema)
 	return &Runner{
 		BatchTime:   maxBatchTime,
 		cfg:         cfg,
 		consumer:    dedup.ConsumerID(cfg.Consumer),
-		sql:         sqlfiles.Load(queries, cfg.Schema),
+		sql:         sql,
+		serial:      newSerialLock(cfg, sql("lock_serial")),
 		claims:      claims,
 		lineClaims:  newLineClaims(claims, rows),
 		letters:     dlq.NewStore(cfg.Schema).WithCodec(cfg.Codec),

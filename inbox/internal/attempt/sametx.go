@@ -34,6 +34,9 @@ type receiptReader struct {
 	parts []part // parts are those whose claims are not read yet.
 	begun bool   // begun reports that the result of BEGIN is read.
 
+	// isSerial reports that the result of the [serialLock] precedes the claim.
+	isSerial bool
+
 	// targets has room for the columns of a claim, which saves two allocations.
 	targets [7]any
 }
@@ -46,6 +49,9 @@ func (r *receiptReader) Exec() (pgconn.CommandTag, error) {
 	}
 	p := &r.parts[0]
 	r.parts = r.parts[1:]
+	if r.isSerial {
+		_, _ = r.BatchResults.Exec() // the next read returns the error again
+	}
 	if p.Plan.ReplaceAlias {
 		_, _ = r.BatchResults.Exec() // the next read returns the error again
 	}

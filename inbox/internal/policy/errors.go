@@ -147,6 +147,9 @@ func (d *decider) fail(err error) Action {
 		if !isAsked || s.defaultAttempts {
 			asked = max(asked, time.Duration(d.s.Random*float64(s.ceiling(left.used))))
 		}
+		if d.s.KeepsPlace {
+			return Action{Kind: RetryInPlace, After: asked, Err: err, AttemptsLeft: left.attemptsLeft}
+		}
 		a := d.store(asked, err)
 		a.AttemptsLeft = left.attemptsLeft
 		return a

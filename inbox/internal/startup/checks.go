@@ -194,7 +194,7 @@ func (c *Checks) checkCodec(ctx context.Context) error {
 
 // checkIsolation asks the server, because a role or database default may set the level.
 func (c *Checks) checkIsolation(ctx context.Context, conn *pgxpool.Conn) error {
-	if c.cfg.Ordering == "" {
+	if c.cfg.Ordering == "" && !c.cfg.Serial {
 		return nil
 	}
 	var level string
@@ -204,7 +204,9 @@ func (c *Checks) checkIsolation(ctx context.Context, conn *pgxpool.Conn) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("read the transaction isolation level: %w", c.Explain(err))
-	case level != string(pgx.ReadCommitted):
+	case c.cfg.Serial && level == string(pgx.RepeatableRead):
+		return fmt.Errorf("%w but %q, which Serial does not support: set TxOptions.IsoLevel to pgx.ReadCommitted or pgx.Serializable", ErrIsolation, level)
+	case !c.cfg.Serial && level != string(pgx.ReadCommitted):
 		return fmt.Errorf("%w but %q, which ordering %s does not support: set TxOptions.IsoLevel to pgx.ReadCommitted and use row locks in the handler",
 			ErrIsolation, level, c.cfg.Ordering)
 	}

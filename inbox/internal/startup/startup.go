@@ -39,6 +39,9 @@ type Config struct {
 	Ordering  string
 	TxOptions pgx.TxOptions
 
+	// Serial refuses REPEATABLE READ. Its snapshot would be older than the wait for another process's handler.
+	Serial bool
+
 	// Join is the last step, on the connection of the checks. Its error fails them.
 	Join func(context.Context, *pgxpool.Conn) error
 }

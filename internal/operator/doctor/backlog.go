@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 )
 
 const (
@@ -50,6 +51,9 @@ func (c Consumer) CouldBeFaster() bool { return c.hasSmallPool() || c.couldBatch
 // and leaves connections unused, its Config.Workers is the limit.
 func (c Consumer) hasSmallPool() bool {
 	s := c.Settings
+	if s.Ordering == control.SerialOrdering {
+		return false
+	}
 	hasOwnPool := s.PoolID != "" && len(c.SamePool) == 0
 	hasRoom := hasOwnPool && s.Workers < s.PoolSize-engineConns
 	return s.PoolSize > 0 && s.PoolSize < enoughConnections && !hasRoom

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/operator/doctor"
 )
 
@@ -26,6 +27,13 @@ func (q Queue) order(c doctor.Consumer) []doctor.Finding {
 			Found: fmt.Sprintf("the ordering is ViaInbox, but %d consumers compete for the queue", q.Consumers),
 			Why:   "they store the messages of a key in any order, and ViaInbox cannot restore the original one",
 			Do:    "if the order matters, " + makeSingleActive,
+		}
+	case ordering == control.SerialOrdering && !q.SingleActiveConsumer && q.Consumers > 1:
+		f = doctor.Finding{
+			Level: doctor.Warning,
+			Found: fmt.Sprintf("the consumer is serial, but %d consumers compete for the queue", q.Consumers),
+			Why:   "their handlers run at the same time, and in any order",
+			Do:    makeSingleActive,
 		}
 	default:
 		return nil

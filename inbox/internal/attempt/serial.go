@@ -1,0 +1,48 @@
+package attempt
+
+import (
+	"encoding/binary"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/result"
+)
+
+// serialLock keeps the stored messages of a serial consumer from running beside any of its other handlers.
+// A broker gives a partition or a queue to one process, but every process takes replays and timers. So a
+// stored message takes this lock exclusively. Deliveries share it, because they ran on several processes
+// in the user's old loop too.
+//
+// It is the transaction's first lock, so a message that waits for it holds nothing that a handler could need.
+type serialLock struct {
+	sql string
+
+	// number must not change, because processes of two releases run side by side.
+	number int64
+
+	// wait outlasts a handler. A shorter one would give up its place in PostgreSQL's queue
+	// again and again, and slow deliveries of several processes could starve a replay.
+	wait time.Duration
+}
+
+// newSerialLock returns nil unless the consumer is serial.
+func newSerialLock(cfg Config, sql string) *serialLock {
+	if !cfg.Serial {
+		return nil
+	}
+	id := dedup.HashID([]byte("inbox serial"), []byte(cfg.Schema), []byte(cfg.Consumer))
+	return &serialLock{sql: sql, number: int64(binary.BigEndian.Uint64(id[:8])), wait: cfg.HandlerTimeout + cfg.WatchdogGrace}
+}
+
+// guards reports whether the job's transaction takes the lock. A nil lock guards none.
+func (l *serialLock) guards(j *Job) bool { return l != nil && j.Plan.Work == result.Handle }
+
+// queue queues the lock, if it guards the job.
+func (l *serialLock) queue(b *pgx.Batch, j *Job) {
+	if l.guards(j) {
+		b.Queue(l.sql, l.number, j.Row != nil, strconv.FormatInt(l.wait.Milliseconds(), 10))
+	}
+}

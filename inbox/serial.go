@@ -1,0 +1,97 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/internal/brokers/producers"
+)
+
+// [Config.Serial] changes three things (ADR 38):
+//
+//  1. Messages share a lane, whatever their keys (this file).
+//  2. The policy lets a failed message wait in that lane, instead of storing it (policy.Situation.KeepsPlace).
+//  3. A lock keeps a stored message from running beside another process's handler (internal/attempt/serial.go).
+
+// Stored messages have their own lane, so that neither a backlog nor a halted source holds them up.
+// The numbers are even, because those of keys are odd.
+const (
+	receivedLane = 2
+	storedLane   = 4
+)
+
+// withSerialDefaults precedes the other defaults. With one quick attempt, Retry shapes all delays.
+func (c Config) withSerialDefaults() Config {
+	if c.Serial {
+		c.Workers = cmp.Or(c.Workers, 1)
+		c.QuickAttempts = cmp.Or(c.QuickAttempts, 1)
+		c.Held = cmp.Or(c.Held, HeldInMemory)
+	}
+	return c
+}
+
+// validateSerial needs the Config without its defaults.
+func (c Config) validateSerial() error {
+	if !c.Serial {
+		return nil
+	}
+	var errs []error
+	refuse := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	if c.Retry.Attempts == 0 {
+		refuse("Serial is set without Retry.Attempts; all messages wait behind a failing one, so choose when it becomes a dead letter: " +
+			"1 means at once, 10 after about a minute, and 60 after about 2 hours")
+	}
+	if c.Workers > 1 {
+		refuse("Workers is %d; with Serial it must be 1", c.Workers)
+	}
+	if c.MaxBatch > 1 {
+		refuse("MaxBatch is %d; with Serial it must be 1", c.MaxBatch)
+	}
+	if c.Ordering != PerKey {
+		refuse("Ordering is %s; with Serial it must be PerKey, because later messages would overtake one that waits in the inbox", c.Ordering)
+	}
+	if c.Held == HeldInInbox {
+		refuse("Held is HeldInInbox; with Serial a held message must wait in memory, or later ones would overtake it")
+	}
+	if c.TxOptions.IsoLevel == pgx.RepeatableRead {
+		refuse("TxOptions.IsoLevel is %q; Serial needs %q or %q", c.TxOptions.IsoLevel, pgx.ReadCommitted, pgx.Serializable)
+	}
+	return errors.Join(errs...)
+}
+
+// keepsPlace reports whether all later messages wait for this one. A replay or a timer has no place
+// in the order received, so its failure must not stop the others.
+func (t *task) keepsPlace() bool {
+	return t.in.cfg.Serial && t.caller != policy.Store && t.Replay == nil && t.Message.Origin.Transport != producers.Timer
+}
+
+// lane returns the task's lane in the schedule.
+func (t *task) lane() uint64 {
+	switch {
+	case !t.keepsPlace():
+		return t.keyLane
+	case t.Row != nil:
+		return storedLane
+	}
+	return receivedLane
+}
+
+// These are causes of a lost place.
+var (
+	errNearLimit    = errors.New("the message, or an earlier one of its key, is near the broker's delivery limit")
+	errBehindStored = errors.New("an earlier message of its key is in the inbox")
+)
+
+// warnOfLostPlace follows the storing of a message, which later deliveries of a serial consumer then overtake.
+func (t *task) warnOfLostPlace(ctx context.Context, cause error) {
+	if !t.keepsPlace() || t.Row != nil || !t.in.logged.lostPlace.Due() {
+		return
+	}
+	t.log().WarnContext(ctx, "message of a serial consumer was stored: later ones can overtake it", slog.Any("cause", cause))
+}

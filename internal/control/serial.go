@@ -1,0 +1,4 @@
+package control
+
+// SerialOrdering is the ordering that a consumer with Config.Serial records for the doctor.
+const SerialOrdering = "serial"
