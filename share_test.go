@@ -96,3 +96,15 @@ func TestShare_OfWorkersBeyondThePool(t *testing.T) {
 		})
 	}
 }
+
+// A serial consumer needs one connection, so the others get the rest.
+func TestShare_SerialConsumerHasOneWorker(t *testing.T) {
+	t.Parallel()
+
+	b := crowded(t, 0)
+	ledger := b.consumer("ledger", handler.Skip)
+	ledger.Config.Serial, ledger.Config.Retry.Attempts = true, 10
+	b.cfg.Consumers = append(b.cfg.Consumers, ledger)
+
+	require.Equal(t, 7, handlersAtOnce(t, b.newService(t)))
+}

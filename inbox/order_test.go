@@ -33,6 +33,7 @@ func TestRun_WarnsOfASourceWithoutOrder(t *testing.T) {
 	}{
 		"ViaInbox":      {inbox.Config{Ordering: inbox.ViaInbox}, competing, 1},
 		"Key":           {inbox.Config{Key: func(*handler.Message) []byte { return nil }}, competing, 1},
+		"Serial":        {serialConfig(1), competing, 1},
 		"OrderedSource": {inbox.Config{Ordering: inbox.ViaInbox}, nil, 0},
 		"Defaults":      {inbox.Config{}, competing, 0},
 	} {

@@ -278,3 +278,26 @@ func TestImports_NoTestLibraryOrBrokerClient(t *testing.T) {
 	require.NoError(t, err)
 	require.NotRegexp(t, `testify|goleak|franz-go|amqp091`, string(out))
 }
+
+// A handler of a plain loop needs no locks and may depend on the order. Its other mistakes still count.
+func TestCheck_Serial(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b, messages := setup(t), inboxtest.Messages(30, 12)
+	serial := inboxtest.Config(inbox.Config{Serial: true, Retry: inbox.Retry{Attempts: 1}})
+	runningTotal := func(p payment) error {
+		if err := p.exec(`INSERT INTO entries (amount) SELECT total + $1 FROM totals`); err != nil {
+			return err
+		}
+		return p.readThenWrite("")
+	}
+	leaks := func(p payment) error {
+		_, err := p.db.Pool.Exec(p.ctx, add, p.amount)
+		return err
+	}
+
+	require.Empty(t, b.check(t, runningTotal, messages, serial))
+	require.Contains(t, b.check(t, runningTotal, messages), "or set Config.Serial")
+	require.Contains(t, b.check(t, leaks, messages, serial), "writes outside its transaction")
+}

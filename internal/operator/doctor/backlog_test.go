@@ -43,3 +43,20 @@ func TestInboxBacklogs(t *testing.T) {
 	require.Equal(t, "1000 messages wait in the inbox, and Config.MaxBatch is 1", findings[1].Found)
 	require.Contains(t, findings[1].Do, "unless a handler uses SET LOCAL")
 }
+
+// More connections do not help a serial consumer, and it refuses more workers and batches.
+func TestAdviseOnBacklog_Serial(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	in, err := inbox.New(db.NewPool(t, 3), "ledger", handler.Skip, inbox.Config{Schema: db.Schema, Serial: true, Retry: inbox.Retry{Attempts: 1}})
+	require.NoError(t, err)
+	_, err = in.Store(t.Context(), &handler.Message{ID: "1"})
+	require.NoError(t, err)
+	recorded, err := dedup.NewStore(db.Schema).LoadSettings(t.Context(), db.Pool)
+	require.NoError(t, err)
+	ledger := doctor.Consumers(recorded, "", 0)[0]
+
+	require.Equal(t, 3, ledger.Settings.PoolSize)
+	require.Empty(t, ledger.AdviseOnBacklog(1_000_000, "the broker"))
+}

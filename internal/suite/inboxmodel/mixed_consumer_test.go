@@ -127,6 +127,8 @@ func (c *consumer) config() inbox.Config {
 			cfg.Ordering = inbox.Strict
 		case viaInbox:
 			cfg.Ordering = inbox.ViaInbox
+		case serial:
+			cfg.Serial = true
 		case batches:
 			cfg.MaxBatch = 8
 		case ledger:

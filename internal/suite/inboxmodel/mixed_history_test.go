@@ -34,6 +34,7 @@ func (fs features) without(f feature) features {
 const (
 	strict       feature = "Strict"
 	viaInbox     feature = "ViaInbox"
+	serial       feature = "Serial"
 	batches      feature = "MaxBatch"
 	setBased     feature = "handler.Batch"
 	queued       feature = "handler.Queued"

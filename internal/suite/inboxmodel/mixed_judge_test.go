@@ -258,7 +258,12 @@ func (j *judge) wasImported(m *fate) bool {
 // sent first before second.
 func (j *judge) compare(first, second *fate) (broken string) {
 	ofFirst, ofSecond := j.effects[first.Name], j.effects[second.Name]
-	if first.Key == "" || first.Key != second.Key || len(ofFirst) == 0 || len(ofSecond) == 0 || j.wasImported(second) {
+	switch {
+	case len(ofFirst) == 0, len(ofSecond) == 0, j.wasImported(second):
+		return ""
+	case j.overtookSerially(first, second):
+		return reordered
+	case first.Key == "", first.Key != second.Key:
 		return ""
 	}
 	if j.isGuarded(first) && j.isGuarded(second) && first.Version != second.Version {

@@ -37,6 +37,7 @@ import (
 //	mixed_pause_test.go     the operator's pause
 //	mixed_timer_test.go     timers, and their promises
 //	mixed_limit_test.go     rate limits and lines
+//	mixed_serial_test.go    Serial, and its order across keys
 //	mixed_restore_test.go   backup and restore, and their promises
 //	mixed_kafka_test.go     Kafka with AutoRecover, in place of the queue
 //	mixed_seen_test.go      the observations of broker, handler and operator
@@ -65,7 +66,7 @@ func TestMixed(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	seeds := []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}
+	seeds := []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, serialEvery, 2 * serialEvery}
 	if text := os.Getenv(seedVariable); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		require.NoError(t, err, seedVariable)

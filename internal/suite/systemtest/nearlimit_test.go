@@ -1,9 +1,12 @@
 package systemtest_test
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/breaker"
@@ -168,4 +171,33 @@ func TestNearLimit_FollowerIsNotStoredAtOnce(t *testing.T) {
 	b.exec(t, `UPDATE inbox_messages SET ready_at = ready_at - interval '1 hour'`)
 	b.awaitEffects(t, len(sent))
 	b.requireOrder(t, sent)
+}
+
+// The first message of a serial consumer fails through more restarts than the queue's delivery limit.
+// The healthy messages behind it return to the broker each time, which must not drop them.
+func TestNearLimit_Serial(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	const n, limit = 12, 4
+	b := setup(t, onRabbitMQ, destination{deliveryLimit: limit, singleActive: true})
+	sent := messages(0, n)
+	send(t, b.broker, sent...)
+	config := b.broker.sourceSpec().rabbitmq(b.logger())
+	config.SingleActiveConsumer, config.StoreAfter = true, 2
+	cfg := inbox.Config{Serial: true, MaxBatch: 1, Retry: inbox.Retry{Attempts: 10}}
+	denied := func(context.Context, pgx.Tx, *handler.Message) error {
+		return handler.RetryAfter(time.Hour, errors.New("permission denied"))
+	}
+	for range limit + 2 {
+		r := b.run(t, b.inbox(t, b.Pool, denied, cfg), rabbitmq.NewSource(config))
+		testkit.Await(t, "all messages behind a failed one", func() bool { s := r.in.Stats(); return s.FailedAttempts == 1 && s.Waiting == n })
+		r.finish(t)
+	}
+
+	b.run(t, b.inbox(t, b.Pool, effect, cfg), rabbitmq.NewSource(config))
+
+	b.awaitEffects(t, n)
+	b.requireOrder(t, sent)
+	require.Empty(t, b.letters(t))
 }

@@ -55,3 +55,16 @@ func TestQueues_Order(t *testing.T) {
 		})
 	}
 }
+
+func TestQueues_SerialConsumersCompete(t *testing.T) {
+	t.Parallel()
+
+	c := doctor.Consumer{Name: "ledger", Settings: dedup.Settings{Ordering: "serial"}, Reads: []string{"q"}}
+	for _, singleActive := range []bool{false, true} {
+		queue := oneQueue{Name: "q", Type: "quorum", Consumers: 2, SingleActiveConsumer: singleActive}
+
+		findings := brokers.Queues(t.Context(), queue, "/", c.Reads, []doctor.Consumer{c})
+
+		require.Equal(t, !singleActive, slices.ContainsFunc(findings, func(f doctor.Finding) bool { return strings.Contains(f.Found, "is serial") }))
+	}
+}
