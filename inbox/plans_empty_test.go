@@ -1,9 +1,11 @@
 package inbox_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
@@ -64,5 +66,26 @@ func TestPlans_MadeForAnEmptyInbox(t *testing.T) {
 			testkit.Await(t, "the statistics", func() bool { return counted("n_tup_del") >= 10+round })
 			require.Less(t, counted("seq_tup_read + idx_tup_fetch")/backlog, round/4, "reads of the whole backlog")
 		})
+	}
+}
+
+// The claim of a stored message turns scans off for the removal of its row. The handler must get its own setting back.
+func TestPlans_HandlerKeepsItsSetting(t *testing.T) {
+	t.Parallel()
+
+	for _, setting := range []string{"on", "off"} {
+		b := setup(t)
+		in := b.InboxOn(t, b.PoolWith(t, map[string]string{"enable_seqscan": setting}), "shipping",
+			func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+				_, err := tx.Exec(ctx, `INSERT INTO effects VALUES (current_setting('enable_seqscan'))`)
+				return err
+			}, inbox.Config{MaxBatch: 1})
+		_, err := in.StoreAll(t.Context(), []*handler.Message{message("keyless"), keyed("keyed", "a")})
+		require.NoError(t, err)
+
+		inboxkit.Works(t, in)
+
+		testkit.Await(t, "an empty inbox", func() bool { return b.InboxRows(t) == 0 })
+		require.Equal(t, 2, b.Effects(t, setting))
 	}
 }

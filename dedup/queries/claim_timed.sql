@@ -6,7 +6,7 @@
 -- default_transaction_read_only is a marker without effect on a running transaction. The server
 -- reports its changes, so the client learns when this transaction ends. The next two columns
 -- identify the transaction and this version of the row. The last two are durable.Columns.
--- The inbox may append a column: see inbox/internal/attempt/line.go.
+-- The inbox may extend it: see inbox/internal/attempt/claim_forms.go.
 -- Locks: the key of the new row, until the transaction ends. Index: processed_messages_pkey.
 INSERT INTO semel.processed_messages (consumer_id, message_id, fingerprint, message_text, outcome, variant)
 SELECT $1::integer, $2::uuid, $3::bigint, $4::text, $5::smallint, $8::text

@@ -101,7 +101,7 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 // check stops the attempt if a claimed message must not be handled.
 func (*transaction) check(_ context.Context, p *part) result.Result {
 	res := p.checks.result(p.Job)
-	lostRow := p.Row != nil && !p.Ordered && !p.removed // the claim's round trip removes an unordered row
+	lostRow := p.removesRowAtClaim() && !p.removed
 	if !res.Stops() && (lostRow || p.checks.gone) {
 		res.Kind = result.Gone
 	}

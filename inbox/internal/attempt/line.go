@@ -1,12 +1,5 @@
 package attempt
 
-import (
-	"github.com/jackc/pgx/v5"
-
-	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/inbox/internal/stored"
-)
-
 // A line is the stored messages that wait for one breaker or its rate limit. With the ordering PerKey,
 // messages are "unordered": a stored message normally does not block its key. A message in a line is
 // the exception. If message 1 of a key waits there, message 2 must join the line instead of running.
@@ -28,23 +21,4 @@ func (j *Job) checksLine() bool {
 	// only until the provider forgets the idempotency key. A long line could outlast that time.
 	mayHaveCalled := j.Row != nil && (j.Row.NeedsRepeat || j.Failures.Attempts > 0)
 	return j.FollowsLine && !mayHaveCalled
-}
-
-// lineClaims has, for the SQL of each claim, that claim with the check as its last column.
-type lineClaims map[string]string
-
-func newLineClaims(claims dedup.Store, rows *stored.Table) lineClaims {
-	extended := lineClaims{}
-	for _, again := range []bool{false, true} {
-		b := &pgx.Batch{}
-		claims.QueueClaim(b, make([]dedup.Entry, 1), again, dedup.Limits{})
-		sql := b.QueuedQueries[0].SQL
-		extended[sql] = sql + ", " + rows.BehindLineColumn("$9", "$10")
-	}
-	return extended
-}
-
-// extend adds the check to a queued claim. [receiptReader] reads its result.
-func (c lineClaims) extend(claim *pgx.QueuedQuery, j *Job) {
-	claim.SQL, claim.Arguments = c[claim.SQL], append(claim.Arguments, stored.KeyHash(j.Message.Key), j.seq())
 }

@@ -78,7 +78,7 @@ type Runner struct {
 	barrier  *durable.Barrier
 
 	limits     dedup.Limits
-	lineClaims lineClaims
+	claimForms claimForms
 	serial     *serialLock
 
 	// batchLockTimeout is in milliseconds. See [Runner.SetBatchLockTimeout].
@@ -113,7 +113,7 @@ func New(cfg Config, rows *stored.Table) *Runner {
 		sql:         sql,
 		serial:      newSerialLock(cfg, sql("lock_serial")),
 		claims:      claims,
-		lineClaims:  newLineClaims(claims, rows),
+		claimForms:  newClaimForms(claims, rows),
 		letters:     dlq.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		rows:        rows,
 		barrier:     durable.NewBarrier(cfg.Pool.Pool, cfg.StatementTimeout),

@@ -76,15 +76,6 @@ func (t *Table) QueueRemoveAllTaken(b *pgx.Batch, rows []*Row, removed func()) {
 	})
 }
 
-// QueueWithIndexes keeps the statements that queue adds from scanning the inbox. A session keeps
-// the plan that it made while the inbox was small, and would scan a later backlog.
-// The handlers that share the transaction get their own setting back. Calls must not nest.
-func QueueWithIndexes(b *pgx.Batch, queue func()) {
-	b.Queue("select set_config('semel_saved.enable_seqscan', current_setting('enable_seqscan'), true), set_config('enable_seqscan', 'off', true)")
-	queue()
-	b.Queue("select set_config('enable_seqscan', current_setting('semel_saved.enable_seqscan'), true)")
-}
-
 // QueueRemove queues the removal of a row. If owner is not NULL, it must hold the lease.
 func (t *Table) QueueRemove(b *pgx.Batch, id dedup.ID, owner pgtype.UUID, removed *bool) {
 	hit(b.Queue(t.sql("remove"), t.consumer, id, owner), removed)

@@ -33,12 +33,16 @@ type Table struct {
 	consumer int32
 	timeout  time.Duration
 	cursors  *cursors
+
+	// removeClaimed is the SQL of [Table.QueueRemoveClaimed].
+	removeClaimed string
 }
 
 // New returns the table of a schema. Timeout bounds each round trip that a method
 // makes. [Table.Of] selects the consumer.
 func New(schemaName string, timeout time.Duration) Table {
-	return Table{schema: schemaName, sql: sqlfiles.Load(queries, schemaName), timeout: timeout}
+	sql := sqlfiles.Load(queries, schemaName)
+	return Table{schema: schemaName, sql: sql, timeout: timeout, removeClaimed: sql("remove_place") + "\nRETURNING " + scansAsBefore}
 }
 
 // Of returns the inbox of a consumer.

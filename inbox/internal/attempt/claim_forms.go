@@ -1,0 +1,51 @@
+package attempt
+
+import (
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/stored"
+)
+
+// claimForm says which further work a handler's claim does, so that this work needs no statement of its own.
+type claimForm struct {
+	// hasRow takes the record of a stored message over.
+	hasRow bool
+
+	// removesRow prepares the removal of that row, which follows in the same round trip.
+	removesRow bool
+
+	// checksLine adds the check of line.go as the last column. [receiptReader] reads it.
+	checksLine bool
+}
+
+// removesRowAtClaim is false for an ordered row, which keeps its key's place until the handler has run.
+func (j *Job) removesRowAtClaim() bool { return j.Row != nil && !j.Ordered }
+
+// claimForms has the SQL of each form.
+type claimForms map[claimForm]string
+
+func newClaimForms(claims dedup.Store, rows *stored.Table) claimForms {
+	forms := claimForms{}
+	for _, form := range []claimForm{{}, {hasRow: true}, {hasRow: true, removesRow: true}} {
+		b := &pgx.Batch{}
+		claims.QueueClaim(b, make([]dedup.Entry, 1), form.hasRow, dedup.Limits{})
+		sql := b.QueuedQueries[0].SQL
+		if form.removesRow {
+			sql = stored.ClaimWithIndexes(sql)
+		}
+		forms[form] = sql
+		form.checksLine = true
+		forms[form] = sql + ", " + rows.BehindLineColumn("$9", "$10")
+	}
+	return forms
+}
+
+// apply gives a queued claim the form that its job needs.
+func (f claimForms) apply(claim *pgx.QueuedQuery, j *Job) {
+	form := claimForm{hasRow: j.Row != nil, removesRow: j.removesRowAtClaim(), checksLine: j.checksLine()}
+	claim.SQL = f[form]
+	if form.checksLine {
+		claim.Arguments = append(claim.Arguments, stored.KeyHash(j.Message.Key), j.seq())
+	}
+}

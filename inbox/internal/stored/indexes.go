@@ -1,0 +1,39 @@
+package stored
+
+import (
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// A session keeps the plan that it made while the inbox was small, and would scan a later backlog.
+// A read can ask for the order of an index, as behind.sql does. A DELETE or UPDATE cannot: on an empty
+// table, a scan is cheaper even than a lookup by ctid. So they run with enable_seqscan off, and the
+// handlers that share the transaction get their own setting back.
+const (
+	// CASE fixes the order of its two calls.
+	scansOff = `CASE WHEN set_config('semel_saved.enable_seqscan', current_setting('enable_seqscan'), true) IS NOT NULL
+    THEN set_config('enable_seqscan', 'off', true) END`
+
+	scansAsBefore = `set_config('enable_seqscan', current_setting('semel_saved.enable_seqscan'), true)`
+)
+
+// QueueWithIndexes keeps the statements that queue adds from scanning the inbox. Calls must not nest.
+func QueueWithIndexes(b *pgx.Batch, queue func()) {
+	b.Queue("select " + scansOff)
+	queue()
+	b.Queue("select " + scansAsBefore)
+}
+
+// ClaimWithIndexes returns the SQL of a claim that also turns scans off, even if it claims nothing.
+// [Table.QueueRemoveClaimed] must follow it. Together they save the two statements of [QueueWithIndexes].
+func ClaimWithIndexes(claim string) string {
+	const endOfWhere = "\nON CONFLICT"
+	return strings.Replace(claim, endOfWhere, "\n  AND "+scansOff+" IS NOT NULL"+endOfWhere, 1)
+}
+
+// QueueRemoveClaimed is [Table.QueueRemoveTaken] after a claim of [ClaimWithIndexes]. It restores
+// the setting only if it removes the row. Otherwise the caller must roll back.
+func (t *Table) QueueRemoveClaimed(b *pgx.Batch, r *Row, removed *bool) {
+	hit(b.Queue(t.removeClaimed, t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
+}
