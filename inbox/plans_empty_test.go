@@ -75,6 +75,9 @@ func TestPlans_HandlerKeepsItsSetting(t *testing.T) {
 
 	for _, setting := range []string{"on", "off"} {
 		b := setup(t)
+		b.Exec(t, `CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+				INSERT INTO effects VALUES ('removed with ' || current_setting('enable_seqscan')); RETURN OLD; END $$;
+			CREATE TRIGGER note BEFORE DELETE ON inbox_messages FOR EACH ROW EXECUTE FUNCTION note()`)
 		in := b.InboxOn(t, b.PoolWith(t, map[string]string{"enable_seqscan": setting}), "shipping",
 			func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
 				_, err := tx.Exec(ctx, `INSERT INTO effects VALUES (current_setting('enable_seqscan'))`)
@@ -87,5 +90,6 @@ func TestPlans_HandlerKeepsItsSetting(t *testing.T) {
 
 		testkit.Await(t, "an empty inbox", func() bool { return b.InboxRows(t) == 0 })
 		require.Equal(t, 2, b.Effects(t, setting))
+		require.Equal(t, 2, b.Effects(t, "removed with off"))
 	}
 }

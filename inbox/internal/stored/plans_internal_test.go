@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -204,4 +205,37 @@ func TestPlans_AdmitTimers(t *testing.T) {
 		require.Len(t, taken, 30)
 		require.Equal(t, "30", taken[0].Content.Message().ID, "the longest due comes first")
 	}
+}
+
+// The session makes its plan for the removal on an empty inbox, and keeps it beside a backlog. Another test's
+// schema can reset that plan, so a scan of the empty table fails this test too.
+func TestPlans_RemovalAfterAClaim(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	table, claims := New(db.Schema, time.Minute).Of(1), dedup.NewStore(db.Schema)
+	tx, err := db.Pool.Begin(t.Context())
+	require.NoError(t, err)
+	defer func() { require.NoError(t, tx.Rollback(t.Context())) }()
+	removeAfter := func(setup string, row *Row) (removed bool) {
+		_, err := tx.Exec(t.Context(), `SET LOCAL plan_cache_mode = force_generic_plan; SET LOCAL enable_seqscan = on;`+setup)
+		require.NoError(t, err)
+		const counts = `SELECT seq_scan, idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relid = 'inbox_messages'::regclass`
+		var scans, fetched [2]int
+		require.NoError(t, tx.QueryRow(t.Context(), counts).Scan(&scans[0], &fetched[0]))
+		b := &pgx.Batch{}
+		claims.QueueClaim(b, []dedup.Entry{{ConsumerID: 1, MessageID: row.ID, Outcome: handler.Processed}}, true, dedup.NewLimits(time.Minute, time.Minute))
+		b.QueuedQueries[0].SQL = ClaimWithIndexes(b.QueuedQueries[0].SQL)
+		table.QueueRemoveClaimed(b, row, &removed)
+		require.NoError(t, tx.SendBatch(t.Context(), b).Close())
+		require.NoError(t, tx.QueryRow(t.Context(), counts).Scan(&scans[1], &fetched[1]))
+		require.Equal(t, scans[0], scans[1], "scans of the table")
+		require.LessOrEqual(t, fetched[1]-fetched[0], 1, "rows read")
+		return removed
+	}
+
+	require.False(t, removeAfter(`TRUNCATE inbox_messages; ANALYZE inbox_messages`, &Row{}))
+	require.False(t, removeAfter(`DISCARD PLANS`, &Row{}), "the claim meets a record")
+	require.True(t, removeAfter(`INSERT INTO inbox_messages (consumer_id, message_id, seq, ready_at) OVERRIDING SYSTEM VALUE
+		SELECT 1, lpad(to_hex(n), 32, '0')::uuid, n, now() FROM generate_series(1, 2000) AS n`, &Row{ID: dedup.ID{15: 7}, Seq: 7}))
 }
