@@ -22,6 +22,7 @@ require (
 	github.com/nats-io/nats.go v1.56.0
 	github.com/segmentio/kafka-go v0.4.51
 	github.com/semel-go/semel v0.0.0
+	github.com/semel-go/semel/examples v0.0.0
 	github.com/stretchr/testify v1.12.1
 	github.com/twmb/franz-go v1.22.5
 	github.com/twmb/franz-go/pkg/kadm v1.20.0
@@ -171,6 +172,10 @@ require (
 	gopkg.in/yaml.v3 v3.0.1 // indirect
 )
 
-replace github.com/semel-go/semel => ../..
+replace (
+	github.com/semel-go/semel => ../..
+	github.com/semel-go/semel/examples => ..
+	github.com/semel-go/semel/inbox/inboxtest/embedded => ../../inbox/inboxtest/embedded
+)
 
 tool entgo.io/ent/cmd/ent

@@ -33,7 +33,7 @@ func From(ctx context.Context, db *sql.DB) Querier {
 }
 
 // Run calls work in a new transaction, or in a savepoint if ctx carries a transaction.
-// If work fails or panics, or ctx ends, only the writes of work are undone.
+// If work fails or panics, or ctx ends, the writes of work are undone.
 func Run(ctx context.Context, db *sql.DB, work func(ctx context.Context) error) error {
 	if tx, _ := ctx.Value(txKey{}).(*sql.Tx); tx != nil {
 		return savepoint(ctx, tx, work)

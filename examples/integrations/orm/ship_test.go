@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
-	"github.com/jmoiron/sqlx"
 	"github.com/stretchr/testify/require"
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/pgdialect"
@@ -21,10 +20,10 @@ import (
 
 	withbun "github.com/semel-go/semel/examples/integrations/orm/bun"
 	withent "github.com/semel-go/semel/examples/integrations/orm/ent"
-	withgorm "github.com/semel-go/semel/examples/integrations/orm/gorm"
+	"github.com/semel-go/semel/examples/integrations/orm/gormtx"
+	"github.com/semel-go/semel/examples/integrations/orm/shipping"
 	"github.com/semel-go/semel/examples/integrations/orm/sqlcpgx"
 	"github.com/semel-go/semel/examples/integrations/orm/sqlcsql"
-	withsqlx "github.com/semel-go/semel/examples/integrations/orm/sqlx"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
@@ -62,11 +61,23 @@ func (b *testBundle) gorm(t *testing.T, config *gorm.Config) *gorm.DB {
 // process delivers an order whose id is the name of the test.
 func (b *testBundle) process(t *testing.T, h handler.Func, want handler.Outcome) {
 	t.Helper()
-	in, err := inbox.New(b.pool, "shipping", h, inbox.Config{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
+	in, err := inbox.New(b.pool, "shipping", h, inbox.Config{
+		QuickAttempts: 1,
+		Retry:         inbox.Retry{Attempts: 1},
+		Logger:        slog.New(slog.NewTextHandler(t.Output(), nil)),
+	})
 	require.NoError(t, err)
 	outcome, err := in.Process(t.Context(), &handler.Message{ID: t.Name(), Payload: []byte(`{"id": "` + t.Name() + `"}`)})
 	require.NoError(t, err)
 	require.Equal(t, want, outcome)
+}
+
+// failure expects a dead letter from h, and returns its error.
+func (b *testBundle) failure(t *testing.T, h handler.Func) (reason string) {
+	t.Helper()
+	b.process(t, h, handler.Dead)
+	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT errors[1] FROM semel.dead_letters WHERE message_text = $1`, t.Name()).Scan(&reason))
+	return reason
 }
 
 type effects struct{ shipments, events int }
@@ -86,12 +97,9 @@ func TestShip(t *testing.T) {
 		name string
 		ship handler.Func
 	}{
-		{"GORM", withgorm.Ship(b.gorm(t, &gorm.Config{}))},
-		{"GORMWithPrepareStmt", withgorm.Ship(b.gorm(t, &gorm.Config{PrepareStmt: true}))},
-		{"GORMWithoutDefaultTransaction", withgorm.Ship(b.gorm(t, &gorm.Config{SkipDefaultTransaction: true}))},
+		{"Repository", shipping.Ship(shipping.Shipments{DB: b.db})},
 		{"Ent", withent.Ship()},
 		{"Bun", withbun.Ship(bun.NewDB(b.db, pgdialect.New()))},
-		{"Sqlx", withsqlx.Ship(sqlx.NewDb(b.db, "pgx"))},
 		{"SqlcPgx", sqlcpgx.Ship()},
 		{"SqlcSQL", sqlcsql.Ship()},
 	}
@@ -125,7 +133,6 @@ func TestGORM_SessionWithPrepareStmt(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 
-	type shipment struct{ OrderID string }
 	create := func(db *gorm.DB) error { return db.Create(&shipment{OrderID: "prepared"}).Error }
 	tests := []struct {
 		name         string
@@ -144,8 +151,7 @@ func TestGORM_SessionWithPrepareStmt(t *testing.T) {
 			db, prepared := b.gorm(t, &gorm.Config{Logger: logger.Discard}), &gorm.Session{PrepareStmt: true}
 			inService := func() error { return db.Session(prepared).Transaction(tt.work) }
 			h := sqltx.Func(func(ctx context.Context, tx *sql.Tx, _ *handler.Message) error {
-				db := db.WithContext(ctx)
-				db.Statement.ConnPool = tx
+				db := gormtx.From(gormtx.With(ctx, tx), db)
 				return tt.work(db.Session(prepared))
 			})
 			if tt.serviceFirst {
@@ -167,12 +173,10 @@ func TestNestedTransactions(t *testing.T) {
 
 	t.Run("GORM", func(t *testing.T) {
 		t.Parallel()
-		type shipment struct{ OrderID string }
 		db := b.gorm(t, &gorm.Config{})
 
 		b.process(t, sqltx.Func(func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error {
-			db := db.WithContext(ctx)
-			db.Statement.ConnPool = tx
+			db := gormtx.From(gormtx.With(ctx, tx), db)
 			create := func(db *gorm.DB) error { return db.Create(&shipment{OrderID: msg.ID}).Error }
 			_ = db.Transaction(func(db *gorm.DB) error { return errors.Join(create(db), errors.New("undo")) })
 			return db.Transaction(create)
