@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// docs/guides/adopting.md promises that dedup compiles no broker client and no net/http. Neither do the ledger and the inbox.
+// docs/guides/own-loop.md promises that dedup compiles no broker client and no net/http. Neither do the ledger and the inbox.
 // The linter sees only direct imports.
 func TestDedup_CompilesLittle(t *testing.T) {
 	t.Parallel()
