@@ -160,8 +160,10 @@ test-seeds: services-up
 		$(RACE_FLAGS) -p 1 -run '^Test(Mixed|Random)_FreshSeeds$$'
 
 # The examples start their own PostgreSQL and Kafka. Only RabbitMQ cannot be embedded.
+# The tests that kill processes on real brokers get all services.
 test-suites-modules:
-	@export AMQP_URL="$$($(with_services) echo "$$AMQP_URL")" && $(call test_in,examples) -p 1
+	@export AMQP_URL="$$($(with_services) echo "$$AMQP_URL")" && $(call test_in,examples) -p 1 -skip '^TestRealBroker_'
+	@$(with_services) $(call test_in,examples/adopting) -run '^TestRealBroker_'
 	@$(with_services) $(call test_in,bench)
 
 .PHONY: test-setup

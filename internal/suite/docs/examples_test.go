@@ -51,7 +51,7 @@ func TestExamples_FilesToCopyImportNothingInternal(t *testing.T) {
 	t.Parallel()
 
 	toCopy := goFiles(t, func(file string) bool {
-		whole := regexp.MustCompile(`^examples/(as2|checkout|edifact|first|integrations)/`).MatchString(file)
+		whole := regexp.MustCompile(`^examples/(adopting|as2|checkout|edifact|first|integrations)/`).MatchString(file)
 		marked := strings.HasPrefix(file, "examples/") && strings.Contains(read(t, file), "// Copy this file")
 		return (whole || marked) && (!strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "examples/checkout/"))
 	})
