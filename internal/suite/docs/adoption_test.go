@@ -38,19 +38,25 @@ func TestStart_AddAndRemove(t *testing.T) {
 		return string(out)
 	}
 	page := read(t, "docs/guides/adopting.md")
-	adding, _, _ := strings.Cut(page, "\n## ")
-	imports := blocks(adding, "sh")
+	imports := blocks(section(t, page, "4. Cut over serially"), "sh")
+	webhookImports := blocks(section(t, page, "A webhook endpoint"), "sh")
 	commands := blocks(section(t, page, "Removing Semel"), "sh")
-	require.Len(t, imports, 2)
+	require.Len(t, imports, 1)
+	require.Len(t, webhookImports, 1)
 	require.Len(t, commands, 1)
 
 	// Text ids and UUIDs are stored differently, so import one of each.
 	do(`CREATE TABLE handled_events (event_id text PRIMARY KEY)`)
 	do(`INSERT INTO handled_events VALUES ('evt_1'), ('0191e2a0-0000-7abc-8000-0123456789ab')`)
+	do(`CREATE TABLE stripe_events AS SELECT 'evt_7' AS event_id`)
 	do(`CREATE TABLE shipments (order_id bigint NOT NULL)`)
 
 	run("go", "run", "./cmd/semel", "migrate", "up")
-	run("go", append([]string{"run", "./cmd/semel"}, strings.Fields(imports[1])[1:]...)...)
+	// The consumer of examples/first is named "shipping".
+	for _, line := range []string{strings.Replace(imports[0], "transfers", "shipping", 1), webhookImports[0]} {
+		run("go", append([]string{"run", "./cmd/semel"}, strings.Fields(line)[1:]...)...)
+	}
+	require.Equal(t, 1, count(`SELECT count(*) FROM semel.processed WHERE consumer_id = semel.consumer_id('billing') AND message = 'stripe:evt_7'`))
 	require.Equal(t, 2, count(`SELECT count(*) FROM semel.processed WHERE consumer_id = semel.consumer_id('shipping') AND message IN (SELECT event_id FROM handled_events)`))
 	require.Equal(t, "duplicate\nduplicate\n", run("go", "run", "-C", "examples", "./first"), "evt_1 was handled before")
 	require.Zero(t, count(`SELECT count(*) FROM shipments`))
@@ -73,6 +79,25 @@ func TestStart_AddAndRemove(t *testing.T) {
 	}
 	require.Zero(t, count(`SELECT count(*) FROM pg_namespace WHERE nspname = 'semel'`))
 	require.Equal(t, 2, count(`SELECT count(*) FROM handled_events`))
+}
+
+// The two sides of each difference in the guide are the code of the example's two versions.
+func TestAdopting_DifferencesAreTheExample(t *testing.T) {
+	t.Parallel()
+
+	differences := blocks(read(t, "docs/guides/adopting.md"), "diff")
+	require.Len(t, differences, 2)
+	for i, file := range []string{"handler.go", "accounts.go"} {
+		for version, mark := range map[string]byte{"before": '-', "after": '+'} {
+			var side strings.Builder
+			for line := range strings.Lines(differences[i]) {
+				if line[0] == ' ' || line[0] == mark {
+					side.WriteString(line[1:])
+				}
+			}
+			require.Contains(t, withoutComments(read(t, "examples/adopting/"+version+"/"+file)), withoutComments(side.String()))
+		}
+	}
 }
 
 // command returns a command that runs in root, with DATABASE_URL set.
