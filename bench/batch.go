@@ -29,10 +29,7 @@ const (
 
 // batchInbox returns an inbox with n workers and batches of up to size messages.
 func (db *database) batchInbox(h handler.Func, n, size int) (*inbox.Inbox, error) {
-	cfg := inbox.Config{Schema: db.schema, Workers: n, Logger: silent()}
-	if err := setMaxBatch(&cfg, size); err != nil {
-		return nil, err
-	}
+	cfg := inbox.Config{Schema: db.schema, Workers: n, MaxBatch: size, Logger: silent()}
 	return inbox.New(db.pool, "bench", h, cfg)
 }
 
@@ -145,4 +142,27 @@ func messageFor(account int) *handler.Message {
 	msg := newMessage()
 	msg.Key = strconv.AppendInt(msg.Key[:0], int64(account), 10)
 	return msg
+}
+
+func processBatch(in *inbox.Inbox) batchFunc {
+	return func(ctx context.Context, msgs []*handler.Message) error {
+		_, err := in.ProcessBatch(ctx, msgs)
+		return err
+	}
+}
+
+// batchDetails describes the batches that the inboxes have run, warm-up included.
+func batchDetails(inboxes ...*inbox.Inbox) string {
+	var processed, batches, batched, undone float64
+	for _, in := range inboxes {
+		s := in.Stats()
+		processed += float64(s.Processed)
+		batches += float64(s.Batches)
+		batched += float64(s.Batched)
+		undone += float64(s.BatchesUndone)
+	}
+	if batches == 0 {
+		return "no batches"
+	}
+	return fmt.Sprintf("%.0f%% of messages in batches, mean size %.1f, %.1f%% of batches undone", 100*batched/processed, batched/batches, 100*undone/batches)
 }

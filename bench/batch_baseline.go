@@ -29,7 +29,7 @@ func (b *bench) batchAgainstBaseline(ctx context.Context) (result, error) {
 
 // setAgainstBaseline compares batches that run one UPDATE for all messages.
 func (b *bench) setAgainstBaseline(ctx context.Context) (result, error) {
-	return b.againstBatchConsumer(ctx, setWorkers, setSize, setBasedHandler(), workOnSet)
+	return b.againstBatchConsumer(ctx, setWorkers, setSize, handler.Batch(workOnSet), workOnSet)
 }
 
 // againstBatchConsumer compares ProcessBatch with handwritten batches of the same

@@ -99,10 +99,7 @@ func (b *bench) conflicts(ctx context.Context, dial dialFunc) (result, error) {
 	}
 	var inboxes [2]*inbox.Inbox
 	for i, size := range []int{largeBatch, 1} {
-		cfg := inbox.Config{Schema: db.schema, Workers: workers, Logger: silent()}
-		if err := setMaxBatch(&cfg, size); err != nil {
-			return result{}, err
-		}
+		cfg := inbox.Config{Schema: db.schema, Workers: workers, MaxBatch: size, Logger: silent()}
 		if inboxes[i], err = inbox.New(pool, "bench", credit, cfg); err != nil {
 			return result{}, err
 		}

@@ -104,10 +104,7 @@ func (db *database) nextConsumer(n int) int32 {
 
 // roundInbox returns the inbox of a numbered consumer, with batches of up to size messages.
 func (db *database) roundInbox(consumer int32, size int, h handler.Func, observer inbox.Observer) (*inbox.Inbox, error) {
-	cfg := inbox.Config{Schema: db.schema, Observer: observer, Logger: silent()}
-	if err := setMaxBatch(&cfg, size); err != nil {
-		return nil, err
-	}
+	cfg := inbox.Config{Schema: db.schema, Observer: observer, MaxBatch: size, Logger: silent()}
 	return inbox.New(db.pool, fmt.Sprintf("bench %d", consumer), h, cfg)
 }
 

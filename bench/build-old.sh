@@ -7,6 +7,12 @@ export GOWORK=off
 
 commit=$(git rev-parse --verify --end-of-options "${1:?usage: build-old.sh REVISION}^{commit}")
 
+oldest=2bb3642a
+if ! git merge-base --is-ancestor "$oldest" "$commit"; then
+	echo "revision $1 is too old for these benchmarks: choose $oldest or a commit that contains it" >&2
+	exit 1
+fi
+
 # A stable path lets later runs use Go's build cache.
 dir=${XDG_CACHE_HOME:-$HOME/.cache}/semel-bench/$commit
 mkdir -p "$dir/library"
@@ -18,17 +24,5 @@ cp -R ../internal/testkit "$dir/library/internal/"
 
 cp go.mod go.sum "$dir"
 go mod edit -replace "github.com/semel-go/semel=$dir/library" "$dir/go.mod"
-tags=
-[[ -e $dir/library/handler/batch.go ]] || tags=nobatch
-[[ -e $dir/library/handler/sqltx ]] || tags+=,nosqltx
-[[ -e $dir/library/inbox/repair ]] || tags+=,norepair
-[[ -e $dir/library/inbox/repair/erase.go ]] || tags+=,noerase
-[[ -e $dir/library/outbox/replication ]] || tags+=,nocdc
-[[ -e $dir/library/story ]] || tags+=,nostory
-[[ -e $dir/library/inbox/timer.go ]] || tags+=,notimers
-[[ -e $dir/library/service.go ]] || tags+=,noservice
-[[ -e $dir/library/transports/kafka/buckets.go ]] || tags+=,nobuckets
-grep -rqs '^func Queued(' "$dir/library/handler" || tags+=,noqueued
-grep -rqs '^type HeldPolicy ' "$dir/library/inbox" || tags+=,nolines
-go build -tags "$tags" -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
+go build -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
 echo "$dir/bench"

@@ -1,5 +1,3 @@
-//go:build !nolines
-
 package main
 
 import (

@@ -1,5 +1,3 @@
-//go:build !nocdc
-
 package main
 
 import (

@@ -1,5 +1,3 @@
-//go:build !noservice && !notimers
-
 package main
 
 import (

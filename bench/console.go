@@ -1,5 +1,3 @@
-//go:build !norepair
-
 package main
 
 import (

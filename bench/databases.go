@@ -1,5 +1,3 @@
-//go:build !nobuckets
-
 package main
 
 import (

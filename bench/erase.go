@@ -1,5 +1,3 @@
-//go:build !noerase
-
 package main
 
 import (

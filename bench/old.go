@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 )
 
@@ -53,23 +52,15 @@ func (b *bench) printAgainstOld(ctx context.Context, name string, builds []build
 		defer func() { err = errors.Join(err, children[i].close()) }()
 	}
 	current, olds := children[0], children[1:]
-	supported := func(c *roundClient) bool { return !c.last.Unsupported }
-	for round := 0; round < b.rounds && slices.ContainsFunc(olds, supported); round++ {
+	for round := range b.rounds {
 		for i := range children {
 			c := children[(round+i)%len(children)]
-			if !supported(c) {
-				continue
-			}
 			if err := c.measure(); err != nil {
 				return fmt.Errorf("round %d, %s: %w", round+1, c.name, err)
 			}
 		}
 	}
 	for _, old := range olds {
-		if !supported(old) {
-			fmt.Fprintf(b.stdout, "# %s.vs_old skipped: %s lacks the API\n", name, old.name)
-			continue
-		}
 		r := improvement(current.last.Format).summarize(current.series, old.series)
 		fmt.Fprintln(b.stdout, r.line(name+".vs_old", atLeast(oldBound)))
 	}

@@ -29,15 +29,15 @@ func TestPrintAgainstOld(t *testing.T) {
 	err := b.printAgainstOld(t.Context(), "x", []build{
 		fake("a", `{"Value":90,"Format":"%.0f/s"}`),
 		fake("b", `{"Value":100,"Format":"%.0f/s"}`),
-		fake("c", `{"Unsupported":true}`),
+		fake("c", `{"Value":45,"Format":"%.0f/s"}`),
 	})
 
 	require.NoError(t, err)
 	require.Equal(t, "BENCH x.vs_old 0.900 (target >= 0.97: missed; min 0.900, max 0.900 of 2 pairs; [a 90/s, b 100/s])\n"+
-		"# x.vs_old skipped: c lacks the API\n", out.String())
+		"BENCH x.vs_old 2.000 (target >= 0.97: met; min 2.000, max 2.000 of 2 pairs; [a 90/s, c 45/s])\n", out.String())
 	order, err := os.ReadFile(log)
 	require.NoError(t, err)
-	require.Equal(t, "abcba", string(order))
+	require.Equal(t, "abcbca", string(order))
 }
 
 func TestImprovement_InvertsCosts(t *testing.T) {

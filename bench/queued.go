@@ -1,5 +1,3 @@
-//go:build !noqueued
-
 package main
 
 import (

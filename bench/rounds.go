@@ -18,9 +18,8 @@ const roundsArgument = "rounds"
 
 // sample is the result of one round of Semel's side.
 type sample struct {
-	Value       float64
-	Format      string
-	Unsupported bool // this version of the library cannot run the benchmark
+	Value  float64
+	Format string
 }
 
 // roundClient is the parent's connection to one child.
@@ -91,14 +90,10 @@ func (b *bench) serveRounds(ctx context.Context, m benchmark, requests io.Reader
 	defer b.dropFixture()
 	b.server = &roundServer{requests: requests, replies: json.NewEncoder(b.stdout)}
 	b.server.await()
-	err := b.server.serve(ctx, "%.1f", func(ctx context.Context) (float64, error) {
+	return b.server.serve(ctx, "%.1f", func(ctx context.Context) (float64, error) {
 		r, err := m.measure(b, ctx)
 		return r.value, err
 	})
-	if errors.Is(err, errors.ErrUnsupported) {
-		return b.server.replies.Encode(sample{Unsupported: true})
-	}
-	return err
 }
 
 // serve answers the current request and all later ones.

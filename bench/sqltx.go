@@ -1,5 +1,3 @@
-//go:build !nosqltx
-
 package main
 
 import (

@@ -1,5 +1,3 @@
-//go:build !nostory
-
 package main
 
 import (

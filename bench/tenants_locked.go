@@ -1,5 +1,3 @@
-//go:build !noservice
-
 package main
 
 import (

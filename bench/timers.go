@@ -1,5 +1,3 @@
-//go:build !notimers
-
 package main
 
 import (
