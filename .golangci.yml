@@ -290,7 +290,7 @@ linters:
             - "!**/internal/testkit/**.go"
             - "!**/cmd/**/*.go"
             - "!**/examples/**/*.go"
-            - "!**/bench/*.go"
+            - "!**/bench/**.go"
           deny:
             - pkg: github.com/twmb/franz-go
               desc: "only transports/kafka imports the Kafka client"
@@ -313,7 +313,7 @@ linters:
             - "!**/internal/testkit/**.go"
             - "!**/cmd/**/*.go"
             - "!**/examples/**/*.go"
-            - "!**/bench/*.go"
+            - "!**/bench/**.go"
           deny:
             - pkg: github.com/rabbitmq/amqp091-go
               desc: "only transports/rabbitmq imports the RabbitMQ client"

@@ -70,8 +70,6 @@ func (q *queue) drop() {
 	_ = q.conn.Close()
 }
 
-func (q *queue) client() string { return "amqp091" }
-
 // fill publishes all messages as persistent and waits for the confirmations.
 func (q *queue) fill(ctx context.Context) error {
 	return q.publish(ctx, len(q.msgs), func(i int) amqp.Publishing {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +16,12 @@ import (
 
 // drainTimeout is how long a drain may make no progress.
 const drainTimeout = time.Minute
+
+// The unpublished events of each side, for [database.checkNone].
+const (
+	pendingOutbox   = `outbox WHERE published_at IS NULL`
+	pendingOutgoing = `outgoing WHERE published_at IS NULL`
+)
 
 // relayed returns a side that publishes the backlog with Semel's relays.
 func (l *backlog) relayed(batch int, publishers []handler.Publisher) func(context.Context) (float64, error) {
@@ -42,13 +49,18 @@ func (l *backlog) relayedAfter(batch int, publishers []handler.Publisher, before
 		}
 		defer undo()
 		relays.resume()
-		return steady(relays.run, l.n, relays.sent)
+		return l.drain(relays.run, relays.sent, pendingOutbox)
 	}
 }
 
-// drainedByBaseline returns a side that publishes the backlog with handwritten
-// relays.
+// drainedByBaseline returns a side whose handwritten relays discard the backlog.
 func (l *backlog) drainedByBaseline(batch int) func(context.Context) (float64, error) {
+	discard := func(context.Context, []*handler.Message) error { return nil }
+	return l.drainedThrough(batch, slices.Repeat([]handwritten.PublishFunc{discard}, instances))
+}
+
+// drainedThrough returns a side that publishes the backlog with one handwritten relay for each client.
+func (l *backlog) drainedThrough(batch int, clients []handwritten.PublishFunc) func(context.Context) (float64, error) {
 	return func(ctx context.Context) (rate float64, err error) {
 		if err := l.fillBaseline(ctx); err != nil {
 			return 0, err
@@ -60,24 +72,45 @@ func (l *backlog) drainedByBaseline(batch int) func(context.Context) (float64, e
 			err = errors.Join(err, group.Wait())
 		}()
 		var sent atomic.Int64
-		baseline := &handwritten.Relay{Pool: l.db.pool, Batch: batch, Publisher: null{}}
-		for range instances {
-			group.Go(func() error {
-				for {
-					n, err := baseline.Next(run)
-					switch {
-					case ctx.Err() != nil: // stopped
-						return nil
-					case err != nil:
-						return err
-					case n == 0:
-						return nil
-					}
-					sent.Add(int64(n))
-				}
-			})
+		for _, publish := range clients {
+			relay := &handwritten.Relay{Pool: l.db.pool, Batch: batch, Publish: publish}
+			group.Go(func() error { return handwritten.Poll(run, relay.Next, &sent) })
 		}
-		return steady(run, l.n, sent.Load)
+		return l.drain(run, sent.Load, pendingOutgoing)
+	}
+}
+
+// drain returns the rate of running relays, once they have marked the whole backlog.
+func (l *backlog) drain(ctx context.Context, sent func() int64, pending string) (float64, error) {
+	rate, err := steady(ctx, l.n, sent)
+	if err != nil {
+		return 0, err
+	}
+	if err := awaitCount(ctx, int64(l.n), sent); err != nil {
+		return 0, err
+	}
+	return rate, l.db.checkNone(ctx, pending)
+}
+
+// awaitCount waits until done returns at least n.
+func awaitCount(ctx context.Context, n int64, done func() int64) error {
+	moved, last := time.Now(), int64(0)
+	tick := time.NewTicker(time.Millisecond)
+	defer tick.Stop()
+	for {
+		switch count := done(); {
+		case count >= n:
+			return nil
+		case count != last:
+			moved, last = time.Now(), count
+		case time.Since(moved) > drainTimeout:
+			return fmt.Errorf("%d of %d messages were finished, then none for %s", count, n, drainTimeout)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-tick.C:
+		}
 	}
 }
 

@@ -33,3 +33,15 @@ func (db *database) checked(s side) side {
 		return number, nil
 	}}
 }
+
+// checkNone returns an error if a round has left unfinished rows. rows is a table with an optional WHERE clause.
+func (db *database) checkNone(ctx context.Context, rows string) error {
+	var n int
+	if err := db.pool.QueryRow(ctx, `SELECT count(*) FROM `+rows).Scan(&n); err != nil {
+		return fmt.Errorf("count the unfinished rows: %w", err)
+	}
+	if n > 0 {
+		return fmt.Errorf("%d rows are left in %s", n, rows)
+	}
+	return nil
+}

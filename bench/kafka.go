@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/transports/kafka"
@@ -58,6 +59,9 @@ type topic struct {
 	name  string
 	seeds kgo.Opt
 	admin *kgo.Client
+
+	// taken holds the offset up to which [topic.take] has read each partition.
+	taken [partitions]int64
 }
 
 func newTopic(ctx context.Context) (*topic, error) {
@@ -87,23 +91,12 @@ func (t *topic) drop() {
 
 // publish returns when the broker has all of msgs.
 func (t *topic) publish(ctx context.Context, msgs []*handler.Message) error {
-	records := make([]*kgo.Record, len(msgs))
-	for i, msg := range msgs {
-		records[i] = &kgo.Record{
-			Topic: t.name, Key: msg.Key, Value: msg.Payload,
-			Headers: []kgo.RecordHeader{
-				{Key: "message-id", Value: []byte(msg.ID)},
-				{Key: "message-type", Value: []byte(msg.Type)},
-			},
-		}
-	}
-	if err := t.admin.ProduceSync(ctx, records...).FirstErr(); err != nil {
+	if err := handwritten.ToKafka(t.admin, t.name)(ctx, msgs); err != nil {
 		return fmt.Errorf("publish to topic %s: %w", t.name, err)
 	}
 	return nil
 }
 
-func (t *topic) client() string             { return "franz-go" }
 func (t *topic) fill(context.Context) error { return nil } // a new group reads from the start
 
 func (t *topic) source() handler.Source {

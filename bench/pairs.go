@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"runtime/pprof"
 	"slices"
 )
 
@@ -11,6 +12,12 @@ import (
 type side struct {
 	name    string
 	measure func(context.Context) (float64, error)
+}
+
+func (s side) round(ctx context.Context) (float64, error) {
+	ctx, restore := labelled(ctx, s.name)
+	defer restore()
+	return s.measure(ctx)
 }
 
 // comparison defines how the two numbers of a pair are combined and printed.
@@ -48,7 +55,7 @@ func (b *bench) compare(ctx context.Context, c comparison, ours, theirs side) (r
 	var numbers [2][]float64
 	for round := range b.rounds {
 		for _, i := range []int{round % 2, 1 - round%2} {
-			number, err := sides[i].measure(ctx)
+			number, err := sides[i].round(ctx)
 			if err != nil {
 				return result{}, fmt.Errorf("round %d, %s: %w", round+1, sides[i].name, err)
 			}
@@ -61,7 +68,7 @@ func (b *bench) compare(ctx context.Context, c comparison, ours, theirs side) (r
 // compareWarm is like compare, after one unmeasured round of each side.
 func (b *bench) compareWarm(ctx context.Context, c comparison, ours, theirs side) (result, error) {
 	for _, s := range activeSides(b, ours, theirs) {
-		if _, err := s.measure(ctx); err != nil {
+		if _, err := s.round(ctx); err != nil {
 			return result{}, fmt.Errorf("warm up %s: %w", s.name, err)
 		}
 	}
@@ -97,6 +104,10 @@ func (c comparison) summarize(ours, theirs series) result {
 	}
 }
 
-// sequentialRate is the combined rate of two steps with rates a and b that
-// share the same cores.
-func sequentialRate(a, b float64) float64 { return 1 / (1/a + 1/b) }
+// labelled marks the calling goroutine in a CPU profile, together with the goroutines that it
+// starts, until restore is called. So `go tool pprof -tagfocus side=name` shows one side alone.
+func labelled(ctx context.Context, name string) (_ context.Context, restore func()) {
+	inner := pprof.WithLabels(ctx, pprof.Labels("side", name))
+	pprof.SetGoroutineLabels(inner)
+	return inner, func() { pprof.SetGoroutineLabels(ctx) }
+}

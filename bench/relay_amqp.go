@@ -7,18 +7,19 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// relayAMQP compares relays that publish to RabbitMQ with the two parts.
+// relayAMQP compares relays that publish to RabbitMQ with handwritten relays.
 func (b *bench) relayAMQP(ctx context.Context) (result, error) {
 	q, err := newQueue(nil)
 	if err != nil {
 		return result{}, err
 	}
 	defer q.drop()
-	return b.relayParts(ctx, q, b.messages)
+	return b.againstHandwrittenRelays(ctx, q, b.messages)
 }
 
 // relayAMQPHot compares relays with and without a hot aggregate. Each event of
@@ -34,7 +35,7 @@ func (b *bench) relayAMQPHot(ctx context.Context) (result, error) {
 }
 
 // publishers returns n publishers with one connection each. Together they have
-// the confirm window of the plain client.
+// the confirm window of the handwritten relays.
 func (q *queue) publishers(n int) (publishers []handler.Publisher, done func(), err error) {
 	var ours []*rabbitmq.Publisher
 	for range n {
@@ -52,23 +53,45 @@ func (q *queue) publishers(n int) (publishers []handler.Publisher, done func(), 
 	}, nil
 }
 
-func (q *queue) clear() error {
-	if _, err := q.channel.QueuePurge(q.name, false); err != nil {
-		return fmt.Errorf("purge queue %s: %w", q.name, err)
+func (q *queue) plainClient() (publish handwritten.PublishFunc, done func(), err error) {
+	conn, err := amqp.Dial(q.url)
+	if err != nil {
+		return nil, nil, fmt.Errorf("connect to the broker in %s: %w", amqpVariable, err)
 	}
-	return nil
+	done = func() { _ = conn.Close() }
+	publish, err = handwritten.ToRabbitMQ(conn, q.name, brokerBatch)
+	if err != nil {
+		done()
+		return nil, nil, err
+	}
+	return publish, done, nil
 }
 
-// send publishes with the plain client, using Semel's properties and headers.
-func (q *queue) send(ctx context.Context, msgs []*handler.Message) error {
-	return q.publish(ctx, len(msgs), func(i int) amqp.Publishing {
-		msg := msgs[i]
-		headers := amqp.Table{}
-		for _, h := range msg.WriteHeaders() {
-			headers[h.Name] = string(h.Value)
+// take empties the queue. A transient message is an error, because it spares the broker a write.
+func (q *queue) take(ctx context.Context) ([]*handler.Message, error) {
+	channel, err := q.conn.Channel()
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = channel.Close() }()
+	state, err := channel.QueueDeclarePassive(q.name, true, false, false, false, nil)
+	if err != nil {
+		return nil, err
+	}
+	deliveries, err := channel.ConsumeWithContext(ctx, q.name, "", true, false, false, false, nil)
+	if err != nil {
+		return nil, err
+	}
+	msgs := make([]*handler.Message, state.Messages)
+	for i := range msgs {
+		d, open := <-deliveries
+		if !open {
+			return nil, fmt.Errorf("the deliveries ended after %d of %d messages", i, len(msgs))
 		}
-		return amqp.Publishing{
-			MessageId: msg.ID, Type: msg.Type, Timestamp: msg.OccurredAt, Headers: headers, Body: msg.Payload, DeliveryMode: amqp.Persistent,
+		if d.DeliveryMode != amqp.Persistent {
+			return nil, fmt.Errorf("message %q is not persistent", d.MessageId)
 		}
-	})
+		msgs[i] = &handler.Message{ID: d.MessageId, Type: d.Type, Key: keyOfDelivery(&d), Payload: d.Body}
+	}
+	return msgs, nil
 }

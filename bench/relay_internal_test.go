@@ -78,6 +78,19 @@ func TestSteady_Fails(t *testing.T) {
 	}
 }
 
+// Slow progress may take longer than the timeout, but a standstill may not.
+func TestAwaitCount(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		count := func() int64 { return min(3, int64(2*time.Since(began)/drainTimeout)) }
+
+		require.NoError(t, awaitCount(t.Context(), 3, count))
+		require.EqualError(t, awaitCount(t.Context(), 4, count), "3 of 4 messages were finished, then none for 1m0s")
+	})
+}
+
 func TestStopwatch_P99(t *testing.T) {
 	t.Parallel()
 
@@ -121,6 +134,10 @@ func (r *recorder) Publish(_ context.Context, msgs []*handler.Message) []error {
 		r.ids = append(r.ids, msg.ID)
 	}
 	return make([]error, len(msgs))
+}
+
+func publishWith(p handler.Publisher) handwritten.PublishFunc {
+	return func(ctx context.Context, msgs []*handler.Message) error { return errors.Join(p.Publish(ctx, msgs)...) }
 }
 
 func TestPausedPublisher(t *testing.T) {
@@ -206,7 +223,7 @@ func TestBacklog_Baseline(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, l.fillBaseline(ctx))
 	r := &recorder{}
-	baseline := &handwritten.Relay{Pool: db.pool, Batch: 100, Publisher: r}
+	baseline := &handwritten.Relay{Pool: db.pool, Batch: 100, Publish: publishWith(r)}
 
 	var got []int
 	for range 4 {

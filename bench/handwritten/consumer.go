@@ -1,6 +1,6 @@
 // Package handwritten contains the baselines of the benchmarks: the code that a
-// service would use without Semel, written with pgx alone. It does exactly the
-// work that such a service needs.
+// service would use without Semel, written with pgx and the brokers' plain clients.
+// It does exactly the work that such a service needs.
 //
 // It compares no payloads, retries nothing, keeps no order and has no dead
 // letters.

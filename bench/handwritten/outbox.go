@@ -2,7 +2,6 @@ package handwritten
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
@@ -46,13 +45,16 @@ FOR UPDATE SKIP LOCKED`
 	Mark = `UPDATE outgoing SET published_at = now() WHERE id = ANY ($1)`
 )
 
-// Relay publishes events in batches. It is safe for concurrent use. Concurrent
-// calls skip each other's locked rows, so events of one aggregate may be
-// published in any order.
+// PublishFunc returns nil once the broker has confirmed all of msgs.
+type PublishFunc func(ctx context.Context, msgs []*handler.Message) error
+
+// Relay publishes events in batches, when [Poll] calls its Next. Several relays
+// skip each other's locked rows, so events of one aggregate may be published in
+// any order. A relay is not safe for concurrent use.
 type Relay struct {
-	Pool      *pgxpool.Pool
-	Batch     int
-	Publisher handler.Publisher
+	Pool    *pgxpool.Pool
+	Batch   int
+	Publish PublishFunc
 }
 
 // Next publishes the next batch and returns its size. The transaction stays
@@ -70,7 +72,7 @@ func (r *Relay) Next(ctx context.Context) (int, error) {
 	if len(msgs) == 0 {
 		return 0, nil
 	}
-	if err := errors.Join(r.Publisher.Publish(ctx, msgs)...); err != nil {
+	if err := r.Publish(ctx, msgs); err != nil {
 		return 0, fmt.Errorf("publish %d events: %w", len(msgs), err)
 	}
 	if _, err := tx.Exec(ctx, Mark, ids); err != nil {
