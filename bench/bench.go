@@ -137,6 +137,7 @@ func benchmarks() []benchmark {
 		{"takeover.cdc_s", atMost(15), takeover(logRelay)},
 		{"takeover.kafka_s", atMost(50), takeover(kafkaPartitions)},
 		{"chain.latency_ms", atMost(60), (*bench).chainLatency},
+		{"webhook.vs_handwritten", atLeast(0.9), (*bench).webhookEffect},
 		{"webhook.store.vs_insert", atLeast(0.8), (*bench).webhookStore},
 		{"webhook.latency_over_bare_ms", atMost(5), (*bench).webhookLatency},
 		{"tenants.ready_s", atMost(30), (*bench).manyTenants},

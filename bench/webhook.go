@@ -10,9 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/semel-go/semel/bench/handwritten"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -21,6 +19,10 @@ const (
 	callers = 8
 
 	webhookSecret = "whsec_example_not_a_real_secret"
+
+	// chargeID is the id of the charge in stripeEvent.
+	chargeID     = chargePrefix + "ptgUzEjfebzJ6sZWdoHIxrXl"
+	chargePrefix = "ch_"
 )
 
 // stripeEvent has the size of a typical charge event. The text ID is a
@@ -79,14 +81,10 @@ func webhookServers(ctx context.Context) (bare, ours *endpoint, done func(), err
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	preset := webhook.Stripe(webhookSecret)
-	in, err := inbox.New(db.pool, "bench", work, inbox.Config{Schema: db.schema, Logger: silent(), Fingerprint: preset.Fingerprint})
+	semel, err := db.semelReceiver(bookCharge)
 	if err != nil {
-		return nil, nil, db.drop, err
-	}
-	hook, err := webhook.NewHandler(in, preset, webhook.Config{Logger: silent()})
-	if err != nil {
-		return nil, nil, db.drop, err
+		db.drop()
+		return nil, nil, nil, err
 	}
 	ours = &endpoint{empty: func(ctx context.Context) error { return db.exec(ctx, `TRUNCATE inbox_messages, processed_messages`) }}
 	bare = &endpoint{empty: func(ctx context.Context) error { return db.exec(ctx, `TRUNCATE callbacks`) }}
@@ -98,9 +96,9 @@ func webhookServers(ctx context.Context) (bare, ours *endpoint, done func(), err
 	for _, e := range []struct {
 		*endpoint
 		handler http.Handler
-	}{{ours, hook}, {bare, &handwritten.Webhook{Pool: db.pool, Secret: []byte(webhookSecret)}}} {
+	}{{ours, semel.hook}, {bare, db.handwrittenReceiver(bookCharge).hook}} {
 		if err == nil {
-			err = e.start(preset, e.handler)
+			err = e.start(webhook.Stripe(webhookSecret), e.handler)
 		}
 		if err == nil {
 			_, err = rate(ctx, callers, time.Second, fresh, e.call)
@@ -141,9 +139,10 @@ func (e *endpoint) close() {
 	}
 }
 
-// call sends an event with the message's id.
+// call sends an event with the message's id. The id of its charge, which is Semel's key, holds the message's account.
 func (e *endpoint) call(ctx context.Context, msg *handler.Message) error {
 	body := strings.Replace(stripeEvent, "ID", "evt_"+msg.ID, 1)
+	body = strings.Replace(body, chargeID, fmt.Sprintf("%s%024s", chargePrefix, msg.Key), 1)
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, strings.NewReader(body))
 	if err != nil {
 		return err

@@ -1,17 +1,23 @@
 package handwritten
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/semel-go/semel/handler"
 )
 
 // WebhookTable creates the table of callbacks. It has a minimal row and an
@@ -22,7 +28,7 @@ CREATE TABLE callbacks (
     handled_at  timestamptz,
     id          text        NOT NULL PRIMARY KEY,
     type        text        NOT NULL,
-    payload     bytea       NOT NULL
+    payload     bytea
 );
 CREATE INDEX callbacks_received_at_idx ON callbacks (received_at) WHERE handled_at IS NULL`
 
@@ -88,4 +94,52 @@ func (h *Webhook) verify(header string, body []byte) bool {
 	mac.Write([]byte{'.'})
 	mac.Write(body)
 	return hmac.Equal(mac.Sum(nil), got)
+}
+
+// TakeWebhook locks, marks and returns the oldest free callback in one statement. Like Semel, it
+// keeps the id to recognise copies, and drops the payload, which the mark would write again.
+const TakeWebhook = `
+UPDATE callbacks
+SET handled_at = now(), payload = NULL
+FROM (
+    SELECT id, payload
+    FROM callbacks
+    WHERE handled_at IS NULL
+    ORDER BY received_at
+    LIMIT 1
+    FOR UPDATE SKIP LOCKED
+) AS oldest
+WHERE callbacks.id = oldest.id
+RETURNING callbacks.id, callbacks.type, oldest.payload`
+
+// WebhookWorker handles the callbacks that [Webhook] has stored, when [Poll] calls its Next. It is
+// safe for concurrent use. Concurrent calls may handle the callbacks of one object in any order.
+type WebhookWorker struct {
+	Pool *pgxpool.Pool
+	Work handler.Func
+}
+
+// Next handles one callback and returns 1, or returns 0 if none is free. The mark and the effect
+// share a transaction.
+func (w *WebhookWorker) Next(ctx context.Context) (int, error) {
+	tx, err := w.Pool.Begin(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("begin: %w", err)
+	}
+	defer func() { _ = tx.Rollback(ctx) }() // no-op after the commit
+	msg := &handler.Message{}
+	err = tx.QueryRow(ctx, TakeWebhook).Scan(&msg.ID, &msg.Type, &msg.Payload)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, fmt.Errorf("take a callback: %w", err)
+	}
+	if err := w.Work(ctx, tx, msg); err != nil {
+		return 0, err
+	}
+	if err := tx.Commit(ctx); err != nil {
+		return 0, fmt.Errorf("commit callback %q: %w", msg.ID, err)
+	}
+	return 1, nil
 }
