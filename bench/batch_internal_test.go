@@ -75,8 +75,8 @@ func TestRun_Service(t *testing.T) {
 	t.Parallel()
 	var stdout, stderr bytes.Buffer
 
-	err := run(t.Context(), []string{"-run", `^service\.[a-z]+$|^amqp\.batch`, "-rounds", "1", "-messages", "250"}, &stdout, &stderr)
+	err := run(t.Context(), []string{"-run", `^service\.(kafka|five\.amqp|batch\.amqp)$|^amqp\.batch`, "-rounds", "1", "-messages", "250"}, &stdout, &stderr)
 
 	require.NoError(t, err, stderr.String())
-	require.Len(t, regexp.MustCompile(`(?m)^BENCH \S+ [0-9.]+ .*handwritten \d+/s`).FindAllString(stdout.String(), -1), 3, stdout.String())
+	require.Len(t, regexp.MustCompile(`(?m)^BENCH \S+ [0-9.]+ .*handwritten \d+/s`).FindAllString(stdout.String(), -1), 4, stdout.String())
 }

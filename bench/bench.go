@@ -54,6 +54,7 @@ type benchmark struct {
 }
 
 func benchmarks() []benchmark {
+	plain, five, batches := serviceLoad{handler: work}, serviceLoad{handler: workFive}, serviceLoad{handler: work, maxBatch: maxBatch}
 	return []benchmark{
 		{"inline.vs_handwritten", atLeast(0.95), (*bench).inline},
 		{"inline.with_figures", atLeast(0.98), (*bench).withFigures},
@@ -63,10 +64,18 @@ func benchmarks() []benchmark {
 		{"duplicate.rewind_vs_handwritten", atLeast(4), (*bench).rewind},
 		{"floor.claim_vs_handwritten", noTarget(), (*bench).claimAlone},
 		{"floor.vs_pgbench", atLeast(0.85), (*bench).baselineAgainstPgbench},
-		{"service.kafka", atLeast(0.85), onBroker(openKafka, 1, (*bench).service)},
-		{"service.kafka_remote", atLeast(1.15), onBroker(openKafka, 1, (*bench).remoteService)},
-		{"service.amqp", atLeast(0.85), onBroker(openAMQP, 1, (*bench).service)},
-		{"service.amqp_remote", atLeast(1.15), onBroker(openAMQP, 1, (*bench).remoteService)},
+		{"service.kafka", atLeast(0.85), onBroker(openKafka, 1, plain.local)},
+		{"service.kafka_remote", atLeast(1.15), onBroker(openKafka, 1, plain.remote)},
+		{"service.amqp", atLeast(0.85), onBroker(openAMQP, 1, plain.local)},
+		{"service.amqp_remote", atLeast(1.15), onBroker(openAMQP, 1, plain.remote)},
+		{"service.five.kafka", atLeast(0.85), onBroker(openKafka, 1, five.local)},
+		{"service.five.kafka_remote", atLeast(1), onBroker(openKafka, 1, five.remote)},
+		{"service.five.amqp", atLeast(0.85), onBroker(openAMQP, 1, five.local)},
+		{"service.five.amqp_remote", atLeast(1), onBroker(openAMQP, 1, five.remote)},
+		{"service.batch.kafka", atLeast(1.5), onBroker(openKafka, 1, batches.local)},
+		{"service.batch.kafka_remote", atLeast(1.5), onBroker(openKafka, 1, batches.remote)},
+		{"service.batch.amqp", atLeast(1.5), onBroker(openAMQP, 1, batches.local)},
+		{"service.batch.amqp_remote", atLeast(1.5), onBroker(openAMQP, 1, batches.remote)},
 		{"run.rss_mb", atMost(100), (*bench).memory},
 		{"row.bytes", atMost(115), (*bench).rowBytes},
 		{"engine.allocs", atMost(12), (*bench).allocs},

@@ -130,7 +130,7 @@ func roundOfMessages(round int) []*handler.Message {
 	return msgs
 }
 
-const costsHead = `# The costs of one message of 300 bytes, with one worker. Its handler updates one row.
+const costsHead = `# The costs of one message of 300 bytes, with one worker. Its handler updates one row, except in *_five.
 # A rise fails CI. README.md has the method, and the command that rewrites this file.
 #
 # path                     trips  statements  allocations  wal_bytes

@@ -32,10 +32,12 @@ type prepareRound func(msgs []*handler.Message) (counted func())
 func costPaths() []costPath {
 	batches := inbox.Config{MaxBatch: setSize}
 	return []costPath{
-		{"handwritten", byHand(false)},
-		{"handwritten_duplicate", byHand(true)},
+		{"handwritten", byHand(work, false)},
+		{"handwritten_duplicate", byHand(work, true)},
+		{"handwritten_five", byHand(workFive, false)},
 		{"process", processed(work, inbox.Config{})},
 		{"process_duplicate", duplicates},
+		{"process_five", processed(workFive, inbox.Config{})},
 		{"process_strict", processed(work, inbox.Config{Ordering: inbox.Strict})},
 		{"process_database_sql", processed(sqltx.Func(workSQL), inbox.Config{})},
 		{"batch_100", batched(work)},
@@ -75,9 +77,9 @@ func inTurn(t *testing.T, handle, again handleFunc) prepareRound {
 	}
 }
 
-func byHand(twice bool) openPath {
+func byHand(h handler.Func, twice bool) openPath {
 	return func(t *testing.T, _, watched *database) prepareRound {
-		consumer := &handwritten.Consumer{Pool: watched.pool, ID: consumerID, Work: work}
+		consumer := &handwritten.Consumer{Pool: watched.pool, ID: consumerID, Work: h}
 		handle := func(ctx context.Context, msg *handler.Message) error {
 			_, err := consumer.Handle(ctx, msg)
 			return err

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/semel-go/semel/handler"
 )
@@ -23,15 +24,28 @@ func (db *database) checked(s side) side {
 		if err != nil {
 			return 0, err
 		}
-		var effects int64
-		if err := db.pool.QueryRow(ctx, `SELECT sum(balance)::bigint FROM accounts`).Scan(&effects); err != nil {
-			return 0, fmt.Errorf("count the effects: %w", err)
-		}
-		if want := db.expected.Load(); effects != want {
-			return 0, fmt.Errorf("%d messages had %d effects", want, effects)
-		}
-		return number, nil
+		return number, db.checkEffects(ctx)
 	}}
+}
+
+func (db *database) checkEffects(ctx context.Context) error {
+	var effects int64
+	if err := db.pool.QueryRow(ctx, `SELECT sum(balance)::bigint FROM accounts`).Scan(&effects); err != nil {
+		return fmt.Errorf("count the effects: %w", err)
+	}
+	if want := db.expected.Load(); effects != want {
+		return fmt.Errorf("%d messages had %d effects", want, effects)
+	}
+	return nil
+}
+
+// awaitEffects waits for the expected effects, up to drainTimeout. [database.checked] reports missing ones.
+func (db *database) awaitEffects(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	defer cancel()
+	for ctx.Err() == nil && db.checkEffects(ctx) != nil {
+		time.Sleep(10 * time.Millisecond)
+	}
 }
 
 // checkNone returns an error if a round has left unfinished rows. rows is a table with an optional WHERE clause.

@@ -78,7 +78,7 @@ func configure(args []string, stdout, stderr io.Writer) (*bench, error) {
 	names := flags.String("run", "", "run only the benchmarks that match this regular expression")
 	flags.IntVar(&b.rounds, "rounds", 5, "pairs of rounds for each ratio; the median is reported")
 	flags.DurationVar(&b.round, "for", 5*time.Second, "duration of a round")
-	flags.IntVar(&b.messages, "messages", 50_000, "messages of a topic or queue in kafka*, amqp*, duplicate.rewind* and relay.amqp; queued.kafka_vs_direct takes four times as many")
+	flags.IntVar(&b.messages, "messages", 50_000, "messages of a topic or queue in service.*, kafka*, amqp*, duplicate.rewind* and relay.amqp; queued.kafka_vs_direct takes four times as many")
 	flags.IntVar(&b.rows, "rows", 1_000_000, "rows in row.bytes and erase.seconds")
 	flags.IntVar(&b.waiting, "waiting", 1_000_000, "messages that wait in the topic in run.rss_mb, in the inbox in inbox.rss_mb and inbox.due_p99_ms, and as timers in timers.*")
 	flags.IntVar(&b.passed, "passed", 1_000_000, "messages that have passed the inbox in stored.held_snapshot")

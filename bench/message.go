@@ -94,3 +94,23 @@ func work(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	_, err = tx.Exec(ctx, updateAccount, account)
 	return err
 }
+
+// workFive is a handler of five statements, each with its own round trip. It reads the account,
+// inserts three postings, and adds 1 to the balance.
+func workFive(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+	account, err := strconv.Atoi(string(msg.Key))
+	if err != nil {
+		return handler.Permanent(fmt.Errorf("read the account of message %s: %w", msg.ID, err))
+	}
+	var balance int64
+	if err := tx.QueryRow(ctx, `SELECT balance FROM accounts WHERE id = $1`, account).Scan(&balance); err != nil {
+		return err
+	}
+	for _, kind := range [...]string{"gross", "fee", "net"} {
+		if _, err := tx.Exec(ctx, `INSERT INTO postings (account, kind, balance_before) VALUES ($1, $2, $3)`, account, kind, balance); err != nil {
+			return err
+		}
+	}
+	_, err = tx.Exec(ctx, updateAccount, account)
+	return err
+}

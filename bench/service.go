@@ -17,32 +17,38 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// service compares the README's service with a handwritten consumer: keyed messages, one for each transaction.
-func (b *bench) service(ctx context.Context, db *database, k broker) (result, error) {
-	return b.serviceOn(ctx, db, db.pool, k)
+// serviceLoad is a variant of the README's service. Its benchmarks compare it with a handwritten
+// consumer of keyed messages, which has the same handler and always one transaction for each message.
+type serviceLoad struct {
+	handler  handler.Func
+	maxBatch int // maxBatch applies only to Semel's side.
 }
 
-// remoteService adds a delay to each round trip to the database.
-func (b *bench) remoteService(ctx context.Context, db *database, k broker) (result, error) {
+func (l serviceLoad) local(b *bench, ctx context.Context, db *database, k broker) (result, error) {
+	return b.serviceOn(ctx, db, db.pool, k, l)
+}
+
+// remote adds a delay to each round trip to the database.
+func (l serviceLoad) remote(b *bench, ctx context.Context, db *database, k broker) (result, error) {
 	defer network.SpareProcessors(workers)()
 	pool, err := newPool(ctx, db.schema, workers, network.Dial)
 	if err != nil {
 		return result{}, err
 	}
 	defer pool.Close()
-	r, err := b.serviceOn(ctx, db, pool, k)
+	r, err := b.serviceOn(ctx, db, pool, k, l)
 	r.details = append(r.details, fmt.Sprintf("%s added to each round trip", network.TripDelay))
 	return r, err
 }
 
-func (b *bench) serviceOn(ctx context.Context, db *database, pool *pgxpool.Pool, k broker) (result, error) {
+func (b *bench) serviceOn(ctx context.Context, db *database, pool *pgxpool.Pool, k broker, l serviceLoad) (result, error) {
 	allocations := map[string]float64{}
 	metered := func(name string, consume func(ctx context.Context, consumer int32, m *meter) error) side {
 		return db.checked(side{name, func(ctx context.Context) (float64, error) {
 			if err := k.fill(ctx); err != nil {
 				return 0, err
 			}
-			m := &meter{total: int64(b.messages), done: func() {}}
+			m := &meter{handler: l.handler, total: int64(b.messages), reached: make(chan struct{})}
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			err := consume(ctx, db.nextConsumer(b.messages), m)
@@ -53,13 +59,21 @@ func (b *bench) serviceOn(ctx context.Context, db *database, pool *pgxpool.Pool,
 	}
 	ours := metered("service", func(ctx context.Context, consumer int32, m *meter) error {
 		service, err := semel.New(pool, semel.Config{Logger: silent(), Consumers: []semel.Consumer{{
-			Name: fmt.Sprint("bench ", consumer), Source: k.source(), Handler: m.work, Config: inbox.Config{Schema: db.schema},
+			Name: fmt.Sprint("bench ", consumer), Source: k.source(), Handler: m.work, Config: inbox.Config{Schema: db.schema, MaxBatch: l.maxBatch},
 		}}})
 		if err != nil {
 			return err
 		}
-		ctx, m.done = context.WithCancel(ctx)
-		defer m.done()
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		go func() {
+			defer stop()
+			select {
+			case <-m.reached:
+				db.awaitEffects(ctx) // after an undone batch, some of the calls were repeats
+			case <-ctx.Done():
+			}
+		}()
 		return service.Run(ctx)
 	})
 	theirs := metered("handwritten", func(ctx context.Context, consumer int32, m *meter) error {
@@ -73,8 +87,9 @@ func (b *bench) serviceOn(ctx context.Context, db *database, pool *pgxpool.Pool,
 
 // meter times a handler without the first and the last tenth of its messages, so without start and shutdown.
 type meter struct {
-	total int64
-	done  func() // done is called with the last message.
+	handler handler.Func
+	total   int64
+	reached chan struct{} // reached is closed once the handler was called total times.
 
 	calls        atomic.Int64
 	began, ended time.Time
@@ -89,11 +104,13 @@ func (m *meter) work(ctx context.Context, tx pgx.Tx, msg *handler.Message) error
 		m.ended = time.Now()
 	}
 	if n == m.total {
-		m.done()
+		close(m.reached)
 	}
-	return work(ctx, tx, msg)
+	return m.handler(ctx, tx, msg)
 }
 
+// rate returns the messages per second. Repeated calls do not count.
 func (m *meter) rate() float64 {
-	return float64(m.total-m.total/10*2-1) / m.ended.Sub(m.began).Seconds()
+	calls := float64(m.total-m.total/10*2-1) / m.ended.Sub(m.began).Seconds()
+	return calls * float64(m.total) / float64(m.calls.Load())
 }
