@@ -43,6 +43,7 @@ func (l *backlog) relayedAfter(batch int, publishers []handler.Publisher, before
 		if err := l.fillOutbox(ctx); err != nil {
 			return 0, err
 		}
+		relays.awaitEvents()
 		undo, err := before(ctx)
 		if err != nil {
 			return 0, err

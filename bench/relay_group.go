@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -24,12 +25,16 @@ const (
 
 	// balanceTimeout is how long the relays may take to divide the shards.
 	balanceTimeout = time.Minute
+
+	// findTimeout is longer than the pause between the polls of an idle relay.
+	findTimeout = 3 * time.Second
 )
 
 // relayGroup is a set of relays that share an outbox. They publish between the
 // calls of resume and end.
 type relayGroup struct {
 	relays  []*outbox.Relay
+	paused  []*pausedPublisher
 	run     context.Context //nolint:containedctx // cancelled when a relay fails
 	group   *errgroup.Group
 	stop    context.CancelFunc
@@ -65,7 +70,8 @@ func (db *database) startRelays(ctx context.Context, pool *pgxpool.Pool, batch i
 			Logger:         silent(),
 		}
 		db.engine.configure(&cfg)
-		r, err := outbox.NewRelay(pool, newPausedPublisher(p, g.resumed), cfg)
+		g.paused = append(g.paused, newPausedPublisher(p, g.resumed))
+		r, err := outbox.NewRelay(pool, g.paused[i], cfg)
 		if err != nil {
 			return nil, errors.Join(err, g.end())
 		}
@@ -102,6 +108,15 @@ func (g *relayGroup) awaitBalance(db *database) error {
 		case <-ctx.Done():
 		case <-tick.C:
 		}
+	}
+}
+
+// awaitEvents waits until each relay has found events. An idle relay polls rarely, so it could
+// otherwise sleep through much of a short round. A tiny backlog may have no event for some relay.
+func (g *relayGroup) awaitEvents() {
+	isIdle := func(p *pausedPublisher) bool { return !p.called.Load() }
+	for began := time.Now(); time.Since(began) < findTimeout && slices.ContainsFunc(g.paused, isIdle); {
+		time.Sleep(10 * time.Millisecond)
 	}
 }
 
@@ -168,6 +183,7 @@ type pausedPublisher struct {
 	handler.Publisher
 	resumed <-chan struct{}
 	ordered bool
+	called  atomic.Bool
 }
 
 func newPausedPublisher(p handler.Publisher, resumed <-chan struct{}) *pausedPublisher {
@@ -177,6 +193,7 @@ func newPausedPublisher(p handler.Publisher, resumed <-chan struct{}) *pausedPub
 
 // Publish implements [handler.Publisher].
 func (p *pausedPublisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
+	p.called.Store(true)
 	select {
 	case <-p.resumed:
 	case <-ctx.Done(): // the wrapped publisher reports the error

@@ -164,6 +164,23 @@ func TestPausedPublisher(t *testing.T) {
 	})
 }
 
+func TestRelayGroup_AwaitEvents(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		p := newPausedPublisher(null{}, nil)
+		g, began := &relayGroup{paused: []*pausedPublisher{p}}, time.Now()
+
+		g.awaitEvents()
+		require.Equal(t, findTimeout, time.Since(began), "a relay without events")
+
+		go p.Publish(t.Context(), nil)
+		synctest.Wait()
+		g.awaitEvents()
+		require.Equal(t, findTimeout, time.Since(began), "a relay with events")
+	})
+}
+
 // Slow calls do not lower the rate at which calls start.
 func TestPaced(t *testing.T) {
 	t.Parallel()
