@@ -60,10 +60,10 @@ func TestRun_Queued(t *testing.T) {
 	err := run(t.Context(), []string{"-run", `^queued|^kafka\.batch`, "-rounds", "1", "-for", "300ms", "-messages", "250"}, &stdout, &stderr)
 
 	require.NoError(t, err, stderr.String())
-	require.Regexp(t, `(?m)^BENCH queued\.vs_handwritten [0-9.]+ \(target >= 0\.85: .*mean size`, stdout.String())
-	require.Regexp(t, `(?m)^BENCH queued\.vs_inline [0-9.]+ \(target >= 6: .*mean size`, stdout.String())
-	require.Regexp(t, `(?m)^BENCH queued\.kafka_vs_direct [0-9.]+ \(target >= 0\.8: .*1000 messages`, stdout.String())
-	require.Regexp(t, `(?m)^BENCH kafka\.batch\.vs_handwritten [0-9.]+ \(target >= 0\.9: .*250 messages`, stdout.String())
+	require.Regexp(t, `(?m)^BENCH queued\.vs_handwritten [0-9.]+ \(goal >= 0\.85: .*mean size`, stdout.String())
+	require.Regexp(t, `(?m)^BENCH queued\.vs_inline [0-9.]+ \(goal >= 6: .*mean size`, stdout.String())
+	require.Regexp(t, `(?m)^BENCH queued\.kafka_vs_direct [0-9.]+ \(goal >= 0\.8: .*1000 messages`, stdout.String())
+	require.Regexp(t, `(?m)^BENCH kafka\.batch\.vs_handwritten [0-9.]+ \(goal >= 0\.9: .*250 messages`, stdout.String())
 }
 
 // Each round checks that every message had one effect, on both sides.

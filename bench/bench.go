@@ -10,6 +10,8 @@ import (
 	"runtime/pprof"
 	"strings"
 	"time"
+
+	"github.com/semel-go/semel/internal/testkit/goal"
 )
 
 // workers is the default number of messages that are handled concurrently.
@@ -39,6 +41,8 @@ type bench struct {
 	// loaded is the database that [bench.fixture] has filled.
 	loaded *database
 
+	summary goal.Summary
+
 	cpuProfile, memProfile string
 
 	old    string       // comma-separated git revisions
@@ -46,121 +50,121 @@ type bench struct {
 	server *roundServer // set in a child process of -old
 }
 
-// benchmark is a named measurement with its target.
+// benchmark is a named measurement with its goal.
 type benchmark struct {
 	name    string
-	target  target
+	goal    goal.Goal
 	measure func(*bench, context.Context) (result, error)
 }
 
 func benchmarks() []benchmark {
 	plain, five, batches := serviceLoad{handler: work}, serviceLoad{handler: workFive}, serviceLoad{handler: work, maxBatch: maxBatch}
 	return []benchmark{
-		{"inline.vs_handwritten", atLeast(0.95), (*bench).inline},
-		{"inline.with_figures", atLeast(0.98), (*bench).withFigures},
-		{"inline.with_all_activity", noTarget(), (*bench).withAllActivity},
-		{"inline.remote_vs_handwritten", atLeast(1.2), (*bench).remote},
-		{"duplicate.vs_handwritten", atLeast(2), (*bench).duplicate},
-		{"duplicate.rewind_vs_handwritten", atLeast(4), (*bench).rewind},
-		{"floor.claim_vs_handwritten", noTarget(), (*bench).claimAlone},
-		{"floor.vs_pgbench", atLeast(0.85), (*bench).baselineAgainstPgbench},
-		{"service.kafka", atLeast(0.85), onBroker(openKafka, 1, plain.local)},
-		{"service.kafka_remote", atLeast(1.15), onBroker(openKafka, 1, plain.remote)},
-		{"service.amqp", atLeast(0.85), onBroker(openAMQP, 1, plain.local)},
-		{"service.amqp_remote", atLeast(1.15), onBroker(openAMQP, 1, plain.remote)},
-		{"service.five.kafka", atLeast(0.85), onBroker(openKafka, 1, five.local)},
-		{"service.five.kafka_remote", atLeast(1), onBroker(openKafka, 1, five.remote)},
-		{"service.five.amqp", atLeast(0.85), onBroker(openAMQP, 1, five.local)},
-		{"service.five.amqp_remote", atLeast(1), onBroker(openAMQP, 1, five.remote)},
-		{"service.batch.kafka", atLeast(1.5), onBroker(openKafka, 1, batches.local)},
-		{"service.batch.kafka_remote", atLeast(1.5), onBroker(openKafka, 1, batches.remote)},
-		{"service.batch.amqp", atLeast(1.5), onBroker(openAMQP, 1, batches.local)},
-		{"service.batch.amqp_remote", atLeast(1.5), onBroker(openAMQP, 1, batches.remote)},
-		{"run.rss_mb", atMost(100), (*bench).memory},
-		{"row.bytes", atMost(115), (*bench).rowBytes},
-		{"engine.allocs", atMost(12), (*bench).allocs},
-		{"breaker.overhead_ns", noTarget(), (*bench).breakerOverhead},
-		{"calls.rate_limited_s", atMost(18), (*bench).rateLimited},
-		{"calls.beside_200_held_s", atMost(3), besideHeld(200)},
-		{"calls.beside_2000_held_s", atMost(3), besideHeld(2000)},
-		{"calls.held_vs_allowed", atLeast(0.8), (*bench).heldShare},
-		{"calls.catch_up_vs_memory", atMost(2), (*bench).catchUp},
-		{"calls.slow_per_s", atLeast(250), (*bench).slowCalls},
-		{"inline.strict_vs_handwritten", atLeast(0.85), (*bench).strict},
-		{"sqltx.vs_stdlib", atLeast(0.9), (*bench).sqlTx},
-		{"store.vs_copy", atLeast(0.5), (*bench).storeBulk},
-		{"stored.vs_inline", atLeast(0.4), (*bench).storedToEffect},
-		{"stored.held_snapshot", atLeast(0.8), (*bench).storedUnderSnapshot},
-		{"poison.others", atLeast(0.9), (*bench).poison},
-		{"poison.others_retried", noTarget(), (*bench).poisonRetried},
-		{"inbox.rss_mb", atMost(100), (*bench).inboxMemory},
-		{"inbox.due_p99_ms", atMost(50), (*bench).dueLatency},
-		{"timers.due_p99_ms", atMost(100), (*bench).timerLatency},
-		{"timers.overview_ms", atMost(300), (*bench).timerOverview},
-		{"accounts.page_ms", atMost(300), (*bench).accountPages},
-		{"batch.vs_inline", atLeast(2.5), (*bench).batchAgainstInline},
-		{"batch.beside_busy_loops", atLeast(2.5), (*bench).batchBesideBusyLoops},
-		{"batch.stored_conflicts", atLeast(2), (*bench).storedConflicts},
-		{"batch.stored_conflicts_remote", atLeast(2), (*bench).storedConflictsRemote},
-		{"batch.vs_handwritten", atLeast(0.9), (*bench).batchAgainstBaseline},
-		{"batchfunc.vs_handwritten", atLeast(0.85), (*bench).setAgainstBaseline},
-		{"batch.hot_1000", atLeast(1.2), (*bench).batchHot},
-		{"batch.hot_1000_unkeyed", atLeast(0.95), (*bench).batchHotUnkeyed},
-		{"batch.latency_p99_vs_single", atMost(1.1), (*bench).batchLatency},
-		{"kafka.batch.vs_handwritten", atLeast(0.9), onBroker(openKafka, maxBatch, (*bench).batchesFrom)},
-		{"databases.two_vs_one", atMost(1.25), (*bench).twoDatabases},
-		{"databases.four_vs_one", atMost(1.25), (*bench).fourDatabases},
-		{"amqp.batch.vs_handwritten", atLeast(0.9), onBroker(openAMQP, maxBatch, (*bench).batchesFrom)},
-		{"queued.vs_handwritten", atLeast(0.85), (*bench).queuedAgainstBaseline},
-		{"queued.vs_inline", atLeast(6), (*bench).queuedAgainstInline},
-		{"queued.kafka_vs_direct", atLeast(0.8), (*bench).queuedKafka},
-		{"growth.uuid7", atLeast(0.9), (*bench).growthUUID7},
-		{"growth.random", atLeast(0.8), (*bench).growthRandom},
-		{"dlq.groups_ms", atMost(300), (*bench).letterGroups},
-		{"dlq.list_ms", atMost(300), (*bench).letterLists},
-		{"console.page_ms", atMost(300), (*bench).consolePages},
-		{"dlq.replay.vs_stored", atLeast(0.8), (*bench).bulkReplay},
-		{"story.show_ms", atMost(200), (*bench).storyShow},
-		{"outbox.write.vs_insert", atLeast(0.9), (*bench).outboxWrite},
-		{"outbox.notify_tax", atLeast(0.95), (*bench).notifyTax},
-		{"relay.db.vs_skip_locked", atLeast(1.1), (*bench).relayDB},
-		{"relay.db.vs_skip_locked_best", atLeast(1.1), (*bench).relayBest},
-		{"relay.hot_key.vs_skip_locked", atLeast(0.9), (*bench).relayHot},
-		{"relay.held_snapshot", atLeast(0.8), (*bench).relayHeld},
-		{"relay.kafka.vs_handwritten", atLeast(1), (*bench).relayKafka},
-		{"relay.hot_key.kafka", atLeast(0.8), (*bench).relayKafkaHot},
-		{"relay.amqp.vs_handwritten", atLeast(1), (*bench).relayAMQP},
-		{"relay.hot_key.amqp", noTarget(), (*bench).relayAMQPHot},
-		{"relay.writers_p99", atMost(1.2), (*bench).relayWriters},
-		{"relay.latency_over_raw_ms", atMost(20), (*bench).relayLatency},
-		{"relay.rss_mb", atMost(100), (*bench).relayMemory},
-		{"cdc.latency_over_raw_ms", atMost(5), (*bench).cdcLatency},
-		{"cdc.vs_polling", atLeast(0.85), (*bench).cdcAgainstPolling},
-		{"cdc.beside_bulk_ms", atMost(1000), (*bench).cdcBesideBulk},
-		{"purge.writers_p99", atMost(1.5), (*bench).purgeWriters},
-		{"erase.seconds", atMost(30), (*bench).erase},
-		{"takeover.stored_s", atMost(15), takeover(storedMessages)},
-		{"takeover.timers_s", atMost(15), takeover(dueTimers)},
-		{"takeover.calls_s", atMost(20), takeover(outboundCalls)},
-		{"takeover.relay_s", atMost(15), takeover(pollingRelay)},
-		{"takeover.cdc_s", atMost(15), takeover(logRelay)},
-		{"takeover.kafka_s", atMost(50), takeover(kafkaPartitions)},
-		{"chain.latency_ms", atMost(60), (*bench).chainLatency},
-		{"webhook.vs_handwritten", atLeast(0.9), (*bench).webhookEffect},
-		{"webhook.store.vs_insert", atLeast(0.8), (*bench).webhookStore},
-		{"webhook.latency_over_bare_ms", atMost(5), (*bench).webhookLatency},
-		{"tenants.ready_s", atMost(30), (*bench).manyTenants},
-		{"tenants.one_locked", atLeast(0.8), (*bench).lockedTenant},
-		{"size.event_300", noTarget(), eventSize(smallPayload)},
-		{"size.event_2k", noTarget(), eventSize(largePayload)},
-		{"size.stored_300", noTarget(), storedSize(smallPayload)},
-		{"size.stored_2k", noTarget(), storedSize(largePayload)},
+		{"inline.vs_handwritten", goal.AtLeast(0.95).Published(0.77), (*bench).inline},
+		{"inline.with_figures", goal.AtLeast(0.98), (*bench).withFigures},
+		{"inline.with_all_activity", goal.None(), (*bench).withAllActivity},
+		{"inline.remote_vs_handwritten", goal.AtLeast(1.2).Published(1.18), (*bench).remote},
+		{"duplicate.vs_handwritten", goal.AtLeast(2).Published(3.5).Noisy(), (*bench).duplicate},
+		{"duplicate.rewind_vs_handwritten", goal.AtLeast(4).Published(5.9).Noisy(), (*bench).rewind},
+		{"claim.vs_handwritten", goal.None(), (*bench).claimAlone},
+		{"handwritten.vs_pgbench", goal.AtLeast(0.85), (*bench).baselineAgainstPgbench},
+		{"service.kafka", goal.AtLeast(0.85).Published(0.64), onBroker(openKafka, 1, plain.local)},
+		{"service.kafka_remote", goal.AtLeast(1.15).Published(0.99), onBroker(openKafka, 1, plain.remote)},
+		{"service.amqp", goal.AtLeast(0.85).Published(0.94), onBroker(openAMQP, 1, plain.local)},
+		{"service.amqp_remote", goal.AtLeast(1.15).Published(1.1), onBroker(openAMQP, 1, plain.remote)},
+		{"service.five.kafka", goal.AtLeast(0.85), onBroker(openKafka, 1, five.local)},
+		{"service.five.kafka_remote", goal.AtLeast(1), onBroker(openKafka, 1, five.remote)},
+		{"service.five.amqp", goal.AtLeast(0.85), onBroker(openAMQP, 1, five.local)},
+		{"service.five.amqp_remote", goal.AtLeast(1), onBroker(openAMQP, 1, five.remote)},
+		{"service.batch.kafka", goal.AtLeast(1.5), onBroker(openKafka, 1, batches.local)},
+		{"service.batch.kafka_remote", goal.AtLeast(1.5), onBroker(openKafka, 1, batches.remote)},
+		{"service.batch.amqp", goal.AtLeast(1.5), onBroker(openAMQP, 1, batches.local)},
+		{"service.batch.amqp_remote", goal.AtLeast(1.5), onBroker(openAMQP, 1, batches.remote)},
+		{"run.rss_mb", goal.AtMost(100).Published(93), (*bench).memory},
+		{"row.bytes", goal.AtMost(115).Published(110), (*bench).rowBytes},
+		{"engine.allocs", goal.AtMost(12), (*bench).allocs},
+		{"breaker.overhead_ns", goal.None(), (*bench).breakerOverhead},
+		{"calls.rate_limited_s", goal.AtMost(18), (*bench).rateLimited},
+		{"calls.beside_200_held_s", goal.AtMost(3).Published(0.2), besideHeld(200)},
+		{"calls.beside_2000_held_s", goal.AtMost(3).Published(1.1), besideHeld(2000)},
+		{"calls.held_vs_allowed", goal.AtLeast(0.8).Published(0.98), (*bench).heldShare},
+		{"calls.catch_up_vs_memory", goal.AtMost(2).Published(1.05), (*bench).catchUp},
+		{"calls.slow_per_s", goal.AtLeast(250).Published(359), (*bench).slowCalls},
+		{"inline.strict_vs_handwritten", goal.AtLeast(0.85).Published(0.67), (*bench).strict},
+		{"sqltx.vs_stdlib", goal.AtLeast(0.9).Published(0.75), (*bench).sqlTx},
+		{"store.vs_copy", goal.AtLeast(0.5).Published(0.5), (*bench).storeBulk},
+		{"stored.vs_inline", goal.AtLeast(0.4).Published(0.42), (*bench).storedToEffect},
+		{"stored.held_snapshot", goal.AtLeast(0.8).Published(1.02), (*bench).storedUnderSnapshot},
+		{"poison.others", goal.AtLeast(0.9).Published(0.94), (*bench).poison},
+		{"poison.others_retried", goal.None(), (*bench).poisonRetried},
+		{"inbox.rss_mb", goal.AtMost(100).Published(28), (*bench).inboxMemory},
+		{"inbox.due_p99_ms", goal.AtMost(50).Published(24), (*bench).dueLatency},
+		{"timers.due_p99_ms", goal.AtMost(100).Published(25), (*bench).timerLatency},
+		{"timers.overview_ms", goal.AtMost(300).Published(37), (*bench).timerOverview},
+		{"accounts.page_ms", goal.AtMost(300).Published(189), (*bench).accountPages},
+		{"batch.vs_inline", goal.AtLeast(2.5).Published(2.6), (*bench).batchAgainstInline},
+		{"batch.beside_busy_loops", goal.AtLeast(2.5).Published(2.5), (*bench).batchBesideBusyLoops},
+		{"batch.stored_conflicts", goal.AtLeast(2).Published(2.3), (*bench).storedConflicts},
+		{"batch.stored_conflicts_remote", goal.AtLeast(2).Published(2.4), (*bench).storedConflictsRemote},
+		{"batch.vs_handwritten", goal.AtLeast(0.9).Published(0.81), (*bench).batchAgainstBaseline},
+		{"batchfunc.vs_handwritten", goal.AtLeast(0.85).Published(0.67), (*bench).setAgainstBaseline},
+		{"batch.hot_1000", goal.AtLeast(1.2), (*bench).batchHot},
+		{"batch.hot_1000_unkeyed", goal.AtLeast(0.95), (*bench).batchHotUnkeyed},
+		{"batch.latency_p99_vs_single", goal.AtMost(1.1), (*bench).batchLatency},
+		{"kafka.batch.vs_handwritten", goal.AtLeast(0.9).Published(0.67), onBroker(openKafka, maxBatch, (*bench).batchesFrom)},
+		{"databases.two_vs_one", goal.AtMost(1.25).Published(1.03), (*bench).twoDatabases},
+		{"databases.four_vs_one", goal.AtMost(1.25).Published(1.08), (*bench).fourDatabases},
+		{"amqp.batch.vs_handwritten", goal.AtLeast(0.9).Published(1), onBroker(openAMQP, maxBatch, (*bench).batchesFrom)},
+		{"queued.vs_handwritten", goal.AtLeast(0.85).Published(0.74), (*bench).queuedAgainstBaseline},
+		{"queued.vs_inline", goal.AtLeast(6).Published(9.6), (*bench).queuedAgainstInline},
+		{"queued.kafka_vs_direct", goal.AtLeast(0.8).Published(0.76), (*bench).queuedKafka},
+		{"growth.uuid7", goal.AtLeast(0.9).Published(1), (*bench).growthUUID7},
+		{"growth.random", goal.AtLeast(0.8).Published(0.92), (*bench).growthRandom},
+		{"dlq.groups_ms", goal.AtMost(300).Published(150), (*bench).letterGroups},
+		{"dlq.list_ms", goal.AtMost(300).Published(9), (*bench).letterLists},
+		{"console.page_ms", goal.AtMost(300).Published(73), (*bench).consolePages},
+		{"dlq.replay.vs_stored", goal.AtLeast(0.8), (*bench).bulkReplay},
+		{"story.show_ms", goal.AtMost(200).Published(37), (*bench).storyShow},
+		{"outbox.write.vs_insert", goal.AtLeast(0.9).Published(0.97), (*bench).outboxWrite},
+		{"outbox.notify_tax", goal.AtLeast(0.95), (*bench).notifyTax},
+		{"relay.db.vs_skip_locked", goal.AtLeast(1.1).Published(1.3), (*bench).relayDB},
+		{"relay.db.vs_skip_locked_best", goal.AtLeast(1.1).Published(1.11), (*bench).relayBest},
+		{"relay.hot_key.vs_skip_locked", goal.AtLeast(0.9).Noisy(), (*bench).relayHot},
+		{"relay.held_snapshot", goal.AtLeast(0.8), (*bench).relayHeld},
+		{"relay.kafka.vs_handwritten", goal.AtLeast(1), (*bench).relayKafka},
+		{"relay.hot_key.kafka", goal.AtLeast(0.8).Published(1.75).Noisy(), (*bench).relayKafkaHot},
+		{"relay.amqp.vs_handwritten", goal.AtLeast(1), (*bench).relayAMQP},
+		{"relay.hot_key.amqp", goal.None().Published(0.17).Noisy(), (*bench).relayAMQPHot},
+		{"relay.writers_p99", goal.AtMost(1.2), (*bench).relayWriters},
+		{"relay.latency_over_raw_ms", goal.AtMost(20).Published(11.2), (*bench).relayLatency},
+		{"relay.rss_mb", goal.AtMost(100), (*bench).relayMemory},
+		{"cdc.latency_over_raw_ms", goal.AtMost(5).Published(1.3), (*bench).cdcLatency},
+		{"cdc.vs_polling", goal.AtLeast(0.85).Published(0.79), (*bench).cdcAgainstPolling},
+		{"cdc.beside_bulk_ms", goal.AtMost(1000), (*bench).cdcBesideBulk},
+		{"purge.writers_p99", goal.AtMost(1.5), (*bench).purgeWriters},
+		{"erase.seconds", goal.AtMost(30).Published(17), (*bench).erase},
+		{"takeover.stored_s", goal.AtMost(15).Published(10), takeover(storedMessages)},
+		{"takeover.timers_s", goal.AtMost(15).Published(10), takeover(dueTimers)},
+		{"takeover.calls_s", goal.AtMost(20).Published(16), takeover(outboundCalls)},
+		{"takeover.relay_s", goal.AtMost(15).Published(12), takeover(pollingRelay)},
+		{"takeover.cdc_s", goal.AtMost(15).Published(12), takeover(logRelay)},
+		{"takeover.kafka_s", goal.AtMost(50).Published(46), takeover(kafkaPartitions)},
+		{"chain.latency_ms", goal.AtMost(60).Published(16), (*bench).chainLatency},
+		{"webhook.vs_handwritten", goal.AtLeast(0.9), (*bench).webhookEffect},
+		{"webhook.store.vs_insert", goal.AtLeast(0.8).Published(0.68), (*bench).webhookStore},
+		{"webhook.latency_over_bare_ms", goal.AtMost(5).Published(0.9), (*bench).webhookLatency},
+		{"tenants.ready_s", goal.AtMost(30).Published(14), (*bench).manyTenants},
+		{"tenants.one_locked", goal.AtLeast(0.8).Published(0.96), (*bench).lockedTenant},
+		{"size.event_300", goal.None(), eventSize(smallPayload)},
+		{"size.event_2k", goal.None(), eventSize(largePayload)},
+		{"size.stored_300", goal.None(), storedSize(smallPayload)},
+		{"size.stored_2k", goal.None(), storedSize(largePayload)},
 	}
 }
 
-// measureAll prints a line for each selected benchmark. It continues after a
-// failed benchmark and lists the failures in its error. A missed target is not
-// an error.
+// measureAll prints a line for each selected benchmark, and a summary. It continues
+// after a failed benchmark and lists the failures in its error. A missed goal or a
+// broken floor is not an error.
 func (b *bench) measureAll(ctx context.Context) error {
 	settings, err := serverSettings(ctx)
 	if err != nil {
@@ -188,6 +192,7 @@ func (b *bench) measureAll(ctx context.Context) error {
 			}
 		}
 	}
+	fmt.Fprintln(b.stdout, &b.summary)
 	if len(failed) > 0 {
 		return fmt.Errorf("not measured: %s", strings.Join(failed, ", "))
 	}
@@ -199,7 +204,10 @@ func (b *bench) printResult(ctx context.Context, m benchmark) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(b.stdout, r.line(m.name, m.target))
+	if b.standby { // the floors follow from figures without a standby
+		m.goal = m.goal.WithoutFloor()
+	}
+	fmt.Fprintln(b.stdout, r.line(&b.summary, m.name, m.goal))
 	return nil
 }
 

@@ -11,34 +11,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/testkit/goal"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func TestResult_Line(t *testing.T) {
+func TestResult_LineJudgesTheRoundedValue(t *testing.T) {
 	t.Parallel()
 
-	tests := []struct {
-		name   string
-		value  float64
-		target target
-		want   string
-	}{
-		{name: "AtLowerBound", value: 0.9, target: atLeast(0.9), want: "BENCH a.b 0.90 (target >= 0.9: met; 5 pairs)"},
-		{name: "RoundedFirst", value: 0.8999, target: atLeast(0.9), want: "BENCH a.b 0.90 (target >= 0.9: met; 5 pairs)"},
-		{name: "BelowLowerBound", value: 0.89, target: atLeast(0.9), want: "BENCH a.b 0.89 (target >= 0.9: missed; 5 pairs)"},
-		{name: "AtUpperBound", value: 12, target: atMost(12), want: "BENCH a.b 12.00 (target <= 12: met; 5 pairs)"},
-		{name: "NoTarget", value: 0.5, target: noTarget(), want: "BENCH a.b 0.50 (no target; 5 pairs)"},
-		{name: "AboveUpperBound", value: 12.25, target: atMost(12), want: "BENCH a.b 12.25 (target <= 12: missed; 5 pairs)"},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
+	r := result{value: 0.7999, digits: 2, details: []string{"5 pairs"}}
 
-			r := result{value: tt.value, digits: 2, details: []string{"5 pairs"}}
-
-			require.Equal(t, tt.want, r.line("a.b", tt.target))
-		})
-	}
+	require.Equal(t, "BENCH a.b 0.80 (goal >= 0.8: met; floor >= 0.5: held; 5 pairs)", r.line(new(goal.Summary), "a.b", goal.AtLeast(0.8)))
 }
 
 func TestMedian(t *testing.T) {
@@ -82,7 +64,7 @@ func TestCompare_Difference(t *testing.T) {
 	r, err := (&bench{rounds: 2}).compare(t.Context(), difference("%.1f ms"), side{"a", number(3)}, side{"b", number(1.25)})
 
 	require.NoError(t, err)
-	require.Equal(t, "BENCH x 1.75 (target <= 2: met; min 1.75, max 1.75 of 2 pairs; [a 3.0 ms, b 1.2 ms])", r.line("x", atMost(2)))
+	require.Equal(t, "BENCH x 1.75 (goal <= 2: met; min 1.75, max 1.75 of 2 pairs; [a 3.0 ms, b 1.2 ms])", r.line(new(goal.Summary), "x", goal.AtMost(2).WithoutFloor()))
 }
 
 // row.bytes depends on ids that are stored unchanged and increase with time.
@@ -112,12 +94,13 @@ func TestRun(t *testing.T) {
 
 	require.NoError(t, err, stderr.String())
 	require.Regexp(t, `(?m)^# PostgreSQL .*fsync=on, synchronous_commit=on`, stdout.String())
-	require.Regexp(t, `(?m)^BENCH row\.bytes [0-9]+\.[0-9] \(target <= 115: .*2000 rows`, stdout.String())
-	require.Regexp(t, `(?m)^BENCH engine\.allocs [0-9.]+ \(target <= 12: `, stdout.String())
+	require.Regexp(t, `(?m)^BENCH row\.bytes [0-9]+\.[0-9] \(goal <= 115: .*2000 rows`, stdout.String())
+	require.Regexp(t, `(?m)^BENCH engine\.allocs [0-9.]+ \(goal <= 12: `, stdout.String())
 	for _, name := range []string{"event_300", "event_2k", "stored_300", "stored_2k"} {
-		require.Regexp(t, `(?m)^BENCH size\.`+name+` [0-9]+ \(no target; 2000 (events|messages) with (300|2048) bytes`, stdout.String())
+		require.Regexp(t, `(?m)^BENCH size\.`+name+` [0-9]+ \(no goal; 2000 (events|messages) with (300|2048) bytes`, stdout.String())
 	}
-	require.Equal(t, 7, strings.Count(stdout.String(), "\n"), stdout.String())
+	require.Regexp(t, `\n# floors broken: .*\n$`, stdout.String())
+	require.Equal(t, 6, strings.Count(stdout.String(), "BENCH "), stdout.String())
 }
 
 func TestRun_BadFlags(t *testing.T) {

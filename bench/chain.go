@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/goal"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/webhook"
@@ -49,7 +50,7 @@ func (b *bench) chainLatency(ctx context.Context) (result, error) {
 	}
 	middle, err := c.times.percentile(50)
 	return result{value: middle, details: []string{
-		fmt.Sprintf("p99 %.0f ms, %s", p99, atMost(250).verdict(p99)),
+		fmt.Sprintf("p99 %.0f ms, %s", p99, b.summary.Judge("chain.latency_ms (p99)", goal.AtMost(250), p99)),
 		fmt.Sprintf("the median of %d webhooks, with relays in two processes", b.rounds*webhooksPerRound),
 	}}, err
 }

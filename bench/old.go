@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+
+	"github.com/semel-go/semel/internal/testkit/goal"
 )
 
 const (
@@ -62,7 +64,7 @@ func (b *bench) printAgainstOld(ctx context.Context, name string, builds []build
 	}
 	for _, old := range olds {
 		r := improvement(current.last.Format).summarize(current.series, old.series)
-		fmt.Fprintln(b.stdout, r.line(name+".vs_old", atLeast(oldBound)))
+		fmt.Fprintln(b.stdout, r.line(&b.summary, name+".vs_old", goal.AtLeast(oldBound).WithoutFloor()))
 	}
 	return nil
 }

@@ -33,8 +33,8 @@ func TestPrintAgainstOld(t *testing.T) {
 	})
 
 	require.NoError(t, err)
-	require.Equal(t, "BENCH x.vs_old 0.900 (target >= 0.97: missed; min 0.900, max 0.900 of 2 pairs; [a 90/s, b 100/s])\n"+
-		"BENCH x.vs_old 2.000 (target >= 0.97: met; min 2.000, max 2.000 of 2 pairs; [a 90/s, c 45/s])\n", out.String())
+	require.Equal(t, "BENCH x.vs_old 0.900 (goal >= 0.97: missed; min 0.900, max 0.900 of 2 pairs; [a 90/s, b 100/s])\n"+
+		"BENCH x.vs_old 2.000 (goal >= 0.97: met; min 2.000, max 2.000 of 2 pairs; [a 90/s, c 45/s])\n", out.String())
 	order, err := os.ReadFile(log)
 	require.NoError(t, err)
 	require.Equal(t, "abcbca", string(order))

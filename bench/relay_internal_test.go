@@ -291,7 +291,7 @@ func TestRun_Outbox(t *testing.T) {
 	err := run(t.Context(), []string{"-run", `^outbox\.write|^relay\.db\.vs_skip_locked$`, "-rounds", "1", "-for", "1s", "-events", "20000"}, &stdout, &stderr)
 
 	require.NoError(t, err, stderr.String())
-	require.Regexp(t, `(?m)^BENCH outbox\.write\.vs_insert [0-9.]+ \(target >= 0\.9: .*\[semel [0-9]+/s, handwritten [0-9]+/s\]`, stdout.String())
-	require.Regexp(t, `(?m)^BENCH relay\.db\.vs_skip_locked [0-9.]+ \(target >= 1\.1: .*\[relays [0-9]+/s, handwritten [0-9]+/s\]; 4 of each, batch 100, 20000 events`, stdout.String())
-	require.Equal(t, 3, strings.Count(stdout.String(), "\n"), stdout.String())
+	require.Regexp(t, `(?m)^BENCH outbox\.write\.vs_insert [0-9.]+ \(goal >= 0\.9: .*\[semel [0-9]+/s, handwritten [0-9]+/s\]`, stdout.String())
+	require.Regexp(t, `(?m)^BENCH relay\.db\.vs_skip_locked [0-9.]+ \(goal >= 1\.1: .*\[relays [0-9]+/s, handwritten [0-9]+/s\]; 4 of each, batch 100, 20000 events`, stdout.String())
+	require.Equal(t, 2, strings.Count(stdout.String(), "BENCH "), stdout.String())
 }

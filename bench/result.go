@@ -5,56 +5,22 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/semel-go/semel/internal/testkit/goal"
 )
 
-// target is the bound that a benchmark's value must meet.
-type target struct {
-	bound float64
-	upper bool // bound is a maximum
-	none  bool // there is no bound
-}
-
-func atLeast(bound float64) target { return target{bound: bound} }
-func atMost(bound float64) target  { return target{bound: bound, upper: true} }
-
-func noTarget() target { return target{none: true} }
-
-func (t target) met(value float64) bool {
-	if t.upper {
-		return value <= t.bound
-	}
-	return value >= t.bound
-}
-
-func (t target) verdict(value float64) string {
-	switch {
-	case t.none:
-		return "no target"
-	case t.met(value):
-		return fmt.Sprintf("target %s: met", t)
-	default:
-		return fmt.Sprintf("target %s: missed", t)
-	}
-}
-
-func (t target) String() string {
-	if t.upper {
-		return fmt.Sprintf("<= %g", t.bound)
-	}
-	return fmt.Sprintf(">= %g", t.bound)
-}
-
-// result is a measurement. Its value is rounded before the target is checked.
+// result is a measurement. Its value is rounded before the goal is checked.
 type result struct {
 	value   float64
 	digits  int // decimal places of value
 	details []string
 }
 
-func (r result) line(name string, t target) string {
+// line returns the output for r, and adds its verdict to s.
+func (r result) line(s *goal.Summary, name string, g goal.Goal) string {
 	scale := math.Pow10(r.digits)
 	value := math.Round(r.value*scale) / scale
-	details := append([]string{t.verdict(value)}, r.details...)
+	details := append([]string{s.Judge(name, g, value)}, r.details...)
 	return fmt.Sprintf("BENCH %s %.*f (%s)", name, r.digits, value, strings.Join(details, "; "))
 }
 

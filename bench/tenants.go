@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/goal"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/transports/memory"
@@ -74,7 +75,7 @@ func (b *bench) manyTenants(ctx context.Context) (result, error) {
 	peak := sockets.peak()
 	return result{value: ready.Seconds(), digits: 1, details: []string{
 		fmt.Sprintf("%d tenants on a pool of %d that caches %d statements", len(names), tenantConns, pool.Config().ConnConfig.StatementCacheCapacity),
-		fmt.Sprintf("at most %d connections, %s", peak, atMost(20).verdict(float64(peak))),
+		fmt.Sprintf("at most %d connections, %s", peak, b.summary.Judge("tenants.ready_s (connections)", goal.AtMost(20), float64(peak))),
 		idle,
 	}}, nil
 }

@@ -6,7 +6,7 @@
 //	make bench-peers RUN=river ROUNDS=1 FOR=1s
 //
 // The exit status is 1 if a round fails, or if any side loses or doubles an effect.
-// A missed target does not change it.
+// A missed goal does not change it.
 //
 // The module is not in go.work, because the peers would raise the versions of the
 // library's dependencies. Outside make, set GOWORK=off.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit/goal"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -72,7 +73,7 @@ func TestReport_ComparesWithinACycleAndReportsLoss(t *testing.T) {
 
 	var out strings.Builder
 	river := riverSide()
-	river.target = 8
+	river.goal = goal.AtLeast(8)
 	onLoopback := bySide{
 		river.match:    {{rate: 800}, {rate: 100}, {rate: 450}},
 		"peers.river":  {{rate: 100}, {rate: 10}, {rate: 150}},
@@ -86,9 +87,9 @@ func TestReport_ComparesWithinACycleAndReportsLoss(t *testing.T) {
 	require.EqualError(t, err, "peers.gorm (loopback) lost 1 effects and doubled 2\n"+
 		"peers.river (+0.5 ms per round trip) lost 0 effects and doubled 4")
 	require.Regexp(t, `(?m)^peers.gorm +\+0.5 ms per round trip +30 messages/s +30 +30 `, out.String())
-	require.Contains(t, out.String(), "BENCH peers.gorm 2.000 (no target; ")
-	require.Contains(t, out.String(), "BENCH peers.river 8.000 (target >= 8: met; min 3.000, max 10.000 of 3 pairs; "+
+	require.Contains(t, out.String(), "BENCH peers.gorm 2.000 (no goal; ")
+	require.Contains(t, out.String(), "BENCH peers.river 8.000 (goal >= 8: met; floor >= 5: held; min 3.000, max 10.000 of 3 pairs; "+
 		"[semel.store100.batch1 450/s, river 100/s])")
-	river.target = 8.1
-	require.Contains(t, benchLine(river, onLoopback), "(target >= 8.1: missed; ")
+	river.goal = goal.AtLeast(8.1)
+	require.Contains(t, benchLine(new(goal.Summary), river, onLoopback), "(goal >= 8.1: missed; ")
 }

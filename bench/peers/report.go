@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/semel-go/semel/internal/testkit/goal"
 )
 
 func (b bench) printSetup(w io.Writer, server string, sides []side) {
@@ -60,11 +62,13 @@ func report(w io.Writer, sides []side, results map[link]bySide) error {
 	}
 	errs = append(errs, table.Flush())
 	fmt.Fprintln(w)
+	var summary goal.Summary
 	for _, s := range sides {
 		if s.match != "" {
-			fmt.Fprintln(w, benchLine(s, results[loopback]))
+			fmt.Fprintln(w, benchLine(&summary, s, results[loopback]))
 		}
 	}
+	fmt.Fprintln(w, &summary)
 	return errors.Join(errs...)
 }
 
@@ -82,17 +86,11 @@ func printRow(table io.Writer, name string, over link, results bySide) error {
 	return nil
 }
 
-func benchLine(peer side, results bySide) string {
+func benchLine(summary *goal.Summary, peer side, results bySide) string {
 	ours, theirs := results[peer.match], results[peer.name]
 	pairs := ratios(ours, theirs)
 	value := math.Round(median(pairs)*1000) / 1000 // judged as printed
-	verdict := "no target"
-	switch {
-	case value < peer.target:
-		verdict = fmt.Sprintf("target >= %g: missed", peer.target)
-	case peer.target > 0:
-		verdict = fmt.Sprintf("target >= %g: met", peer.target)
-	}
+	verdict := summary.Judge(peer.name, peer.goal, value)
 	return fmt.Sprintf("BENCH %s %.3f (%s; min %.3f, max %.3f of %d pairs; [%s %.0f/s, %s %.0f/s])",
 		peer.name, value, verdict, slices.Min(pairs), slices.Max(pairs), len(pairs),
 		peer.match, median(rates(ours)), strings.TrimPrefix(peer.name, "peers."), median(rates(theirs)))

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+
+	"github.com/semel-go/semel/internal/testkit/goal"
 )
 
 // side is one way to handle a message once, and one row of the table.
@@ -26,8 +28,8 @@ type side struct {
 
 	// match names the side of Semel that does a peer's work at the same batch size.
 	match string
-	// target is the least acceptable ratio of the match to this peer, or zero.
-	target float64
+	// goal is for the ratio of the match to this peer.
+	goal goal.Goal
 
 	// start creates the side's tables. It starts the side's workers, or sets [database.work].
 	start func(ctx context.Context, db *database) (deliverFunc, error)
@@ -44,20 +46,20 @@ func allSides() []side {
 		semelStored(1, 1), dbosSide(),
 		semelStored(maxBatch, 1), riverSide(),
 		semelStored(maxBatch, maxBatch), watermillSide(),
-		handlingOnly(semelStored(maxBatch, maxBatch), 0), handlingOnly(watermillSide(), 1.7),
+		handlingOnly(semelStored(maxBatch, maxBatch), goal.None()), handlingOnly(watermillSide(), goal.AtLeast(1.7).Published(12_800.0/19_400)),
 		semelBatch(), semelBatchFunc(), semelQueued(), handwrittenPipeline(),
 	}
 }
 
 // handlingOnly returns s without its storing in the timed work.
-func handlingOnly(s side, target float64) side {
+func handlingOnly(s side, g goal.Goal) side {
 	const suffix = ".handling"
 	s.name += suffix
 	if s.match != "" {
 		s.match += suffix
 	}
 	s.timed = strings.TrimPrefix(s.timed, "store the messages; ")
-	s.storesFirst, s.target = true, target
+	s.storesFirst, s.goal = true, g
 	return s
 }
 

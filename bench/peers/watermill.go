@@ -11,6 +11,8 @@ import (
 	"github.com/ThreeDotsLabs/watermill-sql/v4/pkg/sql"
 	"github.com/ThreeDotsLabs/watermill/message"
 	"github.com/ThreeDotsLabs/watermill/message/router/middleware"
+
+	"github.com/semel-go/semel/internal/testkit/goal"
 )
 
 const (
@@ -33,7 +35,7 @@ func watermillSide() side {
 		poll:    100,
 		backlog: 8000, // several batches per topic
 		match:   semelStored(maxBatch, maxBatch).name,
-		target:  0.55,
+		goal:    goal.AtLeast(0.55).Published(10_000.0 / 16_200),
 		start:   startWatermill,
 	}
 }

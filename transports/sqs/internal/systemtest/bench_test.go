@@ -22,6 +22,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/goal"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/sqs/internal/sqstest"
 )
@@ -33,7 +34,7 @@ var (
 
 const benchWorkers = 16
 
-// TestBench prints the lines of make bench that need the AWS SDK. A missed target does not fail it.
+// TestBench prints the lines of make bench that need the AWS SDK. Their values do not fail it.
 func TestBench(t *testing.T) {
 	if *benchRounds < 1 {
 		t.Skip("use make bench RUN=sqs")
@@ -54,11 +55,14 @@ func TestBench(t *testing.T) {
 		}
 		ratios = append(ratios, rates[0][round]/rates[1][round])
 	}
-	verdict := map[bool]string{true: "met", false: "missed"}
-	fmt.Printf("BENCH sqs.vs_handwritten %.3f (target >= 0.8: %s; min %.3f, max %.3f of %d pairs; [Semel %.0f/s, handwritten %.0f/s])\n",
-		median(ratios), verdict[median(ratios) >= 0.8], slices.Min(ratios), slices.Max(ratios), len(ratios), median(rates[0]), median(rates[1]))
-	fmt.Printf("BENCH sqs.requests_per_message %.3f (target <= 0.25: %s; min %.3f, max %.3f of %d rounds)\n",
-		median(requests), verdict[median(requests) <= 0.25], slices.Min(requests), slices.Max(requests), len(requests))
+	var summary goal.Summary
+	fmt.Printf("BENCH sqs.vs_handwritten %.3f (%s; min %.3f, max %.3f of %d pairs; [Semel %.0f/s, handwritten %.0f/s])\n",
+		median(ratios), summary.Judge("sqs.vs_handwritten", goal.AtLeast(0.8).Published(0.81), median(ratios)),
+		slices.Min(ratios), slices.Max(ratios), len(ratios), median(rates[0]), median(rates[1]))
+	fmt.Printf("BENCH sqs.requests_per_message %.3f (%s; min %.3f, max %.3f of %d rounds)\n",
+		median(requests), summary.Judge("sqs.requests_per_message", goal.AtMost(0.25).Published(0.2), median(requests)),
+		slices.Min(requests), slices.Max(requests), len(requests))
+	fmt.Println(&summary)
 }
 
 func median(values []float64) float64 {
