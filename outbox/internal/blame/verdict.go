@@ -117,7 +117,8 @@ func (j *Judge) possibleOutage(f Failure, blamed bool) error {
 	case blamed || f.OthersConfirmed:
 		return nil
 	case handler.IsPermanent(f.Err) && j.permanents >= maxPermanents:
-		return errManyPermanents
+		// Only the cause's text is kept, because an outage must not be a permanent error.
+		return fmt.Errorf("%w: %s", errManyPermanents, f.Err.Error())
 	case !f.SpentAttempt && j.failures >= maxFailures:
 		return fmt.Errorf("%w: %w", errManyFailures, f.Err)
 	}

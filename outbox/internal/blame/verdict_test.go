@@ -56,16 +56,19 @@ func TestDecide_ManyFailuresInARow(t *testing.T) {
 			t.Parallel()
 
 			var j blame.Judge
-			fail := func() blame.Kind {
-				return j.Decide(&blame.History{}, blame.Failure{Err: tt.err, Ticket: j.Ticket()}, retries, time.Now()).Kind
+			fail := func() blame.Verdict {
+				return j.Decide(&blame.History{}, blame.Failure{Err: tt.err, Ticket: j.Ticket()}, retries, time.Now())
 			}
 			for range tt.limit {
-				require.Equal(t, blame.Spend, fail())
+				require.Equal(t, blame.Spend, fail().Kind)
 			}
-			require.Equal(t, blame.Doubt, fail())
+			verdict := fail()
+			require.Equal(t, blame.Doubt, verdict.Kind)
+			require.ErrorContains(t, verdict.Outage, "in a row: "+tt.err.Error())
+			require.False(t, handler.IsPermanent(verdict.Outage))
 
 			j.Confirm(nil, j.Ticket())
-			require.Equal(t, blame.Spend, fail())
+			require.Equal(t, blame.Spend, fail().Kind)
 		})
 	}
 }
