@@ -10,6 +10,9 @@ import (
 // claim of the message. The engine begins and ends tx. The package
 // documentation explains how errors are treated.
 //
+// A write through a pool or another transaction can take effect twice. A process
+// logs a warning if none of its first 20 processed messages has used tx.
+//
 // It must not execute COMMIT or ROLLBACK, or turn synchronous_commit off. If it
 // returns nil after ctx has ended, or after a statement that failed or was not
 // sent, nothing is committed. The exception is a failure in a savepoint (tx.Begin) that

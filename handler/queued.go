@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 var errQueuedLate = errors.New("a statement or event was queued after the handler had returned, and was not sent: a callback must not queue")
@@ -75,6 +77,7 @@ func Queued(f func(ctx context.Context, b *pgx.Batch, msg *Message) error) Func 
 		}
 		q.statements = q.batch.QueuedQueries
 		if len(q.statements) == 0 {
+			twopass.NoteEmptyQueue(ctx)
 			return nil
 		}
 		if err := q.check(); err != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"sync/atomic"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/producers"
@@ -87,7 +86,7 @@ func (t *task) noteKey(ctx context.Context) {
 	if in.cfg.Ordering == PerKey || t.Message.Origin.Transport == producers.Timer {
 		return
 	}
-	if in.silence.keys.provesKeyless(t.Ordered) {
+	if in.silence.keys.allLack(t.Ordered, activity.ManyKeyless) {
 		in.log().WarnContext(ctx, "no message has a key: the ordering orders nothing", slog.String("ordering", in.cfg.Ordering.String()))
 	}
 	if in.cfg.Ordering != Strict { // ViaInbox also serves sources that only need a quick answer
@@ -98,20 +97,6 @@ func (t *task) noteKey(ctx context.Context) {
 		c.Reason, c.Routine = activity.NoKey, true
 	}
 	in.activity.Note(ctx, c, nil)
-}
-
-// firstKeys watches the first messages of a process for a key.
-type firstKeys struct {
-	found   atomic.Bool
-	keyless atomic.Int64
-}
-
-// provesKeyless counts a message. It reports true once, if many have come and none had a key.
-func (k *firstKeys) provesKeyless(hasKey bool) bool {
-	if hasKey {
-		k.found.Store(true)
-	}
-	return !k.found.Load() && k.keyless.Add(1) == activity.ManyKeyless
 }
 
 // followsBacklog reports whether a webhook could overtake one that a pause has stored.

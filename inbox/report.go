@@ -210,6 +210,7 @@ func (t *task) countOutcome(ctx context.Context, outcome handler.Outcome) {
 	t.noteSilence(ctx, outcome)
 	if outcome == handler.Processed {
 		t.noteKey(ctx)
+		t.noteTxUse(ctx)
 	}
 	if outcome == handler.Stored {
 		t.resetTooOld()

@@ -219,6 +219,7 @@ func (tx *transaction) resultOf(ctx context.Context, p *part, res result.Result)
 }
 
 func (p *part) committed() result.Result {
+	p.txUse = p.judgeTxUse()
 	return result.Result{Kind: result.Committed, Outcome: p.cause.Outcome(), Readied: p.readied, HidDeadlock: p.state.deadlocked}
 }
 

@@ -25,6 +25,9 @@ type collection struct {
 	msgs   []*handler.Message
 	causes []*handler.Cause
 	called bool
+
+	// state is that of the call of run.
+	state txState
 }
 
 // Collect is called by [handler.Batch] and [handler.Queued]. In a batch it postpones run until all handlers have returned.
@@ -54,7 +57,10 @@ func (tx *handlerTx) collectionOf(run *batchFunc) *collection {
 
 // ForKey is called by a version guard. It returns the transaction for statements that concern
 // only key. No neighbour has the message's own key, so these do not make Collect refuse.
+//
+// A guard that admits its message sends one statement, which does not count for [TxUse].
 func (tx *handlerTx) ForKey(key []byte) pgx.Tx {
+	tx.update(func() { tx.guardIsNext = true })
 	if len(key) > 0 && bytes.Equal(key, tx.key) {
 		return &handlerTx{Tx: tx.Tx, txState: tx.txState, closed: tx.closed, forKey: true}
 	}
@@ -76,6 +82,8 @@ func (tx *handlerTx) hasPostponed(key []byte) bool {
 // noteUse must run under the lock, before the handler sends a statement.
 func (tx *handlerTx) noteUse() {
 	tx.used = tx.used || !tx.forKey
+	tx.usedByHandler = tx.usedByHandler || !tx.guardIsNext
+	tx.guardIsNext = false
 	if tx.collection != nil { // the statement would miss the postponed work
 		tx.mustRunAlone = errUsedAfterBatch
 	}
@@ -87,11 +95,11 @@ func (tx *transaction) runCollected(ctx context.Context, p *part) result.Result 
 	if c == nil || c.called {
 		return result.Result{}
 	}
-	c.called = true
+	c.called, c.state.causes = true, c.causes
 	run := FailAfterContext(func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
 		return (*c.run)(ctx, tx, c.msgs, c.causes)
 	})
-	return tx.call(ctx, p, sealing(run), &handlerTx{Tx: tx.Tx, txState: &txState{causes: c.causes}, collected: true})
+	return tx.call(ctx, p, sealing(run), &handlerTx{Tx: tx.Tx, txState: &c.state, collected: true})
 }
 
 // Collected returns the causes of a postponed function's messages if tx is the

@@ -171,6 +171,7 @@ type Job struct {
 	reserved bool
 
 	routing twopass.Routing
+	txUse   TxUse
 
 	handlerTime     time.Duration
 	handlersStarted int

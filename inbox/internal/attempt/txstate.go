@@ -45,6 +45,10 @@ type txState struct {
 	// used reports that the handler may have read or written rows that its neighbours need.
 	used bool
 
+	// usedByHandler reports any use of the transaction but that of a version guard.
+	// guardIsNext reports that the next statement is such a guard's.
+	usedByHandler, guardIsNext bool
+
 	// unsent is the error of the first statement that failed in the client.
 	unsent error
 

@@ -57,6 +57,8 @@ type Pass struct {
 	routing  Routing
 	called   bool
 	ended    bool
+
+	queuedNothing bool
 }
 
 type passKey struct{}

@@ -1,0 +1,31 @@
+package attempt
+
+// TxUse says whether a handler has used its transaction.
+type TxUse uint8
+
+const (
+	// TxNotNeeded means that no handler has run, or that it is of a kind that may need no statement.
+	TxNotNeeded TxUse = iota
+
+	// TxUsed means that the handler or its middleware has sent a statement, or has taken the connection.
+	// An outbox event or a timer counts, because it can be the whole effect of a correct handler.
+	TxUsed
+
+	// TxIgnored means that the handler's effects, if it has any, are outside the transaction.
+	TxIgnored
+)
+
+// TxUse describes the handler whose transaction has committed.
+func (j *Job) TxUse() TxUse { return j.txUse }
+
+// judgeTxUse must run after the handler and its postponed function have returned.
+func (p *part) judgeTxUse() TxUse {
+	isPrepared := p.secondPass || p.prepared != nil
+	switch postponed := p.state.collection; {
+	case p.state.usedByHandler, postponed != nil && postponed.state.usedByHandler:
+		return TxUsed
+	case isPrepared, p.state.pass.Called(), p.state.pass.QueuedNothing():
+		return TxNotNeeded
+	}
+	return TxIgnored
+}

@@ -1,0 +1,33 @@
+package inbox
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/internal/brokers/producers"
+)
+
+// manyWithoutTx is the number of a process's first messages that cause a warning if none uses its transaction.
+const manyWithoutTx = 20
+
+// noteTxUse counts a processed message, and warns once of a handler that seems to write through
+// a pool of its own. Such a handler gives correct results until the first crash or retry.
+func (t *task) noteTxUse(ctx context.Context) {
+	use := t.TxUse()
+	if use == attempt.TxNotNeeded || t.isOfSchedule() {
+		return
+	}
+	if t.in.silence.txUses.allLack(use == attempt.TxUsed, manyWithoutTx) {
+		t.in.log().WarnContext(ctx, "the handler has not used its transaction: its effects elsewhere can happen twice",
+			slog.Int("messages", manyWithoutTx),
+			slog.String("todo", "write through tx, make calls in handler.Prepared, or end unwanted messages with handler.Skip"))
+	}
+}
+
+// isOfSchedule reports whether the message is the clock of a schedule, or one of its runs. The clock's
+// statements are Semel's own. A run often has work that needs no transaction, such as deleting old files.
+func (t *task) isOfSchedule() bool {
+	msg := t.Message
+	return msg.Origin.Transport == producers.Timer && (isClock(msg) || producers.IsRunID(t.in.consumer, msg.ID))
+}
