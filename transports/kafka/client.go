@@ -65,7 +65,7 @@ func defaults() []kgo.Opt {
 		kgo.FetchMaxPartitionBytes(partitionBytes),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), // skip aborted records
 		kgo.Balancers(kgo.CooperativeStickyBalancer()),
-		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
+		kgo.ConsumeStartOffset(defaultStart()),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), // never skips; see the package comment
 	}
 }

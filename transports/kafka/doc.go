@@ -142,6 +142,9 @@
 // The source therefore commits it on assignment, as "semel drained". Until the
 // partition's leader reports that position, all newly assigned partitions wait.
 //
+// If that option is not set, and a new group's first record is over an hour old, the
+// source warns once for the topic. Other code may have handled those records already.
+//
 // The start applies again when Kafka has deleted the commits of an unused group
 // (offsets.retention.minutes, 7 days). With a start at the end, the group then
 // skips its backlog.

@@ -51,9 +51,7 @@ func fill(m *handler.Message, r *kgo.Record, id topicID, redelivered bool) {
 			m.Headers[i] = handler.Header{Name: h.Key, Value: h.Value}
 		}
 	}
-	// Microseconds and nanoseconds overflow in the client and give an arbitrary date.
-	// A fraction of a millisecond reveals the overflow.
-	if producers.PlausibleTime(r.Timestamp) && r.Timestamp.Nanosecond()%1e6 == 0 {
+	if hasPlausibleTime(r) {
 		m.Origin.Time = r.Timestamp
 	}
 	m.ReadHeaders()
@@ -69,4 +67,10 @@ func position(id topicID, partition int32, offset int64) string {
 	b = strconv.AppendInt(append(b, '/'), int64(partition), 10)
 	b = strconv.AppendInt(append(b, '/'), offset, 10)
 	return string(b)
+}
+
+// hasPlausibleTime reports whether the producer has set a timestamp in milliseconds. Microseconds and
+// nanoseconds overflow in the client and give an arbitrary date. A fraction of a millisecond reveals the overflow.
+func hasPlausibleTime(r *kgo.Record) bool {
+	return producers.PlausibleTime(r.Timestamp) && r.Timestamp.Nanosecond()%1e6 == 0
 }

@@ -62,6 +62,9 @@ func (m *member) fetched(ctx context.Context, topic *kgo.FetchTopic, f *kgo.Fetc
 		}
 		_, lost, _ = a.add(f, topic.TopicID, foreign)
 	}
+	if expected == unknown {
+		m.warnOfHistory(ctx, p, f)
+	}
 	if lost > 0 {
 		m.source.health.lost(lost)
 		m.report.partition(p, "records were deleted by the topic's retention before they were consumed; continuing at the oldest record",

@@ -35,6 +35,9 @@ type startRule struct {
 	Lookback string
 
 	byTime bool
+
+	// isDefault reports that the user has not set the option.
+	isDefault bool
 }
 
 // readStartRule decodes the client's option. The client reveals its parts only as JSON.
@@ -48,6 +51,7 @@ func readStartRule(client *kgo.Client) (rule startRule, err error) {
 		return rule, fmt.Errorf("read kgo.ConsumeStartOffset: %w", err)
 	}
 	rule.byTime = rule.Lookback == "" && offset == offset.AfterMilli(rule.At)
+	rule.isDefault = offset == defaultStart()
 	return rule, nil
 }
 

@@ -36,6 +36,7 @@ type Source struct {
 	opts   []kgo.Opt
 	paused atomic.Bool
 	health health
+	known  knownTopics
 
 	// recommitAfter, commitEvery and watchEvery are recommitDelay, commitInterval
 	// and watchInterval, except in tests.
