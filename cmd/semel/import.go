@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -16,6 +17,8 @@ import (
 )
 
 const importNote = `An id must equal the message's id, or the result of Config.ID, byte for byte.
+A webhook's id begins with its endpoint's name and a colon: import Stripe's ids with -prefix "stripe:".
+A CloudEvent's id begins with its source and a space.
 To filter rows or to build ids from several columns, import from a view.
 The command reads the table once, into a file in $TMPDIR. It needs no index.
 Run it again to continue after an interruption, or to add newer rows.
@@ -31,6 +34,7 @@ func importIDs(c *invocation) runFunc {
 	c.flags.StringVar(&cfg.Consumer, "consumer", "", "`name` of the consumer, as given to inbox.New")
 	c.flags.StringVar(&cfg.Case, "case", "", "convert ASCII letters to this `case`: upper or lower")
 	c.offer("case", "upper", "lower")
+	c.flags.StringVar(&cfg.Prefix, "prefix", "", "`text` to put before each id, such as \"stripe:\"; -case does not change it")
 	c.flags.IntVar(&cfg.Batch, "batch", 1000, "maximum number of ids per transaction")
 	f := c.confirmFlags("counts")
 	return func(ctx context.Context) error {
@@ -41,6 +45,8 @@ func importIDs(c *invocation) runFunc {
 			return c.usage("-case %q: must be upper or lower", cfg.Case)
 		case cfg.Batch < 1:
 			return c.usage("-batch must be at least 1")
+		case dedup.CheckID(cfg.Prefix+"1") != nil:
+			return c.usage("-prefix must be UTF-8, and shorter than %d bytes", dedup.MaxIDBytes)
 		}
 		if err := dedup.CheckConsumer(cfg.Consumer); err != nil {
 			return c.usage("-consumer: %s", err)
@@ -79,6 +85,13 @@ func importNotes(cfg idimport.Config, r idimport.Report, consumers []string) []s
 	notes := append([]string{}, r.Examples...)
 	if !slices.Contains(consumers, cfg.Consumer) {
 		notes = append(notes, fmt.Sprintf("consumer %q is new: the name must equal the name given to inbox.New", cfg.Consumer))
+	}
+	switch {
+	case r.LowestID == "":
+	case !strings.ContainsAny(r.LowestID, ": "):
+		notes = append(notes, fmt.Sprintf(`an id such as %q matches no webhook or CloudEvent: those need a prefix, as in -prefix "stripe:"`, r.LowestID))
+	case cfg.Prefix != "":
+		notes = append(notes, fmt.Sprintf("with the prefix, the messages must have ids such as %q", r.LowestID))
 	}
 	if r.ColumnType == "uuid" && cfg.Case == "" {
 		notes = append(notes, "a uuid column gives lower-case ids: if producers send upper case, import with -case upper")

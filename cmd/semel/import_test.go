@@ -2,9 +2,12 @@ package main_test
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -12,8 +15,10 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/transports/webhook"
 )
 
 // oldTable returns a database with a table of handled ids. Its names need quotes.
@@ -66,6 +71,51 @@ func TestImport_EngineRecognisesIDs(t *testing.T) {
 			requireOutcome(t, db, handler.Processed, handler.Message{ID: tt.other})
 		})
 	}
+}
+
+// A service imported evt_7, and Stripe resent it. It was credited again, because its id is stripe:evt_7.
+func TestImport_ResentWebhook(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := inboxkit.Setup(t)
+	b.Exec(t, `CREATE TABLE "Old.""ids" ("Id") AS VALUES ('evt_7'), ('evt_8')`)
+	in, stripe := b.Inbox(t, inboxkit.Effect, inbox.Config{}), webhook.Stripe("whsec_test_not_a_real_secret")
+	hook, err := webhook.NewHandler(in, stripe, webhook.Config{Accept: in.Process, Timeout: deadline})
+	require.NoError(t, err)
+	send := func(id string) (effects int) {
+		request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader(`{"id":"`+id+`","type":"charge.succeeded"}`))
+		request.Header.Set("Content-Type", "application/json")
+		require.NoError(t, stripe.Sign(request, time.Now()))
+		answer := httptest.NewRecorder()
+		hook.ServeHTTP(answer, request)
+		require.Equal(t, http.StatusOK, answer.Code)
+		return b.Effects(t, "stripe:"+id)
+	}
+	operator := asRole(t, b.DB, "-operator")
+
+	require.Contains(t, mustRun(t, b.DB, importArgs(b.DB, "-yes")...), `note: an id such as "evt_7" matches no webhook`)
+	require.Equal(t, 1, send("evt_7"))
+	warned := doctor(t, operator, nil)
+	require.Regexp(t, `warning +imported ids, consumer "shipping": ids such as "evt_8"`, warned.stdout)
+
+	require.Contains(t, mustRun(t, b.DB, importArgs(b.DB, "-yes", "-prefix", "stripe:")...), `must have ids such as "stripe:evt_7"`)
+	require.Zero(t, send("evt_8"))
+	require.Equal(t, 1, send("evt_9"))
+	require.NotContains(t, doctor(t, operator, nil).stdout, "imported ids")
+}
+
+// The prefix keeps its case, counts for an id's length, and makes no blank id usable.
+func TestImport_Prefix(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	db := oldTable(t, "text", `VALUES ('a'), (''), (' '), (NULL), (repeat('x', 249)), (repeat('x', 250))`)
+
+	out := mustRun(t, db, importArgs(db, "-yes", "-prefix", "/shop ", "-case", "upper")...)
+
+	require.Contains(t, out, "2 imported\n1 skipped: NULL\n3 skipped: unusable id\n")
+	requireOutcome(t, db, handler.Duplicate, handler.Message{ID: "/shop A"})
 }
 
 // The read-only operator makes the dry run, and the application role imports.
@@ -150,6 +200,7 @@ func TestImport_Refused(t *testing.T) {
 		"needs -from, -id and -consumer":             {"-id", ""},
 		"must be upper or lower":                     {"-case", "title"},
 		"-batch must be at least 1":                  {"-batch", "0"},
+		"shorter than 255 bytes":                     {"-prefix", strings.Repeat("x", 255)},
 		"unusable consumer name":                     {"-consumer", " "},
 		"not a valid identifier":                     {"-from", "events WHERE true"},
 		`relation "missing" does not exist`:          {"-from", "missing"},

@@ -113,6 +113,7 @@ func (e *exam) run(ctx context.Context, program scope) []Finding {
 		{command | needsTables, func() []Finding { return BlockedKeys(ctx, db, schema, consumers) }},
 		{command | needsTables, func() []Finding { return InboxBacklogs(ctx, db, schema, consumers) }},
 		{command | console | needsTables, func() []Finding { return ProviderRetentions(ctx, db, schema, consumers) }},
+		{command | needsTables, func() []Finding { return BareIDs(ctx, db, schema, consumers) }},
 		{command | console | needsTables, func() []Finding { return Purges(ctx, db, schema, consumers) }},
 		{command | needsTables, func() []Finding { return Sequences(ctx, db, schema) }},
 		{command | needsTables, func() []Finding { return Relays(ctx, db, schema) }},

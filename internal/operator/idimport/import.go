@@ -45,6 +45,9 @@ type Config struct {
 	// Case is "upper" or "lower" to convert ASCII letters, or empty to keep them.
 	Case string
 
+	// Prefix is put before each id that is not blank. Case does not apply to it.
+	Prefix string
+
 	// Batch is the number of ids per transaction, at least 1.
 	Batch int
 
@@ -82,6 +85,9 @@ type Report struct {
 
 	// Examples holds the errors of the first unusable ids.
 	Examples []string
+
+	// LowestID is an example of the usable ids, with the prefix. It is empty if there is none.
+	LowestID string
 
 	ColumnType string
 }

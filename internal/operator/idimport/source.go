@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/gob"
 	"fmt"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -29,6 +30,9 @@ func (im *importer) copyIDs(ctx context.Context, out *gob.Encoder) (total int64,
 		copies int64
 	)
 	add := func() error {
+		if strings.TrimSpace(id.String) != "" { // a blank id must stay unusable
+			id.String = im.Prefix + id.String
+		}
 		if !im.report.count(id, copies) {
 			return nil
 		}
@@ -70,6 +74,9 @@ func (r *Report) count(id pgtype.Text, rows int64) bool {
 		return false
 	}
 	r.Repeated += rows - 1
+	if r.LowestID == "" || id.String < r.LowestID {
+		r.LowestID = id.String
+	}
 	return true
 }
 
