@@ -144,7 +144,13 @@ func (m *Message) WriteHeaders() Headers {
 		{HeaderContentType, m.ContentType},
 		{HeaderOccurredAt, timeText(m.OccurredAt)},
 	}
-	out := make(Headers, 0, len(m.Headers)+len(fields))
+	set, size := 0, 0
+	for _, f := range fields {
+		if f.value != "" {
+			set, size = set+1, size+len(f.value)
+		}
+	}
+	out := make(Headers, 0, len(m.Headers)+set)
 	for _, h := range m.Headers {
 		replaced := false
 		for _, f := range fields {
@@ -154,9 +160,10 @@ func (m *Message) WriteHeaders() Headers {
 			out = append(out, h)
 		}
 	}
+	values := make([]byte, size) // one allocation for all
 	for _, f := range fields {
-		if f.value != "" {
-			out = append(out, Header{Name: f.name, Value: []byte(f.value)})
+		if n := copy(values, f.value); n > 0 {
+			out, values = append(out, Header{Name: f.name, Value: values[:n:n]}), values[n:]
 		}
 	}
 	return out

@@ -204,3 +204,14 @@ func FuzzWriteHeaders(f *testing.F) {
 		require.Equal(t, want, got)
 	})
 }
+
+// The values share one buffer. A publisher that extends one must not change the next.
+func TestMessage_WriteHeaders_ValuesAreApart(t *testing.T) {
+	t.Parallel()
+
+	headers := (&handler.Message{ID: "1", Type: "paid"}).WriteHeaders()
+
+	headers[0].Value = append(headers[0].Value, "-x"...)
+
+	require.Equal(t, "paid", string(headers[1].Value))
+}

@@ -141,21 +141,34 @@ func (s *sender) startRetries(stream *stream) {
 
 // serveInParallel publishes single events concurrently, at most one per aggregate.
 func (s *sender) serveInParallel(stream *stream) {
+	// A goroutine that has finished its event takes the next one, because a new one must grow its stack first.
+	next := make(chan *event)
+	defer close(next)
 	for {
 		free, running := s.takeFree(stream)
 		if !running {
 			return
 		}
 		for _, e := range free {
-			s.goroutines.Go(func() {
-				s.attempt(stream, []*event{e})
-				s.state.mu.Lock()
-				delete(stream.inFlight, e.aggregate)
-				s.state.mu.Unlock()
-				stream.changed.send()
-			})
+			select {
+			case next <- e:
+			default:
+				s.goroutines.Go(func() { s.attemptEach(stream, next) })
+				next <- e
+			}
 		}
 		<-stream.changed // An attempt is in progress, so a signal follows.
+	}
+}
+
+// attemptEach publishes single events, one after another, until events is closed.
+func (s *sender) attemptEach(stream *stream, events <-chan *event) {
+	for e := range events {
+		s.attempt(stream, []*event{e})
+		s.state.mu.Lock()
+		delete(stream.inFlight, e.aggregate)
+		s.state.mu.Unlock()
+		stream.changed.send()
 	}
 }
 
@@ -234,8 +247,11 @@ func (s *sender) logOvertaking(batch []*event, answers []error) {
 // validator. It returns an error for each event that must not be sent. That includes
 // the events after a rejected event of their aggregate.
 func (s *sender) validate(ctx context.Context, batch []*event) []error {
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.AttemptTimeout/2)
-	defer cancel()
+	if s.cfg.Codec != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, s.cfg.AttemptTimeout/2)
+		defer cancel()
+	}
 	errs := make([]error, len(batch))
 	rejected := make(map[blocked.Aggregate]bool)
 	for i, e := range batch {
