@@ -75,7 +75,16 @@ func (c *Cause) Outcome() Outcome {
 // The rollback of a savepoint from tx.Begin drops the functions registered since that savepoint. A
 // savepoint in SQL, such as that of GORM's Transaction, drops none. So register f after such a
 // savepoint has succeeded.
-func (c *Cause) AfterCommit(f func()) { c.afterCommit = append(c.afterCommit, f) }
+//
+// Outside a handler, [CauseFrom] returns nil, and AfterCommit then calls f at once. So code that
+// follows its own commit can serve both handlers and HTTP requests.
+func (c *Cause) AfterCommit(f func()) {
+	if c == nil {
+		f()
+		return
+	}
+	c.afterCommit = append(c.afterCommit, f)
+}
 
 // Committed runs the functions registered with [Cause.AfterCommit].
 //

@@ -26,3 +26,14 @@ func TestCause(t *testing.T) {
 	cause.Committed()
 	require.Len(t, called, 2, "each function runs once")
 }
+
+// A service's method served both its handler and its HTTP code, where AfterCommit panicked.
+func TestCause_AfterCommitOutsideAHandler(t *testing.T) {
+	t.Parallel()
+
+	calls := 0
+
+	handler.CauseFrom(t.Context()).AfterCommit(func() { calls++ })
+
+	require.Equal(t, 1, calls)
+}
