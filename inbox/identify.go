@@ -195,10 +195,13 @@ func (in *Inbox) identityOf(msg *handler.Message, n names) attempt.Identity {
 
 // loggedID is the producer's id, or else the claimed one.
 func (t *task) loggedID() string {
-	if t.Message.ID == "" && t.Known {
-		return t.ID.String()
+	switch {
+	case t.Message.ID != "" || !t.Known:
+		return result.Printable(t.Message.ID)
+	case t.in.cfg.ID != nil && t.Text.Valid:
+		return result.Printable(t.Text.String)
 	}
-	return result.Printable(t.Message.ID)
+	return t.ID.String()
 }
 
 // textOf is the readable id in the record of a stored or replayed message.

@@ -96,6 +96,9 @@ func dlqList(c *invocation) runFunc {
 			}
 			// Cells have spaces, so scripts count fields from both ends: a new column would break some in any position.
 			columns := letterColumns{wide: *wide, key: *keys || output.IsTerminal(c.stdout)}
+			if columns.key {
+				fillRecordedIDs(ctx, conn, c.schema, letters...)
+			}
 			return printLetterList(c.stdout, letters, total, f.Before, columns)
 		})
 	}
@@ -223,6 +226,7 @@ func dlqShow(c *invocation) runFunc {
 			if *asJSON {
 				return output.JSON(c.stdout, withRefusedCalls(withEdits(wholeLetter(l), edits), refused))
 			}
+			fillRecordedIDs(ctx, conn, c.schema, *l)
 			printLetter(c.stdout, l)
 			printEdits(c.stdout, edits)
 			for i, r := range refused {
