@@ -24,7 +24,7 @@ var fatal = [...]struct {
 	{kerr.InvalidTopicException, "correct the name in SourceConfig.Topics"},
 	{kerr.InvalidGroupID, "correct SourceConfig.Group"},
 	{kerr.InvalidSessionTimeout, "choose a kgo.SessionTimeout between the brokers' group.min.session.timeout.ms and group.max.session.timeout.ms"},
-	{kerr.InconsistentGroupProtocol, "give all members of the group the same balancers, and use the group only for consumers"},
+	{kerr.InconsistentGroupProtocol, "give all members the same balancers with kgo.Balancers, or wait for a stopped member's session timeout; use the group only for consumers"},
 	{kerr.FencedInstanceID, "another process runs with the same kgo.InstanceID: give every process its own"},
 	// Only with kgo.NoResetOffset.
 	{kerr.OffsetOutOfRange, "the committed offset is no longer in the log: set the group's offset, or remove kgo.NoResetOffset"},
