@@ -69,7 +69,7 @@ type GuardConfig struct {
 	// the message becomes a dead letter, and a replay runs it despite the gap.
 	//
 	// Hold requires versions that increase by one. Do not use it with Strict
-	// ordering: the missing version would queue behind the held message.
+	// ordering or Serial: the missing version would queue behind the held message.
 	Hold time.Duration
 
 	// First is the initial version of every entity. Set it only if the consumer

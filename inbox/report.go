@@ -103,10 +103,13 @@ func (t *task) reportNote(ctx context.Context, a policy.Action) {
 	}
 }
 
-// reportWait tells operators about a wait in memory that a setting would prevent, until the caller calls end.
+// reportWait tells operators about a wait in memory that holds up other keys, until the caller calls end.
 func (t *task) reportWait(a policy.Action) (end func()) {
 	if a.Breaker != nil && a.Breaker.Name() == ratelimit.SharedName {
 		return t.in.activity.Wait(activity.SharedBreaker, ratelimit.SharedName)
+	}
+	if t.causesStandstill(a) {
+		return t.in.activity.Wait(activity.Standstill, fmt.Sprintf("message %.64s: %v", t.loggedID(), a.Err))
 	}
 	return func() {}
 }

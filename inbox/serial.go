@@ -6,17 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/inbox/internal/policy"
-	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 // [Config.Serial] changes three things (ADR 38):
 //
 //  1. Messages share a lane, whatever their keys (this file).
-//  2. The policy lets a failed message wait in that lane, instead of storing it (policy.Situation.KeepsPlace).
+//  2. The policy lets a failed delivery wait in that lane, instead of storing it (policy.Situation.KeepsPlace).
 //  3. A lock keeps a stored message from running beside another process's handler (internal/attempt/serial.go).
 
 // Stored messages have their own lane, so that neither a backlog nor a halted source holds them up.
@@ -65,21 +65,29 @@ func (c Config) validateSerial() error {
 	return errors.Join(errs...)
 }
 
-// keepsPlace reports whether all later messages wait for this one. A replay or a timer has no place
-// in the order received, so its failure must not stop the others.
-func (t *task) keepsPlace() bool {
-	return t.in.cfg.Serial && t.caller != policy.Store && t.Replay == nil && t.Message.Origin.Transport != producers.Timer
-}
+// keepsPlace reports whether the message waits in memory for all its attempts. A stored one does not:
+// another process would take the later rows anyway, and its wait would stop the replays and timers.
+func (t *task) keepsPlace() bool { return t.in.cfg.Serial && t.Row == nil && t.caller != policy.Store }
 
 // lane returns the task's lane in the schedule.
 func (t *task) lane() uint64 {
 	switch {
-	case !t.keepsPlace():
+	case !t.in.cfg.Serial:
 		return t.keyLane
 	case t.Row != nil:
 		return storedLane
 	}
 	return receivedLane
+}
+
+// standstillAfter is the shortest stop of a serial consumer that operators are shown. Without it,
+// the short retries of many messages would look like one long stop.
+const standstillAfter = 30 * time.Second
+
+// causesStandstill reports whether the action's wait makes a long stop. No row in the inbox shows such a message.
+func (t *task) causesStandstill(a policy.Action) bool {
+	waits := a.Kind == policy.RetryInPlace || a.Kind == policy.WaitForLimit
+	return waits && t.keepsPlace() && a.After >= standstillAfter-time.Since(t.span.began)
 }
 
 // These are causes of a lost place.
@@ -90,7 +98,7 @@ var (
 
 // warnOfLostPlace follows the storing of a message, which later deliveries of a serial consumer then overtake.
 func (t *task) warnOfLostPlace(ctx context.Context, cause error) {
-	if !t.keepsPlace() || t.Row != nil || !t.in.logged.lostPlace.Due() {
+	if !t.keepsPlace() || !t.in.logged.lostPlace.Due() {
 		return
 	}
 	t.log().WarnContext(ctx, "message of a serial consumer was stored: later ones can overtake it", slog.Any("cause", cause))

@@ -76,11 +76,6 @@ func TestSerial_KeepsTheOrderReceived(t *testing.T) {
 			inboxkit.Runs(t, in, memory.NewSource(queue))
 		},
 		"ProcessBatch": func(t *testing.T, in *inbox.Inbox, msgs []*handler.Message) { inboxkit.ProcessAll(t, in, msgs...) },
-		"StoreAll": func(t *testing.T, in *inbox.Inbox, msgs []*handler.Message) {
-			_, err := in.StoreAll(t.Context(), msgs)
-			require.NoError(t, err)
-			inboxkit.Works(t, in)
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -204,6 +199,23 @@ func TestSerial_StoresNearTheDeliveryLimit(t *testing.T) {
 
 	testkit.AwaitCount(t, "processed messages", 2, func() int64 { return in.Stats().Processed })
 	require.Len(t, warnings.Lines("later ones can overtake it", "delivery limit"), 1)
+}
+
+// A stored message waited in memory for its attempts. The rows behind it filled the worker, so no replay
+// or timer ran, and its own row showed no error.
+func TestSerial_FailedRowWaitsInTheInbox(t *testing.T) {
+	t.Parallel()
+
+	b, log := setup(t), &runLog{fail: stuckForAnHour}
+	in := b.Inbox(t, log.handle, serialConfig(2))
+	_, err := in.StoreAll(t.Context(), []*handler.Message{keyed("stuck", "a"), keyed("a1", "a"), keyed("a2", "a"), keyed("b1", "b")})
+	require.NoError(t, err)
+
+	inboxkit.Works(t, in)
+
+	testkit.AwaitCount(t, "processed messages", 3, func() int64 { return in.Stats().Processed })
+	require.Equal(t, []string{"stuck", "a1", "a2", "b1"}, log.runs())
+	require.Equal(t, 1, b.Count(t, `SELECT attempts FROM inbox_messages`))
 }
 
 // A replay has no place to keep. If it fails, it waits in the inbox and holds up no other message.

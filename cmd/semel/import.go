@@ -89,7 +89,7 @@ func importNotes(cfg idimport.Config, r idimport.Report, consumers []string) []s
 	switch {
 	case r.LowestID == "":
 	case !strings.ContainsAny(r.LowestID, ": "):
-		notes = append(notes, fmt.Sprintf(`an id such as %q matches no webhook or CloudEvent: those need a prefix, as in -prefix "stripe:"`, r.LowestID))
+		notes = append(notes, fmt.Sprintf(`if %q is the id of a webhook or a CloudEvent, it needs a prefix, as in -prefix "stripe:"`, r.LowestID))
 	case cfg.Prefix != "":
 		notes = append(notes, fmt.Sprintf("with the prefix, the messages must have ids such as %q", r.LowestID))
 	}

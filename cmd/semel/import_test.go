@@ -94,7 +94,7 @@ func TestImport_ResentWebhook(t *testing.T) {
 	}
 	operator := asRole(t, b.DB, "-operator")
 
-	require.Contains(t, mustRun(t, b.DB, importArgs(b.DB, "-yes")...), `note: an id such as "evt_7" matches no webhook`)
+	require.Contains(t, mustRun(t, b.DB, importArgs(b.DB, "-yes")...), `note: if "evt_7" is the id of a webhook`)
 	require.Equal(t, 1, send("evt_7"))
 	warned := doctor(t, operator, nil)
 	require.Regexp(t, `warning +imported ids, consumer "shipping": ids such as "evt_8"`, warned.stdout)

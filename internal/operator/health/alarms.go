@@ -181,3 +181,21 @@ func unscheduled(c *Consumer, a *Alarm) Concern {
 		Action:  "fix the error; for a missing privilege, apply the output of semel migrate grants",
 	}
 }
+
+// standstillOf returns the alarm of a serial consumer that waits behind one message, or nil.
+func (s *State) standstillOf(c *Consumer) *Alarm {
+	for i := range c.Alarms {
+		if a := &c.Alarms[i]; a.Kind == activity.Standstill && !s.hasLasted(a.SeenAt, standstillFor) {
+			return a
+		}
+	}
+	return nil
+}
+
+func standstill(c *Consumer, a *Alarm) Concern {
+	return Concern{
+		Kind: Failing, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1, AtLeast: true}, Unit: "failing", Error: a.Detail, Growing: true,
+		Summary: c.quoted() + " is serial, and later messages wait behind a failing one",
+		Action:  "fix the cause, or let the handler return handler.Permanent for this message; a restart tries it again at once",
+	}
+}

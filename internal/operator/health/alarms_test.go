@@ -9,6 +9,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"sync"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -308,4 +310,41 @@ func TestAlarms_Unwatched(t *testing.T) {
 
 	end()
 	require.Empty(t, judged()) // without a wait, in which the alarm would expire anyway
+}
+
+// A serial consumer waited for an hour behind one message. That message has no row, so semel check stayed green.
+func TestAlarms_Standstill(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	db := pgtest.New(t)
+	in, err := inbox.New(db.Pool, scenes.Consumer, func(_ context.Context, _ pgx.Tx, msg *handler.Message) error {
+		return handler.RetryAfter(time.Duration(msg.Version), errors.New("permission denied"))
+	}, inbox.Config{Schema: db.Schema, Serial: true, Retry: inbox.Retry{Attempts: 2}, Logger: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	failing := func(after time.Duration) []health.Concern {
+		scenes.AgeAlarms(t, db, after)
+		require.NoError(t, in.FlushActivity(t.Context()))
+		return slices.DeleteFunc(health.Summarize(read(t, db)).Concerns, func(c health.Concern) bool { return c.Kind != health.Failing })
+	}
+	_, err = in.Process(t.Context(), &handler.Message{ID: "brief", Version: int64(time.Millisecond)})
+	require.NoError(t, err)
+	require.Empty(t, failing(0), "a short retry")
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var caller sync.WaitGroup
+	caller.Go(func() { _, _ = in.Process(ctx, &handler.Message{ID: "evt_7", Version: int64(time.Hour)}) })
+	testkit.Await(t, "a concern", func() bool { return len(failing(0)) == 1 })
+	for range 4 {
+		require.Equal(t, health.Recovering, failing(30 * time.Second)[0].Severity)
+	}
+	failing(30 * time.Second)
+	found := failing(30 * time.Second)[0]
+	require.Equal(t, health.NeedsPerson, found.Severity)
+	require.Regexp(t, "message evt_7: .*permission denied", found.Error)
+
+	cancel()
+	caller.Wait()
+	require.Empty(t, failing(2*time.Minute))
 }

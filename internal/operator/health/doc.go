@@ -61,6 +61,7 @@
 //     for a retry. Together they have at least 3 failed attempts.
 //   - For 3 minutes, each minute with messages had more than four failed attempts per handled
 //     message. At least 10 attempts have failed, in 3 different minutes.
+//   - A serial consumer has stood still for 3 minutes, behind messages that each took 30 seconds or more.
 //   - No process knows a message's type. It was stored 3 minutes ago, and is still postponed
 //     although there is no outage.
 //   - The handler has panicked on 3 stored messages, and none has succeeded since. This case waits only

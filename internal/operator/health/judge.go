@@ -82,6 +82,9 @@ const (
 	unwatchedAfter = 2 * time.Minute
 	repeatedWithin = 35 * time.Second
 
+	// A serial consumer does not repeat its standstill during an attempt, so that alarm counts for longer.
+	standstillFor = time.Minute
+
 	// currentFor is how long the counts of a minute, counted from its start, describe the present.
 	currentFor = 2 * time.Minute
 
@@ -289,8 +292,10 @@ func (j *judge) failures(c *Consumer) {
 	failed := f.Messages.N - f.Once
 	isWidespread := j.hasLasted(f.Since, failingAfter) && f.Attempts >= failingAttempts &&
 		failed*failingShare >= failed+c.handledSince(f.Since)
-	streak := j.failingStreak(c)
+	streak, stop := j.failingStreak(c), j.standstillOf(c)
 	switch {
+	case stop != nil && stop.SeenAt.Sub(stop.BeganAt) >= failingAfter:
+		j.add(NeedsPerson, standstill(c, stop))
 	case f.Panics >= panicsAtLeast:
 		j.add(NeedsPerson, panicking(c))
 	case !streak.IsZero() && (f.Since.IsZero() || f.Since.Sub(streak) >= time.Minute):
@@ -299,6 +304,8 @@ func (j *judge) failures(c *Consumer) {
 		j.add(NeedsPerson, failing(c, f.Since))
 	case j.hasLasted(f.PostponedSince, failingAfter) && !j.hadOutageWithin(c, failingAfter):
 		j.add(NeedsPerson, failing(c, f.PostponedSince))
+	case stop != nil:
+		j.add(Recovering, standstill(c, stop))
 	case f.Messages.N > 0 && !c.WaitsAsAWhole(): // otherwise they may only wait for a dependency
 		j.add(Recovering, retrying(c))
 	}

@@ -24,6 +24,7 @@ const (
 	HeldInMemory  = "held_in_memory" // a process of schema 28 holds a message in memory, for lack of a setting
 	Unscheduled   = "unscheduled"    // the timer of a schedule cannot be checked or set
 	SharedBreaker = "shared_breaker" // a message waits in memory for the breaker that accounts share
+	Standstill    = "standstill"     // all deliveries of a serial consumer wait behind one message
 )
 
 const (
@@ -182,10 +183,10 @@ func (r *Recorder) Alarm(kind, subject string, err error) (end func()) {
 	}
 }
 
-// Wait reports that a message waits for a breaker, until the caller calls end. Unlike with
+// Wait reports that a message waits in memory, until the caller calls end. Unlike with
 // [Recorder.Alarm], the end is no success, because other messages may still wait.
-func (r *Recorder) Wait(kind, breakerName string) (end func()) {
-	c, detail := &Condition{Kind: kind, Reason: kind}, storable(breakerName, maxNameBytes)
+func (r *Recorder) Wait(kind, cause string) (end func()) {
+	c, detail := &Condition{Kind: kind, Reason: kind}, storable(cause, maxErrorBytes)
 	r.stand(c, detail)
 	return func() {
 		r.mu.Lock()
