@@ -20,6 +20,9 @@ declare -A keys=(
 	[ledger]='offered achieved send_success SEND_FAIL lag_p99_ms LOST DOUBLED'
 )
 
+# These warnings name mistakes of a program, so no example may log them.
+mistakes='has not used its transaction|the group has no committed offset'
+
 # check prints the expected pattern if line $2 of example $1 does not match it.
 check() {
 	local pattern=RESULT key
@@ -36,11 +39,11 @@ check() {
 run_example() {
 	local began=$SECONDS status=0 flags=() result wrong
 	[ "$1" != ledger ] || read -ra flags <<<"${LEDGER:-}"
-	"$bin/$1" "${flags[@]}" >"$bin/$1.out" 2>&1 || status=$?
+	"$bin/$1" -v "${flags[@]}" >"$bin/$1.out" 2>"$bin/$1.log" || status=$?
 	result=$(tail -n 1 "$bin/$1.out")
-	wrong=$(check "$1" "$result")
+	wrong=$(check "$1" "$result" && grep -m 1 -E "$mistakes" "$bin/$1.log" || true)
 	if [ "$status" != 0 ] || [ -n "$wrong" ]; then
-		sed "s/^/$1: /" "$bin/$1.out" >&2
+		tail -n 100 "$bin/$1.log" | sed "s/^/$1: /" "$bin/$1.out" - >&2
 		printf '%-8s  %-9s  FAILED after %d s, exit status %d  %s\n' "$where" "$1" $((SECONDS - began)) "$status" "$wrong"
 		return 1
 	fi
