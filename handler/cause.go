@@ -77,7 +77,8 @@ func (c *Cause) Outcome() Outcome {
 // savepoint has succeeded.
 //
 // Outside a handler, [CauseFrom] returns nil, and AfterCommit then calls f at once. So code that
-// follows its own commit can serve both handlers and HTTP requests.
+// follows its own commit can serve both handlers and HTTP requests. In a handler, pass its
+// context on, or f runs before the commit.
 func (c *Cause) AfterCommit(f func()) {
 	if c == nil {
 		f()

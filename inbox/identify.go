@@ -195,13 +195,18 @@ func (in *Inbox) identityOf(msg *handler.Message, n names) attempt.Identity {
 
 // loggedID is the producer's id, or else the claimed one.
 func (t *task) loggedID() string {
-	switch {
-	case t.Message.ID != "" || !t.Known:
-		return result.Printable(t.Message.ID)
-	case t.in.cfg.ID != nil && t.Text.Valid:
-		return result.Printable(t.Text.String)
+	if t.Message.ID == "" && t.Known {
+		return t.ID.String()
 	}
-	return t.ID.String()
+	return result.Printable(t.Message.ID)
+}
+
+// derivedID is the result of Config.ID, if loggedID is only its hash. A stored message does not know it.
+func (t *task) derivedID() string {
+	if t.in.cfg.ID == nil || t.Message.ID != "" || !t.Text.Valid {
+		return ""
+	}
+	return result.Printable(t.Text.String)
 }
 
 // textOf is the readable id in the record of a stored or replayed message.

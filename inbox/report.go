@@ -109,7 +109,7 @@ func (t *task) reportWait(a policy.Action) (end func()) {
 		return t.in.activity.Wait(activity.SharedBreaker, ratelimit.SharedName)
 	}
 	if t.causesStandstill(a) {
-		return t.in.activity.Wait(activity.Standstill, fmt.Sprintf("message %.64s: %v", t.loggedID(), a.Err))
+		return t.in.activity.Wait(activity.Standstill, fmt.Sprintf("message %.64s: %v", cmp.Or(t.derivedID(), t.loggedID()), a.Err))
 	}
 	return func() {}
 }
@@ -171,8 +171,12 @@ func (t *task) failingFor() slog.Attr {
 }
 
 func (t *task) log() *slog.Logger {
-	return t.in.cfg.Logger.With(slog.String("consumer", t.in.consumer),
+	log := t.in.cfg.Logger.With(slog.String("consumer", t.in.consumer),
 		slog.String("message_id", t.loggedID()), slog.String("message_type", result.Printable(t.Message.Type)))
+	if id := t.derivedID(); id != "" {
+		return log.With(slog.String("derived_id", id))
+	}
+	return log
 }
 
 func (in *Inbox) log() *slog.Logger { return in.cfg.Logger.With(slog.String("consumer", in.consumer)) }

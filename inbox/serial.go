@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
 // [Config.Serial] changes three things (ADR 38):
@@ -69,15 +70,18 @@ func (c Config) validateSerial() error {
 // another process would take the later rows anyway, and its wait would stop the replays and timers.
 func (t *task) keepsPlace() bool { return t.in.cfg.Serial && t.Row == nil && t.caller != policy.Store }
 
-// lane returns the task's lane in the schedule.
+// lane returns the task's lane in the schedule. A replay or a timer has no order to keep, so if it
+// waits for a breaker, it holds up only its own key.
 func (t *task) lane() uint64 {
 	switch {
 	case !t.in.cfg.Serial:
 		return t.keyLane
-	case t.Row != nil:
-		return storedLane
+	case t.Row == nil:
+		return receivedLane
+	case t.Replay != nil, t.Message.Origin.Transport == producers.Timer:
+		return t.keyLane
 	}
-	return receivedLane
+	return storedLane
 }
 
 // standstillAfter is the shortest stop of a serial consumer that operators are shown. Without it,
