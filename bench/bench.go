@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/pprof"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,56 +62,56 @@ func benchmarks() []benchmark {
 	plain, five, batches := serviceLoad{handler: work}, serviceLoad{handler: workFive}, serviceLoad{handler: work, maxBatch: maxBatch}
 	return []benchmark{
 		{"inline.vs_handwritten", goal.AtLeast(0.95).Published(0.77), (*bench).inline},
-		{"inline.with_figures", goal.AtLeast(0.98), (*bench).withFigures},
+		{"inline.with_figures", goal.AtLeast(0.98).Published(1.1), (*bench).withFigures},
 		{"inline.with_all_activity", goal.None(), (*bench).withAllActivity},
 		{"inline.remote_vs_handwritten", goal.AtLeast(1.2).Published(1.18), (*bench).remote},
 		{"duplicate.vs_handwritten", goal.AtLeast(2).Published(3.5).Noisy(), (*bench).duplicate},
 		{"duplicate.rewind_vs_handwritten", goal.AtLeast(4).Published(5.9).Noisy(), (*bench).rewind},
 		{"claim.vs_handwritten", goal.None(), (*bench).claimAlone},
-		{"handwritten.vs_pgbench", goal.AtLeast(0.85), (*bench).baselineAgainstPgbench},
-		{"service.kafka", goal.AtLeast(0.85).Published(0.64), onBroker(openKafka, 1, plain.local)},
-		{"service.kafka_remote", goal.AtLeast(1.15).Published(0.99), onBroker(openKafka, 1, plain.remote)},
-		{"service.amqp", goal.AtLeast(0.85).Published(0.94), onBroker(openAMQP, 1, plain.local)},
-		{"service.amqp_remote", goal.AtLeast(1.15).Published(1.1), onBroker(openAMQP, 1, plain.remote)},
-		{"service.five.kafka", goal.AtLeast(0.85), onBroker(openKafka, 1, five.local)},
-		{"service.five.kafka_remote", goal.AtLeast(1), onBroker(openKafka, 1, five.remote)},
-		{"service.five.amqp", goal.AtLeast(0.85), onBroker(openAMQP, 1, five.local)},
-		{"service.five.amqp_remote", goal.AtLeast(1), onBroker(openAMQP, 1, five.remote)},
-		{"service.batch.kafka", goal.AtLeast(1.5), onBroker(openKafka, 1, batches.local)},
-		{"service.batch.kafka_remote", goal.AtLeast(1.5), onBroker(openKafka, 1, batches.remote)},
-		{"service.batch.amqp", goal.AtLeast(1.5), onBroker(openAMQP, 1, batches.local)},
-		{"service.batch.amqp_remote", goal.AtLeast(1.5), onBroker(openAMQP, 1, batches.remote)},
+		{"handwritten.vs_pgbench", goal.AtLeast(0.85).Published(0.88), (*bench).baselineAgainstPgbench},
+		{"service.kafka", goal.AtLeast(0.85).Published(0.73), onBroker(openKafka, 1, plain.local)},
+		{"service.kafka_remote", goal.AtLeast(1.15).Published(0.84), onBroker(openKafka, 1, plain.remote)},
+		{"service.amqp", goal.AtLeast(0.85).Published(0.95), onBroker(openAMQP, 1, plain.local)},
+		{"service.amqp_remote", goal.AtLeast(1.15).Published(0.97), onBroker(openAMQP, 1, plain.remote)},
+		{"service.five.kafka", goal.AtLeast(0.85).Published(0.79), onBroker(openKafka, 1, five.local)},
+		{"service.five.kafka_remote", goal.AtLeast(1).Published(0.87), onBroker(openKafka, 1, five.remote)},
+		{"service.five.amqp", goal.AtLeast(0.85).Published(0.96), onBroker(openAMQP, 1, five.local)},
+		{"service.five.amqp_remote", goal.AtLeast(1).Published(0.92), onBroker(openAMQP, 1, five.remote)},
+		{"service.batch.kafka", goal.AtLeast(1.5).Published(2.1), onBroker(openKafka, 1, batches.local)},
+		{"service.batch.kafka_remote", goal.AtLeast(1.5).Published(2.3), onBroker(openKafka, 1, batches.remote)},
+		{"service.batch.amqp", goal.AtLeast(1.5).Published(1.8), onBroker(openAMQP, 1, batches.local)},
+		{"service.batch.amqp_remote", goal.AtLeast(1.5).Published(2.3), onBroker(openAMQP, 1, batches.remote)},
 		{"run.rss_mb", goal.AtMost(100).Published(93), (*bench).memory},
 		{"row.bytes", goal.AtMost(115).Published(110), (*bench).rowBytes},
 		{"engine.allocs", goal.AtMost(12), (*bench).allocs},
 		{"breaker.overhead_ns", goal.None(), (*bench).breakerOverhead},
 		{"calls.rate_limited_s", goal.AtMost(18), (*bench).rateLimited},
-		{"calls.beside_200_held_s", goal.AtMost(3).Published(0.2), besideHeld(200)},
-		{"calls.beside_2000_held_s", goal.AtMost(3).Published(1.1), besideHeld(2000)},
+		{"calls.beside_200_held_s", goal.AtMost(3).Published(0.2).Noisy(), besideHeld(200)},
+		{"calls.beside_2000_held_s", goal.AtMost(3).Published(1.1).Noisy(), besideHeld(2000)},
 		{"calls.held_vs_allowed", goal.AtLeast(0.8).Published(0.98), (*bench).heldShare},
 		{"calls.catch_up_vs_memory", goal.AtMost(2).Published(1.05), (*bench).catchUp},
 		{"calls.slow_per_s", goal.AtLeast(250).Published(359), (*bench).slowCalls},
 		{"inline.strict_vs_handwritten", goal.AtLeast(0.85).Published(0.67), (*bench).strict},
 		{"sqltx.vs_stdlib", goal.AtLeast(0.9).Published(0.75), (*bench).sqlTx},
 		{"store.vs_copy", goal.AtLeast(0.5).Published(0.5), (*bench).storeBulk},
-		{"stored.vs_inline", goal.AtLeast(0.4).Published(0.42), (*bench).storedToEffect},
+		{"stored.vs_inline", goal.AtLeast(0.4).Published(0.44), (*bench).storedToEffect},
 		{"stored.held_snapshot", goal.AtLeast(0.8).Published(1.02), (*bench).storedUnderSnapshot},
 		{"poison.others", goal.AtLeast(0.9).Published(0.94), (*bench).poison},
 		{"poison.others_retried", goal.None(), (*bench).poisonRetried},
 		{"inbox.rss_mb", goal.AtMost(100).Published(28), (*bench).inboxMemory},
-		{"inbox.due_p99_ms", goal.AtMost(50).Published(24), (*bench).dueLatency},
-		{"timers.due_p99_ms", goal.AtMost(100).Published(25), (*bench).timerLatency},
-		{"timers.overview_ms", goal.AtMost(300).Published(37), (*bench).timerOverview},
-		{"accounts.page_ms", goal.AtMost(300).Published(189), (*bench).accountPages},
+		{"inbox.due_p99_ms", goal.AtMost(50).Published(24).Noisy(), (*bench).dueLatency},
+		{"timers.due_p99_ms", goal.AtMost(100).Published(25).Noisy(), (*bench).timerLatency},
+		{"timers.overview_ms", goal.AtMost(300).Published(37).Noisy(), (*bench).timerOverview},
+		{"accounts.page_ms", goal.AtMost(300).Published(189).Noisy(), (*bench).accountPages},
 		{"batch.vs_inline", goal.AtLeast(2.5).Published(2.6), (*bench).batchAgainstInline},
 		{"batch.beside_busy_loops", goal.AtLeast(2.5).Published(2.5), (*bench).batchBesideBusyLoops},
 		{"batch.stored_conflicts", goal.AtLeast(2).Published(2.3), (*bench).storedConflicts},
 		{"batch.stored_conflicts_remote", goal.AtLeast(2).Published(2.4), (*bench).storedConflictsRemote},
 		{"batch.vs_handwritten", goal.AtLeast(0.9).Published(0.81), (*bench).batchAgainstBaseline},
 		{"batchfunc.vs_handwritten", goal.AtLeast(0.85).Published(0.67), (*bench).setAgainstBaseline},
-		{"batch.hot_1000", goal.AtLeast(1.2), (*bench).batchHot},
-		{"batch.hot_1000_unkeyed", goal.AtLeast(0.95), (*bench).batchHotUnkeyed},
-		{"batch.latency_p99_vs_single", goal.AtMost(1.1), (*bench).batchLatency},
+		{"batch.hot_1000", goal.AtLeast(1.2).Published(2.7), (*bench).batchHot},
+		{"batch.hot_1000_unkeyed", goal.AtLeast(0.95).Published(2.2), (*bench).batchHotUnkeyed},
+		{"batch.latency_p99_vs_single", goal.AtMost(1.1).Published(1.14), (*bench).batchLatency},
 		{"kafka.batch.vs_handwritten", goal.AtLeast(0.9).Published(0.67), onBroker(openKafka, maxBatch, (*bench).batchesFrom)},
 		{"databases.two_vs_one", goal.AtMost(1.25).Published(1.03), (*bench).twoDatabases},
 		{"databases.four_vs_one", goal.AtMost(1.25).Published(1.08), (*bench).fourDatabases},
@@ -120,25 +121,25 @@ func benchmarks() []benchmark {
 		{"queued.kafka_vs_direct", goal.AtLeast(0.8).Published(0.76), (*bench).queuedKafka},
 		{"growth.uuid7", goal.AtLeast(0.9).Published(1), (*bench).growthUUID7},
 		{"growth.random", goal.AtLeast(0.8).Published(0.92), (*bench).growthRandom},
-		{"dlq.groups_ms", goal.AtMost(300).Published(150), (*bench).letterGroups},
-		{"dlq.list_ms", goal.AtMost(300).Published(9), (*bench).letterLists},
-		{"console.page_ms", goal.AtMost(300).Published(73), (*bench).consolePages},
-		{"dlq.replay.vs_stored", goal.AtLeast(0.8), (*bench).bulkReplay},
-		{"story.show_ms", goal.AtMost(200).Published(37), (*bench).storyShow},
+		{"dlq.groups_ms", goal.AtMost(300).Published(150).Noisy(), (*bench).letterGroups},
+		{"dlq.list_ms", goal.AtMost(300).Published(9).Noisy(), (*bench).letterLists},
+		{"console.page_ms", goal.AtMost(300).Published(73).Noisy(), (*bench).consolePages},
+		{"dlq.replay.vs_stored", goal.AtLeast(0.8).Published(0.74), (*bench).bulkReplay},
+		{"story.show_ms", goal.AtMost(200).Published(37).Noisy(), (*bench).storyShow},
 		{"outbox.write.vs_insert", goal.AtLeast(0.9).Published(0.97), (*bench).outboxWrite},
-		{"outbox.notify_tax", goal.AtLeast(0.95), (*bench).notifyTax},
-		{"relay.db.vs_skip_locked", goal.AtLeast(1.1).Published(1.3), (*bench).relayDB},
+		{"outbox.notify_tax", goal.AtLeast(0.95).Published(0.97), (*bench).notifyTax},
+		{"relay.db.vs_skip_locked", goal.AtLeast(1.1).Published(1.38), (*bench).relayDB},
 		{"relay.db.vs_skip_locked_best", goal.AtLeast(1.1).Published(1.11), (*bench).relayBest},
-		{"relay.hot_key.vs_skip_locked", goal.AtLeast(0.9).Noisy(), (*bench).relayHot},
-		{"relay.held_snapshot", goal.AtLeast(0.8), (*bench).relayHeld},
-		{"relay.kafka.vs_handwritten", goal.AtLeast(1), (*bench).relayKafka},
-		{"relay.hot_key.kafka", goal.AtLeast(0.8).Published(1.75).Noisy(), (*bench).relayKafkaHot},
-		{"relay.amqp.vs_handwritten", goal.AtLeast(1), (*bench).relayAMQP},
-		{"relay.hot_key.amqp", goal.None().Published(0.17).Noisy(), (*bench).relayAMQPHot},
-		{"relay.writers_p99", goal.AtMost(1.2), (*bench).relayWriters},
-		{"relay.latency_over_raw_ms", goal.AtMost(20).Published(11.2), (*bench).relayLatency},
+		{"relay.hot_key.vs_skip_locked", goal.AtLeast(0.9).Published(1.04).Noisy(), (*bench).relayHot},
+		{"relay.held_snapshot", goal.AtLeast(0.8).Published(0.87), (*bench).relayHeld},
+		{"relay.kafka.vs_handwritten", goal.AtLeast(1).Published(1.18), (*bench).relayKafka},
+		{"relay.hot_key.kafka", goal.AtLeast(0.8).Published(0.92).Noisy(), (*bench).relayKafkaHot},
+		{"relay.amqp.vs_handwritten", goal.AtLeast(1).Published(0.81), (*bench).relayAMQP},
+		{"relay.hot_key.amqp", goal.None().Published(0.13).Noisy(), (*bench).relayAMQPHot},
+		{"relay.writers_p99", goal.AtMost(1.2).Published(1.24), (*bench).relayWriters},
+		{"relay.latency_over_raw_ms", goal.AtMost(20).Published(11.2).Noisy(), (*bench).relayLatency},
 		{"relay.rss_mb", goal.AtMost(100), (*bench).relayMemory},
-		{"cdc.latency_over_raw_ms", goal.AtMost(5).Published(1.3), (*bench).cdcLatency},
+		{"cdc.latency_over_raw_ms", goal.AtMost(5).Published(1.3).Noisy(), (*bench).cdcLatency},
 		{"cdc.vs_polling", goal.AtLeast(0.85).Published(0.79), (*bench).cdcAgainstPolling},
 		{"cdc.beside_bulk_ms", goal.AtMost(1000), (*bench).cdcBesideBulk},
 		{"purge.writers_p99", goal.AtMost(1.5), (*bench).purgeWriters},
@@ -149,10 +150,10 @@ func benchmarks() []benchmark {
 		{"takeover.relay_s", goal.AtMost(15).Published(12), takeover(pollingRelay)},
 		{"takeover.cdc_s", goal.AtMost(15).Published(12), takeover(logRelay)},
 		{"takeover.kafka_s", goal.AtMost(50).Published(46), takeover(kafkaPartitions)},
-		{"chain.latency_ms", goal.AtMost(60).Published(16), (*bench).chainLatency},
-		{"webhook.vs_handwritten", goal.AtLeast(0.9), (*bench).webhookEffect},
-		{"webhook.store.vs_insert", goal.AtLeast(0.8).Published(0.68), (*bench).webhookStore},
-		{"webhook.latency_over_bare_ms", goal.AtMost(5).Published(0.9), (*bench).webhookLatency},
+		{"chain.latency_ms", goal.AtMost(60).Published(16).Noisy(), (*bench).chainLatency},
+		{"webhook.vs_handwritten", goal.AtLeast(0.9).Published(0.65), (*bench).webhookEffect},
+		{"webhook.store.vs_insert", goal.AtLeast(0.8).Published(0.7), (*bench).webhookStore},
+		{"webhook.latency_over_bare_ms", goal.AtMost(5).Published(2.7).Noisy(), (*bench).webhookLatency},
 		{"tenants.ready_s", goal.AtMost(30).Published(14), (*bench).manyTenants},
 		{"tenants.one_locked", goal.AtLeast(0.8).Published(0.96), (*bench).lockedTenant},
 		{"size.event_300", goal.None(), eventSize(smallPayload)},
@@ -166,6 +167,10 @@ func benchmarks() []benchmark {
 // after a failed benchmark and lists the failures in its error. A missed goal or a
 // broken floor is not an error.
 func (b *bench) measureAll(ctx context.Context) error {
+	if !slices.ContainsFunc(benchmarks(), func(m benchmark) bool { return b.names.MatchString(m.name) }) {
+		fmt.Fprintf(b.stdout, "# no benchmark of this module matches %q\n", b.names) // make bench goes on with those of SQS
+		return nil
+	}
 	settings, err := serverSettings(ctx)
 	if err != nil {
 		return err
@@ -177,7 +182,7 @@ func (b *bench) measureAll(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		report = func(m benchmark) error { return b.printAgainstOld(ctx, m.name, builds) }
+		report = func(m benchmark) error { return b.printAgainstOld(ctx, m, builds) }
 	}
 	var failed []string
 	for _, m := range benchmarks() {

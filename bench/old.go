@@ -44,10 +44,10 @@ func (b *bench) builds(ctx context.Context) ([]build, error) {
 
 // printAgainstOld runs Semel's side of a benchmark in one child process per
 // build, and prints a line for each old build. Only one child works at a time.
-func (b *bench) printAgainstOld(ctx context.Context, name string, builds []build) (err error) {
+func (b *bench) printAgainstOld(ctx context.Context, m benchmark, builds []build) (err error) {
 	children := make([]*roundClient, len(builds))
 	for i, build := range builds {
-		children[i], err = b.startRoundClient(ctx, build, name)
+		children[i], err = b.startRoundClient(ctx, build, m.name)
 		if err != nil {
 			return err
 		}
@@ -63,17 +63,17 @@ func (b *bench) printAgainstOld(ctx context.Context, name string, builds []build
 		}
 	}
 	for _, old := range olds {
-		r := improvement(current.last.Format).summarize(current.series, old.series)
-		fmt.Fprintln(b.stdout, r.line(&b.summary, name+".vs_old", goal.AtLeast(oldBound).WithoutFloor()))
+		r := improvement(current.last.Format, m.goal).summarize(current.series, old.series)
+		fmt.Fprintln(b.stdout, r.line(&b.summary, m.name+".vs_old", goal.AtLeast(oldBound).WithoutFloor()))
 	}
 	return nil
 }
 
 // improvement is a ratio that exceeds 1 if the first side is better. Numbers
-// other than rates are costs, such as time or memory, so their ratio is inverted.
-func improvement(format string) comparison {
+// other than rates are costs, such as time or memory, so their ratio is inverted, unless the goal wants more.
+func improvement(format string, g goal.Goal) comparison {
 	c := ratio(format)
-	if format != rateFormat {
+	if format != rateFormat && !g.WantsMore() {
 		c.of = func(current, old float64) float64 { return old / current }
 	}
 	return c

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/goal"
 )
 
 // The test is serial: a concurrent fork could hold a new script open for writing.
@@ -26,7 +28,7 @@ func TestPrintAgainstOld(t *testing.T) {
 	var out bytes.Buffer
 	b := &bench{stdout: &out, stderr: io.Discard, rounds: 2}
 
-	err := b.printAgainstOld(t.Context(), "x", []build{
+	err := b.printAgainstOld(t.Context(), benchmark{name: "x"}, []build{
 		fake("a", `{"Value":90,"Format":"%.0f/s"}`),
 		fake("b", `{"Value":100,"Format":"%.0f/s"}`),
 		fake("c", `{"Value":45,"Format":"%.0f/s"}`),
@@ -43,8 +45,9 @@ func TestPrintAgainstOld(t *testing.T) {
 func TestImprovement_InvertsCosts(t *testing.T) {
 	t.Parallel()
 
-	require.InDelta(t, 2, improvement(rateFormat).of(10, 5), 0)
-	require.InDelta(t, 0.5, improvement("%.1f ms").of(10, 5), 0)
+	require.InDelta(t, 2, improvement(rateFormat, goal.None()).of(10, 5), 0)
+	require.InDelta(t, 0.5, improvement("%.1f ms", goal.AtMost(1)).of(10, 5), 0)
+	require.InDelta(t, 2, improvement("%.1f", goal.AtLeast(1)).of(10, 5), 0)
 }
 
 func TestServeRounds_SkipsTheBaseline(t *testing.T) {

@@ -23,6 +23,7 @@ type destination interface {
 
 // againstHandwrittenRelays compares Semel's relays with handwritten ones, from the table to the broker.
 func (b *bench) againstHandwrittenRelays(ctx context.Context, o destination, n int) (result, error) {
+	n = max(n, fewestEvents) // of a backlog that fits into the window, only the marks would be timed
 	db, err := newDatabase(ctx, relayConns)
 	if err != nil {
 		return result{}, err

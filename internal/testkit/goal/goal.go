@@ -50,6 +50,9 @@ func (g Goal) WithoutFloor() Goal {
 	return g
 }
 
+// WantsMore reports whether g has a goal that a higher value meets.
+func (g Goal) WantsMore() bool { return g.bound != 0 && !g.isCost }
+
 // Figure returns the published figure, or zero.
 func (g Goal) Figure() float64 { return g.figure }
 
@@ -62,9 +65,6 @@ func (g Goal) floor() float64 {
 	floor := from / noise
 	if g.isCost {
 		floor = from * noise
-	}
-	if g.bound != 0 && g.reaches(floor, g.bound) {
-		return g.bound
 	}
 	return math.Round(floor*100) / 100
 }

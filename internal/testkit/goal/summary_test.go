@@ -27,7 +27,7 @@ func TestSummary(t *testing.T) {
 		{"WithoutFloor", behind.WithoutFloor(), 0.1, "goal >= 1: missed"},
 		{"NewMiss", goal.AtMost(12).Published(10), 16, "goal <= 12: missed; floor <= 16: held"},
 		{"HighCost", goal.AtMost(12).Published(10), 17, "goal <= 12: missed; floor <= 16: BROKEN"},
-		{"FarAhead", goal.AtMost(300).Published(9), 300, "goal <= 300: met; floor <= 300: held"},
+		{"FarAhead", goal.AtMost(300).Published(9), 300, "goal <= 300: met; floor <= 14.4: BROKEN"},
 		{"NoFigure", goal.AtLeast(8), 6, "goal >= 8: missed; floor >= 5: held"},
 		{"OnlyFigure", goal.None().Published(8), 4, "no goal; floor >= 5: BROKEN"},
 		{"Neither", goal.None(), -1, "no goal"},
@@ -39,8 +39,8 @@ func TestSummary(t *testing.T) {
 		require.Equal(t, tt.want, s.Judge(tt.name, tt.goal, tt.value), tt.name)
 	}
 
-	require.Equal(t, `# goals met: 2
+	require.Equal(t, `# goals met: 1
 # goals missed, as published: AtFloor, Noisy
 # other goals missed: WithoutFloor, NewMiss, NoFigure
-# floors broken: BelowFloor, NotANumber, HighCost, OnlyFigure`, s.String())
+# floors broken: BelowFloor, NotANumber, HighCost, FarAhead, OnlyFigure`, s.String())
 }
