@@ -96,7 +96,7 @@ func dlqList(c *invocation) runFunc {
 			}
 			// Cells have spaces, so scripts count fields from both ends: a new column would break some in any position.
 			columns := letterColumns{wide: *wide, key: *keys || output.IsTerminal(c.stdout)}
-			if columns.key {
+			if output.IsTerminal(c.stdout) { // an id can have spaces too
 				fillRecordedIDs(ctx, conn, c.schema, letters...)
 			}
 			return printLetterList(c.stdout, letters, total, f.Before, columns)

@@ -28,6 +28,8 @@ func TestDLQ_ShowsTheResultOfConfigID(t *testing.T) {
 
 	require.Len(t, log.Lines("message is dead", "order:17"), 1)
 	require.Contains(t, mustRun(t, b.DB, "dlq", "show", "1"), "order:17")
-	require.Contains(t, mustRun(t, b.DB, "dlq", "list", "-keys"), "order:17")
-	require.NotContains(t, mustRun(t, b.DB, "dlq", "list"), "order:17", "scripts count the fields of a pipe")
+	term := semelInTerminal(t, b.DB, "xterm", 160, "dlq", "list")
+	require.Zero(t, term.wait())
+	require.Contains(t, term.screen(), "order:17")
+	require.NotContains(t, mustRun(t, b.DB, "dlq", "list", "-keys"), "order:17", "scripts count the fields of a pipe")
 }
