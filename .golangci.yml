@@ -236,7 +236,7 @@ linters:
         schedule:
           list-mode: strict
           files:
-            - "**/inbox/internal/schedule/*.go"
+            - "**/inbox/internal/lanes/*.go"
             - "!$test"
           allow:
             - $gostd

@@ -14,9 +14,9 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/lanes"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/schedule"
 )
 
 const (
@@ -81,7 +81,7 @@ func (in *Inbox) processChunk(ctx context.Context, msgs []*handler.Message, resu
 	return err
 }
 
-// submission is the tasks of one call that the schedule starts in other goroutines.
+// submission is the tasks of one call that the dispatcher starts in other goroutines.
 type submission struct {
 	// unsettled maps a lane key to the first error among its tasks.
 	unsettled sync.Map
@@ -102,7 +102,7 @@ type submitted struct {
 func (in *Inbox) submit(ctx context.Context, tasks ...*task) []submitted {
 	s := &submission{done: make(chan struct{})}
 	s.open.Store(int64(len(tasks)))
-	owners, entries := make([]submitted, len(tasks)), make([]*schedule.Entry, len(tasks))
+	owners, entries := make([]submitted, len(tasks)), make([]*lanes.Entry, len(tasks))
 	for i, t := range tasks {
 		owners[i].of, entries[i] = s, &t.entry
 		t.owner, t.Context = &owners[i], ctx
@@ -111,11 +111,11 @@ func (in *Inbox) submit(ctx context.Context, tasks ...*task) []submitted {
 			t.Identity = t.identityWithoutUserCode()
 		}
 	}
-	in.schedule.Submit(entries, start)
+	in.dispatcher.Submit(entries, start)
 	select {
 	case <-s.done:
 	case <-ctx.Done():
-		for _, e := range in.schedule.Recall(entries) {
+		for _, e := range in.dispatcher.Recall(entries) {
 			taskOf(e).owner.conclude(taskOf(e), 0, context.Cause(ctx))
 		}
 		<-s.done
@@ -139,7 +139,7 @@ func (o *submitted) conclude(t *task, outcome handler.Outcome, err error) {
 	if err != nil && t.entry.Key != 0 {
 		o.of.unsettled.LoadOrStore(t.entry.Key, err)
 	}
-	t.in.schedule.Leave(&t.entry, nil)
+	t.in.dispatcher.Leave(&t.entry, nil)
 	if o.of.open.Add(-1) == 0 {
 		close(o.of.done)
 	}
@@ -169,7 +169,7 @@ func (t *task) awaitsItsPoll() bool { return t.Row != nil && t.entry.Shares && t
 
 // handleGroup is [task.handle] for messages that share a slot. It makes their first attempt
 // in one transaction. A message gets a goroutine of its own only if it may have to wait.
-func (in *Inbox) handleGroup(group []*schedule.Entry) {
+func (in *Inbox) handleGroup(group []*lanes.Entry) {
 	batch := make([]*task, 0, len(group))
 	for _, e := range group {
 		if t := taskOf(e); t.joinBatch() {
@@ -279,6 +279,6 @@ func (in *Inbox) runJobs(ctx context.Context, jobs []*attempt.Job, results []res
 	b.BatchSize = b.After(t)
 	in.runner.SetBatchLockTimeout(b.LockTimeout())
 	if b.Size != before {
-		in.schedule.SetGroupSize(b.Size)
+		in.dispatcher.SetGroupSize(b.Size)
 	}
 }

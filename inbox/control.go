@@ -23,7 +23,7 @@ func (in *Inbox) newHandle() controlled {
 		SharePermits:      in.runner.SharePermits,
 		LimitTransactions: in.limitTransactions,
 
-		SetSchedule: in.clock.setSchedule,
+		SetSchedule: in.scheduler.setSchedule,
 		CheckSource: in.checkSource,
 		Consume:     in.consumeOnly,
 		Flush:       in.flush,
@@ -47,7 +47,7 @@ func (in *Inbox) newHandle() controlled {
 // limitTransactions is [control.Inbox.LimitTransactions]. The schedule holds back new messages,
 // and the permits those that return from a prepare step.
 func (in *Inbox) limitTransactions(n int) {
-	in.schedule.LimitBusy(n)
+	in.dispatcher.LimitBusy(n)
 	in.runner.LimitTransactions(n)
 }
 

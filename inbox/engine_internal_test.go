@@ -136,7 +136,7 @@ func storedDelays(c *policy.Config, random float64, err error) (delays []time.Du
 	return delays
 }
 
-func TestSchedule_WindowEndsAtMaxAge(t *testing.T) {
+func TestRetry_WindowEndsAtMaxAge(t *testing.T) {
 	t.Parallel()
 
 	shortest, longest := Config{Retry: Retry{Attempts: math.MaxInt}}.withDefaults(4).forPolicy(Retry{Attempts: math.MaxInt, MaxDelay: 30 * time.Second}).Window()

@@ -55,7 +55,7 @@ func (r *run) interruptForStalls(ctx context.Context, cause error) {
 // halt pauses the source until the run ends.
 func (r *run) halt(ctx context.Context, cause error) {
 	in := r.in
-	in.schedule.Halt(r.intake)
+	in.dispatcher.Halt(r.intake)
 	if r.interruptions.halted.Swap(true) {
 		return
 	}

@@ -39,7 +39,7 @@ func (t *task) noteBehind(res result.Result) (stepsAside bool) {
 func (t *task) stepAside(ctx context.Context) error {
 	keys := t.in.heldKeys
 	t.releaseCopies(0) // one of the rows may be its own copy
-	t.in.schedule.StepAside(&t.entry)
+	t.in.dispatcher.StepAside(&t.entry)
 	for waits := t.mayAwaitLine(); waits; {
 		select {
 		case <-time.After(keys.ReadDelay()):
@@ -51,7 +51,7 @@ func (t *task) stepAside(ctx context.Context) error {
 		}
 	}
 	resumed := time.Now()
-	t.in.schedule.Resume(&t.entry)
+	t.in.dispatcher.Resume(&t.entry)
 	err := t.await(ctx, nil, nil, nil)
 	keys.Passed(t.keyHash(), time.Since(resumed))
 	return err

@@ -12,7 +12,7 @@ import "context"
 //	Inbox.watchHeldKeys  sees lines advance             ten times a second, while keys wait in lines
 //	retention.Purge      deletes expired rows           every 6 hours, in one of the processes
 //	retention.CatchUp    records the settings           every StatementTimeout, if a write has failed
-//	clock.keepSet        repairs a schedule's timer     every minute
+//	scheduler.keepClockSet        repairs a schedule's timer     every minute
 //	losses.Run           checks for lost commits        every second
 //
 // The loop of polls also runs these, when they are due:
@@ -49,7 +49,7 @@ func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
 		r.helpers.Go(func() { in.watchHeldKeys(ctx) })
 		r.helpers.Go(func() { in.retention.CatchUp(ctx) })
 		r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
-		r.helpers.Go(func() { in.clock.keepSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity) })
+		r.helpers.Go(func() { in.scheduler.keepClockSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity) })
 		r.helpers.Go(func() { in.warnOfLeftTimers(ctx) })
 		w.run(ctx, r)
 	})

@@ -76,7 +76,7 @@ func (in *Inbox) newRecorder(database *availability.Database) *activity.Recorder
 func (in *Inbox) newIntake(database *availability.Database) *intake {
 	i := &intake{database: database, gates: in.cfg.Gates, activity: in.activity, log: in.log(), observe: in.observe}
 	i.monitor = availability.New(availability.Config{
-		Schedule:     in.schedule,
+		Dispatcher:   in.dispatcher,
 		Gates:        in.cfg.Gates,
 		Probe:        database.Check,
 		HasLine:      func(b *breaker.Breaker) bool { return in.lines.Has(b) },

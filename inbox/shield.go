@@ -46,8 +46,8 @@ func (t *task) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler
 			timed = t.withShortLease(timed)
 		}
 		if tx == nil && t.admitted { // a prepare step
-			t.in.schedule.StepAway()
-			defer t.in.schedule.StepBack()
+			t.in.dispatcher.StepAway()
+			defer t.in.dispatcher.StepBack()
 		}
 		c := t.newCall(timed)
 		c.f, c.tx, c.msg = f, tx, msg

@@ -70,7 +70,7 @@ func (c *counters) handled() int64 {
 // Stats returns a snapshot. It is safe for concurrent use.
 func (in *Inbox) Stats() Stats {
 	c := &in.counters
-	running, waiting := in.schedule.Counts()
+	running, waiting := in.dispatcher.Counts()
 	blockedKeys, blocked := in.worker.blocked.snapshot()
 	paused, pausedBy := in.intake.paused()
 	return Stats{

@@ -12,9 +12,9 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/lanes"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/schedule"
 )
 
 // maxKeyLocks bounds the keys that one transaction locks, because the server's lock table is small.
@@ -149,7 +149,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 
 // storeNearLimit stores and settles a delivery that its broker may soon drop. It runs
 // in the source's goroutine, so messages are stored in order, also while a gate is
-// unavailable or all workers are busy. If it returns false, t must enter the schedule.
+// unavailable or all workers are busy. If it returns false, t must enter the dispatcher.
 func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, t *task) bool {
 	if r.followsStored(ctx, t) {
 		t.Plan.Work = result.Store
@@ -217,7 +217,7 @@ func (t *task) storeDelivered(ctx context.Context) (handler.Outcome, error) {
 // later message must not reach the inbox before it. Revoked deliveries do not
 // count, because their source delivers them again.
 func (r *run) hasDelivery(next *task) bool {
-	return next.keyLane != 0 && r.in.schedule.InLane(next.entry.Key, func(e *schedule.Entry) bool {
+	return next.keyLane != 0 && r.in.dispatcher.InLane(next.entry.Key, func(e *lanes.Entry) bool {
 		t := taskOf(e)
 		revoked := t.delivery != nil && isClosed(t.delivery.Revoked)
 		return t.keyLane == next.keyLane && t.Row == nil && !revoked

@@ -13,7 +13,7 @@ import (
 // rest frees the task's slot until timer or wake fires, then waits for a slot again.
 func (t *task) rest(ctx context.Context, timer <-chan time.Time, wake <-chan struct{}) error {
 	if t.caller != policy.Store {
-		t.in.schedule.Rest(&t.entry)
+		t.in.dispatcher.Rest(&t.entry)
 		return t.await(ctx, timer, wake, nil)
 	}
 	select { // Store uses no slot
@@ -27,7 +27,7 @@ func (t *task) rest(ctx context.Context, timer <-chan time.Time, wake <-chan str
 // yield is rest, but stored messages of the task's key may pass it and make room.
 func (t *task) yield(ctx context.Context, d time.Duration) error {
 	t.releaseCopies(0) // one of them may be its own copy
-	t.in.schedule.Yield(&t.entry)
+	t.in.dispatcher.Yield(&t.entry)
 	return t.await(ctx, time.After(d), nil, nil)
 }
 
@@ -43,7 +43,7 @@ func (t *task) waitOut(ctx context.Context, action policy.Action) error {
 // waitForLimit waits for a provider's rate limit.
 func (t *task) waitForLimit(ctx context.Context, action policy.Action) error {
 	if action.Prefer {
-		t.in.schedule.Prefer(&t.entry)
+		t.in.dispatcher.Prefer(&t.entry)
 	}
 	return t.restUntilDrain(ctx, action.After)
 }
@@ -54,7 +54,7 @@ func (t *task) restUntilDrain(ctx context.Context, d time.Duration) error {
 	if t.run != nil {
 		draining = t.run.drain.begun
 	}
-	t.in.schedule.Rest(&t.entry)
+	t.in.dispatcher.Rest(&t.entry)
 	return t.await(ctx, time.After(d), nil, draining)
 }
 
@@ -79,7 +79,7 @@ func (t *task) probe(ctx context.Context) (server durable.Server, failure, cause
 }
 
 // await waits until the task has a slot. Timer and wake resume a resting task, and stop
-// ends the wait. Each may be nil. After an error the task must leave the schedule.
+// ends the wait. Each may be nil. After an error the task must leave the dispatcher.
 func (t *task) await(ctx context.Context, timer <-chan time.Time, wake, stop <-chan struct{}) error {
 	var revoked <-chan struct{}
 	if t.run != nil {
@@ -90,10 +90,10 @@ func (t *task) await(ctx context.Context, timer <-chan time.Time, wake, stop <-c
 		case <-t.entry.Granted():
 			return t.mayStart(ctx)
 		case <-timer:
-			t.in.schedule.Resume(&t.entry)
+			t.in.dispatcher.Resume(&t.entry)
 		case <-wake:
 			wake = nil
-			t.in.schedule.Resume(&t.entry)
+			t.in.dispatcher.Resume(&t.entry)
 		case <-revoked:
 			revoked = nil
 			if !t.run.keepsRevoked() {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox/internal/availability"
-	"github.com/semel-go/semel/inbox/internal/schedule"
+	"github.com/semel-go/semel/inbox/internal/lanes"
 	"github.com/semel-go/semel/internal/testkit"
 )
 
@@ -22,8 +22,8 @@ func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 // testBundle is a consumer without a database. Its messages only call dependencies.
 type testBundle struct {
 	*availability.Monitor
-	schedule *schedule.Schedule
-	intake   *schedule.Intake
+	schedule *lanes.Dispatcher
+	intake   *lanes.Intake
 	source   *availability.Source
 	needs    func(id string) []*breaker.Breaker
 
@@ -39,9 +39,9 @@ type testBundle struct {
 }
 
 func setup(gates []*breaker.Breaker, workers int) *testBundle {
-	w := &testBundle{schedule: schedule.New(workers), down: map[*breaker.Breaker]bool{}}
+	w := &testBundle{schedule: lanes.New(workers), down: map[*breaker.Breaker]bool{}}
 	w.Monitor = availability.New(availability.Config{
-		Schedule: w.schedule, Gates: gates, Probe: w.probe, Report: w.report,
+		Dispatcher: w.schedule, Gates: gates, Probe: w.probe, Report: w.report,
 		HasLine: func(*breaker.Breaker) bool { return false },
 		Delay:   50 * time.Millisecond, MaxDelay: 5 * time.Second, RetrialDelay: time.Second,
 	})
@@ -50,8 +50,8 @@ func setup(gates []*breaker.Breaker, workers int) *testBundle {
 	return w
 }
 
-func (w *testBundle) newSource(drain <-chan struct{}) (*availability.Source, *schedule.Intake) {
-	return &availability.Source{Pauser: w, Blocked: func() {}}, schedule.NewIntake(func(e *schedule.Entry) { go w.handle(e, drain) })
+func (w *testBundle) newSource(drain <-chan struct{}) (*availability.Source, *lanes.Intake) {
+	return &availability.Source{Pauser: w, Blocked: func() {}}, lanes.NewIntake(func(e *lanes.Entry) { go w.handle(e, drain) })
 }
 
 func (w *testBundle) probe(context.Context) (err error) {
@@ -82,11 +82,11 @@ func (w *testBundle) unavailable() (names []string) {
 
 func (w *testBundle) enter(ids ...string) {
 	for _, id := range ids {
-		w.schedule.Enter(&schedule.Entry{Item: id, Intake: w.intake})
+		w.schedule.Enter(&lanes.Entry{Item: id, Intake: w.intake})
 	}
 }
 
-func (w *testBundle) handle(e *schedule.Entry, drain <-chan struct{}) {
+func (w *testBundle) handle(e *lanes.Entry, drain <-chan struct{}) {
 	defer w.schedule.Leave(e, nil)
 	for id := fmt.Sprint(e.Item); ; {
 		err := w.callAll(context.Background(), id)

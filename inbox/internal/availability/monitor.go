@@ -1,7 +1,7 @@
 // Package availability waits out outages. It has one mechanism for the database and
 // for each dependency behind a breaker:
 //
-//  1. A hold in the schedule keeps the affected messages from running.
+//  1. A hold in the dispatcher keeps the affected messages from running.
 //  2. If all messages are affected, the sources pause.
 //  3. One probe or one message at a time tests the resource.
 //  4. The sources resume and the hold ends.
@@ -18,13 +18,13 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/schedule"
+	"github.com/semel-go/semel/inbox/internal/lanes"
 )
 
 // Config configures a [Monitor]. Only Gates may be empty.
 type Config struct {
-	Schedule *schedule.Schedule
-	Gates    []*breaker.Breaker
+	Dispatcher *lanes.Dispatcher
+	Gates      []*breaker.Breaker
 
 	// Probe tests the database.
 	Probe func(context.Context) error
@@ -125,15 +125,15 @@ func (m *Monitor) Remove(s *Source) {
 
 // WaitFor frees the slot of e until the dependency behind b is available or e may test
 // it. A nil b is the database; then cause is the error of a probe that began at probed.
-func (m *Monitor) WaitFor(e *schedule.Entry, b *breaker.Breaker, cause error, probed time.Time) {
+func (m *Monitor) WaitFor(e *lanes.Entry, b *breaker.Breaker, cause error, probed time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.isOver(b, probed) {
-		m.cfg.Schedule.Rest(e)
-		m.cfg.Schedule.Resume(e)
+		m.cfg.Dispatcher.Rest(e)
+		m.cfg.Dispatcher.Resume(e)
 		return
 	}
-	m.cfg.Schedule.WaitAt(e, m.begin(b, cause).hold)
+	m.cfg.Dispatcher.WaitAt(e, m.begin(b, cause).hold)
 }
 
 // Notice reports the outage of b, if it has one, for a message that waits in its line.

@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/inbox/internal/schedule"
+	"github.com/semel-go/semel/inbox/internal/lanes"
 	"github.com/semel-go/semel/internal/jitter"
 )
 
 // outage is the wait for one resource.
 type outage struct {
 	Outage
-	hold  *schedule.Hold
+	hold  *lanes.Hold
 	ended chan struct{}
 
 	// needsMessage reports that a gate has no message to be tested with, so the sources
@@ -26,16 +26,16 @@ func (m *Monitor) begin(b *breaker.Breaker, cause error) *outage {
 	if o := m.outages[b]; o != nil {
 		return o
 	}
-	scope, await := schedule.Waiters, m.awaitDependency
+	scope, await := lanes.Waiters, m.awaitDependency
 	switch {
 	case b == nil:
-		scope, await = schedule.All, m.awaitDatabase
+		scope, await = lanes.All, m.awaitDatabase
 	case slices.Contains(m.cfg.Gates, b):
-		scope = schedule.AllButTrials
+		scope = lanes.AllButTrials
 	}
 	o := &outage{
-		Outage: Outage{Breaker: b, AffectsAll: scope != schedule.Waiters, Err: cause},
-		hold:   m.cfg.Schedule.Hold(scope),
+		Outage: Outage{Breaker: b, AffectsAll: scope != lanes.Waiters, Err: cause},
+		hold:   m.cfg.Dispatcher.Hold(scope),
 		ended:  make(chan struct{}),
 	}
 	m.outages[b] = o
@@ -59,7 +59,7 @@ func (m *Monitor) waitOut(ctx context.Context, o *outage, await func(context.Con
 			m.recovered = time.Now()
 		}
 	})
-	m.cfg.Schedule.Release(o.hold)
+	m.cfg.Dispatcher.Release(o.hold)
 	close(o.ended)
 }
 
@@ -115,7 +115,7 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 func (m *Monitor) nextTrial(ctx context.Context, o *outage, changed <-chan struct{}) <-chan bool {
 	retrial := time.After(m.cfg.RetrialDelay)
 	for again := !o.AffectsAll; ; {
-		trial, arrival := m.cfg.Schedule.Try(o.hold, again)
+		trial, arrival := m.cfg.Dispatcher.Try(o.hold, again)
 		if trial != nil || !o.AffectsAll {
 			return trial
 		}

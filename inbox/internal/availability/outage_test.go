@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/inbox/internal/schedule"
+	"github.com/semel-go/semel/inbox/internal/lanes"
 )
 
 func TestOutage_Database(t *testing.T) {
@@ -20,7 +20,7 @@ func TestOutage_Database(t *testing.T) {
 		w.down[nil], w.source.Blocked = true, func() { blocked.Add(1) }
 		w.Add(t.Context(), w.source)
 		defer w.Remove(w.source)
-		e, probed := &schedule.Entry{Intake: schedule.NewIntake(func(*schedule.Entry) {})}, time.Now()
+		e, probed := &lanes.Entry{Intake: lanes.NewIntake(func(*lanes.Entry) {})}, time.Now()
 		w.schedule.Enter(e)
 		w.WaitFor(e, nil, errDown, probed)
 		w.enter(named(0, 100)...)

@@ -4,19 +4,19 @@ import (
 	"context"
 	"slices"
 
-	"github.com/semel-go/semel/inbox/internal/schedule"
+	"github.com/semel-go/semel/inbox/internal/lanes"
 )
 
 // pause is an operator's pause. No probe and no trial can end it.
 type pause struct {
-	hold   *schedule.Hold
+	hold   *lanes.Hold
 	lifted chan struct{}
 }
 
 // Pause holds all messages and pauses all sources until lift is called, also those that
 // are added later. The caller must call lift once, before the next Pause.
 func (m *Monitor) Pause() (lift func()) {
-	p := &pause{hold: m.cfg.Schedule.Hold(schedule.All), lifted: make(chan struct{})}
+	p := &pause{hold: m.cfg.Dispatcher.Hold(lanes.All), lifted: make(chan struct{})}
 	m.change(func() {
 		m.pause = p
 		if len(m.sources) > 0 {
@@ -25,7 +25,7 @@ func (m *Monitor) Pause() (lift func()) {
 	})
 	return func() {
 		m.change(func() { m.pause = nil })
-		m.cfg.Schedule.Release(p.hold)
+		m.cfg.Dispatcher.Release(p.hold)
 		close(p.lifted)
 	}
 }

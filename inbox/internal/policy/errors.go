@@ -132,8 +132,8 @@ func (d *decider) fail(err error) Action {
 		return d.repeat(err)
 	}
 	d.spend()
-	s, counted := d.charge(err)
-	left := s.allowance(d.Failures, counted, d.s.Now)
+	rule, counted := d.charge(err)
+	left := rule.allowance(d.Failures, counted, d.s.Now)
 	if left.exhausted() {
 		return d.deadLetter(dlq.Exhausted, err)
 	}
@@ -144,8 +144,8 @@ func (d *decider) fail(err error) Action {
 	tooLongForMemory := asked > d.c.QuickMaxDelay && !mayOpenBreaker
 	switch {
 	case d.Failures.Attempts >= d.c.QuickAttempts, tooLongForMemory:
-		if !isAsked || s.defaultAttempts {
-			asked = max(asked, time.Duration(d.s.Random*float64(s.ceiling(left.used))))
+		if !isAsked || rule.defaultAttempts {
+			asked = max(asked, time.Duration(d.s.Random*float64(rule.ceiling(left.used))))
 		}
 		if d.s.KeepsPlace {
 			return Action{Kind: RetryInPlace, After: asked, Err: err, AttemptsLeft: left.attemptsLeft}

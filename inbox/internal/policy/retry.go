@@ -16,8 +16,8 @@ type Retry struct {
 	Delay, MaxDelay, MaxAge time.Duration
 }
 
-// schedule is the retry configuration that applies to one error.
-type schedule struct {
+// retryRule is the retry configuration that applies to one error.
+type retryRule struct {
 	Retry
 	quick int
 
@@ -25,89 +25,89 @@ type schedule struct {
 	defaultAttempts bool
 }
 
-// scheduleOf completes a result of RetryOf. Few attempts have short delays. With at least the default
+// retryRuleOf completes a result of RetryOf. Few attempts have short delays. With at least the default
 // number they have the default delays, so that more attempts never give up sooner.
-func (c Config) scheduleOf(own Retry) schedule {
-	s := schedule{c.Retry, c.QuickAttempts, c.DefaultAttempts}
-	s.Attempts = cmp.Or(own.Attempts, s.Attempts)
-	s.Delay = cmp.Or(own.Delay, s.Delay)
-	s.MaxDelay = max(cmp.Or(own.MaxDelay, s.MaxDelay), s.Delay)
-	s.MaxAge = cmp.Or(own.MaxAge, s.MaxAge)
-	s.defaultAttempts = s.defaultAttempts && own.Attempts == 0
+func (c Config) retryRuleOf(own Retry) retryRule {
+	rule := retryRule{c.Retry, c.QuickAttempts, c.DefaultAttempts}
+	rule.Attempts = cmp.Or(own.Attempts, rule.Attempts)
+	rule.Delay = cmp.Or(own.Delay, rule.Delay)
+	rule.MaxDelay = max(cmp.Or(own.MaxDelay, rule.MaxDelay), rule.Delay)
+	rule.MaxAge = cmp.Or(own.MaxAge, rule.MaxAge)
+	rule.defaultAttempts = rule.defaultAttempts && own.Attempts == 0
 	hasMaxDelay := own.MaxDelay != 0 || c.Default == Retry{}
-	if !hasMaxDelay && s.Attempts >= c.Default.Attempts {
-		s.MaxDelay, s.defaultAttempts = max(s.MaxDelay, min(c.Default.MaxDelay, s.MaxAge)), true
+	if !hasMaxDelay && rule.Attempts >= c.Default.Attempts {
+		rule.MaxDelay, rule.defaultAttempts = max(rule.MaxDelay, min(c.Default.MaxDelay, rule.MaxAge)), true
 	}
-	return s
+	return rule
 }
 
-// charge returns the schedule for err and counts the latest failed attempt against it.
-// Without RetryOf there is one schedule, which needs no tally.
-func (d *decider) charge(err error) (s schedule, counted tallies) {
-	s = d.c.scheduleOf(Retry{})
+// charge returns the rule for err and counts the latest failed attempt against it.
+// Without RetryOf there is one rule, which needs no tally.
+func (d *decider) charge(err error) (rule retryRule, counted tallies) {
+	rule = d.c.retryRuleOf(Retry{})
 	if d.c.RetryOf != nil {
-		s = d.c.scheduleOf(d.c.RetryOf(err))
-		counted = parseTallies(d.Failures.Tallies).add(s.Retry, d.s.Now.Sub(d.Failures.First))
+		rule = d.c.retryRuleOf(d.c.RetryOf(err))
+		counted = parseTallies(d.Failures.Tallies).add(rule.Retry, d.s.Now.Sub(d.Failures.First))
 	}
 	d.Failures.Tallies = counted.String()
 	if b := breaker.Of(err); b != nil && !d.Relapses.Exceeded() {
-		d.FailedCalls = append(slices.Clip(d.FailedCalls), FailedCall{b, d.s.Now, s.Retry})
+		d.FailedCalls = append(slices.Clip(d.FailedCalls), FailedCall{b, d.s.Now, rule.Retry})
 	}
-	return s, counted
+	return rule, counted
 }
 
-// allowance is the state of one schedule after a failed attempt.
+// allowance is the state of one rule after a failed attempt.
 type allowance struct {
-	used         int // used counts the failed attempts of this schedule.
+	used         int // used counts the failed attempts of this rule.
 	attemptsLeft int
 	ageLeft      time.Duration
 }
 
-// allowance judges an error by the attempts and the age of its own schedule. The
+// allowance judges an error by the attempts and the age of its own rule. The
 // largest limits in the history bound the totals. An attempt without a tally counts
-// for every schedule.
-func (s schedule) allowance(f result.Failures, counted tallies, now time.Time) allowance {
+// for every rule.
+func (rule retryRule) allowance(f result.Failures, counted tallies, now time.Time) allowance {
 	age := now.Sub(f.First)
 	used, ownAge := f.Attempts, age
 	for _, t := range counted {
-		if t.retry == s.Retry {
+		if t.retry == rule.Retry {
 			ownAge -= t.began
 		} else {
 			used -= t.attempts
 		}
 	}
 	used = max(used, 1)
-	all := counted.largest(s.Retry)
+	all := counted.largest(rule.Retry)
 	return allowance{
 		used:         used,
-		attemptsLeft: min(max(s.Attempts, 0)-used, max(all.Attempts, 0)-f.Attempts),
-		ageLeft:      min(s.MaxAge-ownAge, all.MaxAge-age),
+		attemptsLeft: min(max(rule.Attempts, 0)-used, max(all.Attempts, 0)-f.Attempts),
+		ageLeft:      min(rule.MaxAge-ownAge, all.MaxAge-age),
 	}
 }
 
 func (a allowance) exhausted() bool { return a.attemptsLeft <= 0 || a.ageLeft <= 0 }
 
 // ceiling is the longest delay in the inbox after so many failed attempts.
-func (s schedule) ceiling(failed int) time.Duration {
-	return doubled(s.Delay, s.MaxDelay, failed-s.quick)
+func (rule retryRule) ceiling(failed int) time.Duration {
+	return doubled(rule.Delay, rule.MaxDelay, failed-rule.quick)
 }
 
 // Window bounds the sum of the delays of a message that always fails. Shortest lies
-// six standard deviations below the mean: fewer than one schedule in ten million is
+// six standard deviations below the mean: fewer than one rule in ten million is
 // shorter. Both exclude the handler's run time and Retry-After.
 func (c Config) Window() (shortest, longest time.Duration) {
-	s := c.scheduleOf(Retry{})
+	rule := c.retryRuleOf(Retry{})
 	var sum, squares float64
-	for failed := s.quick; failed < s.Attempts; {
-		ceiling, n := s.ceiling(failed), 1
-		if ceiling == s.MaxDelay {
-			n = s.Attempts - failed
+	for failed := rule.quick; failed < rule.Attempts; {
+		ceiling, n := rule.ceiling(failed), 1
+		if ceiling == rule.MaxDelay {
+			n = rule.Attempts - failed
 		}
 		sum += float64(n) * float64(ceiling)
 		squares += float64(n) * float64(ceiling) * float64(ceiling)
 		failed += n
 	}
 	low := max(sum/2-6*math.Sqrt(squares/12), 0)
-	high := sum + float64(s.quick-1)*float64(c.QuickMaxDelay)
-	return time.Duration(min(low, float64(s.MaxAge))), time.Duration(min(high, float64(s.MaxAge+max(s.MaxDelay, c.QuickMaxDelay))))
+	high := sum + float64(rule.quick-1)*float64(c.QuickMaxDelay)
+	return time.Duration(min(low, float64(rule.MaxAge))), time.Duration(min(high, float64(rule.MaxAge+max(rule.MaxDelay, c.QuickMaxDelay))))
 }

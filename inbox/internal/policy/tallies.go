@@ -7,19 +7,19 @@ import (
 	"time"
 )
 
-// tally counts the failed attempts of one schedule.
+// tally counts the failed attempts of one rule.
 type tally struct {
 	retry    Retry
 	attempts int
 
-	// began is the time from the message's first failure to the first of this schedule.
+	// began is the time from the message's first failure to the first of this rule.
 	began time.Duration
 }
 
-// tallies has one entry for each schedule that a message has met.
+// tallies has one entry for each rule that a message has met.
 type tallies []tally
 
-// maxTallies bounds the history if RetryOf computes a new schedule for every error.
+// maxTallies bounds the history if RetryOf computes a new rule for every error.
 const maxTallies = 16
 
 // add counts an attempt that failed at age, the time since the message's first failure.
@@ -29,16 +29,16 @@ func (ts tallies) add(r Retry, age time.Duration) tallies {
 		return ts
 	}
 	if len(ts) == 0 {
-		age = 0 // earlier attempts without a tally may be of this schedule
+		age = 0 // earlier attempts without a tally may be of this rule
 	}
-	if len(ts) >= maxTallies { // the merged entry has no Delay, so it matches no schedule
+	if len(ts) >= maxTallies { // the merged entry has no Delay, so it matches no rule
 		ts[1] = tally{retry: ts[:2].largest(Retry{}), attempts: ts[0].attempts + ts[1].attempts}
 		ts = ts[1:]
 	}
 	return append(ts, tally{retry: r, attempts: 1, began: age})
 }
 
-// remove takes back one attempt of a schedule.
+// remove takes back one attempt of a rule.
 func (ts tallies) remove(r Retry) tallies {
 	if i := ts.index(r); i >= 0 {
 		ts[i].attempts--

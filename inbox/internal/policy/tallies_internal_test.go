@@ -16,13 +16,13 @@ func TestTallies_Bounded(t *testing.T) {
 	for i := range 100 {
 		ts = ts.add(Retry{Attempts: 1000 - i, Delay: time.Second, MaxAge: time.Hour}, time.Duration(i))
 	}
-	s := schedule{Retry: ts[len(ts)-1].retry}
+	rule := retryRule{Retry: ts[len(ts)-1].retry}
 
 	require.Len(t, ts, maxTallies)
 	require.Equal(t, ts, parseTallies(ts.String()))
 	require.Equal(t, 1000, ts.largest(Retry{}).Attempts)
-	require.Equal(t, 1, s.allowance(result.Failures{Attempts: 100}, ts, time.Time{}).used)
-	require.Equal(t, ts[:len(ts)-1], ts.remove(s.Retry))
+	require.Equal(t, 1, rule.allowance(result.Failures{Attempts: 100}, ts, time.Time{}).used)
+	require.Equal(t, ts[:len(ts)-1], ts.remove(rule.Retry))
 }
 
 func FuzzParseTallies(f *testing.F) {

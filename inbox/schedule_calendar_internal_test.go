@@ -28,7 +28,7 @@ func runsOf(t *testing.T, days int, schedule func(time.Time) time.Time) (runs []
 	for due.Before(end) {
 		for range 3 {
 			c.detectVarying(from)
-			_, next, err := c.around(from, time.Now())
+			_, next, err := c.lastAndNext(from, time.Now())
 			require.NoError(t, err)
 			if c.replaces(next, due) {
 				due = next

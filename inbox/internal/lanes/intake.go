@@ -1,4 +1,4 @@
-package schedule
+package lanes
 
 import "cmp"
 
@@ -6,7 +6,7 @@ import "cmp"
 type Intake struct {
 	start func(*Entry)
 
-	// Schedule.mu guards the fields below.
+	// Dispatcher.mu guards the fields below.
 	unstarted      list
 	halted, frozen bool
 	lastStarted    uint64 // lastStarted is the highest number of a started entry.
@@ -23,37 +23,37 @@ func (in *Intake) begin(e *Entry) {
 }
 
 // Halt stops granting slots to the entries of an intake, permanently.
-func (s *Schedule) Halt(in *Intake) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (d *Dispatcher) Halt(in *Intake) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	in.halted = true
 }
 
 // Freeze begins a shutdown and withdraws the late entries: those that entered after
 // the last started one, or after Halt all that never started. The others still run,
 // so that a source that acknowledges a prefix has no gap in it.
-func (s *Schedule) Freeze(in *Intake) (withdrawn []*Entry) {
-	s.mu.Lock()
-	defer s.unlock()
+func (d *Dispatcher) Freeze(in *Intake) (withdrawn []*Entry) {
+	d.mu.Lock()
+	defer d.unlock()
 	in.frozen = true
-	return s.withdraw(in.unstarted.filter((*Entry).late), nil)
+	return d.withdraw(in.unstarted.filter((*Entry).late), nil)
 }
 
 // Withdraw removes the entries of an intake that never started and match, and the
 // late ones. It returns them in order. An entry stays while an earlier one of its
-// key may still return to the source: [Schedule.Leave] of that one withdraws it.
-func (s *Schedule) Withdraw(in *Intake, match func(*Entry) bool) (withdrawn []*Entry) {
-	s.mu.Lock()
-	defer s.unlock()
-	return s.withdraw(in.unstarted.filter(func(e *Entry) bool { return e.late() || match(e) }), match)
+// key may still return to the source: [Dispatcher.Leave] of that one withdraws it.
+func (d *Dispatcher) Withdraw(in *Intake, match func(*Entry) bool) (withdrawn []*Entry) {
+	d.mu.Lock()
+	defer d.unlock()
+	return d.withdraw(in.unstarted.filter(func(e *Entry) bool { return e.late() || match(e) }), match)
 }
 
-func (s *Schedule) withdraw(unstarted []*Entry, match func(*Entry) bool) (withdrawn []*Entry) {
+func (d *Dispatcher) withdraw(unstarted []*Entry, match func(*Entry) bool) (withdrawn []*Entry) {
 	for _, e := range unstarted {
-		first := cmp.Or(s.firstOf(e.Intake, e.Key), e)
+		first := cmp.Or(d.firstOf(e.Intake, e.Key), e)
 		lateAtHead := first == e && e.late()
 		if lateAtHead || match != nil && match(e) && !first.mayStillReturn(match) {
-			s.drop(e)
+			d.drop(e)
 			withdrawn = append(withdrawn, e)
 		}
 	}
@@ -67,11 +67,11 @@ func (e *Entry) mayStillReturn(match func(*Entry) bool) bool {
 }
 
 // firstOf returns the first entry of an intake in a lane, or nil.
-func (s *Schedule) firstOf(in *Intake, key uint64) *Entry {
-	return s.lanes[key].first(func(e *Entry) bool { return e.Intake == in })
+func (d *Dispatcher) firstOf(in *Intake, key uint64) *Entry {
+	return d.lanes[key].first(func(e *Entry) bool { return e.Intake == in })
 }
 
-// late reports whether a shutdown withdraws e, see [Schedule.Freeze].
+// late reports whether a shutdown withdraws e, see [Dispatcher.Freeze].
 func (e *Entry) late() bool {
 	in := e.Intake
 	return in.frozen && !e.started && (in.halted || e.number > in.lastStarted)

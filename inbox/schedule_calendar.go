@@ -100,8 +100,8 @@ func (c *calendar) next(t time.Time) (time.Time, error) {
 	return next, err
 }
 
-// around returns the latest scheduled time between from and now, or else from, and the time after that.
-func (c *calendar) around(from, now time.Time) (last, next time.Time, err error) {
+// lastAndNext returns the latest scheduled time between from and now, or else from, and the time after that.
+func (c *calendar) lastAndNext(from, now time.Time) (last, next time.Time, err error) {
 	last = from
 	steps := maxMissed
 	if c.varies.Load() {
@@ -123,11 +123,11 @@ func (c *calendar) around(from, now time.Time) (last, next time.Time, err error)
 func (c *calendar) periodEnd(from, due, now time.Time) (to, next time.Time, err error) {
 	switch {
 	case now.Before(due) && now.After(from): // an operator has run the clock early
-		return c.around(now, now)
+		return c.lastAndNext(now, now)
 	case c.varies.Load() && due.After(from) && !due.After(now):
-		return c.around(due, now)
+		return c.lastAndNext(due, now)
 	}
-	to, next, err = c.around(from, now)
+	to, next, err = c.lastAndNext(from, now)
 	if to.Before(due) { // another schedule has set that time
 		to = from
 	}

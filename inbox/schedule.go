@@ -36,8 +36,8 @@ var (
 	errScheduleEnded = handler.Permanent(errors.New("the schedule has no further time: extend it and replay this letter, or remove the consumer"))
 )
 
-// clock starts the runs of one consumer. It is safe for concurrent use.
-type clock struct {
+// scheduler starts the runs of one consumer. It is safe for concurrent use.
+type scheduler struct {
 	timers Timers
 
 	// lockName includes the schema, because advisory locks belong to the database.
@@ -55,8 +55,8 @@ type clock struct {
 // It is stored. As an array it cannot pass for a period, in the handler of a release that knows no clocks.
 type clockState [2]time.Time
 
-func newClock(consumer string, cfg Config, store Store) *clock {
-	return &clock{
+func newScheduler(consumer string, cfg Config, store Store) *scheduler {
+	return &scheduler{
 		timers:   Timers{consumer, store.WithCodec(cfg.Codec)},
 		lockName: producers.Clock + " " + cfg.Schema + " " + consumer,
 		log:      cfg.Logger.With(slog.String("consumer", consumer), slog.String("schema", cfg.Schema)),
@@ -68,83 +68,83 @@ func isClock(msg *handler.Message) bool {
 }
 
 // setSchedule is [control.Inbox.SetSchedule].
-func (c *clock) setSchedule(schedule func(time.Time) time.Time) (err error) {
-	c.calendar, err = newCalendar(schedule, time.Now().UTC())
+func (s *scheduler) setSchedule(schedule func(time.Time) time.Time) (err error) {
+	s.calendar, err = newCalendar(schedule, time.Now().UTC())
 	if err == nil {
-		longestID := producers.RunID(c.timers.consumer, time.Unix(0, 1))
-		err = (&Timer{ID: longestID, At: *c.calendar.firstAnswer.Load()}).check()
+		longestID := producers.RunID(s.timers.consumer, time.Unix(0, 1))
+		err = (&Timer{ID: longestID, At: *s.calendar.firstAnswer.Load()}).check()
 	}
 	if err != nil {
-		return fmt.Errorf("check the Schedule of consumer %.64q: %w", c.timers.consumer, err)
+		return fmt.Errorf("check the Schedule of consumer %.64q: %w", s.timers.consumer, err)
 	}
 	return nil
 }
 
 // watchAnswers tests whether the schedule varies. It must precede each decision of the calendar.
-func (c *clock) watchAnswers(ctx context.Context, from time.Time) {
-	if c.calendar.detectVarying(from) {
-		c.warnedOfVarying.Do(func() {
-			c.log.WarnContext(ctx, "the schedule gives different answers for one argument: it runs at its stored times")
+func (s *scheduler) watchAnswers(ctx context.Context, from time.Time) {
+	if s.calendar.detectVarying(from) {
+		s.warnedOfVarying.Do(func() {
+			s.log.WarnContext(ctx, "the schedule gives different answers for one argument: it runs at its stored times")
 		})
 	}
 }
 
-// before keeps the clock away from the user's handler. Without a schedule, it leaves the clock to another process.
-func (c *clock) before(h handler.Func) handler.Func {
+// interceptClock keeps the clock away from the user's handler. Without a schedule, it leaves the clock to another process.
+func (s *scheduler) interceptClock(h handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		switch {
 		case !isClock(msg):
 			return h(ctx, tx, msg)
-		case c.calendar == nil:
+		case s.calendar == nil:
 			return errNoSchedule
 		}
-		return handler.JSON(c.tick)(ctx, tx, msg)
+		return handler.JSON(s.tick)(ctx, tx, msg)
 	}
 }
 
 // tick handles a clock that is due.
-func (c *clock) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *handler.Message) error {
+func (s *scheduler) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *handler.Message) error {
 	ctx = handler.WithCause(ctx, &handler.Cause{}) // otherwise all runs would be one trace and one story
-	now, latest, err := c.lock(ctx, tx)
+	now, latest, err := s.lock(ctx, tx)
 	if err != nil || latest != msg.ID && latest != "" { // an operator has reopened a clock that was replaced
 		return err
 	}
 	from, due := state[0], state[1]
-	c.watchAnswers(ctx, from)
-	to, next, err := c.calendar.periodEnd(from, due, now)
+	s.watchAnswers(ctx, from)
+	to, next, err := s.calendar.periodEnd(from, due, now)
 	if err != nil {
 		return fmt.Errorf("ask the Schedule: %w", err)
 	}
 	switch {
 	case to.After(from):
-		err = c.startRun(ctx, tx, from, to)
+		err = s.startRun(ctx, tx, from, to)
 	case next.IsZero():
 		err = errScheduleEnded
 	case due.After(from):
-		c.warnOfDrop(ctx, due, next)
+		s.warnOfDrop(ctx, due, next)
 	}
 	if err != nil {
 		return err
 	}
-	return c.set(ctx, tx, clockState{to, next})
+	return s.setClock(ctx, tx, clockState{to, next})
 }
 
-func (c *clock) startRun(ctx context.Context, tx pgx.Tx, from, to time.Time) error {
+func (s *scheduler) startRun(ctx context.Context, tx pgx.Tx, from, to time.Time) error {
 	payload, err := json.Marshal(struct{ From, To time.Time }{from, to})
 	if err != nil {
 		return err
 	}
-	name := c.timers.consumer
-	return unlessDue(c.timers.Set(ctx, tx, Timer{ID: producers.RunID(name, to), Key: []byte(name), Type: name, Payload: payload}))
+	name := s.timers.consumer
+	return unlessDue(s.timers.Set(ctx, tx, Timer{ID: producers.RunID(name, to), Key: []byte(name), Type: name, Payload: payload}))
 }
 
-// set sets or moves the clock. Without a next time it is due at once, and becomes a dead letter.
-func (c *clock) set(ctx context.Context, tx pgx.Tx, state clockState) error {
+// setClock sets or moves the clock. Without a next time it is due at once, and becomes a dead letter.
+func (s *scheduler) setClock(ctx context.Context, tx pgx.Tx, state clockState) error {
 	payload, err := json.Marshal(state)
 	if err != nil {
 		return err
 	}
-	return c.timers.Set(ctx, tx, Timer{Name: producers.Clock, Type: producers.Clock, At: state[1], Payload: payload})
+	return s.timers.Set(ctx, tx, Timer{Name: producers.Clock, Type: producers.Clock, At: state[1], Payload: payload})
 }
 
 func unlessDue(err error) error {
@@ -155,22 +155,22 @@ func unlessDue(err error) error {
 }
 
 // lock excludes other ticks and repairs. It returns the database's time, and the id of the latest clock or "".
-func (c *clock) lock(ctx context.Context, tx pgx.Tx) (now time.Time, latest string, err error) {
-	if err := tx.QueryRow(ctx, c.timers.sql("lock_clock"), c.lockName).Scan(pgscan.FiniteTime(&now)); err != nil {
+func (s *scheduler) lock(ctx context.Context, tx pgx.Tx) (now time.Time, latest string, err error) {
+	if err := tx.QueryRow(ctx, s.timers.sql("lock_clock"), s.lockName).Scan(pgscan.FiniteTime(&now)); err != nil {
 		return now, "", err
 	}
-	latest, err = c.timers.store.timerOfName(ctx, tx, c.timers.consumer, producers.Clock)
+	latest, err = s.timers.store.timerOfName(ctx, tx, s.timers.consumer, producers.Clock)
 	return now.UTC(), latest, err
 }
 
-// keepSet repairs the clock until ctx ends. While that fails, an alarm stands.
-func (c *clock) keepSet(ctx context.Context, pool *primary.Pool, timeout time.Duration, alarms *activity.Recorder) {
-	for c.calendar != nil && ctx.Err() == nil {
-		if err := c.repairOn(ctx, pool, timeout); err != nil && ctx.Err() == nil {
-			c.log.WarnContext(ctx, "the schedule's timer cannot be checked: retrying", slog.Any("error", err))
+// keepClockSet repairs the clock until ctx ends. While that fails, an alarm stands.
+func (s *scheduler) keepClockSet(ctx context.Context, pool *primary.Pool, timeout time.Duration, alarms *activity.Recorder) {
+	for s.calendar != nil && ctx.Err() == nil {
+		if err := s.repairOn(ctx, pool, timeout); err != nil && ctx.Err() == nil {
+			s.log.WarnContext(ctx, "the schedule's timer cannot be checked: retrying", slog.Any("error", err))
 			end := alarms.Alarm(activity.Unscheduled, "", err)
 			for err != nil && pace.Sleep(repairAgain, ctx.Done()) {
-				err = c.repairOn(ctx, pool, timeout)
+				err = s.repairOn(ctx, pool, timeout)
 			}
 			end()
 		}
@@ -178,7 +178,7 @@ func (c *clock) keepSet(ctx context.Context, pool *primary.Pool, timeout time.Du
 	}
 }
 
-func (c *clock) repairOn(ctx context.Context, pool *primary.Pool, timeout time.Duration) error {
+func (s *scheduler) repairOn(ctx context.Context, pool *primary.Pool, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	conn, err := pool.Acquire(ctx)
@@ -188,55 +188,55 @@ func (c *clock) repairOn(ctx context.Context, pool *primary.Pool, timeout time.D
 	defer conn.Release()
 	// The server ends the transaction of a frozen process, whose lock would stop the clock for all.
 	begin := fmt.Sprintf("BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = %d", timeout.Milliseconds())
-	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: begin}, func(tx pgx.Tx) error { return c.repair(ctx, tx) })
+	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: begin}, func(tx pgx.Tx) error { return s.repair(ctx, tx) })
 }
 
 // repair creates a missing clock, or moves it earlier. Two releases thus cannot keep postponing it.
-func (c *clock) repair(ctx context.Context, tx pgx.Tx) error {
-	now, latest, err := c.lock(ctx, tx)
+func (s *scheduler) repair(ctx context.Context, tx pgx.Tx) error {
+	now, latest, err := s.lock(ctx, tx)
 	if err != nil {
 		return err
 	}
 	state := clockState{now}
-	found, err := c.timers.store.Load(ctx, tx, c.timers.consumer, producers.Clock)
+	found, err := s.timers.store.Load(ctx, tx, s.timers.consumer, producers.Clock)
 	if err == nil {
 		err = json.Unmarshal(found.Message.Payload, &state)
 	}
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	c.watchAnswers(ctx, state[0])
-	_, next, err := c.calendar.around(state[0], now)
+	s.watchAnswers(ctx, state[0])
+	_, next, err := s.calendar.lastAndNext(state[0], now)
 	switch {
 	case err != nil:
 		return fmt.Errorf("ask the Schedule: %w", err)
 	case next.IsZero() && latest != "": // the latest clock reports the end, or has done so
 		return nil
-	case found == nil || c.calendar.replaces(next, state[1]):
+	case found == nil || s.calendar.replaces(next, state[1]):
 		state[1] = next
-		if err := unlessDue(c.set(ctx, tx, state)); err != nil {
+		if err := unlessDue(s.setClock(ctx, tx, state)); err != nil {
 			return err
 		}
 	}
-	c.announced.Do(func() { c.announce(ctx, state, now) })
+	s.announced.Do(func() { s.announce(ctx, state, now) })
 	return nil
 }
 
 // announce logs the next run. It warns of a dropped run now, because its tick can be weeks after the deploy.
-func (c *clock) announce(ctx context.Context, state clockState, now time.Time) {
+func (s *scheduler) announce(ctx context.Context, state clockState, now time.Time) {
 	from, due := state[0], state[1]
-	next := c.calendar.nextRun(from, due, now)
+	next := s.calendar.nextRun(from, due, now)
 	if next.IsZero() { // a dead letter reports the end
 		return
 	}
 	if !next.Equal(due) && !due.IsZero() {
-		c.warnOfDrop(ctx, due, next)
+		s.warnOfDrop(ctx, due, next)
 	}
-	c.log.InfoContext(ctx, "schedule started", slog.Time("next_run", next))
+	s.log.InfoContext(ctx, "schedule started", slog.Time("next_run", next))
 }
 
 // warnOfDrop leaves the decision to an operator, because an extra run could bill twice.
-func (c *clock) warnOfDrop(ctx context.Context, dropped, next time.Time) {
-	c.log.WarnContext(ctx, "the changed schedule drops a run: if the work cannot wait for the next, semel inbox run-now adds one",
+func (s *scheduler) warnOfDrop(ctx context.Context, dropped, next time.Time) {
+	s.log.WarnContext(ctx, "the changed schedule drops a run: if the work cannot wait for the next, semel inbox run-now adds one",
 		slog.String("timer", producers.Clock), slog.Time("dropped", dropped), slog.Time("next_run", next))
 }

@@ -1,4 +1,4 @@
-package schedule
+package lanes
 
 // An entry can be in one list of each kind at the same time.
 const (

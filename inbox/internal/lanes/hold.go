@@ -1,16 +1,16 @@
-package schedule
+package lanes
 
 // Scope says which entries of intakes a hold keeps from running.
 type Scope int8
 
 // The scopes, from narrow to wide.
 const (
-	Waiters      Scope = iota // Only the entries given to [Schedule.WaitAt].
+	Waiters      Scope = iota // Only the entries given to [Dispatcher.WaitAt].
 	AllButTrials              // All entries, except the trials of holds with this scope.
 	All                       // All entries.
 )
 
-// Hold keeps entries from running, from [Schedule.Hold] to [Schedule.Release].
+// Hold keeps entries from running, from [Dispatcher.Hold] to [Dispatcher.Release].
 type Hold struct {
 	scope Scope
 	last  *Entry // last is the entry of the last trial.
@@ -20,58 +20,58 @@ type Hold struct {
 type trial struct {
 	scope Scope
 
-	// ended has capacity 1 for its only send, which happens under the schedule's lock.
+	// ended has capacity 1 for its only send, which happens under the dispatcher's lock.
 	ended chan bool
 }
 
 // Hold begins a hold.
-func (s *Schedule) Hold(scope Scope) *Hold {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.holds[scope]++
+func (d *Dispatcher) Hold(scope Scope) *Hold {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.holds[scope]++
 	return &Hold{scope: scope}
 }
 
 // Release ends a hold. It must be called once.
-func (s *Schedule) Release(h *Hold) {
-	s.mu.Lock()
-	defer s.unlock()
-	s.holds[h.scope]--
-	for _, e := range s.held.filter(h.concerns) {
+func (d *Dispatcher) Release(h *Hold) {
+	d.mu.Lock()
+	defer d.unlock()
+	d.holds[h.scope]--
+	for _, e := range d.held.filter(h.concerns) {
 		e.waitsAt = nil
-		s.move(e, ready)
+		d.move(e, ready)
 	}
 }
 
 // WaitAt frees the slot of e and lets it wait at a hold that is in force. The entry keeps its lane.
-func (s *Schedule) WaitAt(e *Entry, h *Hold) {
-	s.mu.Lock()
-	defer s.unlock()
+func (d *Dispatcher) WaitAt(e *Entry, h *Hold) {
+	d.mu.Lock()
+	defer d.unlock()
 	if h.scope == Waiters {
 		e.waitsAt = h
 	}
-	s.setAside(e, held)
+	d.setAside(e, held)
 }
 
 // Try lets the entry through that has waited longest at h. It chooses the entry of
 // the last trial only if again is set.
 //
-// When the entry frees its slot, ended receives whether it has left the schedule.
+// When the entry frees its slot, ended receives whether it has left the dispatcher.
 // If there is no entry, ended is nil, and arrival is closed when the next one is held.
-func (s *Schedule) Try(h *Hold, again bool) (ended <-chan bool, arrival <-chan struct{}) {
-	s.mu.Lock()
-	defer s.unlock()
-	e := s.held.first(func(e *Entry) bool { return h.concerns(e) && !e.stopped() && (again || e != h.last) })
+func (d *Dispatcher) Try(h *Hold, again bool) (ended <-chan bool, arrival <-chan struct{}) {
+	d.mu.Lock()
+	defer d.unlock()
+	e := d.held.first(func(e *Entry) bool { return h.concerns(e) && !e.stopped() && (again || e != h.last) })
 	if e == nil {
-		if s.arrival == nil {
-			s.arrival = make(chan struct{})
+		if d.arrival == nil {
+			d.arrival = make(chan struct{})
 		}
-		return nil, s.arrival
+		return nil, d.arrival
 	}
 	e.endTrial() // the entry may still be on trial for another hold
 	e.trial = &trial{scope: h.scope, ended: make(chan bool, 1)}
 	e.waitsAt, h.last = nil, e
-	s.move(e, ready)
+	d.move(e, ready)
 	return e.trial.ended, nil
 }
 
@@ -84,12 +84,12 @@ func (h *Hold) concerns(e *Entry) bool {
 }
 
 // isHeld reports whether a ready entry must not get a slot. An entry without an intake is never held.
-func (s *Schedule) isHeld(e *Entry) bool {
+func (d *Dispatcher) isHeld(e *Entry) bool {
 	if e.Intake == nil {
 		return false
 	}
 	onTrial := e.trial != nil && e.trial.scope == AllButTrials
-	onHold := s.holds[All] > 0 || s.holds[AllButTrials] > 0 && !onTrial
+	onHold := d.holds[All] > 0 || d.holds[AllButTrials] > 0 && !onTrial
 	return e.stopped() || onHold
 }
 

@@ -1,4 +1,4 @@
-package schedule_test
+package lanes_test
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package schedule
+package lanes
 
 import (
 	"cmp"
@@ -15,13 +15,13 @@ type entries = []*Entry
 
 // testBundle records the order in which entries start.
 type testBundle struct {
-	*Schedule
+	*Dispatcher
 	intake, other *Intake
 	started       entries
 }
 
 func setup(slots int) *testBundle {
-	s := &testBundle{Schedule: New(slots)}
+	s := &testBundle{Dispatcher: New(slots)}
 	start := func(e *Entry) {
 		s.started = append(s.started, e)
 		if e.Group() != nil {
@@ -43,7 +43,7 @@ func only(e *Entry) func(*Entry) bool { return func(other *Entry) bool { return 
 
 func every(*Entry) bool { return true }
 
-func TestSchedule_OneOfAKeyAtATime(t *testing.T) {
+func TestDispatcher_OneOfAKeyAtATime(t *testing.T) {
 	t.Parallel()
 
 	s := setup(4)
@@ -61,7 +61,7 @@ func TestSchedule_OneOfAKeyAtATime(t *testing.T) {
 	require.Empty(t, s.lanes, "an empty lane is deleted")
 }
 
-func TestSchedule_OldestFirst(t *testing.T) {
+func TestDispatcher_OldestFirst(t *testing.T) {
 	t.Parallel()
 
 	s := setup(1)
@@ -75,7 +75,7 @@ func TestSchedule_OldestFirst(t *testing.T) {
 	}
 }
 
-func TestSchedule_RestKeepsTheLaneAndFreesTheSlot(t *testing.T) {
+func TestDispatcher_RestKeepsTheLaneAndFreesTheSlot(t *testing.T) {
 	t.Parallel()
 
 	s := setup(1)
@@ -96,7 +96,7 @@ func TestSchedule_RestKeepsTheLaneAndFreesTheSlot(t *testing.T) {
 }
 
 // A yielding entry lets queued and arriving entries with Passes go first, and no others.
-func TestSchedule_Yield(t *testing.T) {
+func TestDispatcher_Yield(t *testing.T) {
 	t.Parallel()
 
 	s := setup(1)
@@ -127,7 +127,7 @@ func TestSchedule_Yield(t *testing.T) {
 	require.Zero(t, running+waiting)
 }
 
-func TestSchedule_Withdraw(t *testing.T) {
+func TestDispatcher_Withdraw(t *testing.T) {
 	t.Parallel()
 
 	s := setup(1)
@@ -145,14 +145,14 @@ func TestSchedule_Withdraw(t *testing.T) {
 
 // In any sequence of operations the slots are respected, each key runs alone and in
 // order, and every entry either starts or is withdrawn.
-func TestSchedule_RandomWalk(t *testing.T) {
+func TestDispatcher_RandomWalk(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
 	for seed := range services.Size[uint64](5, 50) {
 		const slots = 3
 		var (
-			rng, s             = rand.New(rand.NewPCG(seed, 1)), New(slots)
+			rng, d             = rand.New(rand.NewPCG(seed, 1)), New(slots)
 			live               entries
 			holds              []*Hold
 			position, last     = map[*Entry]int{}, map[uint64]int{}
@@ -169,13 +169,13 @@ func TestSchedule_RandomWalk(t *testing.T) {
 		leave := func(i int) {
 			e := live[i]
 			live = slices.Delete(live, i, i+1)
-			s.Leave(e, nil)
+			d.Leave(e, nil)
 		}
 		release := func() {
 			for len(holds) > 0 {
 				h := holds[0]
 				holds = holds[1:]
-				s.Release(h)
+				d.Release(h)
 			}
 		}
 		intakes := []*Intake{NewIntake(start), NewIntake(start)}
@@ -190,13 +190,13 @@ func TestSchedule_RandomWalk(t *testing.T) {
 			case op < 5 && step < 1500:
 				e := &Entry{Intake: intakes[rng.IntN(2)], Key: rng.Uint64N(4)}
 				position[e] = step + 1
-				s.Enter(e)
+				d.Enter(e)
 			case op == 5:
-				holds = append(holds, s.Hold([]Scope{All, AllButTrials}[rng.IntN(2)]))
+				holds = append(holds, d.Hold([]Scope{All, AllButTrials}[rng.IntN(2)]))
 			case op == 6:
 				release()
 			case op == 7 && step%10 == 0:
-				withdrawn += len(s.Withdraw(intakes[rng.IntN(2)], func(*Entry) bool { return rng.IntN(2) == 0 }))
+				withdrawn += len(d.Withdraw(intakes[rng.IntN(2)], func(*Entry) bool { return rng.IntN(2) == 0 }))
 			case len(live) > 0:
 				leave(rng.IntN(len(live)))
 			}
@@ -204,15 +204,15 @@ func TestSchedule_RandomWalk(t *testing.T) {
 		for release(); len(live) > 0; {
 			leave(0)
 		}
-		running, waiting := s.Counts()
+		running, waiting := d.Counts()
 		require.Zero(t, running+waiting, "seed %d", seed)
 		require.Len(t, position, started+withdrawn, "seed %d", seed)
-		require.Empty(t, s.lanes)
+		require.Empty(t, d.lanes)
 	}
 }
 
 // Many lines supply preferred entries without end. The other entries still get slots.
-func TestSchedule_PreferredLeaveSlots(t *testing.T) {
+func TestDispatcher_PreferredLeaveSlots(t *testing.T) {
 	t.Parallel()
 
 	s := setup(1)
@@ -230,7 +230,7 @@ func TestSchedule_PreferredLeaveSlots(t *testing.T) {
 }
 
 // A delivery steps aside for its line. Rows and callers pass it, but later deliveries do not.
-func TestSchedule_StepAside(t *testing.T) {
+func TestDispatcher_StepAside(t *testing.T) {
 	t.Parallel()
 
 	s := setup(4)

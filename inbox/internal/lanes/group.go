@@ -1,25 +1,25 @@
-package schedule
+package lanes
 
-// maxPassedOver bounds the search for the members of a group, which holds the schedule's lock.
+// maxPassedOver bounds the search for the members of a group, which holds the dispatcher's lock.
 const maxPassedOver = 1000
 
 // group is the entries that share one slot. The slot is free when the last one frees it.
 type group struct {
 	members []*Entry
-	running int // running counts the members that still use the slot. Schedule.mu guards it.
+	running int // running counts the members that still use the slot. Dispatcher.mu guards it.
 }
 
-// SetGroupSize lets up to n ready entries of one intake, or of [Schedule.Submit], share
-// their first slot. Only the first of them is passed to its start function. The schedule
+// SetGroupSize lets up to n ready entries of one intake, or of [Dispatcher.Submit], share
+// their first slot. Only the first of them is passed to its start function. The dispatcher
 // never waits for more entries. They differ in key, because each leads its lane.
-func (s *Schedule) SetGroupSize(n int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.groupSize = n
+func (d *Dispatcher) SetGroupSize(n int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.groupSize = n
 }
 
 // Group returns the entries that got their slot together with e, including e. It returns nil
-// if e has a slot of its own, as after [Schedule.Rest]. Only the goroutine that runs e may call it.
+// if e has a slot of its own, as after [Dispatcher.Rest]. Only the goroutine that runs e may call it.
 func (e *Entry) Group() []*Entry {
 	if e.group == nil {
 		return nil
@@ -28,30 +28,30 @@ func (e *Entry) Group() []*Entry {
 }
 
 // groupFrom returns the group that shares the slot of the ready entry head, or nil if head runs alone.
-func (s *Schedule) groupFrom(head *Entry) *group {
-	if s.groupSize < 2 || !head.mayJoinGroup() {
+func (d *Dispatcher) groupFrom(head *Entry) *group {
+	if d.groupSize < 2 || !head.mayJoinGroup() {
 		return nil
 	}
 	n := 0
-	s.eachMember(head, func(*Entry) { n++ })
+	d.eachMember(head, func(*Entry) { n++ })
 	if n < 2 {
 		return nil
 	}
 	g := &group{members: make([]*Entry, 0, n), running: n}
-	s.eachMember(head, func(e *Entry) { g.members = append(g.members, e) })
+	d.eachMember(head, func(e *Entry) { g.members = append(g.members, e) })
 	return g
 }
 
 // eachMember visits the entries that can share the slot of head. They start in the order of their
 // intake. But they pass over other intakes and over entries that have run before, which lose no
 // slot by that. Otherwise the rows and the deliveries of a line would cut each other's groups.
-func (s *Schedule) eachMember(head *Entry, visit func(*Entry)) {
+func (d *Dispatcher) eachMember(head *Entry, visit func(*Entry)) {
 	members, passed := 0, 0
-	for e := head; e != nil && members < s.groupSize && passed <= maxPassedOver; e = e.links[byState].next {
+	for e := head; e != nil && members < d.groupSize && passed <= maxPassedOver; e = e.links[byState].next {
 		switch {
 		case e.Intake != head.Intake, e.started:
 			passed++
-		case !e.mayJoinGroup(), s.isHeld(e):
+		case !e.mayJoinGroup(), d.isHeld(e):
 			return
 		default:
 			members++

@@ -1,0 +1,28 @@
+package lanes
+
+// busy limits the running entries that need a connection. Its zero value sets no limit.
+//
+// Further entries wait in the dispatcher, where a hold or a shutdown reaches them. In the
+// pool's queue they would count as running, and start long after a pause has begun.
+type busy struct{ limit, away int }
+
+// LimitBusy lets an entry get a slot only while fewer than n run without being away. Call it before the first entry.
+func (d *Dispatcher) LimitBusy(n int) { d.busy.limit = n }
+
+// StepAway notes that a running entry needs no connection until [Dispatcher.StepBack].
+func (d *Dispatcher) StepAway() { d.addAway(1) }
+
+// StepBack never waits, so more entries than the limit can be busy after it.
+func (d *Dispatcher) StepBack() { d.addAway(-1) }
+
+func (d *Dispatcher) addAway(n int) {
+	if d.busy.limit > 0 {
+		d.mu.Lock()
+		defer d.unlock()
+		d.busy.away += n
+	}
+}
+
+func (d *Dispatcher) hasFreeSlot() bool {
+	return d.running < d.slots && (d.busy.limit == 0 || d.running-d.busy.away < d.busy.limit)
+}
