@@ -163,7 +163,7 @@ func (t *task) mayShare() bool {
 	return t.Plan.Work == result.Handle && neverFailed && !isNamedTimer(t.Message)
 }
 
-// awaitsItsPoll reports whether the task waits for the other rows of the worker's poll, so that they
+// awaitsItsPoll reports whether the task waits for the other rows of the poller's poll, so that they
 // form a batch. With a codec it does not, because each of them may call a key service.
 func (t *task) awaitsItsPoll() bool { return t.Row != nil && t.entry.Shares && t.in.cfg.Codec == nil }
 

@@ -58,7 +58,7 @@ func (in *Inbox) consumeOnly(ctx context.Context, src handler.Source) error {
 
 // flush is [control.Inbox.Flush]. It retries a failed read, because one broken connection is no outage.
 func (in *Inbox) flush(ctx context.Context) error {
-	signal(in.worker.rowReady) // another process may have stored a message
+	signal(in.poller.rowReady) // another process may have stored a message
 	began := time.Now()
 	for {
 		pending, err := in.rows.HasPending(ctx, in.watched, time.Since(began), in.cfg.Lease)

@@ -81,10 +81,10 @@ func TestPoll_DueInThousandsOfYears(t *testing.T) {
 		_, err = db.Pool.Exec(t.Context(), `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES ($1, gen_random_uuid(), $2::text::timestamptz)`, dedup.ConsumerID("shipping"), until)
 		require.NoError(t, err)
 
-		w := newWorker(in)
-		w.nextTimers = time.Now().Add(time.Hour) // otherwise the next look at the timers decides
+		p := newPoller(in)
+		p.nextTimers = time.Now().Add(time.Hour) // otherwise the next look at the timers decides
 
-		due, ok := w.poll(t.Context(), nil, 10)
+		due, ok := p.poll(t.Context(), nil, 10)
 		require.True(t, ok)
 		require.Equal(t, pollAtRest, due, until)
 		_, err = db.Pool.Exec(t.Context(), `DELETE FROM inbox_messages`)

@@ -20,7 +20,7 @@ import (
 //
 //  1. The policy plans a place in the line (internal/policy/line.go), and an attempt stores the message there.
 //  2. Package lines decides when the line has a turn.
-//  3. Before each poll, the worker takes the messages of those turns. They run as all stored messages do.
+//  3. Before each poll, the poller takes the messages of those turns. They run as all stored messages do.
 //  4. While the line drains, new deliveries of its keys wait in memory, so that it ends (lines_drain.go).
 //
 // The order of a key depends on none of this. Each claim looks for an earlier message of its key in a line.
@@ -100,12 +100,12 @@ func (t *task) noteJoin(place *result.Place) {
 		in.lines.Join(place)
 		in.intake.monitor.Notice(place.Breaker)
 	}
-	signal(in.worker.rowReady)
+	signal(in.poller.rowReady)
 }
 
-// noteTaken tells the lines that the worker holds a row.
-func (w *worker) noteTaken(row *stored.Row) {
-	keys := w.in.heldKeys
+// noteTaken tells the lines that the poller holds a row.
+func (p *poller) noteTaken(row *stored.Row) {
+	keys := p.in.heldKeys
 	if row.Key.Valid && row.Line.Valid {
 		keys.Add(row.Key.Int64, row.Line.String)
 	}
@@ -114,34 +114,34 @@ func (w *worker) noteTaken(row *stored.Row) {
 	}
 }
 
-// noteEnd tells the lines that the worker no longer holds a row.
-func (w *worker) noteEnd(row *stored.Row) {
-	if keys := w.in.heldKeys; row.Key.Valid && !keys.IsEmpty() {
+// noteEnd tells the lines that the poller no longer holds a row.
+func (p *poller) noteEnd(row *stored.Row) {
+	if keys := p.in.heldKeys; row.Key.Valid && !keys.IsEmpty() {
 		keys.SetTaken(row.Key.Int64, false)
 	}
 	if !row.Line.Valid {
 		return
 	}
 	if row.Key.Valid {
-		w.in.lines.NoteKey(row.Key.Int64)
+		p.in.lines.NoteKey(row.Key.Int64)
 	}
 	if row.InTurn {
-		w.in.lines.Done(row.Line.String)
+		p.in.lines.Done(row.Line.String)
 	}
-	signal(w.in.worker.rowReady)
+	signal(p.in.poller.rowReady)
 }
 
 // takeTurns leases at most n rows of the lines whose turn is due.
-func (w *worker) takeTurns(ctx context.Context, n int) ([]*stored.Row, error) {
-	in := w.in
-	if err := w.lineSearch.step(ctx, in); err != nil {
+func (p *poller) takeTurns(ctx context.Context, n int) ([]*stored.Row, error) {
+	in := p.in
+	if err := p.lineSearch.step(ctx, in); err != nil {
 		return nil, err
 	}
 	turns, keys := in.lines.Begin(n)
 	if len(turns)+len(keys) == 0 {
 		return nil, nil
 	}
-	rows, err := in.rows.TakeTurns(ctx, in.watched, w.owner, in.worker.terms, turns, keys, in.cfg.MaxInFlightBytes)
+	rows, err := in.rows.TakeTurns(ctx, in.watched, p.owner, in.poller.terms, turns, keys, in.cfg.MaxInFlightBytes)
 	if err == nil {
 		in.lines.End(turns)
 	}

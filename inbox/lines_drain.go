@@ -33,7 +33,7 @@ func (t *task) noteBehind(res result.Result) (stepsAside bool) {
 	return rowPasses || t.mayAwaitLine()
 }
 
-// stepAside lets the rows of the task's key go first: those that the worker has taken already, and
+// stepAside lets the rows of the task's key go first: those that the poller has taken already, and
 // further ones while the task may wait. A shutdown returns the waiting messages to their source,
 // because storing thousands of them would take too long.
 func (t *task) stepAside(ctx context.Context) error {
@@ -90,7 +90,7 @@ func (r *run) noteArrival(t *task) {
 }
 
 // watchHeldKeys reads the first row of each key that waits in a line, until ctx ends. It ignores errors,
-// because the worker's poll reports them. Without a read no line advances, so no delivery waits.
+// because the poller's poll reports them. Without a read no line advances, so no delivery waits.
 func (in *Inbox) watchHeldKeys(ctx context.Context) {
 	keys := in.heldKeys
 	for pace.Sleep(keys.ReadDelay(), ctx.Done()) {

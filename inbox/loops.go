@@ -4,11 +4,11 @@ import "context"
 
 // This file lists the background loops of an inbox.
 //
-// The one worker of a process has these. [Inbox.work] starts them:
+// The one poller of a process has these. [Inbox.runPoller] starts them:
 //
-//	worker.pollUntilEnd  takes ready rows and timers    every second, and when this process readies one
-//	worker.renewAll      renews their leases            three times in a first lease
-//	worker.checkDates    readies rows dated too late    every minute, or less often
+//	poller.pollUntilEnd  takes ready rows and timers    every second, and when this process readies one
+//	poller.renewAll      renews their leases            three times in a first lease
+//	poller.checkDates    readies rows dated too late    every minute, or less often
 //	Inbox.watchHeldKeys  sees lines advance             ten times a second, while keys wait in lines
 //	retention.Purge      deletes expired rows           every 6 hours, in one of the processes
 //	retention.CatchUp    records the settings           every StatementTimeout, if a write has failed
@@ -20,38 +20,38 @@ import "context"
 //	Inbox.checkBlocked   reports blocked keys           every 10 seconds
 //	stuckRows.resume     readies rows of stuck keys     every 2 seconds, or less often
 //	lineSearch.step      finds other processes' lines   every 2 seconds
-//	worker.takeTurns     takes the rows of lines        when their breakers allow it
+//	poller.takeTurns     takes the rows of lines        when their breakers allow it
 //
-// Each source has these, and so has the worker. [run.startLoops] starts them:
+// Each source has these, and so has the poller. [run.startLoops] starts them:
 //
 //	pause.Run            reads the operator's pause     every second
 //	run.limitDrain       cancels handlers at shutdown   once, after DrainTimeout
 //
-// Two parts start their own, for as long as they have a source or a worker:
+// Two parts start their own, for as long as they have a source or a poller:
 //
 //	availability.Monitor probes during an outage        with a backoff, up to OutageMaxDelay
 //	activity.Recorder    writes counts and alarms       every 10 seconds
 
-// work handles stored messages, purges, and watches for lost commits.
+// runPoller handles stored messages, purges, and watches for lost commits.
 // One call in a process does so at a time.
-func (in *Inbox) work(ctx context.Context, draining ObserverFunc) {
+func (in *Inbox) runPoller(ctx context.Context, draining ObserverFunc) {
 	select {
-	case in.worker.running <- struct{}{}:
-		defer func() { <-in.worker.running }()
+	case in.poller.running <- struct{}{}:
+		defer func() { <-in.poller.running }()
 	case <-ctx.Done():
 		return
 	}
 	defer in.activity.Attend(nil)()
-	w := newWorker(in)
-	in.serve(ctx, w, draining, func(r *run) {
+	p := newPoller(in)
+	in.serve(ctx, p, draining, func(r *run) {
 		r.helpers.Go(func() { in.retention.Purge(ctx) })
-		r.helpers.Go(func() { w.checkDates(ctx) })
+		r.helpers.Go(func() { p.checkDates(ctx) })
 		r.helpers.Go(func() { in.watchHeldKeys(ctx) })
 		r.helpers.Go(func() { in.retention.CatchUp(ctx) })
 		r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
 		r.helpers.Go(func() { in.scheduler.keepClockSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity) })
 		r.helpers.Go(func() { in.warnOfLeftTimers(ctx) })
-		w.run(ctx, r)
+		p.run(ctx, r)
 	})
 }
 

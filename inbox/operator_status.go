@@ -154,7 +154,7 @@ func (s Store) BlockedKeys(ctx context.Context, q Querier, consumer string) (wor
 // blockedKeys is the result of the last check.
 type blockedKeys struct {
 	// checked is the time of the last check, and warned that of the last warning about each
-	// key. Only the worker uses them, so they need no lock.
+	// key. Only the poller uses them, so they need no lock.
 	checked time.Time
 	warned  map[string]time.Time
 
@@ -171,7 +171,7 @@ func (b *blockedKeys) snapshot() ([]BlockedKey, int) {
 
 // checkBlocked refreshes the blocked keys if that is due, and warns about them.
 func (in *Inbox) checkBlocked(ctx context.Context) {
-	b := &in.worker.blocked
+	b := &in.poller.blocked
 	if in.cfg.Ordering == PerKey || time.Since(b.checked) < checkBlockedEvery {
 		return
 	}
@@ -179,7 +179,7 @@ func (in *Inbox) checkBlocked(ctx context.Context) {
 	defer cancel()
 	worst, total, err := in.store.BlockedKeys(timed, in.watched, in.consumer)
 	b.checked = time.Now()
-	if err != nil { // the worker reports an unavailable database
+	if err != nil { // the poller reports an unavailable database
 		in.cfg.Logger.DebugContext(ctx, "blocked keys not checked", slog.Any("error", err))
 		return
 	}

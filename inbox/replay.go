@@ -101,7 +101,7 @@ func (in *Inbox) load(ctx context.Context, id int64) (*dlq.Letter, error) {
 	return letter, err
 }
 
-// loadAhead reads the small dead letters of taken rows in one round trip. The worker
+// loadAhead reads the small dead letters of taken rows in one round trip. The poller
 // reads the others one by one, which also reports any error.
 func (in *Inbox) loadAhead(ctx context.Context, rows []*stored.Row) (letters map[int64]*dlq.Letter) {
 	var ids []int64

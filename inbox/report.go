@@ -21,7 +21,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// report passes an action on to the counters, the log, the observer and the worker.
+// report passes an action on to the counters, the log, the observer and the poller.
 func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 	in := t.in
 	t.recordAction(ctx, a)
@@ -48,7 +48,7 @@ func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
 		t.log().WarnContext(ctx, "handler committed after a deadlock in a savepoint: its writes may be incomplete")
 	}
 	if res.Readied && t.Plan.Delay < pollAtRest {
-		signal(in.worker.rowReady)
+		signal(in.poller.rowReady)
 	}
 }
 

@@ -67,8 +67,8 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 	outcome, err := t.settle(ctx)
 	if outcome == handler.Stored {
 		t.resetTooOld()
-		in.worker.expected.add()
-		signal(in.worker.rowReady)
+		in.poller.expected.add()
+		signal(in.poller.rowReady)
 	}
 	return outcome, in.wrap("store", msg, err)
 }
@@ -126,7 +126,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 			return 0, res.Err
 		case result.Committed:
 			copy(outcomes, committed)
-			signal(in.worker.rowReady)
+			signal(in.poller.rowReady)
 			for i, outcome := range committed {
 				tasks[i].witness(outcome, began, res.Server)
 			}

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// The worker reads the first rows of the known keys every readEvery, and readPerKey later for each key.
+	// The poller reads the first rows of the known keys every readEvery, and readPerKey later for each key.
 	readEvery, readPerKey = 100 * time.Millisecond, 100 * time.Microsecond
 
 	// advanceLasts is how long a line counts as advancing after a message has left it.
@@ -58,7 +58,7 @@ type key struct {
 	// isNewer reports that the key was noted during a read, which may therefore miss its row.
 	isNewer bool
 
-	// isTaken reports that the worker of this process holds a row of the key.
+	// isTaken reports that the poller of this process holds a row of the key.
 	isTaken bool
 
 	// storeUntil is set by [Keys.Passed].
@@ -72,7 +72,7 @@ type KeyState struct {
 	// Advances reports that a message of any key has just left that line.
 	Advances bool
 
-	// HasRowToPass reports that the worker of this process holds a row of the key, and that this row
+	// HasRowToPass reports that the poller of this process holds a row of the key, and that this row
 	// goes before the key's deliveries. See [Keys.Passed].
 	HasRowToPass bool
 }
@@ -127,7 +127,7 @@ func (ks *Keys) isRecent(advance time.Time) bool {
 	return time.Since(advance) < advanceLasts+ks.ReadDelay()
 }
 
-// SetTaken notes whether the worker holds a row of the key.
+// SetTaken notes whether the poller holds a row of the key.
 func (ks *Keys) SetTaken(hash int64, isTaken bool) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
@@ -168,7 +168,7 @@ func (ks *Keys) ReadDelay() time.Duration {
 	return readEvery + time.Duration(ks.count.Load())*readPerKey
 }
 
-// BeginRead returns the keys whose first rows the worker must read. Only one goroutine may call
+// BeginRead returns the keys whose first rows the poller must read. Only one goroutine may call
 // it and [Keys.EndRead].
 func (ks *Keys) BeginRead() []int64 {
 	ks.mu.Lock()

@@ -54,7 +54,7 @@ func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row) {
 }
 
 // QueueRemoveTaken queues the removal of a row that is still as it was taken, even if
-// another worker holds its lease.
+// another poller holds its lease.
 func (t *Table) QueueRemoveTaken(b *pgx.Batch, r *Row, removed *bool) {
 	hit(b.Queue(t.sql("remove_place"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
 }

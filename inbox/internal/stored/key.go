@@ -72,7 +72,7 @@ type Search struct{ reached pgtype.Int8 }
 // AtStart reports whether the next step begins a new walk.
 func (s Search) AtStart() bool { return !s.reached.Valid }
 
-// keysPerStep bounds a step of a [Search], because the worker's poll waits for it.
+// keysPerStep bounds a step of a [Search], because the poller's poll waits for it.
 const keysPerStep = 1000
 
 // ResumeFirst takes one step of s. It makes the first row of each key in that step ready,

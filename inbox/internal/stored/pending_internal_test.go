@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
-// A worker readied the next message of a key between the start of the read's transaction and its
+// A poller readied the next message of a key between the start of the read's transaction and its
 // snapshot. The read missed that message, so a service shut down without handling the rest of the key.
 func TestHasPending_ReadiedAfterTheReadBegan(t *testing.T) {
 	t.Parallel()

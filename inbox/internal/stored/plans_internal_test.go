@@ -160,7 +160,7 @@ func TestPlans_UpdatesOfANewConsumer(t *testing.T) {
 	require.Equal(t, len(ids), count(`SELECT count(*) FROM inbox_messages WHERE ready_at > now() + interval '1 day'`))
 }
 
-// A worker may read only the timers that it moves, also with plans from the time of an empty table.
+// A poller may read only the timers that it moves, also with plans from the time of an empty table.
 func TestPlans_AdmitTimers(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -173,7 +173,7 @@ func TestPlans_AdmitTimers(t *testing.T) {
 			require.NoError(t, err)
 		}
 		admit := func(n int) time.Duration {
-			due, err := table.AdmitTimers(t.Context(), pool, n, true)
+			due, err := table.MoveDueTimers(t.Context(), pool, n, true)
 			require.NoError(t, err)
 			return due
 		}

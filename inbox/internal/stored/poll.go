@@ -24,7 +24,7 @@ type cursors struct {
 }
 
 // Take leases at most n ready rows of at most maxBytes, and returns the time until the
-// next one may be due. Calls of Take and [Table.AdmitTimers] must not overlap.
+// next one may be due. Calls of Take and [Table.MoveDueTimers] must not overlap.
 // The commit does not wait for the disk, because a lost lease is harmless.
 func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, terms Terms, n, maxBytes int) (taken []*Row, due time.Duration, err error) {
 	c := &t.cursors.rows
@@ -51,10 +51,10 @@ func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, terms Terms,
 	return taken, due, nil
 }
 
-// AdmitTimers moves at most n due timers into the inbox, and returns the time until it may have more to do.
+// MoveDueTimers moves at most n due timers into the inbox, and returns the time until it may have more to do.
 // If ordered is set, a timer waits behind the rows of its key.
 // The commit does not wait for the disk: after a crash the timers are back in their table.
-func (t *Table) AdmitTimers(ctx context.Context, db DB, n int, ordered bool) (due time.Duration, err error) {
+func (t *Table) MoveDueTimers(ctx context.Context, db DB, n int, ordered bool) (due time.Duration, err error) {
 	c := &t.cursors.timers
 	p := c.begin(time.Now())
 	var earliest pgtype.Timestamptz

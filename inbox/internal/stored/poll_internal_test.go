@@ -75,7 +75,7 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 		t.Helper()
 		for range times {
 			table.cursors.rows.restart, table.cursors.timers.restart = time.Now().Add(time.Hour), time.Now().Add(time.Hour)
-			_, err := table.AdmitTimers(ctx, db, 10, false)
+			_, err := table.MoveDueTimers(ctx, db, 10, false)
 			require.NoError(t, err)
 			taken, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 10, 1<<20)
 			require.NoError(t, err)
@@ -147,7 +147,7 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 		exec(t, pool, `UPDATE inbox_messages SET ready_at = now() - interval '1 day' WHERE message_text = 'message'`)
 		exec(t, pool, `INSERT INTO timers (consumer_id, message_id, message_text, due_at) VALUES (1, gen_random_uuid(), 'overdue', now() - interval '1 hour')`)
 		table.cursors.timers.restart = time.Now()
-		_, err := table.AdmitTimers(ctx, db, 10, false)
+		_, err := table.MoveDueTimers(ctx, db, 10, false)
 		require.NoError(t, err)
 		requireTaken(t, "overdue")
 

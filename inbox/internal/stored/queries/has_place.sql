@@ -1,5 +1,5 @@
--- Returns the row that remove_place.sql deletes. With $6, that worker must still hold it.
--- More than $7 attempts show that another worker has had the row meanwhile.
+-- Returns the row that remove_place.sql deletes. With $6, that poller must still hold it.
+-- More than $7 attempts show that another poller has had the row meanwhile.
 -- Locks: nothing. Index: inbox_messages_pkey.
 SELECT
 FROM semel.inbox_messages

@@ -1,5 +1,5 @@
 -- Keeps the place of a dead message, whose content is in the dead letter. No row: the
--- worker has lost its lease.
+-- poller has lost its lease.
 -- The caller holds the key's lock. Locks: the row. Index: inbox_messages_pkey.
 UPDATE semel.inbox_messages
 SET parked_at = clock_timestamp(),

@@ -1,4 +1,4 @@
--- Extends leases, and shortens none. It skips locked rows, which no other worker can take.
+-- Extends leases, and shortens none. It skips locked rows, which no other poller can take.
 -- The commit does not wait for the disk or a standby, because that can take longer than a lease.
 -- LIMIT forces one index lookup for each message, also while the statistics are stale.
 -- The update finds its rows by ctid, for the reason given in take.sql.

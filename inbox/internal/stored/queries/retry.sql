@@ -1,4 +1,4 @@
--- Postpones a message that failed or has no handler here. No row: the worker has lost
+-- Postpones a message that failed or has no handler here. No row: the poller has lost
 -- its lease.
 -- Locks: the row. Index: inbox_messages_pkey.
 UPDATE semel.inbox_messages

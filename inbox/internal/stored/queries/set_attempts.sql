@@ -1,4 +1,4 @@
--- Refunds attempts that failed on an unavailable dependency. No row: the worker has lost
+-- Refunds attempts that failed on an unavailable dependency. No row: the poller has lost
 -- its lease.
 -- Locks: the row. Index: inbox_messages_pkey.
 UPDATE semel.inbox_messages

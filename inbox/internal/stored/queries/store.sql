@@ -1,6 +1,6 @@
 -- Stores a message at the end of its key. It is ready after $8, unless it is parked
 -- ($11) or ordered ($9) behind others. Above READ COMMITTED the snapshot may show
--- deleted predecessors, so the row is ready and its worker checks again.
+-- deleted predecessors, so the row is ready and its poller checks again.
 --
 -- No row: the key holds $10 messages (0: no limit), the message exists, or $36 requires
 -- a claim that this transaction lacks.

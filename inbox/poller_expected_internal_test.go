@@ -28,8 +28,8 @@ func TestStoreTx_WakesTheWorker(t *testing.T) {
 		}))
 	}
 
-	require.Len(t, in.worker.rowReady, 1)
-	require.Equal(t, 1, in.worker.expected.count, "a duplicate adds no row")
+	require.Len(t, in.poller.rowReady, 1)
+	require.Equal(t, 1, in.poller.expected.count, "a duplicate adds no row")
 }
 
 // A transaction that rolls back costs a few reads. One that commits costs none after its row is taken.
@@ -37,16 +37,16 @@ func TestStoreTx_PollsUntilTheCommit(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		w := defaultWorker()
-		w.nextTimers = time.Now().Add(time.Hour)
-		w.in.worker.expected.add()
+		p := defaultWorker()
+		p.nextTimers = time.Now().Add(time.Hour)
+		p.in.poller.expected.add()
 		for _, want := range []int64{10, 10, 20, 40, 80, 160, 320, 640, 1000, 1000} {
-			delay := w.delayAfter(0, 16, time.Hour)
+			delay := p.delayAfter(0, 16, time.Hour)
 			require.Equal(t, want, delay.Milliseconds())
 			time.Sleep(delay)
 		}
 
-		w.in.worker.expected.add()
-		require.Equal(t, pollAtRest, w.delayAfter(1, 16, time.Hour))
+		p.in.poller.expected.add()
+		require.Equal(t, pollAtRest, p.delayAfter(1, 16, time.Hour))
 	})
 }

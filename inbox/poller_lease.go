@@ -17,20 +17,20 @@ import (
 	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
-// By default a row's first lease is short, so that other workers soon take over after a crash.
-// A live worker can lose such a lease too. Three rules limit the cost of that (ADR 30):
+// By default a row's first lease is short, so that other pollers soon take over after a crash.
+// A live poller can lose such a lease too. Three rules limit the cost of that (ADR 30):
 //
 //   - A row that has failed or was abandoned gets the full lease, which outlasts an attempt.
 //     So does a row whose call the ledger could not repeat.
-//   - A worker starts no attempt on a row that it has lost: see [stored.Row.MayBeLost].
-//   - After an outage, workers give each other time to renew: see [leaseClock].
+//   - A poller starts no attempt on a row that it has lost: see [stored.Row.MayBeLost].
+//   - After an outage, pollers give each other time to renew: see [leaseClock].
 
 const (
 	// shortLease is the default of a row's first lease.
 	shortLease = 10 * time.Second
 
 	// longHandler is the highest HandlerTimeout that allows the short lease. Beyond it, a running row
-	// could look ready for minutes, and operators would be told that no worker takes it.
+	// could look ready for minutes, and operators would be told that no poller takes it.
 	longHandler = time.Minute
 )
 
@@ -42,7 +42,7 @@ func (c Config) leaseTerms(defaultLease bool) stored.Terms {
 	return stored.Terms{First: c.Lease, Full: c.Lease}
 }
 
-// leaseClock decides whether an expired first lease is a sign of a crash. If this worker has not
+// leaseClock decides whether an expired first lease is a sign of a crash. If this poller has not
 // reached the database for a while, the owner probably could not either. It is safe for concurrent use.
 type leaseClock struct {
 	terms stored.Terms
@@ -78,42 +78,42 @@ func (c *leaseClock) termsOfPoll() stored.Terms {
 func (c *leaseClock) inGap() bool { return time.Since(c.reached) > c.terms.First/2 }
 
 // renewAll renews the leases until ctx ends. After a failure it tries again sooner.
-func (w *worker) renewAll(ctx context.Context) {
-	first := w.in.worker.terms.First
+func (p *poller) renewAll(ctx context.Context) {
+	first := p.in.poller.terms.First
 	var logged pace.Throttle
 	for delay := first / 3; pace.Sleep(delay, ctx.Done()); {
 		delay = first / 3
-		if err := w.renew(ctx); err != nil {
+		if err := p.renew(ctx); err != nil {
 			delay = first / 10
 			if logged.Due() {
-				w.in.warnOfLease(ctx, err)
+				p.in.warnOfLease(ctx, err)
 			}
 		}
 	}
 }
 
-func (w *worker) renew(ctx context.Context) error {
-	for lease, ids := range w.dueForRenewal() {
-		if err := w.in.rows.Renew(ctx, w.in.watched.ForLeases(), w.owner, lease, ids...); err != nil {
+func (p *poller) renew(ctx context.Context) error {
+	for lease, ids := range p.dueForRenewal() {
+		if err := p.in.rows.Renew(ctx, p.in.watched.ForLeases(), p.owner, lease, ids...); err != nil {
 			return err
 		}
-		w.clock.noteSuccess()
+		p.leaseClock.noteSuccess()
 	}
 	return nil
 }
 
 // dueForRenewal groups the rows by their lease. It returns none if all were just taken,
 // as under steady traffic. A renewal would then only disturb the batches that remove them.
-func (w *worker) dueForRenewal() map[time.Duration][]dedup.ID {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	first := w.in.worker.terms.First
+func (p *poller) dueForRenewal() map[time.Duration][]dedup.ID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	first := p.in.poller.terms.First
 	byLease, due := make(map[time.Duration][]dedup.ID), false
-	for id, row := range w.held {
+	for id, row := range p.held {
 		byLease[row.Lease()] = append(byLease[row.Lease()], id)
 		due = due || time.Since(row.TakenAt) > first/10
 	}
-	for id, end := range w.returned { // a shutdown releases them only after its last handler
+	for id, end := range p.returned { // a shutdown releases them only after its last handler
 		if time.Until(end) > first {
 			byLease[first], due = append(byLease[first], id), true
 		}
@@ -153,7 +153,7 @@ func (in *Inbox) extend(ctx context.Context, row *stored.Row) (missing time.Dura
 	return 0
 }
 
-// renewLease precedes a further attempt, because the worker cannot renew a row while an attempt locks it.
+// renewLease precedes a further attempt, because the poller cannot renew a row while an attempt locks it.
 func (t *task) renewLease(ctx context.Context) {
 	lease := t.Row.Lease()
 	if t.Failures.Attempts > 0 {
@@ -164,24 +164,24 @@ func (t *task) renewLease(ctx context.Context) {
 
 // releaseReturned keeps the rows after a failure. A failover returns rows and breaks connections
 // at the same time, and their keys would otherwise wait for the end of the lease.
-func (w *worker) releaseReturned(ctx context.Context) {
-	w.mu.Lock()
-	maps.DeleteFunc(w.returned, func(_ dedup.ID, end time.Time) bool { return time.Now().After(end) })
-	ids := slices.Collect(maps.Keys(w.returned))
-	w.mu.Unlock()
+func (p *poller) releaseReturned(ctx context.Context) {
+	p.mu.Lock()
+	maps.DeleteFunc(p.returned, func(_ dedup.ID, end time.Time) bool { return time.Now().After(end) })
+	ids := slices.Collect(maps.Keys(p.returned))
+	p.mu.Unlock()
 	if len(ids) == 0 {
 		return
 	}
-	if err := w.in.rows.Release(ctx, w.in.watched, w.owner, ids...); err != nil {
-		if ctx.Err() != nil || w.logged.Due() {
-			w.in.warnOfLease(context.WithoutCancel(ctx), err)
+	if err := p.in.rows.Release(ctx, p.in.watched, p.owner, ids...); err != nil {
+		if ctx.Err() != nil || p.logged.Due() {
+			p.in.warnOfLease(context.WithoutCancel(ctx), err)
 		}
 		return
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for _, id := range ids {
-		delete(w.returned, id)
+		delete(p.returned, id)
 	}
 }
 

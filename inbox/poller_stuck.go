@@ -23,7 +23,7 @@ const (
 	checkDatesEvery = time.Minute
 )
 
-// stuckRows readies the rows that wait for a predecessor that is gone. It belongs to the worker.
+// stuckRows readies the rows that wait for a predecessor that is gone. It belongs to the poller.
 //
 // A process with [PerKey] removes a row without readying the next one of its key. In a rolling
 // deploy, a process with [Strict] stores rows behind such a row. Their keys would stall.
@@ -35,7 +35,7 @@ type stuckRows struct {
 }
 
 // resume sweeps and takes a step of the search, each if it is due. It reports whether
-// the step readied any rows. It ignores errors, because the worker's poll reports them.
+// the step readied any rows. It ignores errors, because the poller's poll reports them.
 func (s *stuckRows) resume(ctx context.Context) bool {
 	in := s.in
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
@@ -80,13 +80,13 @@ func (s *stuckRows) sweep(ctx context.Context) {
 
 // checkDates readies the rows that were written while the database's clock was fast, until ctx ends.
 // It reads all delayed rows. So it runs beside the polls, and less often if those rows are many.
-func (w *worker) checkDates(ctx context.Context) {
-	in := w.in
+func (p *poller) checkDates(ctx context.Context) {
+	in := p.in
 	for {
 		began := time.Now()
 		if n, _ := in.rows.ResumeFuture(ctx, in.watched); n > 0 {
 			in.log().WarnContext(ctx, "readied messages that are dated in the future", slog.Int64("messages", n))
-			signal(in.worker.rowReady)
+			signal(in.poller.rowReady)
 		}
 		if !pace.Sleep(max(checkDatesEvery, searchShare*time.Since(began)), ctx.Done()) {
 			return

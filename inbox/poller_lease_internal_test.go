@@ -11,9 +11,9 @@ import (
 	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
-func defaultWorker() *worker {
+func defaultWorker() *poller {
 	cfg := Config{}.withDefaults(4)
-	return newWorker(&Inbox{cfg: cfg, worker: workerState{terms: cfg.leaseTerms(true)}})
+	return newPoller(&Inbox{cfg: cfg, poller: pollerState{terms: cfg.leaseTerms(true)}})
 }
 
 // An outage expires the leases of live workers. They get 20 s to reconnect, and then takeovers are quick again.
@@ -21,7 +21,7 @@ func TestLease_GraceAfterAnOutage(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		clock := &defaultWorker().clock
+		clock := &defaultWorker().leaseClock
 		poll := func(seconds int, grace time.Duration) {
 			for range seconds {
 				require.Equal(t, grace, clock.termsOfPoll().Grace)
@@ -42,23 +42,23 @@ func TestLease_Renewals(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		w := defaultWorker()
-		require.Empty(t, w.dueForRenewal(), "an idle worker makes no statement")
-		healthy := &stored.Row{ID: dedup.ID{1}, Terms: w.in.worker.terms, TakenAt: time.Now()}
-		failed := &stored.Row{ID: dedup.ID{2}, Terms: w.in.worker.terms, TakenAt: time.Now(), Attempts: 1}
-		w.hold([]*stored.Row{healthy, failed})
-		require.Empty(t, w.dueForRenewal(), "nor does one that keeps up")
+		p := defaultWorker()
+		require.Empty(t, p.dueForRenewal(), "an idle worker makes no statement")
+		healthy := &stored.Row{ID: dedup.ID{1}, Terms: p.in.poller.terms, TakenAt: time.Now()}
+		failed := &stored.Row{ID: dedup.ID{2}, Terms: p.in.poller.terms, TakenAt: time.Now(), Attempts: 1}
+		p.hold([]*stored.Row{healthy, failed})
+		require.Empty(t, p.dueForRenewal(), "nor does one that keeps up")
 
 		want := map[time.Duration][]dedup.ID{shortLease: {healthy.ID}, time.Minute: {failed.ID}}
 		time.Sleep(2 * time.Second)
-		require.Equal(t, want, w.dueForRenewal())
+		require.Equal(t, want, p.dueForRenewal())
 
-		w.end(healthy, ErrDraining)
-		time.Sleep(w.in.cfg.DrainTimeout)
-		require.Equal(t, want, w.dueForRenewal())
+		p.end(healthy, ErrDraining)
+		time.Sleep(p.in.cfg.DrainTimeout)
+		require.Equal(t, want, p.dueForRenewal())
 
-		time.Sleep(w.in.cfg.Lease)
-		require.NotContains(t, w.dueForRenewal(), shortLease, "a paused worker must not keep the row for ever")
+		time.Sleep(p.in.cfg.Lease)
+		require.NotContains(t, p.dueForRenewal(), shortLease, "a paused worker must not keep the row for ever")
 	})
 }
 
@@ -67,14 +67,14 @@ func TestLease_PollsBackOffFromALockedRow(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		w := defaultWorker()
-		w.nextTimers = time.Now().Add(time.Second)
+		p := defaultWorker()
+		p.nextTimers = time.Now().Add(time.Second)
 		for _, want := range []int64{20, 40, 80, 160, 320, 320} {
-			require.Equal(t, want, w.delayAfter(0, 16, -time.Second).Milliseconds())
+			require.Equal(t, want, p.delayAfter(0, 16, -time.Second).Milliseconds())
 		}
 		time.Sleep(900 * time.Millisecond)
-		require.Equal(t, 100*time.Millisecond, w.delayAfter(0, 16, -time.Second), "a timer is not late")
-		require.Equal(t, lockedDelay, w.delayAfter(1, 16, -time.Second))
-		require.Zero(t, w.delayAfter(16, 16, -time.Second))
+		require.Equal(t, 100*time.Millisecond, p.delayAfter(0, 16, -time.Second), "a timer is not late")
+		require.Equal(t, lockedDelay, p.delayAfter(1, 16, -time.Second))
+		require.Zero(t, p.delayAfter(16, 16, -time.Second))
 	})
 }

@@ -30,7 +30,7 @@ const (
 	// pollAtRest is the delay after a poll that finds no row due sooner.
 	pollAtRest = time.Second
 
-	// longestRest is how long idle checks may replace the polls of an idle worker. Only a poll notices
+	// longestRest is how long idle checks may replace the polls of an idle poller. Only a poll notices
 	// that the reads from the start have become expensive, and only then does the sweep run.
 	longestRest = 30 * time.Second
 
@@ -58,12 +58,12 @@ const (
 
 var errUnreadable = errors.New("the message cannot be read")
 
-// workerState is the state that outlasts a worker, and that the rest of the inbox shares with it.
-type workerState struct {
-	// running has capacity 1. The worker holds it, so that this process runs only one.
+// pollerState is the state that outlasts a poller, and that the rest of the inbox shares with it.
+type pollerState struct {
+	// running has capacity 1. The poller holds it, so that this process runs only one.
 	running chan struct{}
 
-	// rowReady has capacity 1. It wakes the worker when this process has made a row ready.
+	// rowReady has capacity 1. It wakes the poller when this process has made a row ready.
 	rowReady chan struct{}
 
 	terms    stored.Terms
@@ -71,19 +71,19 @@ type workerState struct {
 	blocked  blockedKeys
 }
 
-// worker is the source of the messages in the inbox.
-type worker struct {
+// poller is the source of the messages in the inbox.
+type poller struct {
 	in *Inbox
 
-	// owner identifies the worker in the leases of its rows.
+	// owner identifies the poller in the leases of its rows.
 	owner pgtype.UUID
 
-	// changed has capacity 1. It signals that the worker has stopped holding a row.
+	// changed has capacity 1. It signals that the poller has stopped holding a row.
 	changed chan struct{}
 
-	clock  leaseClock
-	paused atomic.Bool
-	logged pace.Throttle
+	leaseClock leaseClock
+	paused     atomic.Bool
+	logged     pace.Throttle
 
 	// nextTimers is the earliest time at which a poll checks the timers. Only the polls use it.
 	nextTimers time.Time
@@ -99,7 +99,7 @@ type worker struct {
 
 	mu sync.Mutex // guards the fields below
 
-	// held has the rows that the engine has not answered yet. The worker renews their leases.
+	// held has the rows that the engine has not answered yet. The poller renews their leases.
 	held map[dedup.ID]*stored.Row
 
 	// returned has the rows that came back unhandled, each with the latest end of its lease.
@@ -107,41 +107,41 @@ type worker struct {
 	returned map[dedup.ID]time.Time
 }
 
-func newWorker(in *Inbox) *worker {
-	return &worker{
+func newPoller(in *Inbox) *poller {
+	return &poller{
 		in: in, owner: stored.NewOwner(), changed: make(chan struct{}, 1),
 		held: make(map[dedup.ID]*stored.Row), returned: make(map[dedup.ID]time.Time),
-		clock: leaseClock{terms: in.worker.terms, reached: time.Now()},
+		leaseClock: leaseClock{terms: in.poller.terms, reached: time.Now()},
 	}
 }
 
 // Pause implements [handler.Pauser].
-func (w *worker) Pause() { w.paused.Store(true) }
+func (p *poller) Pause() { p.paused.Store(true) }
 
 // Resume implements [handler.Pauser].
-func (w *worker) Resume() {
-	w.paused.Store(false)
-	signal(w.in.worker.rowReady)
+func (p *poller) Resume() {
+	p.paused.Store(false)
+	signal(p.in.poller.rowReady)
 }
 
 // run delivers ready rows until ctx ends, then waits for them and releases the unhandled ones.
-func (w *worker) run(ctx context.Context, r *run) {
+func (p *poller) run(ctx context.Context, r *run) {
 	var renewing sync.WaitGroup
 	leases, stop := context.WithCancel(context.WithoutCancel(ctx))
-	renewing.Go(func() { w.renewAll(leases) })
-	w.pollUntilEnd(ctx, r)
-	for w.count() > 0 {
-		<-w.changed
+	renewing.Go(func() { p.renewAll(leases) })
+	p.pollUntilEnd(ctx, r)
+	for p.count() > 0 {
+		<-p.changed
 	}
 	stop()
 	renewing.Wait()
-	w.releaseReturned(ctx)
+	p.releaseReturned(ctx)
 }
 
 // pollUntilEnd polls when a row is due and when this process has made one ready.
 // While more rows are ready, it also polls as soon as it has enough room.
-func (w *worker) pollUntilEnd(ctx context.Context, r *run) {
-	in := w.in
+func (p *poller) pollUntilEnd(ctx context.Context, r *run) {
+	in := p.in
 	trouble := jitter.New(in.cfg.QuickDelay, in.cfg.OutageMaxDelay)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -152,29 +152,29 @@ func (w *worker) pollUntilEnd(ctx context.Context, r *run) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
-		case <-in.worker.rowReady:
-			w.restUntil = time.Time{}
+		case <-in.poller.rowReady:
+			p.restUntil = time.Time{}
 			if wait := gather - time.Since(polled); wait > 0 {
 				timer.Reset(wait)
 				continue
 			}
-		case <-w.changed:
-			if !more || !w.worthAPoll() {
+		case <-p.changed:
+			if !more || !p.worthAPoll() {
 				continue
 			}
 		}
-		timer.Reset(in.worker.expected.delay())
+		timer.Reset(in.poller.expected.delay())
 		in.checkBlocked(ctx)
-		room := w.room()
-		if room == 0 || w.isStillIdle(ctx) {
+		room := p.room()
+		if room == 0 || p.isStillIdle(ctx) {
 			continue
 		}
 		resumed := stuck.resume(ctx)
 		polled = time.Now()
-		if next, ok := w.poll(ctx, r, room); ok {
+		if next, ok := p.poll(ctx, r, room); ok {
 			trouble.Reset()
 			more = next == 0 || resumed // the successor of a resumed row may be stuck next
-			if !more || w.worthAPoll() {
+			if !more || p.worthAPoll() {
 				timer.Reset(next)
 			}
 		} else {
@@ -183,49 +183,49 @@ func (w *worker) pollUntilEnd(ctx context.Context, r *run) {
 	}
 }
 
-// isStillIdle reports whether a worker at rest may skip a poll and the search for stuck keys.
-// A process may have hundreds of idle workers. After an error the poll follows, and reports it.
-func (w *worker) isStillIdle(ctx context.Context) bool {
-	if time.Now().After(w.restUntil) {
+// isStillIdle reports whether a poller at rest may skip a poll and the search for stuck keys.
+// A process may have hundreds of idle pollers. After an error the poll follows, and reports it.
+func (p *poller) isStillIdle(ctx context.Context) bool {
+	if time.Now().After(p.restUntil) {
 		return false
 	}
-	idle, err := w.in.rows.IsIdle(ctx, w.in.watched, pollAtRest)
+	idle, err := p.in.rows.IsIdle(ctx, p.in.watched, pollAtRest)
 	if errors.Is(err, primary.ErrSilent) {
-		w.in.intake.noticeOutage(ctx)
+		p.in.intake.noticeOutage(ctx)
 	}
 	if idle {
-		w.clock.noteSuccess()
+		p.leaseClock.noteSuccess()
 	}
 	return idle
 }
 
-// isEmpty reports whether the worker holds no row, and has none to release.
-func (w *worker) isEmpty() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.held)+len(w.returned) == 0
+// isEmpty reports whether the poller holds no row, and has none to release.
+func (p *poller) isEmpty() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.held)+len(p.returned) == 0
 }
 
 // poll takes and delivers at most n rows. It returns the time until the next poll, or
 // false if it failed.
-func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, ok bool) {
-	in := w.in
-	w.releaseReturned(ctx)
-	rows, due, err := w.take(ctx, n)
+func (p *poller) poll(ctx context.Context, r *run, n int) (next time.Duration, ok bool) {
+	in := p.in
+	p.releaseReturned(ctx)
+	rows, due, err := p.take(ctx, n)
 	if err != nil {
-		w.warnOfPoll(ctx, err)
+		p.warnOfPoll(ctx, err)
 	}
 	if err != nil && in.suggestsOutage(ctx, err) {
 		in.intake.noticeOutage(ctx)
 	}
-	next = w.delayAfter(len(rows), n, due)
+	next = p.delayAfter(len(rows), n, due)
 	next = min(next, max(in.lines.Wait(next), gather))
-	rows = w.hold(rows) // all first, so that their leases are renewed while deliver waits
-	w.restUntil = time.Time{}
+	rows = p.hold(rows) // all first, so that their leases are renewed while deliver waits
+	p.restUntil = time.Time{}
 	if len(rows) == 0 {
-		mayReadTimers := time.Until(w.nextTimers) <= pollAtRest
-		if err == nil && mayReadTimers && w.isEmpty() && in.lines.IsEmpty() {
-			w.restUntil = time.Now().Add(longestRest)
+		mayReadTimers := time.Until(p.nextTimers) <= pollAtRest
+		if err == nil && mayReadTimers && p.isEmpty() && in.lines.IsEmpty() {
+			p.restUntil = time.Now().Add(longestRest)
 		}
 		return next, err == nil
 	}
@@ -233,18 +233,18 @@ func (w *worker) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 	letters := in.loadAhead(ctx, rows)
 	defer in.dispatcher.Dispatch()
 	for _, row := range rows {
-		ok = w.deliver(ctx, r, row, letters[row.LetterID]) || ok
+		ok = p.deliver(ctx, r, row, letters[row.LetterID]) || ok
 	}
 	return next, ok
 }
 
 // delayAfter records a poll, and returns the time until the next one. Room is the number of rows that
 // the poll asked for, and taken the number that it got. Due is the time until the next row is ready.
-func (w *worker) delayAfter(taken, room int, due time.Duration) time.Duration {
-	expected := &w.in.worker.expected
+func (p *poller) delayAfter(taken, room int, due time.Duration) time.Duration {
+	expected := &p.in.poller.expected
 	expected.arrived(taken)
 	if taken > 0 || due > 0 {
-		w.locked = 0
+		p.locked = 0
 	}
 	if taken == room { // the poll was full, so more rows may be ready
 		return 0
@@ -252,131 +252,131 @@ func (w *worker) delayAfter(taken, room int, due time.Duration) time.Duration {
 
 	// If a row is due but the poll did not take it, another transaction has locked it. Polling again at
 	// once would be a busy loop, so the delay doubles while a row is due and polls take nothing.
-	w.locked = min(max(2*w.locked, lockedDelay), lockedMaxDelay)
-	untilNextRow := max(due, w.locked)
+	p.locked = min(max(2*p.locked, lockedDelay), lockedMaxDelay)
+	untilNextRow := max(due, p.locked)
 
 	// A timer that is overdue must not cause a busy loop either.
-	untilTimerCheck := max(time.Until(w.nextTimers), lockedDelay)
+	untilTimerCheck := max(time.Until(p.nextTimers), lockedDelay)
 
-	// Nothing wakes the worker when another process stores a row, or when a caller of StoreTx commits.
+	// Nothing wakes the poller when another process stores a row, or when a caller of StoreTx commits.
 	// So it looks for new rows regularly, and sooner while it expects such a commit.
 	untilNewRowCheck := expected.delay()
 
 	return min(untilNextRow, untilTimerCheck, untilNewRowCheck)
 }
 
-func (w *worker) warnOfPoll(ctx context.Context, err error) {
-	if ctx.Err() == nil && w.logged.Due() {
-		w.in.log().WarnContext(ctx, "inbox poll failed: retrying", slog.Any("error", err))
+func (p *poller) warnOfPoll(ctx context.Context, err error) {
+	if ctx.Err() == nil && p.logged.Due() {
+		p.in.log().WarnContext(ctx, "inbox poll failed: retrying", slog.Any("error", err))
 	}
 }
 
 // take leases at most n rows, and returns the time until the next row may be due.
-func (w *worker) take(ctx context.Context, n int) (rows []*stored.Row, due time.Duration, err error) {
-	in := w.in
-	if err := w.admitTimers(ctx, n); err != nil {
+func (p *poller) take(ctx context.Context, n int) (rows []*stored.Row, due time.Duration, err error) {
+	in := p.in
+	if err := p.moveDueTimers(ctx, n); err != nil {
 		return nil, 0, err
 	}
-	inTurn, err := w.takeTurns(ctx, n)
+	inTurn, err := p.takeTurns(ctx, n)
 	if err != nil {
 		return nil, 0, err
 	}
-	rows, due, err = in.rows.Take(ctx, in.watched, w.owner, w.clock.termsOfPoll(), n-len(inTurn), in.cfg.MaxInFlightBytes)
+	rows, due, err = in.rows.Take(ctx, in.watched, p.owner, p.leaseClock.termsOfPoll(), n-len(inTurn), in.cfg.MaxInFlightBytes)
 	if err == nil {
-		w.clock.noteSuccess()
+		p.leaseClock.noteSuccess()
 	}
 	return append(inTurn, rows...), due, err
 }
 
-// admitTimers moves at most n due timers into the inbox. It checks when a known timer is due,
+// moveDueTimers moves at most n due timers into the inbox. It checks when a known timer is due,
 // and otherwise once a second. So the polls of a busy inbox pay nothing for timers.
-func (w *worker) admitTimers(ctx context.Context, n int) error {
-	if time.Now().Before(w.nextTimers) {
+func (p *poller) moveDueTimers(ctx context.Context, n int) error {
+	if time.Now().Before(p.nextTimers) {
 		return nil
 	}
-	due, err := w.in.rows.AdmitTimers(ctx, w.in.watched, n, w.in.cfg.Ordering != PerKey)
+	due, err := p.in.rows.MoveDueTimers(ctx, p.in.watched, n, p.in.cfg.Ordering != PerKey)
 	switch {
 	case sqlstate.Is(err, sqlstate.Forbidden): // a role with the grants of an earlier release handles all other messages
-		w.in.log().WarnContext(ctx, "timers cannot be handled: the role lacks a privilege", slog.Any("error", err))
-		w.nextTimers = time.Now().Add(forbiddenDelay)
+		p.in.log().WarnContext(ctx, "timers cannot be handled: the role lacks a privilege", slog.Any("error", err))
+		p.nextTimers = time.Now().Add(forbiddenDelay)
 		return nil
 	case sqlstate.Of(err) != "": // the server answers, so other messages may still be taken
-		w.warnOfPoll(ctx, err)
+		p.warnOfPoll(ctx, err)
 		due, err = pollAtRest, nil
 	case err != nil:
 		due = pollAtRest
 	}
-	w.nextTimers = time.Now().Add(min(due, pollAtRest))
+	p.nextTimers = time.Now().Add(min(due, pollAtRest))
 	return err
 }
 
 // hold begins to hold the taken rows, and returns those that are new. If a lease expired
-// while this worker still held the row, the take has only renewed it.
-func (w *worker) hold(taken []*stored.Row) []*stored.Row {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	taken = slices.DeleteFunc(taken, func(row *stored.Row) bool { return row.Abandoned && w.held[row.ID] != nil })
+// while this poller still held the row, the take has only renewed it.
+func (p *poller) hold(taken []*stored.Row) []*stored.Row {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	taken = slices.DeleteFunc(taken, func(row *stored.Row) bool { return row.Abandoned && p.held[row.ID] != nil })
 	for _, row := range taken {
-		w.held[row.ID] = row
-		delete(w.returned, row.ID)
+		p.held[row.ID] = row
+		delete(p.returned, row.ID)
 	}
 	return taken
 }
 
 // deliver hands a row to the engine and reports whether it could be read.
-func (w *worker) deliver(ctx context.Context, r *run, row *stored.Row, letter *dlq.Letter) bool {
-	msg, letter, err := w.in.read(ctx, row, letter)
+func (p *poller) deliver(ctx context.Context, r *run, row *stored.Row, letter *dlq.Letter) bool {
+	msg, letter, err := p.in.read(ctx, row, letter)
 	if err != nil && ctx.Err() == nil {
-		if w.logged.Due() {
-			w.in.log().WarnContext(ctx, "stored messages cannot be read: retrying", slog.Any("error", err))
+		if p.logged.Due() {
+			p.in.log().WarnContext(ctx, "stored messages cannot be read: retrying", slog.Any("error", err))
 		}
-		w.in.putOffUnreadable(ctx, row, err)
-		w.end(row, nil)
+		p.in.putOffUnreadable(ctx, row, err)
+		p.end(row, nil)
 		return false
 	}
 	err = cmp.Or(err, context.Cause(ctx)) // once a row has gone back, no later one may overtake it
 	if err == nil {
-		d := &handler.Delivery{Message: msg, Settled: func() { w.end(row, nil) }, Returned: func(err error) { w.end(row, err) }}
-		w.noteTaken(row)
-		t := w.in.storedTask(row, msg, letter, policy.Source)
+		d := &handler.Delivery{Message: msg, Settled: func() { p.end(row, nil) }, Returned: func(err error) { p.end(row, err) }}
+		p.noteTaken(row)
+		t := p.in.storedTask(row, msg, letter, policy.Source)
 		t.OnlyOn = row.Server // after a failover the row may be gone, or no longer the first of its key
 		err = r.enter(ctx, d, t)
 	}
 	if err != nil {
-		w.end(row, err)
+		p.end(row, err)
 	}
 	return true
 }
 
 // end stops holding a row. After a short delay the same message may be held again already.
-func (w *worker) end(row *stored.Row, returned error) {
-	defer w.noteEnd(row)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.held[row.ID] == row {
-		delete(w.held, row.ID)
+func (p *poller) end(row *stored.Row, returned error) {
+	defer p.noteEnd(row)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.held[row.ID] == row {
+		delete(p.held, row.ID)
 	}
 	if returned != nil {
-		w.returned[row.ID] = time.Now().Add(w.in.cfg.Lease)
+		p.returned[row.ID] = time.Now().Add(p.in.cfg.Lease)
 	}
-	signal(w.changed)
+	signal(p.changed)
 }
 
 // room returns the number of rows that the next poll may take.
-func (w *worker) room() int {
-	if w.paused.Load() {
+func (p *poller) room() int {
+	if p.paused.Load() {
 		return 0
 	}
-	return min(max(w.in.cfg.WorkAhead-w.count(), 0), takeAtOnce)
+	return min(max(p.in.cfg.WorkAhead-p.count(), 0), takeAtOnce)
 }
 
 // worthAPoll avoids a poll for each message while more rows are ready.
-func (w *worker) worthAPoll() bool { return w.room() >= min(w.in.cfg.WorkAhead/4, takeAtOnce) }
+func (p *poller) worthAPoll() bool { return p.room() >= min(p.in.cfg.WorkAhead/4, takeAtOnce) }
 
-func (w *worker) count() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.held)
+func (p *poller) count() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.held)
 }
 
 // read returns the message of a row, and its dead letter if it is a replay. It loads a nil letter.
