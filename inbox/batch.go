@@ -70,45 +70,45 @@ func (in *Inbox) ProcessBatch(ctx context.Context, msgs []*handler.Message) ([]R
 }
 
 func (in *Inbox) processChunk(ctx context.Context, msgs []*handler.Message, results []Result) (err error) {
-	tasks := make([]*task, len(msgs))
+	inflights := make([]*inflight, len(msgs))
 	for i, msg := range msgs {
-		tasks[i] = in.newTask(msg, policy.Process)
+		inflights[i] = in.newInflight(msg, policy.Process)
 	}
-	for i, r := range in.submit(ctx, tasks...) {
+	for i, r := range in.submit(ctx, inflights...) {
 		results[i] = Result{r.Outcome, in.wrap("handle", msgs[i], r.Err)}
 		err = cmp.Or(err, results[i].Err)
 	}
 	return err
 }
 
-// submission is the tasks of one call that the dispatcher starts in other goroutines.
+// submission is the messages of one call that the dispatcher starts in other goroutines.
 type submission struct {
-	// unsettled maps a lane key to the first error among its tasks.
+	// unsettled maps a lane key to the first error among its messages.
 	unsettled sync.Map
 
-	// open counts the tasks without a result. The last one closes done.
+	// open counts the messages without a result. The last one closes done.
 	open atomic.Int64
 	done chan struct{}
 }
 
-// submitted is the [owner] of one task of a submission.
+// submitted is the [owner] of one message of a submission.
 type submitted struct {
 	Result
 	of *submission
 }
 
-// submit settles tasks and returns their results in order. When ctx ends, it takes back the
-// tasks that have not started, and waits for the others.
-func (in *Inbox) submit(ctx context.Context, tasks ...*task) []submitted {
+// submit settles messages and returns their results in order. When ctx ends, it takes back the
+// messages that have not started, and waits for the others.
+func (in *Inbox) submit(ctx context.Context, inflights ...*inflight) []submitted {
 	s := &submission{done: make(chan struct{})}
-	s.open.Store(int64(len(tasks)))
-	owners, entries := make([]submitted, len(tasks)), make([]*lanes.Entry, len(tasks))
-	for i, t := range tasks {
-		owners[i].of, entries[i] = s, &t.entry
-		t.owner, t.Context = &owners[i], ctx
-		t.joinRead()
-		if t.entry.Shares && !t.needsUserCode() { // a batch would keep its slot while it hashes payloads
-			t.Identity = t.identityWithoutUserCode()
+	s.open.Store(int64(len(inflights)))
+	owners, entries := make([]submitted, len(inflights)), make([]*lanes.Entry, len(inflights))
+	for i, m := range inflights {
+		owners[i].of, entries[i] = s, &m.entry
+		m.owner, m.Context = &owners[i], ctx
+		m.joinRead()
+		if m.entry.Shares && !m.needsUserCode() { // a batch would keep its slot while it hashes payloads
+			m.Identity = m.identityWithoutUserCode()
 		}
 	}
 	in.dispatcher.Submit(entries, start)
@@ -116,30 +116,30 @@ func (in *Inbox) submit(ctx context.Context, tasks ...*task) []submitted {
 	case <-s.done:
 	case <-ctx.Done():
 		for _, e := range in.dispatcher.Recall(entries) {
-			taskOf(e).owner.conclude(taskOf(e), 0, context.Cause(ctx))
+			inflightOf(e).owner.conclude(inflightOf(e), 0, context.Cause(ctx))
 		}
 		<-s.done
 	}
 	return owners
 }
 
-// refuse keeps a task from overtaking an unsettled one of its key, and from starting in an outage or a pause.
-func (o *submitted) refuse(t *task) error {
-	if t.Context.Err() != nil {
-		return context.Cause(t.Context)
+// refuse keeps a message from overtaking an unsettled one of its key, and from starting in an outage or a pause.
+func (o *submitted) refuse(m *inflight) error {
+	if m.Context.Err() != nil {
+		return context.Cause(m.Context)
 	}
-	if cause, ok := o.of.unsettled.Load(t.entry.Key); ok {
+	if cause, ok := o.of.unsettled.Load(m.entry.Key); ok {
 		return fmt.Errorf("%w: %w", ErrNotStarted, cause.(error))
 	}
-	return t.mayStart(t.Context)
+	return m.mayStart(m.Context)
 }
 
-func (o *submitted) conclude(t *task, outcome handler.Outcome, err error) {
+func (o *submitted) conclude(m *inflight, outcome handler.Outcome, err error) {
 	o.Result = Result{outcome, err}
-	if err != nil && t.entry.Key != 0 {
-		o.of.unsettled.LoadOrStore(t.entry.Key, err)
+	if err != nil && m.entry.Key != 0 {
+		o.of.unsettled.LoadOrStore(m.entry.Key, err)
 	}
-	t.in.dispatcher.Leave(&t.entry, nil)
+	m.in.dispatcher.Leave(&m.entry, nil)
 	if o.of.open.Add(-1) == 0 {
 		close(o.of.done)
 	}
@@ -151,126 +151,128 @@ type batchSize struct {
 	policy.BatchSize
 }
 
-// mayShare reports whether the task's first attempt may be part of a batch. Its plan and its
-// history can change after it is made, so [task.joinBatch] asks again.
-func (t *task) mayShare() bool {
-	usesBatches := t.in.cfg.MaxBatch > 1 && t.in.cfg.Prepare == nil
-	if !usesBatches || len(t.Message.Payload) > maxBatchedPayload || t.in.runner.MayAskForStep(t.Message.Type) {
+// mayShare reports whether the message's first attempt may be part of a batch. Its plan and its
+// history can change after it is made, so [inflight.joinBatch] asks again.
+func (m *inflight) mayShare() bool {
+	usesBatches := m.in.cfg.MaxBatch > 1 && m.in.cfg.Prepare == nil
+	if !usesBatches || len(m.Message.Payload) > maxBatchedPayload || m.in.runner.MayAskForStep(m.Message.Type) {
 		return false
 	}
 	// A message that has failed before, or may have crashed a process, could undo the batch.
-	neverFailed := t.Failures.Attempts == 0 && t.Plan.Claim == nil && t.Replay == nil && !t.isSuspect()
-	return t.Plan.Work == result.Handle && neverFailed && !isNamedTimer(t.Message)
+	neverFailed := m.Failures.Attempts == 0 && m.Plan.Claim == nil && m.Replay == nil && !m.isSuspect()
+	return m.Plan.Work == result.Handle && neverFailed && !isNamedTimer(m.Message)
 }
 
-// awaitsItsPoll reports whether the task waits for the other rows of the poller's poll, so that they
+// awaitsItsPoll reports whether the message waits for the other rows of the poller's poll, so that they
 // form a batch. With a codec it does not, because each of them may call a key service.
-func (t *task) awaitsItsPoll() bool { return t.Row != nil && t.entry.Shares && t.in.cfg.Codec == nil }
+func (m *inflight) awaitsItsPoll() bool {
+	return m.Row != nil && m.entry.Shares && m.in.cfg.Codec == nil
+}
 
-// handleGroup is [task.handle] for messages that share a slot. It makes their first attempt
+// handleGroup is [inflight.handle] for messages that share a slot. It makes their first attempt
 // in one transaction. A message gets a goroutine of its own only if it may have to wait.
 func (in *Inbox) handleGroup(group []*lanes.Entry) {
-	batch := make([]*task, 0, len(group))
+	batch := make([]*inflight, 0, len(group))
 	for _, e := range group {
-		if t := taskOf(e); t.joinBatch() {
-			batch = append(batch, t)
+		if m := inflightOf(e); m.joinBatch() {
+			batch = append(batch, m)
 		}
 	}
 	if len(batch) == 0 {
 		return
 	}
 	// Handlers that lock rows by key then do so in one order, in every process.
-	slices.SortFunc(batch, func(a, b *task) int { return bytes.Compare(a.Message.Key, b.Message.Key) })
-	jobs, results := make([]*attempt.Job, len(batch)), make([]result.Result, len(batch))
-	for i, t := range batch {
-		jobs[i], t.batched = &t.Job, true
+	slices.SortFunc(batch, func(a, b *inflight) int { return bytes.Compare(a.Message.Key, b.Message.Key) })
+	items, results := make([]*attempt.Item, len(batch)), make([]result.Result, len(batch))
+	for i, m := range batch {
+		items[i], m.batched = &m.Item, true
 	}
-	in.runJobs(batch[0].Context, jobs, results)
+	in.runTransaction(batch[0].Context, items, results)
 	in.journal.CatchUp(batch[0].Context)
-	for i, t := range batch {
-		t.proceed(t.Context, results[i])
+	for i, m := range batch {
+		m.proceed(m.Context, results[i])
 	}
 }
 
-// joinBatch begins a task and admits it without a wait for another task. If it returns false, the task goes on alone.
-func (t *task) joinBatch() bool {
-	if err := t.owner.refuse(t); err != nil {
-		t.owner.conclude(t, 0, err)
+// joinBatch begins a message and admits it without a wait for another message. If it returns false, the message goes on alone.
+func (m *inflight) joinBatch() bool {
+	if err := m.owner.refuse(m); err != nil {
+		m.owner.conclude(m, 0, err)
 		return false
 	}
-	ctx := t.begin(t.Context)
-	t.Context = ctx
-	res := t.identify(ctx)
-	if !res.Stops() && t.copies().take(t.ID, t) == nil {
-		res = t.takeUp(ctx)
-		if !res.Stops() && t.mayShare() && !t.lineForbidsBatch() {
+	ctx := m.begin(m.Context)
+	m.Context = ctx
+	res := m.identify(ctx)
+	if !res.Stops() && m.copies().take(m.ID, m) == nil {
+		res = m.takeUp(ctx)
+		if !res.Stops() && m.mayShare() && !m.lineForbidsBatch() {
 			return true
 		}
 	}
-	t.proceed(ctx, res)
+	m.proceed(ctx, res)
 	return false
 }
 
 // proceed continues with a member's result, or with an attempt if it has none. It must not
 // wait, because the other members keep the slot until this goroutine reaches them.
-func (t *task) proceed(ctx context.Context, res result.Result) {
-	needsDatabase := res.Err != nil || t.Unconfirmed(res) // for a probe, or for the barrier
+func (m *inflight) proceed(ctx context.Context, res result.Result) {
+	needsDatabase := res.Err != nil || m.Unconfirmed(res) // for a probe, or for the barrier
 	if needsDatabase {
-		t.goroutines().do(func() { t.pursueForOwner(ctx, t.decide(ctx, res)) })
+		m.goroutines().do(func() { m.pursueForOwner(ctx, m.decide(ctx, res)) })
 		return
 	}
 	action := attemptAtOnce()
 	if res.Stops() {
-		action = t.decide(ctx, res)
+		action = m.decide(ctx, res)
 	}
 	if action.Kind == policy.Acknowledge {
-		t.pursueForOwner(ctx, action)
+		m.pursueForOwner(ctx, action)
 		return
 	}
-	t.goroutines().do(func() { t.pursueForOwner(ctx, action) })
+	m.goroutines().do(func() { m.pursueForOwner(ctx, action) })
 }
 
-func (t *task) pursueForOwner(ctx context.Context, action policy.Action) {
-	outcome, err := t.pursue(ctx, action)
-	t.owner.conclude(t, outcome, err)
+func (m *inflight) pursueForOwner(ctx context.Context, action policy.Action) {
+	outcome, err := m.pursue(ctx, action)
+	m.owner.conclude(m, outcome, err)
 }
 
-// leaveSharedSlot waits for a slot of the task's own, if it shares one.
-func (t *task) leaveSharedSlot(ctx context.Context) error {
+// leaveSharedSlot waits for a slot of the message's own, if it shares one.
+func (m *inflight) leaveSharedSlot(ctx context.Context) error {
 	// If a handler of the batch has committed, no cancellation may prevent the letter.
-	writesLetterAtOnce := t.batched && t.Plan.Work == result.DeadLetter
-	if t.entry.Group() == nil || writesLetterAtOnce {
+	writesLetterAtOnce := m.batched && m.Plan.Work == result.DeadLetter
+	if m.entry.Group() == nil || writesLetterAtOnce {
 		return nil
 	}
-	return t.rest(ctx, time.After(0), nil)
+	return m.rest(ctx, time.After(0), nil)
 }
 
-// runJobs runs one transaction and adapts the size of batches to its result.
-func (in *Inbox) runJobs(ctx context.Context, jobs []*attempt.Job, results []result.Result) {
+// runTransaction runs one transaction and adapts the size of batches to its result.
+func (in *Inbox) runTransaction(ctx context.Context, items []*attempt.Item, results []result.Result) {
 	began := time.Now()
-	in.runner.Run(ctx, jobs, results)
+	in.runner.Run(ctx, items, results)
 	for i := range results {
 		results[i].Began = began
 	}
 	if in.cfg.MaxBatch == 1 {
 		return
 	}
-	if len(jobs) > 1 {
+	if len(items) > 1 {
 		in.counters.batches.Add(1)
-		in.counters.batched.Add(int64(len(jobs)))
+		in.counters.batched.Add(int64(len(items)))
 	}
 	undone := slices.IndexFunc(results, func(res result.Result) bool { return res.Kind == result.Undone })
 	if undone >= 0 {
 		in.counters.batchesUndone.Add(1)
-		in.log().DebugContext(ctx, "batch rolled back: its messages run alone", slog.Int("messages", len(jobs)), slog.Any("error", results[undone].Err))
+		in.log().DebugContext(ctx, "batch rolled back: its messages run alone", slog.Int("messages", len(items)), slog.Any("error", results[undone].Err))
 		if cause := results[undone].Err; errors.Is(cause, result.ErrUnprepared) || errors.Is(cause, result.ErrMetLine) {
 			return // that type or key joins no later batch, so smaller batches would not help
 		}
 	}
 
 	t := policy.Transaction{
-		Messages: len(jobs), Began: began, Ended: time.Now(),
-		Handlers: jobs[0].HandlerTime(), Started: jobs[0].HandlersStarted(), Undone: undone >= 0,
+		Messages: len(items), Began: began, Ended: time.Now(),
+		Handlers: items[0].HandlerTime(), Started: items[0].HandlersStarted(), Undone: undone >= 0,
 	}
 	b := &in.batchSize
 	b.mu.Lock()

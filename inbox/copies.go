@@ -25,16 +25,16 @@ type copies struct {
 	histories histories
 }
 
-// idLocks lets one task at a time have an id. The zero value is ready to use.
+// idLocks lets one message at a time have an id. The zero value is ready to use.
 type idLocks struct {
 	mu   sync.Mutex // guards byID
 	byID map[dedup.ID]idLock
 }
 
-// idLock is the lock of one id, while a task holds it.
+// idLock is the lock of one id, while a message holds it.
 type idLock struct {
-	holder *task
-	end    *unlocking // end is nil while no other task waits.
+	holder *inflight
+	end    *unlocking // end is nil while no other message waits.
 }
 
 // unlocking tells the waiting copies how the holder ended. They may read it after done is closed.
@@ -45,8 +45,8 @@ type unlocking struct {
 	variant     pgtype.Text
 }
 
-// take gives t the lock and returns nil. If another task holds it, take returns its unlocking.
-func (ls *idLocks) take(id dedup.ID, t *task) *unlocking {
+// take gives t the lock and returns nil. If another message holds it, take returns its unlocking.
+func (ls *idLocks) take(id dedup.ID, m *inflight) *unlocking {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if ls.byID == nil {
@@ -55,7 +55,7 @@ func (ls *idLocks) take(id dedup.ID, t *task) *unlocking {
 	current := ls.byID[id]
 	switch {
 	case current.holder == nil:
-		current.holder = t
+		current.holder = m
 	case current.end == nil:
 		current.end = &unlocking{done: make(chan struct{})}
 	}
@@ -78,25 +78,25 @@ func (ls *idLocks) leave(id dedup.ID, outcome handler.Outcome) {
 	delete(ls.byID, id)
 }
 
-// copies returns the locks for the task's id. Store has its own, so that it waits for no handler.
-func (t *task) copies() *idLocks {
+// copies returns the locks for the message's id. Store has its own, so that it waits for no handler.
+func (m *inflight) copies() *idLocks {
 	switch {
-	case t.CallersTx != nil: // a copy may wait for a lock of that transaction
+	case m.CallersTx != nil: // a copy may wait for a lock of that transaction
 		return &idLocks{}
-	case t.caller == policy.Store:
-		return &t.in.copies.storing
+	case m.caller == policy.Store:
+		return &m.in.copies.storing
 	}
-	return &t.in.copies.handling
+	return &m.in.copies.handling
 }
 
 // awaitCopies waits for the lock of the message's id, without a worker or a connection.
 // If a copy with the same content commits meanwhile, the message is a duplicate.
-func (t *task) awaitCopies(ctx context.Context) result.Result {
-	for end := t.copies().take(t.ID, t); end != nil; end = t.copies().take(t.ID, t) {
-		if err := t.rest(ctx, nil, end.done); err != nil {
+func (m *inflight) awaitCopies(ctx context.Context) result.Result {
+	for end := m.copies().take(m.ID, m); end != nil; end = m.copies().take(m.ID, m) {
+		if err := m.rest(ctx, nil, end.done); err != nil {
 			return stopped(err)
 		}
-		if t.duplicates(end) {
+		if m.duplicates(end) {
 			return result.Result{Kind: result.Committed, Outcome: handler.Duplicate}
 		}
 	}
@@ -104,29 +104,29 @@ func (t *task) awaitCopies(ctx context.Context) result.Result {
 }
 
 // duplicates reports whether the copy that has released the lock proves that t is a duplicate.
-// The task then needs no transaction of its own.
-func (t *task) duplicates(end *unlocking) bool {
+// The message then needs no transaction of its own.
+func (m *inflight) duplicates(end *unlocking) bool {
 	// A row must still be removed, a message without an id may be no copy, and shadow
 	// mode runs duplicates.
-	needsTransaction := t.Row != nil || t.Surrogate || t.in.cfg.Shadow
-	if needsTransaction || end.fingerprint != t.Fingerprint || end.variant != t.Variant {
+	needsTransaction := m.Row != nil || m.Surrogate || m.in.cfg.Shadow
+	if needsTransaction || end.fingerprint != m.Fingerprint || end.variant != m.Variant {
 		return false
 	}
 	switch end.outcome {
 	case handler.Processed, handler.Superseded, handler.Skipped, handler.Duplicate:
 		return true
 	case handler.Stored:
-		return t.caller == policy.Store
+		return m.caller == policy.Store
 	}
 	return false
 }
 
-// releaseCopies releases the task's lock. Outcome is 0 if the message is not settled.
-func (t *task) releaseCopies(outcome handler.Outcome) {
-	if t.admitted {
-		t.admitted = false
-		t.in.copies.histories.keep(t, outcome)
-		t.copies().leave(t.lockedID, outcome)
+// releaseCopies releases the message's lock. Outcome is 0 if the message is not settled.
+func (m *inflight) releaseCopies(outcome handler.Outcome) {
+	if m.admitted {
+		m.admitted = false
+		m.in.copies.histories.keep(m, outcome)
+		m.copies().leave(m.lockedID, outcome)
 	}
 }
 
@@ -139,7 +139,7 @@ func stopped(cause error) result.Result {
 const maxHistories = 100_000
 
 // histories keeps, for a message's next delivery to this process, the parts of its history
-// that the database does not have. Only the task that has the lock of an id uses its entry.
+// that the database does not have. Only the message that has the lock of an id uses its entry.
 type histories struct {
 	mu   sync.Mutex // guards byID
 	byID map[dedup.ID]keptHistory
@@ -165,17 +165,17 @@ type keptHistory struct {
 	inLine bool
 }
 
-// keep saves the history of a task that ends, if its next delivery needs it.
-func (hs *histories) keep(t *task, outcome handler.Outcome) {
+// keep saves the history of a message that ends, if its next delivery needs it.
+func (hs *histories) keep(m *inflight, outcome handler.Outcome) {
 	var kept keptHistory
-	id := t.ID
-	hasFailedCall := t.history.Relapses != policy.Relapses{}
-	failedInPlace := t.Failures.Attempts > 0 && t.keepsPlace()
-	switch h := &t.history; {
-	case t.caller == policy.Store:
+	id := m.ID
+	hasFailedCall := m.history.Relapses != policy.Relapses{}
+	failedInPlace := m.Failures.Attempts > 0 && m.keepsPlace()
+	switch h := &m.history; {
+	case m.caller == policy.Store:
 		return
 	case outcome == 0 && (h.Stalls != policy.Stalls{} || h.Plan.Claim != nil || hasFailedCall || failedInPlace):
-		id, kept = t.lockedID, keptHistory{stalls: h.Stalls, claim: h.Plan.Claim, relapses: h.Relapses}
+		id, kept = m.lockedID, keptHistory{stalls: h.Stalls, claim: h.Plan.Claim, relapses: h.Relapses}
 		if h.Relapses.Exceeded() || failedInPlace {
 			kept.failures = h.Failures
 		}
@@ -200,22 +200,22 @@ func (hs *histories) keep(t *task, outcome handler.Outcome) {
 	hs.byID[id] = kept
 }
 
-// recall moves a kept history into the task that now has the lock of its id.
-func (hs *histories) recall(t *task) {
+// recall moves a kept history into the message that now has the lock of its id.
+func (hs *histories) recall(m *inflight) {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()
-	kept, ok := hs.byID[t.ID]
-	copyOfStored := (kept.attempts > 0 || kept.inLine) && t.Row == nil // the history belongs to the task of the row
-	if !ok || t.caller == policy.Store || copyOfStored {
+	kept, ok := hs.byID[m.ID]
+	copyOfStored := (kept.attempts > 0 || kept.inLine) && m.Row == nil // the history belongs to the message of the row
+	if !ok || m.caller == policy.Store || copyOfStored {
 		return
 	}
-	delete(hs.byID, t.ID)
-	t.history.Stalls, t.history.Plan.Claim, t.history.Relapses = kept.stalls, kept.claim, kept.relapses
-	if kept.failures.Attempts > t.Failures.Attempts {
-		t.history.Failures = kept.failures
+	delete(hs.byID, m.ID)
+	m.history.Stalls, m.history.Plan.Claim, m.history.Relapses = kept.stalls, kept.claim, kept.relapses
+	if kept.failures.Attempts > m.Failures.Attempts {
+		m.history.Failures = kept.failures
 	}
-	if kept.attempts == t.Failures.Attempts { // otherwise another process had it meanwhile
-		t.history.FailedCalls = kept.failedCalls
+	if kept.attempts == m.Failures.Attempts { // otherwise another process had it meanwhile
+		m.history.FailedCalls = kept.failedCalls
 	}
 }
 

@@ -16,7 +16,7 @@ func TestRepeatedID_WaiterIsNoCopyOfAMovedMessage(t *testing.T) {
 
 	var locks idLocks
 	shared := dedup.MessageID("order-1")
-	holder, waiter := &task{}, &task{in: &Inbox{}}
+	holder, waiter := &inflight{}, &inflight{in: &Inbox{}}
 	locks.take(shared, holder)
 	end := locks.take(shared, waiter)
 

@@ -15,11 +15,11 @@ import (
 // Semel itself has given to a request of the same attempt.
 
 // restoreHold adds the held request's error to a handler's error that only quotes it.
-func (t *task) restoreHold(res result.Result) result.Result {
+func (m *inflight) restoreHold(res result.Result) result.Result {
 	if res.Kind != result.HandlerFailed || !mayBeFlattened(res.Err) {
 		return res
 	}
-	if quoted := t.sender.QuotedIn(res.Err.Error()); quoted != nil && t.isHeldBy(quoted) {
+	if quoted := m.sender.QuotedIn(res.Err.Error()); quoted != nil && m.isHeldBy(quoted) {
 		res.Err = &restoredError{flattened: res.Err, quoted: quoted}
 	}
 	return res
@@ -32,11 +32,11 @@ func mayBeFlattened(err error) bool {
 
 // isHeldBy reports whether a request's error asks the message to wait. A failure does so only in a line,
 // whose messages make the trials. Elsewhere it may be the message's own, and must use an attempt.
-func (t *task) isHeldBy(err error) bool {
+func (m *inflight) isHeldBy(err error) bool {
 	if errors.Is(err, breaker.ErrOpen) || ratelimit.IsRefusal(err) {
 		return true
 	}
-	return t.Row != nil && t.Row.Line.Valid && breaker.Of(err) != nil
+	return m.Row != nil && m.Row.Line.Valid && breaker.Of(err) != nil
 }
 
 // restoredError has the text of the handler's error, and the meaning of both.

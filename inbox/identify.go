@@ -29,79 +29,79 @@ type names struct {
 }
 
 // needsUserCode reports whether Config.ID or Config.Fingerprint must run.
-func (t *task) needsUserCode() bool {
-	return t.Row == nil && (t.in.cfg.ID != nil || t.in.cfg.Fingerprint != nil)
+func (m *inflight) needsUserCode() bool {
+	return m.Row == nil && (m.in.cfg.ID != nil || m.in.cfg.Fingerprint != nil)
 }
 
 // identity returns the identity under which the message is claimed, or a failure.
-func (t *task) identity(ctx context.Context) (attempt.Identity, result.Result) {
+func (m *inflight) identity(ctx context.Context) (attempt.Identity, result.Result) {
 	switch {
-	case t.needsUserCode():
-		return t.currentIdentity(ctx)
-	case t.mayHaveNewID():
-		return t.identityWithNewID(ctx)
+	case m.needsUserCode():
+		return m.currentIdentity(ctx)
+	case m.mayHaveNewID():
+		return m.identityWithNewID(ctx)
 	}
-	return t.identityWithoutUserCode(), result.Result{}
+	return m.identityWithoutUserCode(), result.Result{}
 }
 
-// mayHaveNewID reports whether the task replays a letter whose id may be outdated.
+// mayHaveNewID reports whether the message replays a letter whose id may be outdated.
 // Without Config.ID a usable id stays, because a process that only calls Work may lack that function.
 // A timer keeps its id: Config.ID could give it that of the message that set it.
-func (t *task) mayHaveNewID() bool {
-	if t.Replay == nil || t.Message.Origin.Transport == producers.Timer {
+func (m *inflight) mayHaveNewID() bool {
+	if m.Replay == nil || m.Message.Origin.Transport == producers.Timer {
 		return false
 	}
-	return t.in.cfg.ID != nil || t.Replay.Reason == dlq.BadID || t.Replay.MessageID == surrogateID(t.Replay.Message)
+	return m.in.cfg.ID != nil || m.Replay.Reason == dlq.BadID || m.Replay.MessageID == surrogateID(m.Replay.Message)
 }
 
 // identityWithNewID is the identity of a replay, with the id that a resent copy would get.
-func (t *task) identityWithNewID(ctx context.Context) (attempt.Identity, result.Result) {
-	current, res := t.currentIdentity(ctx)
+func (m *inflight) identityWithNewID(ctx context.Context) (attempt.Identity, result.Result) {
+	current, res := m.currentIdentity(ctx)
 	if res.Stops() {
 		return attempt.Identity{}, res
 	}
-	identity := t.identityWithoutUserCode()
+	identity := m.identityWithoutUserCode()
 	switch {
 	case attempt.MismatchID(current.ID, identity.Fingerprint.Int64) == identity.ID:
 		identity.ReusedID = new(current.ID)
-	case current.ID != t.Replay.MessageID && !current.Surrogate:
-		identity.NewID = &attempt.NewID{ID: current.ID, Fingerprint: current.Fingerprint, Shadow: t.in.cfg.Shadow}
+	case current.ID != m.Replay.MessageID && !current.Surrogate:
+		identity.NewID = &attempt.NewID{ID: current.ID, Fingerprint: current.Fingerprint, Shadow: m.in.cfg.Shadow}
 	}
 	return identity, result.Result{}
 }
 
 // currentIdentity finds the identity that the config gives to the message, and may run user code for that.
-func (t *task) currentIdentity(ctx context.Context) (attempt.Identity, result.Result) {
-	found := names{id: t.Message.ID, fingerprint: pgtype.Int8{Valid: true}}
-	res := t.Call(ctx, func(_ context.Context, _ pgx.Tx, msg *handler.Message) error { return t.in.cfg.findNames(msg, &found) }, nil, t.Message)
+func (m *inflight) currentIdentity(ctx context.Context) (attempt.Identity, result.Result) {
+	found := names{id: m.Message.ID, fingerprint: pgtype.Int8{Valid: true}}
+	res := m.Call(ctx, func(_ context.Context, _ pgx.Tx, msg *handler.Message) error { return m.in.cfg.findNames(msg, &found) }, nil, m.Message)
 	switch {
 	case ctx.Err() != nil:
 		return attempt.Identity{}, stopped(context.Cause(ctx))
 	case res.Kind == result.EngineFailed:
 		return attempt.Identity{}, res
 	case res.Abandoned: // it may still write to found
-		return t.in.identityOf(t.Message, names{id: t.Message.ID, err: res.Err}), result.Result{}
+		return m.in.identityOf(m.Message, names{id: m.Message.ID, err: res.Err}), result.Result{}
 	}
 	found.err = res.Err
-	return t.in.identityOf(t.Message, found), result.Result{}
+	return m.in.identityOf(m.Message, found), result.Result{}
 }
 
 // identityWithoutUserCode is safe for a message that may crash Config.ID or Config.Fingerprint.
-func (t *task) identityWithoutUserCode() attempt.Identity {
-	n := names{id: t.Message.ID}
+func (m *inflight) identityWithoutUserCode() attempt.Identity {
+	n := names{id: m.Message.ID}
 	switch {
-	case t.Replay != nil:
-		e := entryOf(t.Replay)
-		return attempt.Identity{ID: e.MessageID, Text: e.Text, Fingerprint: e.Fingerprint, ReusedID: reusedID(t.Replay), Known: true}
-	case t.Row != nil:
-		reused := attempt.FindReusedID(t.Message.ID, t.Row.ID, t.Row.Fingerprint)
-		return attempt.Identity{ID: t.Row.ID, Text: textOf(t.Message, t.Row.ID), Fingerprint: t.Row.Fingerprint, ReusedID: reused, Known: true}
-	case !t.needsUserCode():
-		n = ownNames(t.Message)
-	case t.in.cfg.ID != nil:
+	case m.Replay != nil:
+		e := entryOf(m.Replay)
+		return attempt.Identity{ID: e.MessageID, Text: e.Text, Fingerprint: e.Fingerprint, ReusedID: reusedID(m.Replay), Known: true}
+	case m.Row != nil:
+		reused := attempt.FindReusedID(m.Message.ID, m.Row.ID, m.Row.Fingerprint)
+		return attempt.Identity{ID: m.Row.ID, Text: textOf(m.Message, m.Row.ID), Fingerprint: m.Row.Fingerprint, ReusedID: reused, Known: true}
+	case !m.needsUserCode():
+		n = ownNames(m.Message)
+	case m.in.cfg.ID != nil:
 		n.err = result.ErrCrashed
 	}
-	return t.in.identityOf(t.Message, n)
+	return m.in.identityOf(m.Message, n)
 }
 
 // ownNames returns the names of a message when the config has no functions for them.
@@ -194,19 +194,19 @@ func (in *Inbox) identityOf(msg *handler.Message, n names) attempt.Identity {
 }
 
 // loggedID is the producer's id, or else the claimed one.
-func (t *task) loggedID() string {
-	if t.Message.ID == "" && t.Known {
-		return t.ID.String()
+func (m *inflight) loggedID() string {
+	if m.Message.ID == "" && m.Known {
+		return m.ID.String()
 	}
-	return result.Printable(t.Message.ID)
+	return result.Printable(m.Message.ID)
 }
 
 // derivedID is the result of Config.ID, if loggedID is only its hash. A stored message does not know it.
-func (t *task) derivedID() string {
-	if t.in.cfg.ID == nil || t.Message.ID != "" || !t.Text.Valid {
+func (m *inflight) derivedID() string {
+	if m.in.cfg.ID == nil || m.Message.ID != "" || !m.Text.Valid {
 		return ""
 	}
-	return result.Printable(t.Text.String)
+	return result.Printable(m.Text.String)
 }
 
 // textOf is the readable id in the record of a stored or replayed message.

@@ -26,14 +26,14 @@ import (
 // The order of a key depends on none of this. Each claim looks for an earlier message of its key in a line.
 
 // lineOf returns the line in which the message would wait for b.
-func (t *task) lineOf(ctx context.Context, b *breaker.Breaker) string {
+func (m *inflight) lineOf(ctx context.Context, b *breaker.Breaker) string {
 	var current string
-	if t.Row != nil {
-		current = t.Row.Line.String
+	if m.Row != nil {
+		current = m.Row.Line.String
 	}
-	line, clashes := t.in.lines.Name(b, current)
-	if clashes && t.in.logged.sameName.Due() {
-		t.log().WarnContext(ctx, "two breakers have the same name, and share their metrics: add the host to the name",
+	line, clashes := m.in.lines.Name(b, current)
+	if clashes && m.in.logged.sameName.Due() {
+		m.log().WarnContext(ctx, "two breakers have the same name, and share their metrics: add the host to the name",
 			slog.String("dependency", result.Printable(b.Name())), slog.String("line", line))
 	}
 	return line
@@ -44,7 +44,9 @@ func (in *Inbox) hasLine(b ratelimit.Breaker) bool {
 	return !slices.ContainsFunc(in.cfg.Gates, func(gate *breaker.Breaker) bool { return gate == b })
 }
 
-func (t *task) mayJoinLine() bool { return t.caller == policy.Source && t.in.cfg.Held != HeldInMemory }
+func (m *inflight) mayJoinLine() bool {
+	return m.caller == policy.Source && m.in.cfg.Held != HeldInMemory
+}
 
 // withLines tells package httpbreaker that the messages of a run need not wait in their workers.
 func (in *Inbox) withLines(ctx context.Context) context.Context {
@@ -55,47 +57,47 @@ func (in *Inbox) withLines(ctx context.Context) context.Context {
 }
 
 // asSender returns the context of a message that has entered a run.
-func (t *task) asSender(run context.Context) context.Context {
-	s := &t.sender
-	s.Context, s.WasRefused = run, t.Row != nil && t.Row.RefusedFor > 0
-	if isInTurn := t.Row != nil && t.Row.InTurn; t.mayJoinLine() && !isInTurn {
-		s.Lines = t.in.lines
+func (m *inflight) asSender(run context.Context) context.Context {
+	s := &m.sender
+	s.Context, s.WasRefused = run, m.Row != nil && m.Row.RefusedFor > 0
+	if isInTurn := m.Row != nil && m.Row.InTurn; m.mayJoinLine() && !isInTurn {
+		s.Lines = m.in.lines
 	}
-	if t.Row != nil && t.Row.Line.Valid && !s.WasRefused { // a rate limit is no outage
-		s.HeldElsewhere = t.heldElsewhere
+	if m.Row != nil && m.Row.Line.Valid && !s.WasRefused { // a rate limit is no outage
+		s.HeldElsewhere = m.heldElsewhere
 	}
 	return s
 }
 
 // heldElsewhere is [ratelimit.Sender.HeldElsewhere] for a row in a line.
-func (t *task) heldElsewhere(b ratelimit.Breaker, failure error) (since time.Time) {
-	line, joined := t.Row.Line.String, t.Row.TakenAt.Add(-t.Row.InLineFor)
+func (m *inflight) heldElsewhere(b ratelimit.Breaker, failure error) (since time.Time) {
+	line, joined := m.Row.Line.String, m.Row.TakenAt.Add(-m.Row.InLineFor)
 	// A provider may answer 500 to one call for ever. If that opened the breaker again after each
 	// restart, and no other message can close it, the message would never free its key.
-	mayFailAlone := storedreply.IsPossible(failure) && t.in.lines.IsLeftOver(line, joined)
-	if mayFailAlone || !t.in.lines.IsInherited(line, b) {
+	mayFailAlone := storedreply.IsPossible(failure) && m.in.lines.IsLeftOver(line, joined)
+	if mayFailAlone || !m.in.lines.IsInherited(line, b) {
 		return time.Time{}
 	}
 	return joined
 }
 
 // tellLines notes the outcome of a message that has joined a line, or has needed none.
-func (t *task) tellLines(outcome handler.Outcome) {
+func (m *inflight) tellLines(outcome handler.Outcome) {
 	switch {
-	case outcome == handler.Stored && t.Plan.Place != nil:
-		t.noteJoin(t.Plan.Place)
-	case outcome != handler.Stored && t.run != nil && t.Row == nil && !t.in.heldKeys.IsEmpty():
-		t.in.heldKeys.NoteHandled(t.keyHash())
+	case outcome == handler.Stored && m.Plan.Place != nil:
+		m.noteJoin(m.Plan.Place)
+	case outcome != handler.Stored && m.run != nil && m.Row == nil && !m.in.heldKeys.IsEmpty():
+		m.in.heldKeys.NoteHandled(m.keyHash())
 	}
 }
 
-func (t *task) noteJoin(place *result.Place) {
-	in := t.in
-	if len(t.Message.Key) > 0 {
-		in.heldKeys.Add(t.keyHash(), place.Line)
+func (m *inflight) noteJoin(place *result.Place) {
+	in := m.in
+	if len(m.Message.Key) > 0 {
+		in.heldKeys.Add(m.keyHash(), place.Line)
 	}
 	if place.Breaker == nil { // its predecessor may have left before it could see this row
-		in.lines.NoteKey(t.keyHash())
+		in.lines.NoteKey(m.keyHash())
 	} else {
 		in.lines.Join(place)
 		in.intake.monitor.Notice(place.Breaker)

@@ -18,49 +18,49 @@ import (
 // others behind it. [lines.Keys] knows whether the line advances, and [lines.Window] ends the wait
 // if it stops the source. The delivery then claims again, so the order depends on neither.
 
-// noteBehind notes a claim that has met an earlier message of its key. It reports whether the task
+// noteBehind notes a claim that has met an earlier message of its key. It reports whether the message
 // should step aside for the rows of a line, instead of being stored behind them.
-func (t *task) noteBehind(res result.Result) (stepsAside bool) {
+func (m *inflight) noteBehind(res result.Result) (stepsAside bool) {
 	if res.Kind == result.BehindLine {
-		t.in.heldKeys.Add(t.keyHash(), res.Line)
+		m.in.heldKeys.Add(m.keyHash(), res.Line)
 	}
-	if t.Row != nil || !t.mayJoinLine() || t.delivery.NearLimit {
+	if m.Row != nil || !m.mayJoinLine() || m.delivery.NearLimit {
 		return false
 	}
-	key, _ := t.keyInLine()
+	key, _ := m.keyInLine()
 	// A hanging trial holds its key. The deliveries must be stored first, or they would stop their source meanwhile.
-	rowPasses := key.HasRowToPass && !t.in.lines.MayHang(key.Line)
-	return rowPasses || t.mayAwaitLine()
+	rowPasses := key.HasRowToPass && !m.in.lines.MayHang(key.Line)
+	return rowPasses || m.mayAwaitLine()
 }
 
-// stepAside lets the rows of the task's key go first: those that the poller has taken already, and
-// further ones while the task may wait. A shutdown returns the waiting messages to their source,
+// stepAside lets the rows of the message's key go first: those that the poller has taken already, and
+// further ones while the message may wait. A shutdown returns the waiting messages to their source,
 // because storing thousands of them would take too long.
-func (t *task) stepAside(ctx context.Context) error {
-	keys := t.in.heldKeys
-	t.releaseCopies(0) // one of the rows may be its own copy
-	t.in.dispatcher.StepAside(&t.entry)
-	for waits := t.mayAwaitLine(); waits; {
+func (m *inflight) stepAside(ctx context.Context) error {
+	keys := m.in.heldKeys
+	m.releaseCopies(0) // one of the rows may be its own copy
+	m.in.dispatcher.StepAside(&m.entry)
+	for waits := m.mayAwaitLine(); waits; {
 		select {
 		case <-time.After(keys.ReadDelay()):
-			waits = t.mayAwaitLine()
-		case <-t.run.drain.begun:
+			waits = m.mayAwaitLine()
+		case <-m.run.drain.begun:
 			return ErrDraining
-		case <-t.delivery.Revoked:
+		case <-m.delivery.Revoked:
 			waits = false
 		}
 	}
 	resumed := time.Now()
-	t.in.dispatcher.Resume(&t.entry)
-	err := t.await(ctx, nil, nil, nil)
-	keys.Passed(t.keyHash(), time.Since(resumed))
+	m.in.dispatcher.Resume(&m.entry)
+	err := m.await(ctx, nil, nil, nil)
+	keys.Passed(m.keyHash(), time.Since(resumed))
 	return err
 }
 
 // mayAwaitLine reports whether a delivery may wait in memory until its key has left its line.
-func (t *task) mayAwaitLine() bool {
-	key, _ := t.keyInLine()
-	return t.in.isDraining(key) && t.run.window.MayWait(t.partition(), t.in.heldKeys.HasHealthy())
+func (m *inflight) mayAwaitLine() bool {
+	key, _ := m.keyInLine()
+	return m.in.isDraining(key) && m.run.window.MayWait(m.partition(), m.in.heldKeys.HasHealthy())
 }
 
 // isDraining reports whether the key's line advances, and its breaker no longer holds it back.
@@ -68,24 +68,24 @@ func (in *Inbox) isDraining(key lines.KeyState) bool {
 	return key.Advances && !in.lines.IsHeld(key.Line)
 }
 
-// lineForbidsBatch reports whether the task would probably undo a batch, because its key or its
+// lineForbidsBatch reports whether the message would probably undo a batch, because its key or its
 // breaker would hold it. The backlog of a draining line uses batches, or it might never catch up.
-func (t *task) lineForbidsBatch() bool {
-	key, waits := t.keyInLine()
-	switch row := t.Row; {
+func (m *inflight) lineForbidsBatch() bool {
+	key, waits := m.keyInLine()
+	switch row := m.Row; {
 	case row == nil:
-		return waits && (t.FollowsLine || t.Ordered)
+		return waits && (m.FollowsLine || m.Ordered)
 	case !row.Line.Valid:
-		return waits && t.FollowsLine
+		return waits && m.FollowsLine
 	default:
-		return row.IsTrial || row.NeedsRepeat || !t.in.isDraining(key)
+		return row.IsTrial || row.NeedsRepeat || !m.in.isDraining(key)
 	}
 }
 
 // noteArrival tells the source's window of a delivery, while keys wait in lines.
-func (r *run) noteArrival(t *task) {
+func (r *run) noteArrival(m *inflight) {
 	if !r.in.heldKeys.IsEmpty() {
-		r.window.Arrive(t.partition(), r.budget.count()+1)
+		r.window.Arrive(m.partition(), r.budget.count()+1)
 	}
 }
 
@@ -108,16 +108,16 @@ func (in *Inbox) watchHeldKeys(ctx context.Context) {
 	}
 }
 
-// keyInLine is [lines.Keys.State] for the task's key.
-func (t *task) keyInLine() (_ lines.KeyState, waits bool) {
-	if t.in.heldKeys.IsEmpty() || len(t.Message.Key) == 0 {
+// keyInLine is [lines.Keys.State] for the message's key.
+func (m *inflight) keyInLine() (_ lines.KeyState, waits bool) {
+	if m.in.heldKeys.IsEmpty() || len(m.Message.Key) == 0 {
 		return lines.KeyState{}, false
 	}
-	return t.in.heldKeys.State(t.keyHash())
+	return m.in.heldKeys.State(m.keyHash())
 }
 
-func (t *task) keyHash() int64 { return stored.KeyHash(t.Message.Key).Int64 }
+func (m *inflight) keyHash() int64 { return stored.KeyHash(m.Message.Key).Int64 }
 
-func (t *task) partition() lines.Partition {
-	return lines.Partition{Topic: t.Message.Origin.Topic, Number: t.Message.Origin.Partition}
+func (m *inflight) partition() lines.Partition {
+	return lines.Partition{Topic: m.Message.Origin.Topic, Number: m.Message.Origin.Partition}
 }

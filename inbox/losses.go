@@ -57,22 +57,22 @@ func publicLosses(open []lostcommits.Loss) []Loss {
 
 // watchForLosses follows each action of the policy. It runs before the acknowledgement, so a new server
 // is searched with its first message.
-func (t *task) watchForLosses(ctx context.Context, res result.Result, a policy.Action) {
+func (m *inflight) watchForLosses(ctx context.Context, res result.Result, a policy.Action) {
 	// The caller of StoreTx may still roll back, and may hold the whole pool.
-	if a.Kind != policy.Acknowledge || t.CallersTx != nil {
+	if a.Kind != policy.Acknowledge || m.CallersTx != nil {
 		return
 	}
 	if res.Kind == result.Committed { // after a commit in doubt, the record may be another copy's
-		t.witness(a.Outcome, t.span.began, res.Server)
+		m.witness(a.Outcome, m.span.began, res.Server)
 	}
-	t.in.losses.Meet(ctx, res.Server)
+	m.in.losses.Meet(ctx, res.Server)
 }
 
 // witness remembers an acknowledged message, if its record can reveal a loss.
 // Its transaction began after began, and server has answered it.
-func (t *task) witness(outcome handler.Outcome, began time.Time, server durable.Server) {
+func (m *inflight) witness(outcome handler.Outcome, began time.Time, server durable.Server) {
 	// After a loss, a Kafka source reads its messages again, and a row is back in the inbox.
-	comesAgain := t.Row != nil || !t.OnlyOn.Started.IsZero()
+	comesAgain := m.Row != nil || !m.OnlyOn.Started.IsZero()
 
 	// The record of a duplicate or a mismatch may be old enough for the next purge.
 	// StoreAll gives a mismatch the outcome 0.
@@ -81,12 +81,12 @@ func (t *task) witness(outcome handler.Outcome, began time.Time, server durable.
 		return
 	}
 	sent := began
-	for _, at := range [...]time.Time{t.Message.OccurredAt, t.Message.Origin.Time} {
+	for _, at := range [...]time.Time{m.Message.OccurredAt, m.Message.Origin.Time} {
 		if producers.PlausibleTime(at) && at.Before(sent) {
 			sent = at
 		}
 	}
-	t.in.losses.Witness(witness.Witness{ID: t.ID, Server: server, Began: began, Sent: sent})
+	m.in.losses.Witness(witness.Witness{ID: m.ID, Server: server, Began: began, Sent: sent})
 }
 
 var (

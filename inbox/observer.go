@@ -175,56 +175,56 @@ const (
 // as StepDelivery or StepCall starts. The type has no name, so that module can spell it. Never change it.
 type storedTraceKey = struct{ SemelStoredTrace struct{} }
 
-// traceMessage starts the outermost step of a task.
-func (t *task) traceMessage(ctx context.Context) (context.Context, func(handler.Outcome, error)) {
-	ctx = control.WithGroup(ctx, t.span.group)
-	if t.Row != nil {
-		return t.startStep(ctx, StepStored, nil)
+// traceMessage starts the outermost step of a message.
+func (m *inflight) traceMessage(ctx context.Context) (context.Context, func(handler.Outcome, error)) {
+	ctx = control.WithGroup(ctx, m.span.group)
+	if m.Row != nil {
+		return m.startStep(ctx, StepStored, nil)
 	}
 	kind := StepCall
-	if t.run != nil {
+	if m.run != nil {
 		kind = StepDelivery
 	}
-	return t.startStep(context.WithValue(ctx, storedTraceKey{}, &t.Trace), kind, nil)
+	return m.startStep(context.WithValue(ctx, storedTraceKey{}, &m.Trace), kind, nil)
 }
 
 // traceCall starts the step of a run of user code.
-func (t *task) traceCall(ctx context.Context, tx pgx.Tx) (context.Context, func(handler.Outcome, error)) {
+func (m *inflight) traceCall(ctx context.Context, tx pgx.Tx) (context.Context, func(handler.Outcome, error)) {
 	cause := handler.CauseFrom(ctx)
 	switch batch := attempt.Collected(tx); {
 	case batch != nil:
-		return t.startStep(ctx, StepBatch, batch)
-	case tx != nil && t.span.endHandle != nil: // ctx has the values of the first pass
-		end := t.span.endHandle
-		t.span.endHandle = nil
+		return m.startStep(ctx, StepBatch, batch)
+	case tx != nil && m.span.endHandle != nil: // ctx has the values of the first pass
+		end := m.span.endHandle
+		m.span.endHandle = nil
 		return ctx, end
 	case tx != nil:
-		return t.startStep(ctx, StepHandle, []*handler.Cause{cause})
-	case t.admitted:
-		return t.startStep(ctx, StepPrepare, []*handler.Cause{cause})
+		return m.startStep(ctx, StepHandle, []*handler.Cause{cause})
+	case m.admitted:
+		return m.startStep(ctx, StepPrepare, []*handler.Cause{cause})
 	}
 	return ctx, func(handler.Outcome, error) {} // Config.ID and Config.Fingerprint get no span
 }
 
 // endFirstPass ends the step of a [handler.Prepared] whose attempt had no second pass.
-func (t *task) endFirstPass(err error) {
-	if end := t.span.endHandle; end != nil {
-		t.span.endHandle = nil
+func (m *inflight) endFirstPass(err error) {
+	if end := m.span.endHandle; end != nil {
+		m.span.endHandle = nil
 		end(0, err)
 	}
 }
 
 // startStep recovers from panics of the tracer, which would leak the claim's connection.
-func (t *task) startStep(ctx context.Context, kind StepKind, causes []*handler.Cause) (context.Context, func(handler.Outcome, error)) {
+func (m *inflight) startStep(ctx context.Context, kind StepKind, causes []*handler.Cause) (context.Context, func(handler.Outcome, error)) {
 	guard := func(f func()) {
 		if err := recovered(f); err != nil {
-			t.log().ErrorContext(ctx, "tracer panicked", slog.Any("panic", err.Value), slog.String("stack", string(err.Stack)))
+			m.log().ErrorContext(ctx, "tracer panicked", slog.Any("panic", err.Value), slog.String("stack", string(err.Stack)))
 		}
 	}
 	var traced context.Context
 	var end func(handler.Outcome, error)
 	guard(func() {
-		traced, end = t.in.cfg.Tracer.StartStep(ctx, Step{Kind: kind, Consumer: t.in.consumer, Message: t.Message, Causes: causes})
+		traced, end = m.in.cfg.Tracer.StartStep(ctx, Step{Kind: kind, Consumer: m.in.consumer, Message: m.Message, Causes: causes})
 	})
 	if traced == nil {
 		traced = ctx

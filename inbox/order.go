@@ -34,14 +34,14 @@ func (c *Config) withKey(msg *handler.Message) (*handler.Message, error) {
 
 // withEntityCheck warns once if a version guard takes an SQS group for its entity, although Config.Key
 // gives another key. EventBridge sends all events to one group, so one order would supersede another.
-func (t *task) withEntityCheck(ctx context.Context) context.Context {
-	if t.Message.Origin.Transport != "sqs" || msgrow.KeyHeaders(t.Message) == nil {
+func (m *inflight) withEntityCheck(ctx context.Context) context.Context {
+	if m.Message.Origin.Transport != "sqs" || msgrow.KeyHeaders(m.Message) == nil {
 		return ctx
 	}
-	if _, hasOwnKey := t.Message.Headers.First(handler.HeaderKey); hasOwnKey {
+	if _, hasOwnKey := m.Message.Headers.First(handler.HeaderKey); hasOwnKey {
 		return ctx
 	}
-	in, group := t.in, msgrow.AsReceived(t.Message).Key
+	in, group := m.in, msgrow.AsReceived(m.Message).Key
 	return twopass.WithEntityCheck(ctx, func(entity []byte) {
 		if bytes.Equal(entity, group) {
 			in.logged.groupAsEntity.Do(func() {
@@ -81,19 +81,19 @@ func (in *Inbox) warnOfDisorder(ctx context.Context, src handler.Source) {
 }
 
 // noteKey records whether a processed message had a key, if the ordering needs one.
-func (t *task) noteKey(ctx context.Context) {
-	in := t.in
-	if in.cfg.Ordering == PerKey || t.Message.Origin.Transport == producers.Timer {
+func (m *inflight) noteKey(ctx context.Context) {
+	in := m.in
+	if in.cfg.Ordering == PerKey || m.Message.Origin.Transport == producers.Timer {
 		return
 	}
-	if in.silence.keys.allLack(t.Ordered, activity.ManyKeyless) {
+	if in.silence.keys.allLack(m.Ordered, activity.ManyKeyless) {
 		in.log().WarnContext(ctx, "no message has a key: the ordering orders nothing", slog.String("ordering", in.cfg.Ordering.String()))
 	}
 	if in.cfg.Ordering != Strict { // ViaInbox also serves sources that only need a quick answer
 		return
 	}
 	c := activity.Condition{Kind: activity.Unordered}
-	if !t.Ordered {
+	if !m.Ordered {
 		c.Reason, c.Routine = activity.NoKey, true
 	}
 	in.activity.Note(ctx, c, nil)
@@ -101,9 +101,9 @@ func (t *task) noteKey(ctx context.Context) {
 
 // followsBacklog reports whether a webhook could overtake one that a pause has stored.
 // Only PerKey needs this: the other orderings check with every claim.
-func (t *task) followsBacklog(ctx context.Context) bool {
-	in := t.in
-	if t.Ordered || len(t.Message.Key) == 0 {
+func (m *inflight) followsBacklog(ctx context.Context) bool {
+	in := m.in
+	if m.Ordered || len(m.Message.Key) == 0 {
 		return false
 	}
 	in.intake.pause.Refresh(ctx)
@@ -112,6 +112,6 @@ func (t *task) followsBacklog(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
 	defer cancel()
-	waits, err := in.rows.HasKey(ctx, in.watched, t.Message.Key)
+	waits, err := in.rows.HasKey(ctx, in.watched, m.Message.Key)
 	return waits || err != nil
 }

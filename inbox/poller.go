@@ -338,9 +338,9 @@ func (p *poller) deliver(ctx context.Context, r *run, row *stored.Row, letter *d
 	if err == nil {
 		d := &handler.Delivery{Message: msg, Settled: func() { p.end(row, nil) }, Returned: func(err error) { p.end(row, err) }}
 		p.noteTaken(row)
-		t := p.in.storedTask(row, msg, letter, policy.Source)
-		t.OnlyOn = row.Server // after a failover the row may be gone, or no longer the first of its key
-		err = r.enter(ctx, d, t)
+		m := p.in.storedInflight(row, msg, letter, policy.Source)
+		m.OnlyOn = row.Server // after a failover the row may be gone, or no longer the first of its key
+		err = r.enter(ctx, d, m)
 	}
 	if err != nil {
 		p.end(row, err)

@@ -125,20 +125,20 @@ func (p *poller) dueForRenewal() map[time.Duration][]dedup.ID {
 }
 
 // extendLease gives a row the full lease after a failed attempt, which only this process has counted so far.
-func (t *task) extendLease(ctx context.Context, action policy.Action) {
+func (m *inflight) extendLease(ctx context.Context, action policy.Action) {
 	staysHere := action.Failed && action.Kind != policy.Write
-	if staysHere && t.Row.HasShortLease() {
-		t.in.extend(ctx, t.Row)
+	if staysHere && m.Row.HasShortLease() {
+		m.in.extend(ctx, m.Row)
 	}
 }
 
 // withShortLease lets the ledger extend the row's lease. The extension commits before the call's
 // intent, so a failover that keeps the intent keeps the lease too.
-func (t *task) withShortLease(ctx context.Context) context.Context {
-	if !t.Row.HasShortLease() {
+func (m *inflight) withShortLease(ctx context.Context) context.Context {
+	if !m.Row.HasShortLease() {
 		return ctx
 	}
-	in, row := t.in, t.Row
+	in, row := m.in, m.Row
 	return twopass.WithShortLease(ctx, func(ctx context.Context) time.Duration { return in.extend(ctx, row) })
 }
 
@@ -154,12 +154,12 @@ func (in *Inbox) extend(ctx context.Context, row *stored.Row) (missing time.Dura
 }
 
 // renewLease precedes a further attempt, because the poller cannot renew a row while an attempt locks it.
-func (t *task) renewLease(ctx context.Context) {
-	lease := t.Row.Lease()
-	if t.Failures.Attempts > 0 {
-		lease = t.Row.Terms.Full
+func (m *inflight) renewLease(ctx context.Context) {
+	lease := m.Row.Lease()
+	if m.Failures.Attempts > 0 {
+		lease = m.Row.Terms.Full
 	}
-	t.in.warnOfLease(ctx, t.in.rows.Renew(ctx, t.in.watched.ForLeases(), t.Row.Owner, lease, t.Row.ID))
+	m.in.warnOfLease(ctx, m.in.rows.Renew(ctx, m.in.watched.ForLeases(), m.Row.Owner, lease, m.Row.ID))
 }
 
 // releaseReturned keeps the rows after a failure. A failover returns rows and breaks connections

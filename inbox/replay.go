@@ -37,7 +37,7 @@ func (in *Inbox) Replay(ctx context.Context, deadLetterID int64) (handler.Outcom
 	if err := in.startup.Pass(ctx); err != nil {
 		return 0, err
 	}
-	t, err := in.beginReplay(ctx, deadLetterID)
+	m, err := in.beginReplay(ctx, deadLetterID)
 	if err != nil {
 		refused := errors.Is(err, ErrNoDeadLetter) || errors.Is(err, ErrRedacted) || errors.Is(err, handler.ErrCodec)
 		if !refused && ctx.Err() == nil {
@@ -45,18 +45,18 @@ func (in *Inbox) Replay(ctx context.Context, deadLetterID int64) (handler.Outcom
 		}
 		return 0, fmt.Errorf("replay dead letter %d for consumer %q: %w", deadLetterID, in.consumer, err)
 	}
-	outcome, err := in.process(ctx, t)
+	outcome, err := in.process(ctx, m)
 	if err != nil {
-		in.release(ctx, t.Row.Owner, t.Row.ID)
+		in.release(ctx, m.Row.Owner, m.Row.ID)
 	}
 	if errors.Is(err, pause.ErrPaused) {
 		return handler.Stored, nil
 	}
-	return outcome, in.wrap("handle", t.Message, err)
+	return outcome, in.wrap("handle", m.Message, err)
 }
 
 // beginReplay puts the message of a dead letter into the inbox, leased by this process.
-func (in *Inbox) beginReplay(ctx context.Context, id int64) (*task, error) {
+func (in *Inbox) beginReplay(ctx context.Context, id int64) (*inflight, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*in.cfg.StatementTimeout)
 	defer cancel()
 	letter, err := in.load(ctx, id)
@@ -79,7 +79,7 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*task, error) {
 		in.release(ctx, row.Owner, row.ID)
 		return nil, fmt.Errorf("read the queued message: %s", err.Error()) // not wrapped: the replay has begun
 	}
-	return in.storedTask(row, letter.Message, letter, policy.Process), nil
+	return in.storedInflight(row, letter.Message, letter, policy.Process), nil
 }
 
 // enqueue writes the row of a replay, leased by this process.

@@ -22,124 +22,124 @@ import (
 )
 
 // report passes an action on to the counters, the log, the observer and the poller.
-func (t *task) report(ctx context.Context, res result.Result, a policy.Action) {
-	in := t.in
-	t.recordAction(ctx, a)
+func (m *inflight) report(ctx context.Context, res result.Result, a policy.Action) {
+	in := m.in
+	m.recordAction(ctx, a)
 	if a.Failed {
 		in.counters.failedAttempts.Add(1)
 	}
 	if a.Refunded > 0 {
 		in.counters.failedAttempts.Add(-int64(a.Refunded))
 	}
-	if a.Stalled && t.caller != policy.Store {
+	if a.Stalled && m.caller != policy.Store {
 		// In shadow mode each delivery of a copy has a new ID, but the same lockedID.
-		in.intake.stalled.count(in.counters.handled(), cmp.Or(t.lockedID, t.ID, surrogateID(t.Message)))
+		in.intake.stalled.count(in.counters.handled(), cmp.Or(m.lockedID, m.ID, surrogateID(m.Message)))
 	}
 	if a.Stalled {
-		t.reportStall(ctx, res, a)
+		m.reportStall(ctx, res, a)
 	}
 	if a.Note != 0 {
-		t.reportNote(ctx, a)
+		m.reportNote(ctx, a)
 	}
 	if a.Letter != nil {
-		t.announce(context.WithoutCancel(ctx), a.Letter)
+		m.announce(context.WithoutCancel(ctx), a.Letter)
 	}
 	if res.HidDeadlock && in.logged.hiddenDeadlock.Due() {
-		t.log().WarnContext(ctx, "handler committed after a deadlock in a savepoint: its writes may be incomplete")
+		m.log().WarnContext(ctx, "handler committed after a deadlock in a savepoint: its writes may be incomplete")
 	}
-	if res.Readied && t.Plan.Delay < pollAtRest {
+	if res.Readied && m.Plan.Delay < pollAtRest {
 		signal(in.poller.rowReady)
 	}
 }
 
 // reportStall names the cause of a repeat while the probe succeeds. A full disk is no outage
 // to the probe if Semel's tables are on another disk, or have free pages.
-func (t *task) reportStall(ctx context.Context, res result.Result, a policy.Action) {
+func (m *inflight) reportStall(ctx context.Context, res result.Result, a policy.Action) {
 	switch {
 	case sqlstate.Is(res.Err, sqlstate.DiskFull):
-		t.in.activity.Note(ctx, activity.Condition{Kind: activity.DiskFull, Reason: "a disk is full"}, res.Err)
-		if t.in.logged.fullDisk.Due() {
-			t.log().ErrorContext(ctx, "a disk of the database is full: retrying", slog.Any("error", res.Err))
+		m.in.activity.Note(ctx, activity.Condition{Kind: activity.DiskFull, Reason: "a disk is full"}, res.Err)
+		if m.in.logged.fullDisk.Due() {
+			m.log().ErrorContext(ctx, "a disk of the database is full: retrying", slog.Any("error", res.Err))
 		}
-	case t.run != nil && !handler.IsInFlight(res.Err) && t.run.interruptions.stallLog.Due():
-		t.log().WarnContext(ctx, "engine statement failed although the database is available: retrying", slog.Any("error", a.Err))
+	case m.run != nil && !handler.IsInFlight(res.Err) && m.run.interruptions.stallLog.Due():
+		m.log().WarnContext(ctx, "engine statement failed although the database is available: retrying", slog.Any("error", a.Err))
 	}
 }
 
-func (t *task) reportNote(ctx context.Context, a policy.Action) {
+func (m *inflight) reportNote(ctx context.Context, a policy.Action) {
 	cause := slog.Any("error", a.Err)
 	switch a.Note {
 	case policy.AttemptFailed:
-		number, delay := slog.Int("attempt", t.Failures.Attempts), slog.Duration("retry_in", a.After)
+		number, delay := slog.Int("attempt", m.Failures.Attempts), slog.Duration("retry_in", a.After)
 		switch a.Kind {
 		case policy.RetryHere:
-			t.log().WarnContext(ctx, "attempt failed", number, delay, cause)
+			m.log().WarnContext(ctx, "attempt failed", number, delay, cause)
 		case policy.RetryInPlace:
-			t.log().WarnContext(ctx, "attempt failed: all later messages wait for the next one",
-				number, delay, slog.Int("attempts_left", a.AttemptsLeft), t.failingFor(), cause)
+			m.log().WarnContext(ctx, "attempt failed: all later messages wait for the next one",
+				number, delay, slog.Int("attempts_left", a.AttemptsLeft), m.failingFor(), cause)
 		default:
-			t.log().WarnContext(ctx, "attempt failed: the message waits in the inbox for the next one",
-				number, delay, slog.Int("attempts_left", a.AttemptsLeft), t.failingFor(), cause)
+			m.log().WarnContext(ctx, "attempt failed: the message waits in the inbox for the next one",
+				number, delay, slog.Int("attempts_left", a.AttemptsLeft), m.failingFor(), cause)
 		}
-		t.in.observe(ctx, Event{Kind: AttemptFailed, Message: t.Message, Attempt: t.Failures.Attempts, Err: a.Err, Delay: a.After})
+		m.in.observe(ctx, Event{Kind: AttemptFailed, Message: m.Message, Attempt: m.Failures.Attempts, Err: a.Err, Delay: a.After})
 	case policy.Rerun:
-		t.in.counters.reruns.Add(1)
+		m.in.counters.reruns.Add(1)
 	case policy.TooOld:
-		t.in.counters.tooOld.Add(1)
+		m.in.counters.tooOld.Add(1)
 	case policy.LeftToOthers:
-		t.log().WarnContext(ctx, "no handler here for this message of the inbox: left to other processes", cause)
+		m.log().WarnContext(ctx, "no handler here for this message of the inbox: left to other processes", cause)
 	case policy.InboxFull:
-		t.log().ErrorContext(ctx, "inbox is full: the message waits, and its source with it", cause)
+		m.log().ErrorContext(ctx, "inbox is full: the message waits, and its source with it", cause)
 	case policy.HandlerCommitted: // the only trace, if the dead letter is never written
-		t.log().ErrorContext(ctx, "handler committed the engine's transaction")
+		m.log().ErrorContext(ctx, "handler committed the engine's transaction")
 	case policy.Unrecordable:
-		t.log().ErrorContext(ctx, "message cannot be recorded although the database is available: it stays unacknowledged", cause)
+		m.log().ErrorContext(ctx, "message cannot be recorded although the database is available: it stays unacknowledged", cause)
 	case policy.CommonFault:
-		if t.run != nil {
-			t.run.interruptForStalls(ctx, a.Err)
+		if m.run != nil {
+			m.run.interruptForStalls(ctx, a.Err)
 		} else {
-			t.log().ErrorContext(ctx, "many messages in a row fail although the database is available", cause)
+			m.log().ErrorContext(ctx, "many messages in a row fail although the database is available", cause)
 		}
 	}
 }
 
 // reportWait tells operators about a wait in memory that holds up other keys, until the caller calls end.
-func (t *task) reportWait(a policy.Action) (end func()) {
+func (m *inflight) reportWait(a policy.Action) (end func()) {
 	if a.Breaker != nil && a.Breaker.Name() == ratelimit.SharedName {
-		return t.in.activity.Wait(activity.SharedBreaker, ratelimit.SharedName)
+		return m.in.activity.Wait(activity.SharedBreaker, ratelimit.SharedName)
 	}
-	if t.causesStandstill(a) {
-		return t.in.activity.Wait(activity.Standstill, fmt.Sprintf("message %.64s: %v", cmp.Or(t.derivedID(), t.loggedID()), a.Err))
+	if m.causesStandstill(a) {
+		return m.in.activity.Wait(activity.Standstill, fmt.Sprintf("message %.64s: %v", cmp.Or(m.derivedID(), m.loggedID()), a.Err))
 	}
 	return func() {}
 }
 
 // announce reports a committed dead letter.
-func (t *task) announce(ctx context.Context, letter *dlq.Letter) {
-	cause, id := t.Plan.Err, slog.Int64("dead_letter", letter.ID)
+func (m *inflight) announce(ctx context.Context, letter *dlq.Letter) {
+	cause, id := m.Plan.Err, slog.Int64("dead_letter", letter.ID)
 	if letter.Reason == dlq.Mismatch {
 		cause = errors.New(letter.Errors[0])
 	}
-	t.log().ErrorContext(ctx, "message is dead: dead letter written",
-		id, slog.String("reason", string(letter.Reason)), slog.Int("attempts", t.Failures.Attempts), t.failingFor(), slog.Any("error", cause))
-	t.in.observe(ctx, Event{Kind: DeadLettered, Message: t.Message, Attempt: t.Failures.Attempts, Reason: string(letter.Reason), Err: cause})
-	if notify := t.in.cfg.OnDeadLetter; notify != nil {
+	m.log().ErrorContext(ctx, "message is dead: dead letter written",
+		id, slog.String("reason", string(letter.Reason)), slog.Int("attempts", m.Failures.Attempts), m.failingFor(), slog.Any("error", cause))
+	m.in.observe(ctx, Event{Kind: DeadLettered, Message: m.Message, Attempt: m.Failures.Attempts, Reason: string(letter.Reason), Err: cause})
+	if notify := m.in.cfg.OnDeadLetter; notify != nil {
 		if err := recovered(func() { notify(ctx, letter) }); err != nil {
-			t.log().ErrorContext(ctx, "OnDeadLetter panicked: the dead letter stays written", id, slog.Any("error", err))
+			m.log().ErrorContext(ctx, "OnDeadLetter panicked: the dead letter stays written", id, slog.Any("error", err))
 		}
 	}
 }
 
 // reportHolder logs the session that holds the message and reports whether there is one.
 // If the search fails, it assumes so.
-func (t *task) reportHolder(ctx context.Context) bool {
-	session, err := t.in.runner.FindHolder(ctx, &t.Job)
+func (m *inflight) reportHolder(ctx context.Context) bool {
+	session, err := m.in.runner.FindHolder(ctx, &m.Item)
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		t.log().ErrorContext(ctx, "message waits, and the search for a session that holds it failed", slog.Any("error", err))
+		m.log().ErrorContext(ctx, "message waits, and the search for a session that holds it failed", slog.Any("error", err))
 	case session != "":
-		t.log().ErrorContext(ctx, "message waits for another database session", slog.String("session", result.Printable(session)))
+		m.log().ErrorContext(ctx, "message waits for another database session", slog.String("session", result.Printable(session)))
 	}
 	return err != nil || session != ""
 }
@@ -151,29 +151,29 @@ var eventAt = [...]EventKind{
 }
 
 // Reached implements [attempt.Hooks].
-func (t *task) Reached(ctx context.Context, p attempt.Point, number int) {
+func (m *inflight) Reached(ctx context.Context, p attempt.Point, number int) {
 	if p == attempt.Claimed {
-		t.resetTooOld()
+		m.resetTooOld()
 	}
-	t.in.observe(ctx, Event{Kind: eventAt[p], Message: t.Message, Attempt: number})
+	m.in.observe(ctx, Event{Kind: eventAt[p], Message: m.Message, Attempt: number})
 }
 
 // resetTooOld ends a series of expired messages, unless that series has halted the source.
-func (t *task) resetTooOld() {
-	halted := t.run != nil && t.run.interruptions.halted.Load()
-	if !halted && t.tooOld().Load() != 0 {
-		t.tooOld().Store(0)
+func (m *inflight) resetTooOld() {
+	halted := m.run != nil && m.run.interruptions.halted.Load()
+	if !halted && m.tooOld().Load() != 0 {
+		m.tooOld().Store(0)
 	}
 }
 
-func (t *task) failingFor() slog.Attr {
-	return slog.Duration("failing_for", t.Failures.Last.Sub(t.Failures.First).Round(time.Millisecond))
+func (m *inflight) failingFor() slog.Attr {
+	return slog.Duration("failing_for", m.Failures.Last.Sub(m.Failures.First).Round(time.Millisecond))
 }
 
-func (t *task) log() *slog.Logger {
-	log := t.in.cfg.Logger.With(slog.String("consumer", t.in.consumer),
-		slog.String("message_id", t.loggedID()), slog.String("message_type", result.Printable(t.Message.Type)))
-	if id := t.derivedID(); id != "" {
+func (m *inflight) log() *slog.Logger {
+	log := m.in.cfg.Logger.With(slog.String("consumer", m.in.consumer),
+		slog.String("message_id", m.loggedID()), slog.String("message_type", result.Printable(m.Message.Type)))
+	if id := m.derivedID(); id != "" {
 		return log.With(slog.String("derived_id", id))
 	}
 	return log
@@ -206,34 +206,34 @@ func (in *Inbox) FlushActivity(ctx context.Context) error {
 	return nil
 }
 
-func (t *task) subject() activity.Subject {
-	return activity.Subject{ID: t.ID, Message: t.Message, Attempt: t.Failures.Attempts}
+func (m *inflight) subject() activity.Subject {
+	return activity.Subject{ID: m.ID, Message: m.Message, Attempt: m.Failures.Attempts}
 }
 
 // countOutcome counts an outcome in the stats and in the activity.
-func (t *task) countOutcome(ctx context.Context, outcome handler.Outcome) {
-	t.in.counters.outcomes[outcome].Add(1)
-	t.in.activity.Settled(ctx, t.subject(), outcome)
-	t.noteSilence(ctx, outcome)
+func (m *inflight) countOutcome(ctx context.Context, outcome handler.Outcome) {
+	m.in.counters.outcomes[outcome].Add(1)
+	m.in.activity.Settled(ctx, m.subject(), outcome)
+	m.noteSilence(ctx, outcome)
 	if outcome == handler.Processed {
-		t.noteKey(ctx)
-		t.noteTxUse(ctx)
+		m.noteKey(ctx)
+		m.noteTxUse(ctx)
 	}
 	if outcome == handler.Stored {
-		t.resetTooOld()
-		t.warnOfLostPlace(ctx, cmp.Or(t.Plan.Err, errBehindStored))
+		m.resetTooOld()
+		m.warnOfLostPlace(ctx, cmp.Or(m.Plan.Err, errBehindStored))
 	}
 }
 
-func (t *task) recordAction(ctx context.Context, a policy.Action) {
+func (m *inflight) recordAction(ctx context.Context, a policy.Action) {
 	if a.Failed {
-		record := t.in.activity.Failed
-		if _, asked := handler.RetryDelay(a.Err); asked && t.Failures.Attempts == 1 {
-			record = t.in.activity.AskedToWait
+		record := m.in.activity.Failed
+		if _, asked := handler.RetryDelay(a.Err); asked && m.Failures.Attempts == 1 {
+			record = m.in.activity.AskedToWait
 		}
-		record(ctx, t.subject(), a.Err)
+		record(ctx, m.subject(), a.Err)
 	}
 	if a.Letter != nil {
-		t.in.activity.Died(ctx, t.subject(), t.Plan.Err, t.Replay != nil)
+		m.in.activity.Died(ctx, m.subject(), m.Plan.Err, m.Replay != nil)
 	}
 }

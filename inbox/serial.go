@@ -68,18 +68,20 @@ func (c Config) validateSerial() error {
 
 // keepsPlace reports whether the message waits in memory for all its attempts. A stored one does not:
 // another process would take the later rows anyway, and its wait would stop the replays and timers.
-func (t *task) keepsPlace() bool { return t.in.cfg.Serial && t.Row == nil && t.caller != policy.Store }
+func (m *inflight) keepsPlace() bool {
+	return m.in.cfg.Serial && m.Row == nil && m.caller != policy.Store
+}
 
-// lane returns the task's lane in the schedule. A replay or a timer has no order to keep, so if it
+// lane returns the message's lane in the schedule. A replay or a timer has no order to keep, so if it
 // waits for a breaker, it holds up only its own key.
-func (t *task) lane() uint64 {
+func (m *inflight) lane() uint64 {
 	switch {
-	case !t.in.cfg.Serial:
-		return t.keyLane
-	case t.Row == nil:
+	case !m.in.cfg.Serial:
+		return m.keyLane
+	case m.Row == nil:
 		return receivedLane
-	case t.Replay != nil, t.Message.Origin.Transport == producers.Timer:
-		return t.keyLane
+	case m.Replay != nil, m.Message.Origin.Transport == producers.Timer:
+		return m.keyLane
 	}
 	return storedLane
 }
@@ -89,9 +91,9 @@ func (t *task) lane() uint64 {
 const standstillAfter = 30 * time.Second
 
 // causesStandstill reports whether the action's wait makes a long stop. No row in the inbox shows such a message.
-func (t *task) causesStandstill(a policy.Action) bool {
+func (m *inflight) causesStandstill(a policy.Action) bool {
 	waits := a.Kind == policy.RetryInPlace || a.Kind == policy.WaitForLimit
-	return waits && t.keepsPlace() && a.After >= standstillAfter-time.Since(t.span.began)
+	return waits && m.keepsPlace() && a.After >= standstillAfter-time.Since(m.span.began)
 }
 
 // These are causes of a lost place.
@@ -101,9 +103,9 @@ var (
 )
 
 // warnOfLostPlace follows the storing of a message, which later deliveries of a serial consumer then overtake.
-func (t *task) warnOfLostPlace(ctx context.Context, cause error) {
-	if !t.keepsPlace() || !t.in.logged.lostPlace.Due() {
+func (m *inflight) warnOfLostPlace(ctx context.Context, cause error) {
+	if !m.keepsPlace() || !m.in.logged.lostPlace.Due() {
 		return
 	}
-	t.log().WarnContext(ctx, "message of a serial consumer was stored: later ones can overtake it", slog.Any("cause", cause))
+	m.log().WarnContext(ctx, "message of a serial consumer was stored: later ones can overtake it", slog.Any("cause", cause))
 }

@@ -20,33 +20,33 @@ import (
 //
 // The message is recorded where a delivery after that mode will look for it. Only a message
 // without such a free id gets a random one.
-func (t *task) runAnyway(ctx context.Context, action policy.Action) {
-	if !t.overruled {
-		t.overruled = true
-		t.reportOverruled(ctx, action)
+func (m *inflight) runAnyway(ctx context.Context, action policy.Action) {
+	if !m.overruled {
+		m.overruled = true
+		m.reportOverruled(ctx, action)
 	}
-	t.SentAt = time.Time{}
-	text := pgtype.Text{String: "shadow copy of " + result.Printable(t.Message.ID), Valid: true}
+	m.SentAt = time.Time{}
+	text := pgtype.Text{String: "shadow copy of " + result.Printable(m.Message.ID), Valid: true}
 	switch {
 	case errors.Is(action.Err, ErrTooOld): // its own id is free
 	case errors.Is(action.Err, result.ErrAmbiguousID):
-		t.IgnoresLinks = true
-	case errors.Is(action.Err, result.ErrUnusableID) && t.Message.Origin.Position != "":
-		t.Text, t.Surrogate, t.Rejection = positionText(&t.Message.Origin), false, nil
+		m.IgnoresLinks = true
+	case errors.Is(action.Err, result.ErrUnusableID) && m.Message.Origin.Position != "":
+		m.Text, m.Surrogate, m.Rejection = positionText(&m.Message.Origin), false, nil
 	case action.Outcome == handler.Mismatch:
-		own := attempt.MismatchID(t.ID, t.Fingerprint.Int64)
-		t.Identity = attempt.Identity{ID: own, ReusedID: new(t.ID), Text: text, Fingerprint: t.Fingerprint, Known: true}
+		own := attempt.MismatchID(m.ID, m.Fingerprint.Int64)
+		m.Identity = attempt.Identity{ID: own, ReusedID: new(m.ID), Text: text, Fingerprint: m.Fingerprint, Known: true}
 	default:
-		t.Identity = attempt.Identity{Text: text, Fingerprint: t.Fingerprint, Known: true}
-		_, _ = rand.Read(t.ID[:]) // never fails
+		m.Identity = attempt.Identity{Text: text, Fingerprint: m.Fingerprint, Known: true}
+		_, _ = rand.Read(m.ID[:]) // never fails
 	}
 }
 
 // reportOverruled counts and logs a message that would not run without shadow mode.
-func (t *task) reportOverruled(ctx context.Context, action policy.Action) {
-	log, counter := t.log(), &t.in.counters.shadowRejected
+func (m *inflight) reportOverruled(ctx context.Context, action policy.Action) {
+	log, counter := m.log(), &m.in.counters.shadowRejected
 	if action.Outcome == handler.Duplicate {
-		counter = &t.in.counters.shadowDuplicates
+		counter = &m.in.counters.shadowDuplicates
 	} else if action.Err != nil {
 		log = log.With(slog.Any("error", action.Err))
 	}

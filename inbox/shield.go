@@ -27,29 +27,29 @@ var errNoReturn = errors.New("handler did not return")
 
 // Call implements [attempt.Hooks]. It runs user code in another goroutine, so that the
 // engine survives a panic, runtime.Goexit and a call that never returns.
-func (t *task) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler.Message) (res result.Result) {
-	if t.in.cfg.Tracer != nil {
+func (m *inflight) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler.Message) (res result.Result) {
+	if m.in.cfg.Tracer != nil {
 		var end func(handler.Outcome, error)
-		ctx, end = t.traceCall(ctx, tx)
+		ctx, end = m.traceCall(ctx, tx)
 		defer func() {
 			if !res.Stops() && attempt.IsFirstPass(tx) {
-				t.span.endHandle = end
+				m.span.endHandle = end
 				return
 			}
 			end(0, res.Err)
 		}()
 	}
-	res = t.underCrashMark(ctx, t.suspect != nil, func() result.Result {
-		timed, cancel := context.WithTimeoutCause(ctx, t.in.cfg.HandlerTimeout, ErrHandlerTimeout)
+	res = m.underCrashMark(ctx, m.suspect != nil, func() result.Result {
+		timed, cancel := context.WithTimeoutCause(ctx, m.in.cfg.HandlerTimeout, ErrHandlerTimeout)
 		defer cancel()
 		if tx == nil { // the extension would wait for a transaction's lock on the row
-			timed = t.withShortLease(timed)
+			timed = m.withShortLease(timed)
 		}
-		if tx == nil && t.admitted { // a prepare step
-			t.in.dispatcher.StepAway()
-			defer t.in.dispatcher.StepBack()
+		if tx == nil && m.admitted { // a prepare step
+			m.in.dispatcher.StepAway()
+			defer m.in.dispatcher.StepBack()
 		}
-		c := t.newCall(timed)
+		c := m.newCall(timed)
 		c.f, c.tx, c.msg = f, tx, msg
 		return c.guard()
 	})
@@ -60,8 +60,8 @@ func (t *task) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler
 }
 
 // Guard implements [attempt.Hooks].
-func (t *task) Guard(ctx context.Context, steps func(attempt.Caller)) result.Result {
-	c := t.newCall(ctx)
+func (m *inflight) Guard(ctx context.Context, steps func(attempt.Caller)) result.Result {
+	c := m.newCall(ctx)
 	c.steps = steps
 	return c.guard()
 }
@@ -85,32 +85,32 @@ type call struct {
 	// code. So only user code is abandoned.
 	mu sync.Mutex
 
-	// task is the task whose user code ran last. It changes during a batch.
-	task      *task
+	// current is the message whose user code ran last. It changes during a batch.
+	current   *inflight
 	returned  bool
 	abandoned bool
 }
 
-func (t *task) newCall(ctx context.Context) *call {
-	c, _ := t.in.calls.Get().(*call)
+func (m *inflight) newCall(ctx context.Context) *call {
+	c, _ := m.in.calls.Get().(*call)
 	if c == nil {
 		c = &call{done: make(chan error, 1)}
 		c.start = c.run
 	}
-	c.ctx, c.task = ctx, t
+	c.ctx, c.current = ctx, m
 	return c
 }
 
 // guard starts the call and waits for it.
 func (c *call) guard() (res result.Result) {
-	ctx, in := c.ctx, c.task.in
+	ctx, in := c.ctx, c.current.in
 	c.mu.Lock()
-	c.task.goroutines().do(c.start)
+	c.current.goroutines().do(c.start)
 	res.Abandoned, res.Err = c.wait(in.cfg.WatchdogGrace)
 	if res.Abandoned {
 		in.counters.stuck.Add(1)
-		c.task.log().ErrorContext(ctx, "handler is stuck: it ignores its cancelled context")
-		in.observe(context.WithoutCancel(ctx), Event{Kind: Stuck, Message: c.task.Message, Err: res.Err})
+		c.current.log().ErrorContext(ctx, "handler is stuck: it ignores its cancelled context")
+		in.observe(context.WithoutCancel(ctx), Event{Kind: Stuck, Message: c.current.Message, Err: res.Err})
 	} else {
 		*c = call{start: c.start, done: c.done}
 		in.calls.Put(c)
@@ -132,8 +132,8 @@ func (c *call) run() {
 		abandoned := c.abandoned
 		c.mu.Unlock()
 		if abandoned {
-			c.task.in.counters.stuck.Add(-1)
-			c.task.log().WarnContext(c.ctx, "stuck handler returned")
+			c.current.in.counters.stuck.Add(-1)
+			c.current.log().WarnContext(c.ctx, "stuck handler returned")
 			return
 		}
 		c.done <- err
@@ -147,15 +147,15 @@ func (c *call) run() {
 }
 
 // Call implements [attempt.Caller].
-func (c *call) Call(ctx context.Context, j *attempt.Job, f handler.Func, tx pgx.Tx, msg *handler.Message) result.Result {
-	c.task = j.Hooks.(*task)
+func (c *call) Call(ctx context.Context, it *attempt.Item, f handler.Func, tx pgx.Tx, msg *handler.Message) result.Result {
+	c.current = it.Hooks.(*inflight)
 	if ctx.Err() != nil { // the batch has ended
 		return result.Failure(ctx, result.HandlerFailed, context.Cause(ctx))
 	}
 	err := errNoReturn
-	if c.task.in.cfg.Tracer != nil {
+	if c.current.in.cfg.Tracer != nil {
 		var end func(handler.Outcome, error)
-		ctx, end = c.task.traceCall(ctx, tx)
+		ctx, end = c.current.traceCall(ctx, tx)
 		defer func() { end(0, err) }()
 	}
 	err = c.runUserCode(ctx, f, tx, msg)
@@ -201,9 +201,9 @@ func (c *call) wait(grace time.Duration) (abandoned bool, err error) {
 }
 
 // AfterCommit implements [attempt.Hooks].
-func (t *task) AfterCommit(ctx context.Context, cause *handler.Cause) {
+func (m *inflight) AfterCommit(ctx context.Context, cause *handler.Cause) {
 	if err := recovered(cause.Committed); err != nil {
-		t.log().ErrorContext(ctx, "AfterCommit callback panicked: the message stays settled", slog.Any("error", err))
+		m.log().ErrorContext(ctx, "AfterCommit callback panicked: the message stays settled", slog.Any("error", err))
 	}
 }
 
@@ -248,11 +248,11 @@ func newGoroutinePool(ended <-chan struct{}) *goroutinePool {
 	return &goroutinePool{work: make(chan func()), ended: ended}
 }
 
-func (t *task) goroutines() *goroutinePool {
-	if t.run != nil {
-		return t.run.goroutines
+func (m *inflight) goroutines() *goroutinePool {
+	if m.run != nil {
+		return m.run.goroutines
 	}
-	return t.in.goroutines
+	return m.in.goroutines
 }
 
 // do runs f in another goroutine. It does not block.

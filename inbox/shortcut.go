@@ -64,7 +64,7 @@ type sharedRead struct {
 	ended   time.Time
 }
 
-// readPlace is the place of a task's id in a read. The zero value is in none.
+// readPlace is the place of a message's id in a read. The zero value is in none.
 type readPlace struct {
 	read  *sharedRead
 	index int
@@ -74,41 +74,41 @@ type readPlace struct {
 	missed bool
 }
 
-// mayTakeShortcut reports whether the task's first attempt would end as soon as its claim meets a matching record.
-func (t *task) mayTakeShortcut() bool {
+// mayTakeShortcut reports whether the message's first attempt would end as soon as its claim meets a matching record.
+func (m *inflight) mayTakeShortcut() bool {
 	// A row must still be removed, and a record may be the claim that an earlier handler has committed.
-	return t.Plan.Work == result.Handle && t.Row == nil && t.Plan.Claim == nil && !t.in.cfg.Shadow
+	return m.Plan.Work == result.Handle && m.Row == nil && m.Plan.Claim == nil && !m.in.cfg.Shadow
 }
 
 // joinRead lets the read of an earlier message include this one, which has just arrived.
 // Config.ID runs only in a slot, so such a message joins later.
-func (t *task) joinRead() {
-	if s := &t.in.shortcut; s.isOn() && t.in.cfg.ID == nil && t.mayTakeShortcut() {
-		t.place = s.join(dedup.MessageID(t.Message.ID))
+func (m *inflight) joinRead() {
+	if s := &m.in.shortcut; s.isOn() && m.in.cfg.ID == nil && m.mayTakeShortcut() {
+		m.place = s.join(dedup.MessageID(m.Message.ID))
 	}
 }
 
-// findDuplicate stops the attempt if a read proves that j, which is the task's job, is a duplicate.
-func (t *task) findDuplicate(ctx context.Context, j *attempt.Job) result.Result {
-	s, p := &t.in.shortcut, &t.place
-	if !t.mayTakeShortcut() || j.Rejection != nil {
+// findDuplicate stops the attempt if a read proves that the item, which is the message's item, is a duplicate.
+func (m *inflight) findDuplicate(ctx context.Context, it *attempt.Item) result.Result {
+	s, p := &m.in.shortcut, &m.place
+	if !m.mayTakeShortcut() || it.Rejection != nil {
 		return result.Result{}
 	}
-	if p.read == nil || p.id != j.ID {
-		if !s.isOn() || t.entry.Group() != nil { // the members of a batch would read one after another
+	if p.read == nil || p.id != it.ID {
+		if !s.isOn() || m.entry.Group() != nil { // the members of a batch would read one after another
 			return result.Result{}
 		}
-		*p = s.join(j.ID)
+		*p = s.join(it.ID)
 	}
 	if !isClosed(p.read.done) && s.isWorthSending(p) {
-		if err := s.send(ctx, t.in.runner, p.read); err != nil {
-			t.in.log().DebugContext(ctx, "read of duplicates failed: its messages take the claim", slog.Any("error", err))
+		if err := s.send(ctx, m.in.runner, p.read); err != nil {
+			m.in.log().DebugContext(ctx, "read of duplicates failed: its messages take the claim", slog.Any("error", err))
 		}
 	}
 	if !isClosed(p.read.done) {
 		return result.Result{}
 	}
-	res := p.read.records.Duplicate(p.index, j)
+	res := p.read.records.Duplicate(p.index, it)
 	p.missed = !res.Stops()
 	if time.Since(p.read.ended) > s.trustFor {
 		return result.Result{}
@@ -118,15 +118,15 @@ func (t *task) findDuplicate(ctx context.Context, j *attempt.Job) result.Result 
 
 // noteDuplicate follows each action of the policy. A duplicate that its read has missed does not count:
 // if each copy follows its original at once, reads find nothing.
-func (t *task) noteDuplicate(res result.Result, a policy.Action) {
-	if a.Kind != policy.Acknowledge || t.Row != nil || t.caller == policy.Store {
+func (m *inflight) noteDuplicate(res result.Result, a policy.Action) {
+	if a.Kind != policy.Acknowledge || m.Row != nil || m.caller == policy.Store {
 		return
 	}
-	s := &t.in.shortcut
+	s := &m.in.shortcut
 	switch share := s.share.Load(); {
 	case s.always:
 		s.share.Store(allDuplicates)
-	case res.Kind == result.Recorded && !res.Differs && !t.place.missed:
+	case res.Kind == result.Recorded && !res.Differs && !m.place.missed:
 		s.share.Store(share + (allDuplicates-share)/shareWindow)
 	case share > 0:
 		s.share.Store(share - share/shareWindow - 1)

@@ -13,24 +13,24 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func taskWithoutDatabase() *task {
+func taskWithoutDatabase() *inflight {
 	in := &Inbox{intake: &intake{database: &availability.Database{}}}
-	return in.newTask(&handler.Message{ID: "evt_1"}, policy.Source)
+	return in.newInflight(&handler.Message{ID: "evt_1"}, policy.Source)
 }
 
 // If one message in a hundred is a duplicate, none joins a read, and the shortcut allocates nothing.
 func TestShortcut_IdleAllocatesNothing(t *testing.T) { //nolint:paralleltest // AllocsPerRun forbids it
 	services.Slow(t)
-	task := taskWithoutDatabase()
+	m := taskWithoutDatabase()
 
 	allocs := testing.AllocsPerRun(1, func() {
 		for i := range 1000 {
-			task.joinRead()
-			res := task.findDuplicate(t.Context(), &task.Job)
+			m.joinRead()
+			res := m.findDuplicate(t.Context(), &m.Item)
 			if i%100 == 0 {
 				res.Kind = result.Recorded
 			}
-			task.noteDuplicate(res, policy.Action{Kind: policy.Acknowledge})
+			m.noteDuplicate(res, policy.Action{Kind: policy.Acknowledge})
 		}
 	})
 
@@ -42,15 +42,15 @@ func TestShortcut_MissedDuplicatesEndIt(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	task := taskWithoutDatabase()
-	task.in.shortcut.share.Store(allDuplicates)
-	task.place.missed = true
+	m := taskWithoutDatabase()
+	m.in.shortcut.share.Store(allDuplicates)
+	m.place.missed = true
 
 	for range 3 * shareWindow {
-		task.noteDuplicate(result.Result{Kind: result.Recorded}, policy.Action{Kind: policy.Acknowledge})
+		m.noteDuplicate(result.Result{Kind: result.Recorded}, policy.Action{Kind: policy.Acknowledge})
 	}
 
-	require.False(t, task.in.shortcut.isOn())
+	require.False(t, m.in.shortcut.isOn())
 }
 
 // After a failed read, the reads that have waited for it are not sent. Each would wait for the same timeout.

@@ -52,51 +52,51 @@ func (m *firstMessages) allLack(hasProperty bool, n int64) bool {
 }
 
 // noteSilence records why a message had no effect, unless that is plainly intended.
-func (t *task) noteSilence(ctx context.Context, outcome handler.Outcome) {
+func (m *inflight) noteSilence(ctx context.Context, outcome handler.Outcome) {
 	c := activity.Condition{Kind: activity.NoEffect}
 	switch {
-	case t.Replay != nil: // its operator sees the outcome
+	case m.Replay != nil: // its operator sees the outcome
 		return
-	case outcome == handler.Skipped && !t.Routing().ToSkip:
-		c = t.whySkipped()
-		t.logSkippedType(ctx)
+	case outcome == handler.Skipped && !m.Routing().ToSkip:
+		c = m.whySkipped()
+		m.logSkippedType(ctx)
 	case outcome == handler.Superseded:
 		c.Reason = "superseded by a higher version"
-	case outcome == handler.Mismatch && t.in.cfg.Mismatch == MismatchSkip:
+	case outcome == handler.Mismatch && m.in.cfg.Mismatch == MismatchSkip:
 		c.Reason = "dropped by MismatchSkip, because the id is recorded with another payload"
-	case outcome == handler.Duplicate && t.in.silence.reusesID(t.ID, t.Message):
+	case outcome == handler.Duplicate && m.in.silence.reusesID(m.ID, m.Message):
 		c.Reason = "taken for duplicates, because different messages have the same id"
 	default:
 		return
 	}
-	t.in.activity.Note(ctx, c, nil)
-	if c.Kind == activity.Untyped && t.in.logged.untyped.Due() {
-		t.log().ErrorContext(ctx, "message has no type: skipped")
+	m.in.activity.Note(ctx, c, nil)
+	if c.Kind == activity.Untyped && m.in.logged.untyped.Due() {
+		m.log().ErrorContext(ctx, "message has no type: skipped")
 	}
 }
 
 // logSkippedType names each type that a fallback skips. After a rollback it may be one that the consumer needs.
-func (t *task) logSkippedType(ctx context.Context) {
-	routing := t.Routing()
+func (m *inflight) logSkippedType(ctx context.Context) {
+	routing := m.Routing()
 	if !routing.ToFallback || routing.Type == "" {
 		return
 	}
-	if kind, isFirst := t.in.logged.skippedTypes.First(routing.Type); isFirst {
-		t.in.log().WarnContext(ctx, "type has no route: its messages are skipped", slog.String("type", kind))
+	if kind, isFirst := m.in.logged.skippedTypes.First(routing.Type); isFirst {
+		m.in.log().WarnContext(ctx, "type has no route: its messages are skipped", slog.String("type", kind))
 	}
 }
 
-func (t *task) whySkipped() activity.Condition {
+func (m *inflight) whySkipped() activity.Condition {
 	c := activity.Condition{Kind: activity.NoEffect, Routine: true}
-	switch routing := t.Routing(); {
+	switch routing := m.Routing(); {
 	case routing.ToFallback && routing.Type != "":
 		c.Reason, c.Type = "skipped, because the Mux has no route for the type", routing.Type
-	case t.Message.Payload == nil: // a tombstone usually has no headers, and so no type
+	case m.Message.Payload == nil: // a tombstone usually has no headers, and so no type
 		c.Reason = "skipped tombstones"
 	case routing.ToFallback:
 		return activity.Condition{Kind: activity.Untyped, Reason: "skipped"}
 	default:
-		c.Reason, c.Type = "skipped by a middleware or a handler", t.Message.Type
+		c.Reason, c.Type = "skipped by a middleware or a handler", m.Message.Type
 	}
 	return c
 }

@@ -31,7 +31,7 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 	if err := in.accept(ctx, "store", msg); err != nil {
 		return 0, err
 	}
-	outcome, err := in.newTask(msg, policy.Store).settle(ctx)
+	outcome, err := in.newInflight(msg, policy.Store).settle(ctx)
 	return outcome, in.wrap("store", msg, err)
 }
 
@@ -62,11 +62,11 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 	if tx == nil {
 		return 0, in.wrap("store", msg, errors.New("transaction is nil"))
 	}
-	t := in.newTask(msg, policy.Store)
-	t.CallersTx = tx
-	outcome, err := t.settle(ctx)
+	m := in.newInflight(msg, policy.Store)
+	m.CallersTx = tx
+	outcome, err := m.settle(ctx)
 	if outcome == handler.Stored {
-		t.resetTooOld()
+		m.resetTooOld()
 		in.poller.expected.add()
 		signal(in.poller.rowReady)
 	}
@@ -101,125 +101,125 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 	if in.cfg.Ordering != PerKey {
 		msgs = msgs[:min(len(msgs), maxKeyLocks)]
 	}
-	var tasks []*task
-	var jobs []*attempt.Job
+	var inflights []*inflight
+	var items []*attempt.Item
 	defer func() {
-		for _, t := range tasks { // an error leaves some of them unfinished
-			t.endSpan(0, err)
+		for _, m := range inflights { // an error leaves some of them unfinished
+			m.endSpan(0, err)
 		}
 	}()
 	for _, msg := range msgs {
-		t := in.newTask(msg, policy.Store)
-		tasks = append(tasks, t)
-		t.Context = t.begin(ctx)
-		res := t.identify(t.Context)
-		needsOwnTransaction := res.Stops() || cmp.Or(t.Rejection, t.keyErr) != nil || t.HasAliases() || in.cfg.Shadow
+		m := in.newInflight(msg, policy.Store)
+		inflights = append(inflights, m)
+		m.Context = m.begin(ctx)
+		res := m.identify(m.Context)
+		needsOwnTransaction := res.Stops() || cmp.Or(m.Rejection, m.keyErr) != nil || m.HasAliases() || in.cfg.Shadow
 		if needsOwnTransaction {
 			break
 		}
-		jobs = append(jobs, &t.Job)
+		items = append(items, &m.Item)
 	}
-	if len(jobs) > 0 {
+	if len(items) > 0 {
 		began := time.Now()
-		switch committed, res := in.runner.StoreAll(ctx, jobs); res.Kind {
+		switch committed, res := in.runner.StoreAll(ctx, items); res.Kind {
 		case result.Full:
 			return 0, res.Err
 		case result.Committed:
 			copy(outcomes, committed)
 			signal(in.poller.rowReady)
 			for i, outcome := range committed {
-				tasks[i].witness(outcome, began, res.Server)
+				inflights[i].witness(outcome, began, res.Server)
 			}
 			in.losses.Meet(ctx, res.Server)
 		}
 	}
-	for i, t := range tasks {
+	for i, m := range inflights {
 		if outcomes[i] != 0 {
-			t.countOutcome(t.Context, outcomes[i])
-			t.endSpan(outcomes[i], nil)
+			m.countOutcome(m.Context, outcomes[i])
+			m.endSpan(outcomes[i], nil)
 			continue
 		}
-		outcomes[i], err = t.pursue(t.Context, attemptAtOnce())
+		outcomes[i], err = m.pursue(m.Context, attemptAtOnce())
 		if err != nil {
 			return i, err
 		}
 	}
-	return len(tasks), nil
+	return len(inflights), nil
 }
 
 // storeNearLimit stores and settles a delivery that its broker may soon drop. It runs
 // in the source's goroutine, so messages are stored in order, also while a gate is
 // unavailable or all workers are busy. If it returns false, t must enter the dispatcher.
-func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, t *task) bool {
-	if r.followsStored(ctx, t) {
-		t.Plan.Work = result.Store
+func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, m *inflight) bool {
+	if r.followsStored(ctx, m) {
+		m.Plan.Work = result.Store
 	} else if !d.NearLimit {
 		return false
 	}
-	if isClosed(r.drain.begun) || r.hasDelivery(t) {
+	if isClosed(r.drain.begun) || r.hasDelivery(m) {
 		return false
 	}
-	began, storing := time.Now(), r.in.newTask(d.Message, policy.Store)
+	began, storing := time.Now(), r.in.newInflight(d.Message, policy.Store)
 	outcome, err := storing.storeDelivered(ctx)
 	mayBeStored := err == nil || storing.history.InDoubt()
-	if mayBeStored && t.keyLane != 0 && r.in.cfg.Ordering == PerKey {
-		r.storedKeys.Store(t.keyLane, nil)
+	if mayBeStored && m.keyLane != 0 && r.in.cfg.Ordering == PerKey {
+		r.storedKeys.Store(m.keyLane, nil)
 	}
 	if err != nil {
-		t.log().DebugContext(ctx, "message near the delivery limit was not stored", slog.Any("error", err))
+		m.log().DebugContext(ctx, "message near the delivery limit was not stored", slog.Any("error", err))
 		if mayBeStored { // t must not take that record for another copy's
-			t.Identity, t.history = storing.Identity, storing.history
+			m.Identity, m.history = storing.Identity, storing.history
 		}
 		return false
 	}
 	if outcome == handler.Stored {
-		t.warnOfLostPlace(ctx, errNearLimit)
+		m.warnOfLostPlace(ctx, errNearLimit)
 	}
-	r.in.observe(ctx, Event{Kind: Settled, Message: t.Message, Outcome: outcome, Took: time.Since(began)})
+	r.in.observe(ctx, Event{Kind: Settled, Message: m.Message, Outcome: outcome, Took: time.Since(began)})
 	d.Settled()
 	return true
 }
 
 // followsStored reports whether t would overtake a message that storeNearLimit
 // stored. Only PerKey needs this: the other orderings check with every claim.
-func (r *run) followsStored(ctx context.Context, t *task) bool {
-	if _, ok := r.storedKeys.Load(t.keyLane); !ok {
+func (r *run) followsStored(ctx context.Context, m *inflight) bool {
+	if _, ok := r.storedKeys.Load(m.keyLane); !ok {
 		return false
 	}
-	if r.hasDelivery(t) { // that delivery is about to be stored
+	if r.hasDelivery(m) { // that delivery is about to be stored
 		return true
 	}
-	if waits, err := r.in.rows.HasKey(ctx, r.in.watched, t.Message.Key); waits || err != nil {
+	if waits, err := r.in.rows.HasKey(ctx, r.in.watched, m.Message.Key); waits || err != nil {
 		return true
 	}
-	r.storedKeys.Delete(t.keyLane)
+	r.storedKeys.Delete(m.keyLane)
 	return false
 }
 
 // storeDelivered is [Inbox.Store] for a message that may have crashed a process.
-func (t *task) storeDelivered(ctx context.Context) (handler.Outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, t.in.cfg.LockTimeout+t.in.cfg.StatementTimeout)
+func (m *inflight) storeDelivered(ctx context.Context) (handler.Outcome, error) {
+	ctx, cancel := context.WithTimeout(ctx, m.in.cfg.LockTimeout+m.in.cfg.StatementTimeout)
 	defer cancel()
-	if t.isSuspect() {
+	if m.isSuspect() {
 		var res result.Result
-		t.suspect, res = t.readJournal(ctx)
+		m.suspect, res = m.readJournal(ctx)
 		if res.Stops() {
 			return 0, res.Err
 		}
 	}
-	if t.suspect != nil && t.suspect.crashes > 0 { // from the inbox, its first run would have no crash mark
+	if m.suspect != nil && m.suspect.crashes > 0 { // from the inbox, its first run would have no crash mark
 		return 0, errors.New("the message may have crashed a process and must run alone first")
 	}
-	return t.settle(ctx)
+	return m.settle(ctx)
 }
 
 // hasDelivery reports whether a message with the key of next is in progress and not stored. A
 // later message must not reach the inbox before it. Revoked deliveries do not
 // count, because their source delivers them again.
-func (r *run) hasDelivery(next *task) bool {
+func (r *run) hasDelivery(next *inflight) bool {
 	return next.keyLane != 0 && r.in.dispatcher.InLane(next.entry.Key, func(e *lanes.Entry) bool {
-		t := taskOf(e)
-		revoked := t.delivery != nil && isClosed(t.delivery.Revoked)
-		return t.keyLane == next.keyLane && t.Row == nil && !revoked
+		m := inflightOf(e)
+		revoked := m.delivery != nil && isClosed(m.delivery.Revoked)
+		return m.keyLane == next.keyLane && m.Row == nil && !revoked
 	})
 }

@@ -13,13 +13,13 @@ const manyWithoutTx = 20
 
 // noteTxUse counts a processed message, and warns once of a handler that seems to write through
 // a pool of its own. Such a handler gives correct results until the first crash or retry.
-func (t *task) noteTxUse(ctx context.Context) {
-	use := t.TxUse()
-	if use == attempt.TxNotNeeded || t.isOfSchedule() {
+func (m *inflight) noteTxUse(ctx context.Context) {
+	use := m.TxUse()
+	if use == attempt.TxNotNeeded || m.isOfSchedule() {
 		return
 	}
-	if t.in.silence.txUses.allLack(use == attempt.TxUsed, manyWithoutTx) {
-		t.in.log().WarnContext(ctx, "the handler has not used its transaction: its effects elsewhere can happen twice",
+	if m.in.silence.txUses.allLack(use == attempt.TxUsed, manyWithoutTx) {
+		m.in.log().WarnContext(ctx, "the handler has not used its transaction: its effects elsewhere can happen twice",
 			slog.Int("messages", manyWithoutTx),
 			slog.String("todo", "write through tx, make calls in handler.Prepared, or end unwanted messages with handler.Skip"))
 	}
@@ -27,7 +27,7 @@ func (t *task) noteTxUse(ctx context.Context) {
 
 // isOfSchedule reports whether the message is the clock of a schedule, or one of its runs. The clock's
 // statements are Semel's own. A run often has work that needs no transaction, such as deleting old files.
-func (t *task) isOfSchedule() bool {
-	msg := t.Message
-	return msg.Origin.Transport == producers.Timer && (isClock(msg) || producers.IsRunID(t.in.consumer, msg.ID))
+func (m *inflight) isOfSchedule() bool {
+	msg := m.Message
+	return msg.Origin.Transport == producers.Timer && (isClock(msg) || producers.IsRunID(m.in.consumer, msg.ID))
 }

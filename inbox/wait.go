@@ -10,93 +10,93 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// rest frees the task's slot until timer or wake fires, then waits for a slot again.
-func (t *task) rest(ctx context.Context, timer <-chan time.Time, wake <-chan struct{}) error {
-	if t.caller != policy.Store {
-		t.in.dispatcher.Rest(&t.entry)
-		return t.await(ctx, timer, wake, nil)
+// rest frees the message's slot until timer or wake fires, then waits for a slot again.
+func (m *inflight) rest(ctx context.Context, timer <-chan time.Time, wake <-chan struct{}) error {
+	if m.caller != policy.Store {
+		m.in.dispatcher.Rest(&m.entry)
+		return m.await(ctx, timer, wake, nil)
 	}
 	select { // Store uses no slot
 	case <-timer:
 	case <-wake:
 	case <-ctx.Done():
 	}
-	return cmp.Or(context.Cause(ctx), t.outageMeanwhile())
+	return cmp.Or(context.Cause(ctx), m.outageMeanwhile())
 }
 
-// yield is rest, but stored messages of the task's key may pass it and make room.
-func (t *task) yield(ctx context.Context, d time.Duration) error {
-	t.releaseCopies(0) // one of them may be its own copy
-	t.in.dispatcher.Yield(&t.entry)
-	return t.await(ctx, time.After(d), nil, nil)
+// yield is rest, but stored messages of the message's key may pass it and make room.
+func (m *inflight) yield(ctx context.Context, d time.Duration) error {
+	m.releaseCopies(0) // one of them may be its own copy
+	m.in.dispatcher.Yield(&m.entry)
+	return m.await(ctx, time.After(d), nil, nil)
 }
 
 // waitOut waits for the database or a dependency.
-func (t *task) waitOut(ctx context.Context, action policy.Action) error {
-	t.in.intake.monitor.WaitFor(&t.entry, action.Breaker, action.Err, action.Probed)
+func (m *inflight) waitOut(ctx context.Context, action policy.Action) error {
+	m.in.intake.monitor.WaitFor(&m.entry, action.Breaker, action.Err, action.Probed)
 	if action.Breaker != nil { // a drain waits for no dependency, even if other messages go on
-		return t.await(ctx, nil, nil, t.run.drain.begun)
+		return m.await(ctx, nil, nil, m.run.drain.begun)
 	}
-	return t.await(ctx, nil, nil, nil)
+	return m.await(ctx, nil, nil, nil)
 }
 
 // waitForLimit waits for a provider's rate limit.
-func (t *task) waitForLimit(ctx context.Context, action policy.Action) error {
+func (m *inflight) waitForLimit(ctx context.Context, action policy.Action) error {
 	if action.Prefer {
-		t.in.dispatcher.Prefer(&t.entry)
+		m.in.dispatcher.Prefer(&m.entry)
 	}
-	return t.restUntilDrain(ctx, action.After)
+	return m.restUntilDrain(ctx, action.After)
 }
 
 // restUntilDrain is rest for a delay that can be minutes, so a drain does not wait for it.
-func (t *task) restUntilDrain(ctx context.Context, d time.Duration) error {
+func (m *inflight) restUntilDrain(ctx context.Context, d time.Duration) error {
 	var draining <-chan struct{}
-	if t.run != nil {
-		draining = t.run.drain.begun
+	if m.run != nil {
+		draining = m.run.drain.begun
 	}
-	t.in.dispatcher.Rest(&t.entry)
-	return t.await(ctx, time.After(d), nil, draining)
+	m.in.dispatcher.Rest(&m.entry)
+	return m.await(ctx, time.After(d), nil, draining)
 }
 
-// probe tests the database. If the task is cancelled or revoked first, it returns that cause.
-func (t *task) probe(ctx context.Context) (server durable.Server, failure, cause error) {
+// probe tests the database. If the message is cancelled or revoked first, it returns that cause.
+func (m *inflight) probe(ctx context.Context) (server durable.Server, failure, cause error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	if t.run != nil {
-		t.run.helpers.Go(func() {
+	if m.run != nil {
+		m.run.helpers.Go(func() {
 			select {
-			case <-t.delivery.Revoked:
+			case <-m.delivery.Revoked:
 				cancel(ErrRevoked)
 			case <-ctx.Done():
 			}
 		})
 	}
-	server, failure = t.in.intake.database.Probe(ctx)
+	server, failure = m.in.intake.database.Probe(ctx)
 	if failure != nil {
 		cause = context.Cause(ctx)
 	}
 	return server, failure, cause
 }
 
-// await waits until the task has a slot. Timer and wake resume a resting task, and stop
-// ends the wait. Each may be nil. After an error the task must leave the dispatcher.
-func (t *task) await(ctx context.Context, timer <-chan time.Time, wake, stop <-chan struct{}) error {
+// await waits until the message has a slot. Timer and wake resume a resting message, and stop
+// ends the wait. Each may be nil. After an error the message must leave the dispatcher.
+func (m *inflight) await(ctx context.Context, timer <-chan time.Time, wake, stop <-chan struct{}) error {
 	var revoked <-chan struct{}
-	if t.run != nil {
-		revoked, stop = t.delivery.Revoked, cmp.Or(stop, t.run.drain.givenUp)
+	if m.run != nil {
+		revoked, stop = m.delivery.Revoked, cmp.Or(stop, m.run.drain.givenUp)
 	}
 	for {
 		select {
-		case <-t.entry.Granted():
-			return t.mayStart(ctx)
+		case <-m.entry.Granted():
+			return m.mayStart(ctx)
 		case <-timer:
-			t.in.dispatcher.Resume(&t.entry)
+			m.in.dispatcher.Resume(&m.entry)
 		case <-wake:
 			wake = nil
-			t.in.dispatcher.Resume(&t.entry)
+			m.in.dispatcher.Resume(&m.entry)
 		case <-revoked:
 			revoked = nil
-			if !t.run.keepsRevoked() {
+			if !m.run.keepsRevoked() {
 				return cmp.Or(context.Cause(ctx), ErrRevoked)
 			}
 		case <-stop:
@@ -124,21 +124,21 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// outageMeanwhile returns [ErrOutage] if a probe has failed while the task's caller waited.
+// outageMeanwhile returns [ErrOutage] if a probe has failed while the message's caller waited.
 // Otherwise the waiting messages would run into the same timeouts, one after another.
 // A new call always tries, because without a source nothing else detects the recovery.
-func (t *task) outageMeanwhile() error {
-	outage := t.in.intake.database.Outage()
-	if t.caller == policy.Source || outage == nil || outage == t.earlierOutage {
+func (m *inflight) outageMeanwhile() error {
+	outage := m.in.intake.database.Outage()
+	if m.caller == policy.Source || outage == nil || outage == m.earlierOutage {
 		return nil
 	}
 	return result.Outage(*outage, nil)
 }
 
-// mayStart returns an error if a task that has got its slot must go back to its caller.
-func (t *task) mayStart(ctx context.Context) error {
-	if err := t.outageMeanwhile(); err != nil || t.caller != policy.Process {
+// mayStart returns an error if a message that has got its slot must go back to its caller.
+func (m *inflight) mayStart(ctx context.Context) error {
+	if err := m.outageMeanwhile(); err != nil || m.caller != policy.Process {
 		return err
 	}
-	return t.in.intake.pause.Check(ctx)
+	return m.in.intake.pause.Check(ctx)
 }

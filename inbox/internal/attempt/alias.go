@@ -55,25 +55,25 @@ func FindReusedID(name string, claimed dedup.ID, fingerprint pgtype.Int8) *dedup
 }
 
 // HasAliases reports whether the claim needs more than one statement.
-func (j *Job) HasAliases() bool {
-	return j.Alias != "" || j.FormerID != dedup.ID{} || j.ByPosition != nil || j.Plan.ReplaceAlias || j.ReusedID != nil
+func (it *Item) HasAliases() bool {
+	return it.Alias != "" || it.FormerID != dedup.ID{} || it.ByPosition != nil || it.Plan.ReplaceAlias || it.ReusedID != nil
 }
 
-func (j *Job) aliasRecords() (records []*aliasRecord) {
+func (it *Item) aliasRecords() (records []*aliasRecord) {
 	addReplay := func(id dedup.ID, name string) {
-		if j.Fingerprint.Valid {
-			records = append(records, &aliasRecord{id: MismatchID(id, j.Fingerprint.Int64), name: name, replay: true})
+		if it.Fingerprint.Valid {
+			records = append(records, &aliasRecord{id: MismatchID(id, it.Fingerprint.Int64), name: name, replay: true})
 		}
 	}
-	if j.Alias != "" {
-		records = append(records, &aliasRecord{id: dedup.MessageID(j.Alias), name: j.Alias})
-		addReplay(dedup.MessageID(j.Alias), j.Alias)
+	if it.Alias != "" {
+		records = append(records, &aliasRecord{id: dedup.MessageID(it.Alias), name: it.Alias})
+		addReplay(dedup.MessageID(it.Alias), it.Alias)
 	}
-	if j.Plan.ReplaceAlias { // the previous release saw a mismatch with the alias
-		addReplay(j.ID, j.Message.ID)
+	if it.Plan.ReplaceAlias { // the previous release saw a mismatch with the alias
+		addReplay(it.ID, it.Message.ID)
 	}
-	if j.FormerID != (dedup.ID{}) {
-		records = append(records, &aliasRecord{id: j.FormerID, former: true})
+	if it.FormerID != (dedup.ID{}) {
+		records = append(records, &aliasRecord{id: it.FormerID, former: true})
 	}
 	return records
 }
@@ -85,26 +85,26 @@ func (tx *transaction) claimAliases(ctx context.Context, p *part) result.Result 
 	tx.unreserved = tx.unreserved || p.needsReservation()
 	tx.limit(tx.runner.cfg.LockTimeout + tx.runner.cfg.StatementTimeout)
 	if tx.isBatch() {
-		return tx.runner.writeAliases(ctx, tx, p.Job, nil)
+		return tx.runner.writeAliases(ctx, tx, p.Item, nil)
 	}
-	return tx.runner.writeAliases(ctx, tx, p.Job, tx.runner.limits.Lock())
+	return tx.runner.writeAliases(ctx, tx, p.Item, tx.runner.limits.Lock())
 }
 
 // writeAliases records the other ids of a claimed message. After a result the caller
 // must roll the claim back. A nil lockTimeout keeps the limit of tx.
-func (r *Runner) writeAliases(ctx context.Context, tx pgx.Tx, j *Job, lockTimeout any) result.Result {
-	if j.ByPosition != nil {
-		if res := r.recordPosition(ctx, tx, j, positionClaimed, lockTimeout); res.Stops() {
+func (r *Runner) writeAliases(ctx context.Context, tx pgx.Tx, it *Item, lockTimeout any) result.Result {
+	if it.ByPosition != nil {
+		if res := r.recordPosition(ctx, tx, it, positionClaimed, lockTimeout); res.Stops() {
 			return res
 		}
 	}
-	records := j.aliasRecords()
+	records := it.aliasRecords()
 	b := &pgx.Batch{}
-	if j.ReusedID != nil {
-		r.rows.QueueKeepReused(b, *j.ReusedID, r.entry(j, handler.Superseded))
+	if it.ReusedID != nil {
+		r.rows.QueueKeepReused(b, *it.ReusedID, r.entry(it, handler.Superseded))
 	}
 	for _, a := range records {
-		b.Queue(r.sql("alias_claim"), r.consumer, a.id, j.Fingerprint, j.claimedName(), lockTimeout).
+		b.Queue(r.sql("alias_claim"), r.consumer, a.id, it.Fingerprint, it.claimedName(), lockTimeout).
 			QueryRow(func(row pgx.Row) error { return row.Scan(&a.claimed, nil) })
 		r.claims.QueueSeen(b, r.consumer, a.id, &a.seen)
 	}
@@ -114,26 +114,26 @@ func (r *Runner) writeAliases(ctx context.Context, tx pgx.Tx, j *Job, lockTimeou
 	if err := tx.SendBatch(ctx, b).Close(); err != nil {
 		return result.Failure(ctx, result.ClaimFailed, fmt.Errorf("claim the message's alias: %w", err))
 	}
-	if j.Plan.Work == result.Store && len(records) > 0 { // the inbox does not keep the second id for Prepare
-		return either(r.findCalls(ctx, tx, j, records[0]), j.findCopy(records))
+	if it.Plan.Work == result.Store && len(records) > 0 { // the inbox does not keep the second id for Prepare
+		return either(r.findCalls(ctx, tx, it, records[0]), it.findCopy(records))
 	}
-	return j.findCopy(records)
+	return it.findCopy(records)
 }
 
 // claimedName is the text of the id under which the message is claimed. The purge finds an alias's message by it.
-func (j *Job) claimedName() string {
-	if j.Text.Valid {
-		return j.Text.String
+func (it *Item) claimedName() string {
+	if it.Text.Valid {
+		return it.Text.String
 	}
-	return j.ID.String()
+	return it.ID.String()
 }
 
 // previewAliases keeps Prepare from running for a message that may be a copy.
-func (r *Runner) previewAliases(ctx context.Context, j *Job) result.Result {
-	if j.ByPosition != nil {
-		return r.reservePosition(ctx, j)
+func (r *Runner) previewAliases(ctx context.Context, it *Item) result.Result {
+	if it.ByPosition != nil {
+		return r.reservePosition(ctx, it)
 	}
-	records := j.aliasRecords()
+	records := it.aliasRecords()
 	if len(records) == 0 {
 		return result.Result{}
 	}
@@ -141,11 +141,11 @@ func (r *Runner) previewAliases(ctx context.Context, j *Job) result.Result {
 	for _, a := range records {
 		r.claims.QueueSeen(b, r.consumer, a.id, &a.seen)
 	}
-	durable.Queue(b, &j.server)
+	durable.Queue(b, &it.server)
 	if err := r.send(ctx, r.cfg.Pool, b); err != nil {
 		return engineFailed(ctx, "read the record of the message's alias", err)
 	}
-	return either(r.findCalls(ctx, r.cfg.Pool, j, records[0]), j.findCopy(records))
+	return either(r.findCalls(ctx, r.cfg.Pool, it, records[0]), it.findCopy(records))
 }
 
 // either returns the first result, or the second if the first is zero.
@@ -157,8 +157,8 @@ func either(first, second result.Result) result.Result {
 }
 
 // findCalls rejects a message whose alias has a call in the ledger and no outcome.
-func (r *Runner) findCalls(ctx context.Context, db stored.DB, j *Job, a *aliasRecord) result.Result {
-	if a.replay || a.former || a.hasOwnRecord() || j.IgnoresLinks {
+func (r *Runner) findCalls(ctx context.Context, db stored.DB, it *Item, a *aliasRecord) result.Result {
+	if a.replay || a.former || a.hasOwnRecord() || it.IgnoresLinks {
 		return result.Result{}
 	}
 	called, err := r.hasCalls(ctx, db, a.id)
@@ -166,7 +166,7 @@ func (r *Runner) findCalls(ctx context.Context, db stored.DB, j *Job, a *aliasRe
 		return engineFailed(ctx, "read the calls of the message's alias", err)
 	}
 	return result.Result{Kind: result.Rejected, Err: fmt.Errorf("%w: a header links message %q to %q, which has a call on record but no outcome: "+
-		"check that call first, because a replay calls again with a new key", result.ErrAmbiguousID, j.Message.ID, a.name)}
+		"check that call first, because a replay calls again with a new key", result.ErrAmbiguousID, it.Message.ID, a.name)}
 }
 
 // hasCalls reports whether the ledger has a call under id.
@@ -187,7 +187,7 @@ func (r *Runner) findCall(ctx context.Context, db stored.DB, query string, id de
 }
 
 // findCopy stops the attempt for a message that may have been handled under one of its aliases.
-func (j *Job) findCopy(records []*aliasRecord) result.Result {
+func (it *Item) findCopy(records []*aliasRecord) result.Result {
 	for _, a := range records {
 		if a.former {
 			if a.hasOwnRecord() { // its dead letter decides
@@ -196,7 +196,7 @@ func (j *Job) findCopy(records []*aliasRecord) result.Result {
 			continue
 		}
 		notReplayed := a.replay && a.seen.AliasOf != ""
-		if err := j.mayCopy(a.name, a.seen); err != nil && !a.claimed && !notReplayed {
+		if err := it.mayCopy(a.name, a.seen); err != nil && !a.claimed && !notReplayed {
 			return result.Result{Kind: result.Rejected, Err: err}
 		}
 	}
@@ -205,21 +205,21 @@ func (j *Job) findCopy(records []*aliasRecord) result.Result {
 
 // displaces reports whether seen is an alias that must give way to the message.
 // The alias that a replayed mismatch finds proves that its content was handled.
-func (j *Job) displaces(seen dedup.Seen) bool {
-	return seen.AliasOf != "" && (j.Replay == nil || j.Replay.Reason != dlq.Mismatch)
+func (it *Item) displaces(seen dedup.Seen) bool {
+	return seen.AliasOf != "" && (it.Replay == nil || it.Replay.Reason != dlq.Mismatch)
 }
 
 // mayCopy returns an error if an undecided message may have the content of the
 // record of other. An unknown fingerprint cannot rule that out.
-func (j *Job) mayCopy(other string, seen dedup.Seen) error {
-	decided := j.Plan.Work == result.DeadLetter || j.Row != nil || j.IgnoresLinks
-	if decided || !seen.Found || seen.Differs(j.Fingerprint) {
+func (it *Item) mayCopy(other string, seen dedup.Seen) error {
+	decided := it.Plan.Work == result.DeadLetter || it.Row != nil || it.IgnoresLinks
+	if decided || !seen.Found || seen.Differs(it.Fingerprint) {
 		return nil
 	}
 	relation := "has the content that is on record for"
-	if !seen.Fingerprint.Valid || !j.Fingerprint.Valid {
+	if !seen.Fingerprint.Valid || !it.Fingerprint.Valid {
 		relation = "cannot be compared (a fingerprint is unknown) with the record of"
 	}
 	return fmt.Errorf("%w: message %q %s %q, and a header links the two ids: "+
-		"replay it if it is a new message, discard it if it is a copy", result.ErrAmbiguousID, j.Message.ID, relation, other)
+		"replay it if it is a new message, discard it if it is a copy", result.ErrAmbiguousID, it.Message.ID, relation, other)
 }

@@ -13,43 +13,43 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// Run makes one attempt and sets results[i] for jobs[i].
+// Run makes one attempt and sets results[i] for items[i].
 //
-// Several jobs are a batch. They must all have the work Handle and a Context, differ in id
+// Several items are a batch. They must all have the work Handle and a Context, differ in id
 // and key, and all or none must have a row. If one fails, all get [result.Undone].
-func (r *Runner) Run(ctx context.Context, jobs []*Job, results []result.Result) {
-	for _, j := range jobs {
-		j.server, j.handlerTime, j.handlersStarted = durable.Server{}, 0, 0
+func (r *Runner) Run(ctx context.Context, items []*Item, results []result.Result) {
+	for _, it := range items {
+		it.server, it.handlerTime, it.handlersStarted = durable.Server{}, 0, 0
 	}
-	r.run(ctx, jobs, results)
-	for i, j := range jobs {
-		results[i].Server = j.server
+	r.run(ctx, items, results)
+	for i, it := range items {
+		results[i].Server = it.server
 		if results[i].Kind == result.Rejected && errors.Is(results[i].Err, errRepeatedID) {
-			j.separate()
+			it.separate()
 		}
 	}
 }
 
-func (r *Runner) run(ctx context.Context, jobs []*Job, results []result.Result) {
-	switch j := jobs[0]; {
-	case len(jobs) > 1:
-		r.runBatch(jobs, results)
-	case j.CallersTx != nil:
-		results[0] = r.runIn(ctx, j.CallersTx, j)
+func (r *Runner) run(ctx context.Context, items []*Item, results []result.Result) {
+	switch it := items[0]; {
+	case len(items) > 1:
+		r.runBatch(items, results)
+	case it.CallersTx != nil:
+		results[0] = r.runIn(ctx, it.CallersTx, it)
 		results[0].Letter, results[0].Readied = nil, false // the caller may still roll back
-	case j.Plan.FollowUp != 0:
-		results[0] = r.followUp(context.WithoutCancel(ctx), j)
-	case j.Plan.Work == result.DeadLetter: // the end of ctx may be the cause of the failure
-		results[0] = r.deadLetter(context.WithoutCancel(ctx), j)
-	case j.Plan.Work == result.Store:
-		results[0] = r.store(ctx, j)
+	case it.Plan.FollowUp != 0:
+		results[0] = r.followUp(context.WithoutCancel(ctx), it)
+	case it.Plan.Work == result.DeadLetter: // the end of ctx may be the cause of the failure
+		results[0] = r.deadLetter(context.WithoutCancel(ctx), it)
+	case it.Plan.Work == result.Store:
+		results[0] = r.store(ctx, it)
 	default:
-		results[0] = r.handleAlone(ctx, j)
+		results[0] = r.handleAlone(ctx, it)
 	}
 }
 
-// handle is the transaction that the promise rests on. If one job ends it early,
-// handle returns that job's part.
+// handle is the transaction that the promise rests on. If one item ends it early,
+// handle returns that item's part.
 func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 	if p, res := tx.each(ctx, (*transaction).prepare); p != nil {
 		return p, res
@@ -79,13 +79,13 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 		return result.Result{}
 	}
 	r := tx.runner
-	if res := r.auditEarlier(ctx, p.Job); res.Stops() {
+	if res := r.auditEarlier(ctx, p.Item); res.Stops() {
 		return res
 	}
-	if res := r.claimNewID(ctx, p.Job); res.Stops() || r.cfg.Prepare == nil {
+	if res := r.claimNewID(ctx, p.Item); res.Stops() || r.cfg.Prepare == nil {
 		return res
 	}
-	if settled, res := r.preview(ctx, p.Job); settled || res.Stops() {
+	if settled, res := r.preview(ctx, p.Item); settled || res.Stops() {
 		return res
 	}
 	msg := p.ownMessage()
@@ -100,7 +100,7 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 
 // check stops the attempt if a claimed message must not be handled.
 func (*transaction) check(_ context.Context, p *part) result.Result {
-	res := p.checks.result(p.Job)
+	res := p.checks.result(p.Item)
 	lostRow := p.removesRowAtClaim() && !p.removed
 	if !res.Stops() && (lostRow || p.checks.gone) {
 		res.Kind = result.Gone
@@ -166,7 +166,7 @@ func (tx *transaction) call(ctx context.Context, p *part, f handler.Func, view *
 	// A rollback is safe only if the handler's savepoints are the only ones.
 	view.atSavepoint, view.inherited = errForeignSavepoint, tx.batch.hasSavepoint
 	tx.batch.last = userCall{p, view}
-	return tx.afterCall(ctx, p, view, tx.batch.caller.Call(own, p.Job, f, view, msg))
+	return tx.afterCall(ctx, p, view, tx.batch.caller.Call(own, p.Item, f, view, msg))
 }
 
 // afterCall verifies that user code has left the transaction intact.
@@ -213,9 +213,9 @@ func (tx *transaction) resultOf(ctx context.Context, p *part, res result.Result)
 		if p.checks.gone { // a read has shown it already
 			return res
 		}
-		return tx.runner.confirmGone(ctx, p.Job)
+		return tx.runner.confirmGone(ctx, p.Item)
 	}
-	return tx.runner.audited(ctx, p.Job, res)
+	return tx.runner.audited(ctx, p.Item, res)
 }
 
 func (p *part) committed() result.Result {

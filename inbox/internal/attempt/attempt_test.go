@@ -26,7 +26,7 @@ func TestRun(t *testing.T) {
 	tests := []struct {
 		name     string
 		earlier  []byte   // ids that are handled already
-		actions  []string // of the jobs with the ids 0, 1, ...
+		actions  []string // of the items with the ids 0, 1, ...
 		want     kinds
 		wantRows int
 	}{
@@ -44,14 +44,14 @@ func TestRun(t *testing.T) {
 
 			b := setup(t)
 			for _, id := range tt.earlier {
-				b.runner.Run(t.Context(), []*attempt.Job{b.job(id, "ok")}, make([]result.Result, 1))
+				b.runner.Run(t.Context(), []*attempt.Item{b.job(id, "ok")}, make([]result.Result, 1))
 			}
-			jobs, results := make([]*attempt.Job, len(tt.actions)), make([]result.Result, len(tt.actions))
+			items, results := make([]*attempt.Item, len(tt.actions)), make([]result.Result, len(tt.actions))
 			for i, action := range tt.actions {
-				jobs[i] = b.job(byte(i), action)
+				items[i] = b.job(byte(i), action)
 			}
 
-			b.runner.Run(t.Context(), jobs, results)
+			b.runner.Run(t.Context(), items, results)
 
 			for i, res := range results {
 				require.Equal(t, tt.want[i], res.Kind, "job %d: %v", i, res.Err)
@@ -90,9 +90,9 @@ func setup(t *testing.T) *testBundle {
 	return &testBundle{DB: db, runner: runner}
 }
 
-func (b *testBundle) job(id byte, action string) *attempt.Job {
+func (b *testBundle) job(id byte, action string) *attempt.Item {
 	msg := &handler.Message{ID: fmt.Sprint("evt_", id), Type: action}
-	return &attempt.Job{
+	return &attempt.Item{
 		Identity: attempt.Identity{ID: dedup.ID{1, id}}, Message: msg,
 		Plan: &result.Plan{}, Failures: &result.Failures{}, Context: context.Background(), Hooks: hooks{b},
 	}
@@ -123,8 +123,8 @@ func (hooks) Guard(_ context.Context, steps func(attempt.Caller)) result.Result 
 
 type unguarded struct{}
 
-func (unguarded) Call(ctx context.Context, j *attempt.Job, f handler.Func, tx pgx.Tx, msg *handler.Message) result.Result {
-	return j.Hooks.Call(ctx, f, tx, msg)
+func (unguarded) Call(ctx context.Context, it *attempt.Item, f handler.Func, tx pgx.Tx, msg *handler.Message) result.Result {
+	return it.Hooks.Call(ctx, f, tx, msg)
 }
 
 func (h hooks) AfterCommit(context.Context, *handler.Cause) { h.bundle.afterCommits++ }

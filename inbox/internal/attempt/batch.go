@@ -21,7 +21,7 @@ import (
 )
 
 // A batch handles several messages in one transaction, so that they share the cost of its round trips
-// and its COMMIT. A job is one message, and a part is the state of that job in the transaction. A
+// and its COMMIT. An item is one message, and a part is the state of that item in the transaction. A
 // batch takes the same steps as a single message, in [transaction.handle]:
 //
 //  1. queueBatch claims all messages with one statement.
@@ -88,13 +88,13 @@ type userCall struct {
 // SetBatchLockTimeout sets the lock_timeout of the next batches. It is at least a millisecond.
 func (r *Runner) SetBatchLockTimeout(d time.Duration) { r.batchLockTimeout.Store(d.Milliseconds()) }
 
-// runBatch handles several jobs in one transaction, and writes the result of jobs[i] to results[i].
+// runBatch handles several items in one transaction, and writes the result of items[i] to results[i].
 //
 // It uses two contexts. The handlers get ctx, which ends after the short time that a batch may take.
 // The watchdog, which abandons a stuck handler, gets watched, which lasts a HandlerTimeout longer. So
 // a handler that is merely too slow for a batch does not count as stuck. Both contexts also end with
-// the context of any job, for example at a shutdown.
-func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
+// the context of any item, for example at a shutdown.
+func (r *Runner) runBatch(items []*Item, results []result.Result) {
 	limit := min(r.BatchTime, r.cfg.HandlerTimeout)
 	watched, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -105,14 +105,14 @@ func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
 	// deadline as a failure of the service that the handler was calling.
 	defer time.AfterFunc(limit, func() { end(errSlowBatch) }).Stop()
 	deadline := time.Now().Add(r.cfg.HandlerTimeout)
-	tx := r.newTransaction(jobs...)
-	tx.batch.watchdog = batchContext{Context: watched, own: jobs[0].Context, deadline: deadline.Add(limit)}
-	for i, j := range jobs {
-		tx.parts[i].ctx = batchContext{Context: ctx, own: j.Context, deadline: deadline}
-		if i == 0 || j.Context.Done() != jobs[i-1].Context.Done() { // jobs that end together need only one callback
-			defer context.AfterFunc(j.Context, cancel)()
+	tx := r.newTransaction(items...)
+	tx.batch.watchdog = batchContext{Context: watched, own: items[0].Context, deadline: deadline.Add(limit)}
+	for i, it := range items {
+		tx.parts[i].ctx = batchContext{Context: ctx, own: it.Context, deadline: deadline}
+		if i == 0 || it.Context.Done() != items[i-1].Context.Done() { // items that end together need only one callback
+			defer context.AfterFunc(it.Context, cancel)()
 		}
-		if j.Context.Err() != nil { // AfterFunc cancels in another goroutine, which may be too late
+		if it.Context.Err() != nil { // AfterFunc cancels in another goroutine, which may be too late
 			cancel()
 		}
 	}
@@ -122,7 +122,7 @@ func (r *Runner) runBatch(jobs []*Job, results []result.Result) {
 	// The handler that ended the batch may have executed COMMIT itself, which audited finds out. That
 	// would have committed all claims, so it is enough to check one.
 	if cause != nil {
-		res = r.audited(cause.Context, cause.Job, res)
+		res = r.audited(cause.Context, cause.Item, res)
 	}
 	for i := range tx.parts {
 		results[i] = tx.parts[i].resultInBatch(cause, res)
@@ -182,7 +182,7 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 	var keys, seqs []int64
 	for i := range tx.parts {
 		p := &tx.parts[i]
-		r.queueChecks(b, p.Job, &p.checks)
+		r.queueChecks(b, p.Item, &p.checks)
 		r.queueLeaseCheck(b, p)
 		if p.FollowsLine {
 			keys = append(keys, stored.KeyHash(p.Message.Key).Int64)
@@ -284,30 +284,30 @@ func (tx *transaction) findBatchDuplicates(ctx context.Context) result.Result {
 // claimArguments lists the messages in the order of their ids, so that claims cannot deadlock.
 func (tx *transaction) claimArguments() []any {
 	n := len(tx.parts)
-	jobs := make([]*Job, n)
+	items := make([]*Item, n)
 	for i := range tx.parts {
-		jobs[i] = tx.parts[i].Job
+		items[i] = tx.parts[i].Item
 	}
-	slices.SortFunc(jobs, func(a, b *Job) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	slices.SortFunc(items, func(a, b *Item) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	ids, fingerprints := make(pgtype.FlatArray[pgtype.UUID], n), make(pgtype.FlatArray[pgtype.Int8], n)
 	var texts, variants []pgtype.Text // usually empty; unnest fills them with NULL
-	for i, j := range jobs {
-		ids[i], fingerprints[i] = pgtype.UUID{Bytes: j.ID, Valid: true}, j.Fingerprint
-		if j.Text.Valid || j.Variant.Valid {
+	for i, it := range items {
+		ids[i], fingerprints[i] = pgtype.UUID{Bytes: it.ID, Valid: true}, it.Fingerprint
+		if it.Text.Valid || it.Variant.Valid {
 			if texts == nil {
 				texts, variants = make([]pgtype.Text, n), make([]pgtype.Text, n)
 			}
-			texts[i], variants[i] = j.Text, j.Variant
+			texts[i], variants[i] = it.Text, it.Variant
 		}
 	}
 	return []any{tx.runner.consumer, ids, fingerprints, texts, variants}
 }
 
-// batchContext ends with the batch, and has the values and the deadline of one job.
+// batchContext ends with the batch, and has the values and the deadline of one item.
 type batchContext struct {
 	context.Context //nolint:containedctx // this type is a context
 
-	// own is the context of the job.
+	// own is the context of the item.
 	own context.Context //nolint:containedctx // this type is a context
 
 	// deadline is the end of HandlerTimeout.

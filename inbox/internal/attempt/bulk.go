@@ -17,10 +17,10 @@ import (
 
 // StoreAll stores messages without aliases in one transaction. If the result is
 // Committed, outcomes[i] is Stored, Duplicate, or 0 for a mismatch or an ambiguous id.
-func (r *Runner) StoreAll(ctx context.Context, jobs []*Job) (outcomes []handler.Outcome, res result.Result) {
-	rows := make([]*stored.NewRow, len(jobs))
-	for i, j := range jobs {
-		rows[i], res = r.newRow(ctx, j)
+func (r *Runner) StoreAll(ctx context.Context, items []*Item) (outcomes []handler.Outcome, res result.Result) {
+	rows := make([]*stored.NewRow, len(items))
+	for i, it := range items {
+		rows[i], res = r.newRow(ctx, it)
 		if res.Stops() {
 			return nil, res
 		}
@@ -32,7 +32,7 @@ func (r *Runner) StoreAll(ctx context.Context, jobs []*Job) (outcomes []handler.
 		if err != nil || len(rows) == 0 {
 			return err
 		}
-		if res := r.checkAgeIn(ctx, tx, oldestStored(jobs, outcomes)); res.Stops() {
+		if res := r.checkAgeIn(ctx, tx, oldestStored(items, outcomes)); res.Stops() {
 			return res.Err
 		}
 		refused, err = r.rows.PutAll(ctx, tx, rows)
@@ -46,11 +46,11 @@ func (r *Runner) StoreAll(ctx context.Context, jobs []*Job) (outcomes []handler.
 	return outcomes, res
 }
 
-// oldestStored returns the earliest [Job.SentAt] of the stored messages, or zero if none has one.
-func oldestStored(jobs []*Job, outcomes []handler.Outcome) (oldest time.Time) {
-	for i, j := range jobs {
-		if outcomes[i] == handler.Stored && !j.SentAt.IsZero() && (oldest.IsZero() || j.SentAt.Before(oldest)) {
-			oldest = j.SentAt
+// oldestStored returns the earliest [Item.SentAt] of the stored messages, or zero if none has one.
+func oldestStored(items []*Item, outcomes []handler.Outcome) (oldest time.Time) {
+	for i, it := range items {
+		if outcomes[i] == handler.Stored && !it.SentAt.IsZero() && (oldest.IsZero() || it.SentAt.Before(oldest)) {
+			oldest = it.SentAt
 		}
 	}
 	return oldest

@@ -20,7 +20,7 @@ type claimForm struct {
 }
 
 // removesRowAtClaim is false for an ordered row, which keeps its key's place until the handler has run.
-func (j *Job) removesRowAtClaim() bool { return j.Row != nil && !j.Ordered }
+func (it *Item) removesRowAtClaim() bool { return it.Row != nil && !it.Ordered }
 
 // claimForms has the SQL of each form.
 type claimForms map[claimForm]string
@@ -41,11 +41,11 @@ func newClaimForms(claims dedup.Store, rows *stored.Table) claimForms {
 	return forms
 }
 
-// apply gives a queued claim the form that its job needs.
-func (f claimForms) apply(claim *pgx.QueuedQuery, j *Job) {
-	form := claimForm{hasRow: j.Row != nil, removesRow: j.removesRowAtClaim(), checksLine: j.checksLine()}
+// apply gives a queued claim the form that its item needs.
+func (f claimForms) apply(claim *pgx.QueuedQuery, it *Item) {
+	form := claimForm{hasRow: it.Row != nil, removesRow: it.removesRowAtClaim(), checksLine: it.checksLine()}
 	claim.SQL = f[form]
 	if form.checksLine {
-		claim.Arguments = append(claim.Arguments, stored.KeyHash(j.Message.Key), j.seq())
+		claim.Arguments = append(claim.Arguments, stored.KeyHash(it.Message.Key), it.seq())
 	}
 }

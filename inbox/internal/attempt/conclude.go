@@ -159,8 +159,8 @@ func (r *Runner) swapSettings(ctx context.Context, db stored.DB, values []string
 
 // confirmGone checks a row that a DELETE did not find. Usually another process has
 // taken over. If the row is still there, a trigger or a policy hid it.
-func (r *Runner) confirmGone(ctx context.Context, j *Job) result.Result {
-	switch exists, err := r.rows.Exists(ctx, r.cfg.Pool, j.Row); {
+func (r *Runner) confirmGone(ctx context.Context, it *Item) result.Result {
+	switch exists, err := r.rows.Exists(ctx, r.cfg.Pool, it.Row); {
 	case err != nil:
 		return engineFailed(ctx, "read the message's row in the inbox", err)
 	case !exists:

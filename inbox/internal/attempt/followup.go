@@ -13,69 +13,69 @@ import (
 )
 
 // followUp finishes a message without a claim, in a transaction of its own.
-func (r *Runner) followUp(ctx context.Context, j *Job) (res result.Result) {
+func (r *Runner) followUp(ctx context.Context, it *Item) (res result.Result) {
 	timed, cancel := context.WithTimeout(ctx, 3*r.cfg.StatementTimeout)
 	defer cancel()
-	err := r.transact(timed, &j.server, func(tx pgx.Tx) (err error) {
-		res, err = r.writeFollowUp(timed, tx, j)
+	err := r.transact(timed, &it.server, func(tx pgx.Tx) (err error) {
+		res, err = r.writeFollowUp(timed, tx, it)
 		return err
 	})
 	return either(result.Failure(ctx, result.EngineFailed, err), res)
 }
 
-func (r *Runner) writeFollowUp(ctx context.Context, tx pgx.Tx, j *Job) (res result.Result, err error) {
+func (r *Runner) writeFollowUp(ctx context.Context, tx pgx.Tx, it *Item) (res result.Result, err error) {
 	res = result.Result{Kind: result.Committed, Outcome: handler.Duplicate}
-	switch j.Plan.FollowUp {
+	switch it.Plan.FollowUp {
 	case result.RecordMismatch:
-		return r.recordMismatch(ctx, tx, j)
+		return r.recordMismatch(ctx, tx, it)
 	case result.CountCopy:
-		return r.findLetter(ctx, tx, j)
+		return r.findLetter(ctx, tx, it)
 	case result.PutBehind:
 		b := &pgx.Batch{}
-		r.rows.QueuePutBehind(b, j.Row)
+		r.rows.QueuePutBehind(b, it.Row)
 		res.Outcome, err = handler.Stored, r.send(ctx, tx, b)
 	default:
-		res.Readied, err = r.removeSettled(ctx, tx, j)
+		res.Readied, err = r.removeSettled(ctx, tx, it)
 	}
 	return res, err
 }
 
 // recordMismatch writes the dead letter of a second payload. If that payload was replayed or
 // discarded, the message is a duplicate.
-func (r *Runner) recordMismatch(ctx context.Context, tx pgx.Tx, j *Job) (result.Result, error) {
-	if err := r.recordPositionOfMismatch(ctx, tx, j); err != nil {
+func (r *Runner) recordMismatch(ctx context.Context, tx pgx.Tx, it *Item) (result.Result, error) {
+	if err := r.recordPositionOfMismatch(ctx, tx, it); err != nil {
 		return result.Result{}, err
 	}
 	var settled bool
-	own := MismatchID(j.ID, j.Fingerprint.Int64)
-	if err := tx.QueryRow(ctx, r.sql("count_settled_mismatch"), r.consumer, j.ID, j.Fingerprint, own).Scan(&settled); err != nil {
+	own := MismatchID(it.ID, it.Fingerprint.Int64)
+	if err := tx.QueryRow(ctx, r.sql("count_settled_mismatch"), r.consumer, it.ID, it.Fingerprint, own).Scan(&settled); err != nil {
 		return result.Result{}, fmt.Errorf("read the record of a mismatch: %w", err)
 	}
 	if settled {
 		return result.Result{Kind: result.Committed, Outcome: handler.Duplicate}, nil
 	}
-	letter := r.letter(j)
+	letter := r.letter(it)
 	letter.Reason = dlq.Mismatch
-	letter.Errors = []string{mismatchText(j)}
-	return result.Result{Kind: result.Committed, Outcome: handler.Mismatch, Letter: letter}, r.addLetter(ctx, tx, j, letter)
+	letter.Errors = []string{mismatchText(it)}
+	return result.Result{Kind: result.Committed, Outcome: handler.Mismatch, Letter: letter}, r.addLetter(ctx, tx, it, letter)
 }
 
 // removeSettled removes the row of a message that has its outcome. A message that was
 // reopened meanwhile has a new row, which stays.
-func (r *Runner) removeSettled(ctx context.Context, tx pgx.Tx, j *Job) (readied bool, err error) {
+func (r *Runner) removeSettled(ctx context.Context, tx pgx.Tx, it *Item) (readied bool, err error) {
 	var removed bool
 	removal, rest := &pgx.Batch{}, &pgx.Batch{}
-	if j.Ordered {
-		r.rows.QueueLock(removal, j.Row.Key)
-		stored.QueueWithIndexes(rest, func() { r.rows.QueueNext(rest, j.Row.Key, &readied) })
+	if it.Ordered {
+		r.rows.QueueLock(removal, it.Row.Key)
+		stored.QueueWithIndexes(rest, func() { r.rows.QueueNext(rest, it.Row.Key, &readied) })
 	}
-	stored.QueueWithIndexes(removal, func() { r.rows.QueueRemoveTaken(removal, j.Row, &removed) })
+	stored.QueueWithIndexes(removal, func() { r.rows.QueueRemoveTaken(removal, it.Row, &removed) })
 	switch {
-	case j.Replay == nil:
-	case j.Plan.FollowUp == result.RemoveSkipped:
-		r.rows.QueueDecision(rest, []int64{j.Replay.ID}, dlq.Discarded, "", dlq.Open, dlq.Replaying)
+	case it.Replay == nil:
+	case it.Plan.FollowUp == result.RemoveSkipped:
+		r.rows.QueueDecision(rest, []int64{it.Replay.ID}, dlq.Discarded, "", dlq.Open, dlq.Replaying)
 	default:
-		r.letters.QueueResolve(rest, j.Replay.ID)
+		r.letters.QueueResolve(rest, it.Replay.ID)
 	}
 	err = r.send(ctx, tx, removal)
 	if err == nil && removed && rest.Len() > 0 {
@@ -85,10 +85,10 @@ func (r *Runner) removeSettled(ctx context.Context, tx pgx.Tx, j *Job) (readied 
 }
 
 // mismatchText warns of the header "id", which producers also use for other purposes.
-func mismatchText(j *Job) string {
-	text := fmt.Sprintf("message id was seen before with another payload (fingerprint %d)", j.Fingerprint.Int64)
-	id, _ := j.Message.Headers.First("id")
-	if len(id) > 0 && string(id) == j.Message.ID {
+func mismatchText(it *Item) string {
+	text := fmt.Sprintf("message id was seen before with another payload (fingerprint %d)", it.Fingerprint.Int64)
+	id, _ := it.Message.Headers.First("id")
+	if len(id) > 0 && string(id) == it.Message.ID {
 		text += `: if the header "id" does not identify the message, set Config.ID`
 	}
 	return text

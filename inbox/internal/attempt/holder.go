@@ -16,7 +16,7 @@ import (
 // FindHolder describes the sessions that hold a lock which the message needs.
 // PostgreSQL names them only while a statement waits. So one connection requests
 // the locks, and a second one watches it.
-func (r *Runner) FindHolder(ctx context.Context, j *Job) (session string, err error) {
+func (r *Runner) FindHolder(ctx context.Context, it *Item) (session string, err error) {
 	ctx, cancel := r.timed(ctx)
 	defer cancel()
 	tx, err := r.cfg.Pool.BeginTx(ctx, readCommitted)
@@ -43,7 +43,7 @@ func (r *Runner) FindHolder(ctx context.Context, j *Job) (session string, err er
 	defer stop()
 	request.Go(func() {
 		defer stop()
-		_ = tx.SendBatch(waiting, r.locksOf(j)).Close() // only its wait matters
+		_ = tx.SendBatch(waiting, r.locksOf(it)).Close() // only its wait matters
 	})
 	for session == "" && err == nil {
 		select {
@@ -57,14 +57,14 @@ func (r *Runner) FindHolder(ctx context.Context, j *Job) (session string, err er
 }
 
 // locksOf requests the locks that the engine takes for the message, in their order.
-func (r *Runner) locksOf(j *Job) *pgx.Batch {
+func (r *Runner) locksOf(it *Item) *pgx.Batch {
 	b := &pgx.Batch{}
 	limits := dedup.NewLimits(r.cfg.StatementTimeout, r.cfg.StatementTimeout)
-	r.serial.queue(b, j)
-	r.claims.QueueClaim(b, []dedup.Entry{r.entry(j, handler.Processed)}, j.Row != nil, limits)
-	if j.Ordered {
-		r.rows.QueueLock(b, stored.KeyHash(j.Message.Key))
+	r.serial.queue(b, it)
+	r.claims.QueueClaim(b, []dedup.Entry{r.entry(it, handler.Processed)}, it.Row != nil, limits)
+	if it.Ordered {
+		r.rows.QueueLock(b, stored.KeyHash(it.Message.Key))
 	}
-	r.rows.QueueLockRow(b, j.ID)
+	r.rows.QueueLockRow(b, it.ID)
 	return b
 }

@@ -14,11 +14,11 @@ package attempt
 
 // checksLine reports whether a message that runs alone needs the check. A batch checks every message
 // that has FollowsLine, and is undone if one has a line.
-func (j *Job) checksLine() bool {
+func (it *Item) checksLine() bool {
 	// A stored message is exempt if it has failed an attempt, or has a call to repeat. Its code has run
 	// before, so waiting for an earlier message of its key would come too late to keep their order.
 	// Waiting could also do harm: that run may have sent a request to a provider, and a repeat is safe
 	// only until the provider forgets the idempotency key. A long line could outlast that time.
-	mayHaveCalled := j.Row != nil && (j.Row.NeedsRepeat || j.Failures.Attempts > 0)
-	return j.FollowsLine && !mayHaveCalled
+	mayHaveCalled := it.Row != nil && (it.Row.NeedsRepeat || it.Failures.Attempts > 0)
+	return it.FollowsLine && !mayHaveCalled
 }

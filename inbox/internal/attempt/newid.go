@@ -29,33 +29,33 @@ type NewID struct {
 
 // claimNewID stops the attempt if a replay must not run because another message has its new id.
 // The records commit before Prepare. Otherwise a copy could repeat the calls of a failed replay.
-func (r *Runner) claimNewID(ctx context.Context, j *Job) result.Result {
-	if j.NewID == nil {
+func (r *Runner) claimNewID(ctx context.Context, it *Item) result.Result {
+	if it.NewID == nil {
 		return result.Result{}
 	}
-	other, res := r.recordNewID(ctx, j, j.NewID.ID, j.NewID.Fingerprint)
-	if other.Found && !j.NewID.Shadow {
-		res = r.shareNewID(ctx, j, other)
+	other, res := r.recordNewID(ctx, it, it.NewID.ID, it.NewID.Fingerprint)
+	if other.Found && !it.NewID.Shadow {
+		res = r.shareNewID(ctx, it, other)
 	}
-	if !res.Stops() && j.Fingerprint.Valid && j.Fingerprint != j.NewID.Fingerprint {
+	if !res.Stops() && it.Fingerprint.Valid && it.Fingerprint != it.NewID.Fingerprint {
 		// A copy may have the letter's fingerprint, which was made before an edit or from Message.Stable.
-		_, res = r.recordAsMismatch(ctx, j, j.Fingerprint)
+		_, res = r.recordAsMismatch(ctx, it, it.Fingerprint)
 	}
 	return res
 }
 
 // shareNewID stops the attempt if a replay must not run beside other, which is the record of its new id.
-func (r *Runner) shareNewID(ctx context.Context, j *Job, other dedup.Seen) result.Result {
+func (r *Runner) shareNewID(ctx context.Context, it *Item, other dedup.Seen) result.Result {
 	duplicate := result.Result{Kind: result.Recorded, Outcome: handler.Processed}
-	differs := other.Differs(j.NewID.Fingerprint) && other.Differs(j.Fingerprint) // an edit changes only the first
+	differs := other.Differs(it.NewID.Fingerprint) && other.Differs(it.Fingerprint) // an edit changes only the first
 	if !differs && other.AliasOf == "" {
 		return duplicate
 	}
-	if decided := j.Replay.Reason == dlq.AmbiguousID || j.Replay.Reason == dlq.Mismatch; !decided {
+	if decided := it.Replay.Reason == dlq.AmbiguousID || it.Replay.Reason == dlq.Mismatch; !decided {
 		return result.Result{Kind: result.Rejected, Err: fmt.Errorf("%w: the message now has the id %s, which is on record with other content or as an alias: "+
-			"replay it again if it is a new message, discard it if it is a copy", result.ErrAmbiguousID, j.NewID.ID)}
+			"replay it again if it is a new message, discard it if it is a copy", result.ErrAmbiguousID, it.NewID.ID)}
 	}
-	other, res := r.recordAsMismatch(ctx, j, j.NewID.Fingerprint)
+	other, res := r.recordAsMismatch(ctx, it, it.NewID.Fingerprint)
 	if other.Found {
 		return duplicate
 	}
@@ -64,25 +64,25 @@ func (r *Runner) shareNewID(ctx context.Context, j *Job, other dedup.Seen) resul
 
 // recordAsMismatch is recordNewID for a content that is a mismatch under the new id. A copy of
 // that content is then a duplicate.
-func (r *Runner) recordAsMismatch(ctx context.Context, j *Job, fingerprint pgtype.Int8) (other dedup.Seen, res result.Result) {
-	return r.recordNewID(ctx, j, MismatchID(j.NewID.ID, fingerprint.Int64), fingerprint)
+func (r *Runner) recordAsMismatch(ctx context.Context, it *Item, fingerprint pgtype.Int8) (other dedup.Seen, res result.Result) {
+	return r.recordNewID(ctx, it, MismatchID(it.NewID.ID, fingerprint.Int64), fingerprint)
 }
 
 // recordNewID commits a record of the replay under id, or returns the record of another message.
-func (r *Runner) recordNewID(ctx context.Context, j *Job, id dedup.ID, fingerprint pgtype.Int8) (other dedup.Seen, res result.Result) {
+func (r *Runner) recordNewID(ctx context.Context, it *Item, id dedup.ID, fingerprint pgtype.Int8) (other dedup.Seen, res result.Result) {
 	timed, cancel := context.WithTimeout(ctx, r.cfg.LockTimeout+r.cfg.StatementTimeout)
 	defer cancel()
 	var claimed bool
 	b := &pgx.Batch{}
-	b.Queue(r.sql("new_id_claim"), r.consumer, id, fingerprint, j.ID, r.limits.Lock()).Exec(func(tag pgconn.CommandTag) error {
+	b.Queue(r.sql("new_id_claim"), r.consumer, id, fingerprint, it.ID, r.limits.Lock()).Exec(func(tag pgconn.CommandTag) error {
 		claimed = tag.RowsAffected() > 0
 		return nil
 	})
-	if isMismatch := id != j.NewID.ID; isMismatch {
-		r.rows.QueueKeepReused(b, j.NewID.ID, dedup.Entry{Fingerprint: fingerprint})
+	if isMismatch := id != it.NewID.ID; isMismatch {
+		r.rows.QueueKeepReused(b, it.NewID.ID, dedup.Entry{Fingerprint: fingerprint})
 	}
 	r.claims.QueueSeen(b, r.consumer, id, &other)
-	err := r.transact(timed, &j.server, func(tx pgx.Tx) error { return tx.SendBatch(timed, b).Close() })
+	err := r.transact(timed, &it.server, func(tx pgx.Tx) error { return tx.SendBatch(timed, b).Close() })
 	switch {
 	case err != nil:
 		return dedup.Seen{}, result.Failure(ctx, result.ClaimFailed, fmt.Errorf("claim the message's new id: %w", err))

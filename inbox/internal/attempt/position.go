@@ -35,14 +35,14 @@ const (
 
 // needsReservation reports whether a call must wait for [Runner.reservePosition]. The record that commits
 // with the claim is too late for a call inside the handler: a crash would leave the call without it.
-func (j *Job) needsReservation() bool {
-	return j.ByPosition != nil && !j.reserved && !j.IgnoresLinks // shadow mode cannot run the handler again
+func (it *Item) needsReservation() bool {
+	return it.ByPosition != nil && !it.reserved && !it.IgnoresLinks // shadow mode cannot run the handler again
 }
 
 // reservePosition commits the record of the position that precedes a call.
-func (r *Runner) reservePosition(ctx context.Context, j *Job) result.Result {
-	res := r.recordPosition(ctx, r.cfg.Pool, j, positionReserved, r.limits.Lock())
-	j.reserved = !res.Stops()
+func (r *Runner) reservePosition(ctx context.Context, it *Item) result.Result {
+	res := r.recordPosition(ctx, r.cfg.Pool, it, positionReserved, r.limits.Lock())
+	it.reserved = !res.Stops()
 	return res
 }
 
@@ -51,25 +51,25 @@ func (r *Runner) reservePosition(ctx context.Context, j *Job) result.Result {
 //
 //   - the zero result if none has, so the attempt continues;
 //   - Recorded if an earlier release has claimed the position, so the handler must not run;
-//   - Repeat if the ledger has calls under the position. The job then has the position as its
+//   - Repeat if the ledger has calls under the position. The item then has the position as its
 //     identity, so that the next attempt finds those calls instead of sending them under new keys;
 //   - a failure if a statement fails.
 //
 // If the result stops the attempt, the caller must roll its claim back. A nil lockTimeout keeps the
 // limit of db.
-func (r *Runner) recordPosition(ctx context.Context, db stored.DB, j *Job, textPrefix string, lockTimeout any) result.Result {
-	position := j.ByPosition
+func (r *Runner) recordPosition(ctx context.Context, db stored.DB, it *Item, textPrefix string, lockTimeout any) result.Result {
+	position := it.ByPosition
 	called, err := r.hasCalls(ctx, db, position.ID)
 	if err != nil {
 		return engineFailed(ctx, "read the calls of the message's position", err)
 	}
 	if called { // only under that identity do the calls keep their keys and results
-		j.Identity = *position
+		it.Identity = *position
 		return result.Result{Kind: result.Repeat}
 	}
 	var seen dedup.Seen
 	b := &pgx.Batch{}
-	r.queuePosition(b, j, textPrefix, lockTimeout)
+	r.queuePosition(b, it, textPrefix, lockTimeout)
 	r.claims.QueueSeen(b, r.consumer, position.ID, &seen)
 	timed, cancel := context.WithTimeout(ctx, r.cfg.LockTimeout+r.cfg.StatementTimeout)
 	defer cancel()
@@ -83,19 +83,19 @@ func (r *Runner) recordPosition(ctx context.Context, db stored.DB, j *Job, textP
 }
 
 // recordPositionOfMismatch keeps an earlier release from running a message that is a dead letter under its own id.
-func (r *Runner) recordPositionOfMismatch(ctx context.Context, tx pgx.Tx, j *Job) error {
-	if j.ByPosition == nil {
+func (r *Runner) recordPositionOfMismatch(ctx context.Context, tx pgx.Tx, it *Item) error {
+	if it.ByPosition == nil {
 		return nil
 	}
 	b := &pgx.Batch{}
-	r.queuePosition(b, j, positionClaimed, nil)
+	r.queuePosition(b, it, positionClaimed, nil)
 	if err := r.send(ctx, tx, b); err != nil {
 		return fmt.Errorf("record the position of a mismatch: %w", err)
 	}
 	return nil
 }
 
-func (r *Runner) queuePosition(b *pgx.Batch, j *Job, textPrefix string, lockTimeout any) {
-	position := j.ByPosition
-	b.Queue(r.sql("position_claim"), r.consumer, position.ID, position.Fingerprint, textPrefix+j.claimedName(), lockTimeout, positionVariant)
+func (r *Runner) queuePosition(b *pgx.Batch, it *Item, textPrefix string, lockTimeout any) {
+	position := it.ByPosition
+	b.Queue(r.sql("position_claim"), r.consumer, position.ID, position.Fingerprint, textPrefix+it.claimedName(), lockTimeout, positionVariant)
 }

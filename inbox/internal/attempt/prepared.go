@@ -47,13 +47,13 @@ func IsFirstPass(tx pgx.Tx) bool {
 }
 
 // handleAlone makes the attempt of a message that is not part of a batch.
-func (r *Runner) handleAlone(ctx context.Context, j *Job) result.Result {
-	tx := r.newTransaction(j)
+func (r *Runner) handleAlone(ctx context.Context, it *Item) result.Result {
+	tx := r.newTransaction(it)
 	_, res := tx.handle(ctx)
 	tx.end(ctx) // first, because the step must hold no connection, and resultOf may need one
 	if res.Kind == result.Unprepared {
 		first := &tx.parts[0]
-		tx = r.newTransaction(j)
+		tx = r.newTransaction(it)
 		res = tx.handleAfter(ctx, first)
 	}
 	return tx.resultOf(ctx, &tx.parts[0], res)
@@ -64,7 +64,7 @@ func (tx *transaction) handleAfter(ctx context.Context, first *part) result.Resu
 	p := &tx.parts[0]
 	p.followFirstPass(first)
 	// The claim has not checked an ordered row, or the calls of an alias.
-	settled, res := tx.runner.preview(ctx, p.Job)
+	settled, res := tx.runner.preview(ctx, p.Item)
 	if !settled && !res.Stops() {
 		res = p.runStep(ctx, first)
 	}

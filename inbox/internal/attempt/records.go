@@ -46,13 +46,13 @@ func (r *Runner) ReadRecords(ctx context.Context, ids []pgtype.UUID) (Records, e
 	return records, nil
 }
 
-// Duplicate returns the result that the job's claim would have, if the record with that index
-// proves the job a duplicate. In all other cases it returns the zero result, and the claim decides.
-func (rs *Records) Duplicate(index int, j *Job) result.Result {
-	if rs.byIndex == nil || !rs.byIndex[index].Found || j.isBound() && !rs.server.Is(j.OnlyOn) {
+// Duplicate returns the result that the item's claim would have, if the record with that index
+// proves the item a duplicate. In all other cases it returns the zero result, and the claim decides.
+func (rs *Records) Duplicate(index int, it *Item) result.Result {
+	if rs.byIndex == nil || !rs.byIndex[index].Found || it.isBound() && !rs.server.Is(it.OnlyOn) {
 		return result.Result{}
 	}
-	res := j.recorded(rs.byIndex[index])
+	res := it.recorded(rs.byIndex[index])
 	if res.Kind != result.Recorded || res.Differs {
 		return result.Result{}
 	}

@@ -124,8 +124,8 @@ func New(cfg Config, rows *stored.Table) *Runner {
 	}
 }
 
-// Job is one message in an attempt. The runner changes no exported field.
-type Job struct {
+// Item is one message in an attempt. The runner changes no exported field.
+type Item struct {
 	Identity
 	Message *handler.Message
 
@@ -158,7 +158,7 @@ type Job struct {
 	Plan     *result.Plan
 	Failures *result.Failures
 	Hooks    Hooks
-	Context  context.Context //nolint:containedctx // an argument: each job of a batch has its own
+	Context  context.Context //nolint:containedctx // an argument: each item of a batch has its own
 
 	// encoded is kept for later attempts, because a codec may call a key service.
 	encoded msgrow.Payload
@@ -177,14 +177,14 @@ type Job struct {
 	handlersStarted int
 }
 
-// HandlerTime returns how long the handlers of the latest transaction took. In a batch, the first job has it.
-func (j *Job) HandlerTime() time.Duration { return j.handlerTime }
+// HandlerTime returns how long the handlers of the latest transaction took. In a batch, the first item has it.
+func (it *Item) HandlerTime() time.Duration { return it.handlerTime }
 
-// HandlersStarted returns how many handlers the latest batch began. The first job has it.
-func (j *Job) HandlersStarted() int { return j.handlersStarted }
+// HandlersStarted returns how many handlers the latest batch began. The first item has it.
+func (it *Item) HandlersStarted() int { return it.handlersStarted }
 
 // Routing returns the choice of a Mux in the latest handler that has succeeded.
-func (j *Job) Routing() twopass.Routing { return j.routing }
+func (it *Item) Routing() twopass.Routing { return it.routing }
 
 // Identity is the id and content under which a message is claimed.
 type Identity struct {
@@ -238,10 +238,10 @@ type Hooks interface {
 	Reached(ctx context.Context, p Point, attempt int)
 }
 
-// Caller runs the user code of a job within [Hooks.Guard].
+// Caller runs the user code of an item within [Hooks.Guard].
 type Caller interface {
 	// Call runs f on the calling goroutine and returns the zero result if it succeeds.
-	Call(ctx context.Context, j *Job, f handler.Func, tx pgx.Tx, msg *handler.Message) result.Result
+	Call(ctx context.Context, it *Item, f handler.Func, tx pgx.Tx, msg *handler.Message) result.Result
 }
 
 // Point is a place in an attempt. The events of package inbox document each one.
@@ -258,16 +258,16 @@ const (
 	Committed
 )
 
-func (j *Job) reach(ctx context.Context, p Point) {
-	attempt := j.Failures.Attempts
+func (it *Item) reach(ctx context.Context, p Point) {
+	attempt := it.Failures.Attempts
 	if p != Storing && p != Parking {
 		attempt++
 	}
-	j.Hooks.Reached(ctx, p, attempt)
+	it.Hooks.Reached(ctx, p, attempt)
 }
 
-func (r *Runner) entry(j *Job, outcome handler.Outcome) dedup.Entry {
-	return dedup.Entry{ConsumerID: r.consumer, MessageID: j.ID, Fingerprint: j.Fingerprint, Text: j.Text, Variant: j.Variant, Outcome: outcome}
+func (r *Runner) entry(it *Item, outcome handler.Outcome) dedup.Entry {
+	return dedup.Entry{ConsumerID: r.consumer, MessageID: it.ID, Fingerprint: it.Fingerprint, Text: it.Text, Variant: it.Variant, Outcome: outcome}
 }
 
 // timed bounds one round trip.

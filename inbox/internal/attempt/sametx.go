@@ -137,11 +137,11 @@ func (tx *transaction) diagnose(p *part, state *txState, res result.Result) resu
 }
 
 // audited settles the doubt about the claim of res. If the audit fails, the claim stays.
-func (r *Runner) audited(ctx context.Context, j *Job, res result.Result) result.Result {
+func (r *Runner) audited(ctx context.Context, it *Item, res result.Result) result.Result {
 	if res.Claim == nil {
 		return res
 	}
-	switch audit := r.audit(ctx, j, res.Claim); audit.Kind {
+	switch audit := r.audit(ctx, it, res.Claim); audit.Kind {
 	case result.HandlerCommitted:
 		return audit
 	case 0:
@@ -151,16 +151,16 @@ func (r *Runner) audited(ctx context.Context, j *Job, res result.Result) result.
 }
 
 // auditEarlier makes the audit that an earlier attempt could not make.
-func (r *Runner) auditEarlier(ctx context.Context, j *Job) result.Result {
-	if j.Plan.Claim == nil || j.Plan.ClaimCommitted {
+func (r *Runner) auditEarlier(ctx context.Context, it *Item) result.Result {
+	if it.Plan.Claim == nil || it.Plan.ClaimCommitted {
 		return result.Result{}
 	}
-	return r.audit(ctx, j, j.Plan.Claim)
+	return r.audit(ctx, it, it.Plan.Claim)
 }
 
 // audit returns the zero result if the handler did not commit the claim. If it did, a
 // retry would be a duplicate with a part of its work missing.
-func (r *Runner) audit(ctx context.Context, j *Job, claim *result.Claim) result.Result {
+func (r *Runner) audit(ctx context.Context, it *Item, claim *result.Claim) result.Result {
 	limit := r.cfg.StatementTimeout
 	if ctx.Err() != nil { // a shutdown or a caller waits
 		limit = min(limit, time.Second)
@@ -168,7 +168,7 @@ func (r *Runner) audit(ctx context.Context, j *Job, claim *result.Claim) result.
 	timed, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
 	var committed bool
-	if err := r.cfg.Pool.QueryRow(timed, r.sql("claim_committed"), r.consumer, j.ID, claim.Stamp).Scan(&committed); err != nil || !committed {
+	if err := r.cfg.Pool.QueryRow(timed, r.sql("claim_committed"), r.consumer, it.ID, claim.Stamp).Scan(&committed); err != nil || !committed {
 		return engineFailed(ctx, "read the claim of a failed attempt", err)
 	}
 	return result.Result{

@@ -37,12 +37,12 @@ func newSerialLock(cfg Config, sql string) *serialLock {
 	return &serialLock{sql: sql, number: int64(binary.BigEndian.Uint64(id[:8])), wait: cfg.HandlerTimeout + cfg.WatchdogGrace}
 }
 
-// guards reports whether the job's transaction takes the lock. A nil lock guards none.
-func (l *serialLock) guards(j *Job) bool { return l != nil && j.Plan.Work == result.Handle }
+// guards reports whether the item's transaction takes the lock. A nil lock guards none.
+func (l *serialLock) guards(it *Item) bool { return l != nil && it.Plan.Work == result.Handle }
 
-// queue queues the lock, if it guards the job.
-func (l *serialLock) queue(b *pgx.Batch, j *Job) {
-	if l.guards(j) {
-		b.Queue(l.sql, l.number, j.Row != nil, strconv.FormatInt(l.wait.Milliseconds(), 10))
+// queue queues the lock, if it guards the item.
+func (l *serialLock) queue(b *pgx.Batch, it *Item) {
+	if l.guards(it) {
+		b.Queue(l.sql, l.number, it.Row != nil, strconv.FormatInt(l.wait.Milliseconds(), 10))
 	}
 }

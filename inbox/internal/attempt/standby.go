@@ -19,15 +19,15 @@ import (
 // Without a standby, none of them adds a round trip.
 
 // Unconfirmed reports whether [Runner.Confirm] would wait.
-func (j *Job) Unconfirmed(res result.Result) bool {
+func (it *Item) Unconfirmed(res result.Result) bool {
 	restsOnOthers := res.Kind == result.Recorded || res.Kind == result.Gone
-	return restsOnOthers && res.Server.Standby && j.CallersTx == nil // a caller's own COMMIT waits
+	return restsOnOthers && res.Server.Standby && it.CallersTx == nil // a caller's own COMMIT waits
 }
 
 // Confirm returns res once the standby has the rows that res rests on. It holds no connection
 // meanwhile. After a failure the next attempt reads again, because those rows may be gone.
-func (r *Runner) Confirm(ctx context.Context, j *Job, res result.Result) result.Result {
-	if !j.Unconfirmed(res) {
+func (r *Runner) Confirm(ctx context.Context, it *Item, res result.Result) result.Result {
+	if !it.Unconfirmed(res) {
 		return res
 	}
 	return either(engineFailed(ctx, "confirm the message's record", r.barrier.Wait(ctx, res.Server)), res)

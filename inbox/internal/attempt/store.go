@@ -18,34 +18,34 @@ import (
 const roomCheckEvery = 5 * time.Second
 
 // store claims the message as stored and inserts its row, or delays the row that it has.
-func (r *Runner) store(ctx context.Context, j *Job) result.Result {
-	if res := r.auditEarlier(ctx, j); res.Stops() {
+func (r *Runner) store(ctx context.Context, it *Item) result.Result {
+	if res := r.auditEarlier(ctx, it); res.Stops() {
 		return res
 	}
-	if res := r.checkPlace(ctx, j); res.Stops() {
+	if res := r.checkPlace(ctx, it); res.Stops() {
 		return res
 	}
-	if j.Row != nil {
+	if it.Row != nil {
 		ctx = context.WithoutCancel(ctx)
-		if place := j.Plan.Place; place != nil {
-			return either(engineFailed(ctx, "put message into a line", r.rows.Join(ctx, r.cfg.Pool, j.Row, place, r.delay(j))), storedAndReady())
+		if place := it.Plan.Place; place != nil {
+			return either(engineFailed(ctx, "put message into a line", r.rows.Join(ctx, r.cfg.Pool, it.Row, place, r.delay(it))), storedAndReady())
 		}
-		return either(engineFailed(ctx, "put message off", r.rows.PutOff(ctx, r.cfg.Pool, j.Row, r.delay(j))), storedAndReady())
+		return either(engineFailed(ctx, "put message off", r.rows.PutOff(ctx, r.cfg.Pool, it.Row, r.delay(it))), storedAndReady())
 	}
-	atOnce := !j.Ordered && !j.HasAliases() && j.Plan.Place == nil // one statement claims and stores, and reads the record itself
-	if j.ReadFirst && !atOnce || !j.SentAt.IsZero() {
-		if res := r.checkUnknown(ctx, j); res.Stops() {
+	atOnce := !it.Ordered && !it.HasAliases() && it.Plan.Place == nil // one statement claims and stores, and reads the record itself
+	if it.ReadFirst && !atOnce || !it.SentAt.IsZero() {
+		if res := r.checkUnknown(ctx, it); res.Stops() {
 			return res
 		}
 	}
-	row, res := r.newRow(ctx, j)
+	row, res := r.newRow(ctx, it)
 	if res.Stops() {
 		return res
 	}
 	if atOnce {
-		return r.storeAtOnce(ctx, j, row)
+		return r.storeAtOnce(ctx, it, row)
 	}
-	tx := r.newTransaction(j)
+	tx := r.newTransaction(it)
 	defer tx.end(ctx)
 	p := &tx.parts[0]
 	p.row, row.IfClaimed = row, true
@@ -56,27 +56,27 @@ func (r *Runner) store(ctx context.Context, j *Job) result.Result {
 		return res
 	}
 	if !p.put.Inserted {
-		return r.notInserted(ctx, tx, j, row)
+		return r.notInserted(ctx, tx, it, row)
 	}
-	j.reach(ctx, Storing)
+	it.reach(ctx, Storing)
 	res = tx.commit(ctx)
 	res.Outcome, res.Readied = handler.Stored, p.put.Ready
 	return res
 }
 
 // checkUnknown stops a message that has a record, or whose record may be purged.
-func (r *Runner) checkUnknown(ctx context.Context, j *Job) result.Result {
+func (r *Runner) checkUnknown(ctx context.Context, it *Item) result.Result {
 	var c *checks
-	if !j.SentAt.IsZero() {
+	if !it.SentAt.IsZero() {
 		c = new(checks)
 	}
-	switch seen, res := r.read(ctx, j, c); {
+	switch seen, res := r.read(ctx, it, c); {
 	case res.Stops():
 		return res
-	case j.settledBy(seen):
-		return either(j.checkServer(), j.recorded(seen))
+	case it.settledBy(seen):
+		return either(it.checkServer(), it.recorded(seen))
 	case c != nil:
-		return checkAge(j.SentAt, c.purgedBefore)
+		return checkAge(it.SentAt, c.purgedBefore)
 	}
 	return result.Result{}
 }
@@ -109,30 +109,30 @@ func (tx *transaction) putAfterAliases(ctx context.Context, p *part) result.Resu
 
 // checkPlace asks the ledger whether a held message must pass the backlog of its line. Its error cannot
 // tell of a call that an earlier run has begun. And the reason for passing another line may have ended.
-func (r *Runner) checkPlace(ctx context.Context, j *Job) result.Result {
-	place := j.Plan.Place
+func (r *Runner) checkPlace(ctx context.Context, it *Item) result.Result {
+	place := it.Plan.Place
 	if place == nil || place.Breaker == nil || place.Tried && place.NeedsRepeat {
 		return result.Result{}
 	}
-	changesLine := j.Row != nil && j.Row.Line.Valid && j.Row.Line.String != place.Line
-	hasRun := j.Failures.Attempts > 0 || place.Suspect || j.Message.Origin.Redelivered
+	changesLine := it.Row != nil && it.Row.Line.Valid && it.Row.Line.String != place.Line
+	hasRun := it.Failures.Attempts > 0 || place.Suspect || it.Message.Origin.Redelivered
 	if !changesLine && (place.NeedsRepeat || !hasRun) {
 		return result.Result{}
 	}
 	var err error
-	place.NeedsRepeat, err = r.findCall(context.WithoutCancel(ctx), r.cfg.Pool, r.sql("call_unfinished"), j.ID)
+	place.NeedsRepeat, err = r.findCall(context.WithoutCancel(ctx), r.cfg.Pool, r.sql("call_unfinished"), it.ID)
 	return engineFailed(ctx, "read the message's calls", err)
 }
 
-func (r *Runner) storeAtOnce(ctx context.Context, j *Job, row *stored.NewRow) result.Result {
+func (r *Runner) storeAtOnce(ctx context.Context, it *Item, row *stored.NewRow) result.Result {
 	conn, res := r.acquire(ctx)
 	if res.Stops() {
 		return res
 	}
-	j.reach(ctx, Storing)
+	it.reach(ctx, Storing)
 	timed, cancel := context.WithTimeout(ctx, r.cfg.LockTimeout+r.cfg.StatementTimeout)
 	defer cancel()
-	claimed, err := r.rows.ClaimAndPut(timed, conn, row, r.storeLimits, &j.server)
+	claimed, err := r.rows.ClaimAndPut(timed, conn, row, r.storeLimits, &it.server)
 	conn.ReleaseAfter(timed, err)
 	switch {
 	case err != nil && !result.RolledBack(err): // the statement commits by itself
@@ -140,14 +140,14 @@ func (r *Runner) storeAtOnce(ctx context.Context, j *Job, row *stored.NewRow) re
 	case err != nil:
 		return result.Failure(ctx, result.ClaimFailed, fmt.Errorf("store message: %w", err))
 	case !claimed:
-		seen, res := r.read(ctx, j, nil)
-		return either(res, either(j.checkServer(), j.recorded(seen)))
+		seen, res := r.read(ctx, it, nil)
+		return either(res, either(it.checkServer(), it.recorded(seen)))
 	}
 	// pgx hides the warning of a cancelled wait for the standby, so a later commit must prove this one.
-	if err := r.barrier.Wait(ctx, j.server); err != nil {
+	if err := r.barrier.Wait(ctx, it.server); err != nil {
 		return result.Failure(ctx, result.CommitFailed, fmt.Errorf("store message: %w", err))
 	}
-	j.Hooks.Reached(ctx, Committed, j.Failures.Attempts)
+	it.Hooks.Reached(ctx, Committed, it.Failures.Attempts)
 	return storedAndReady()
 }
 
@@ -156,38 +156,38 @@ func storedAndReady() result.Result {
 }
 
 // newRow checks the room and encodes the payload. That may be slow, so it comes before any lock.
-func (r *Runner) newRow(ctx context.Context, j *Job) (*stored.NewRow, result.Result) {
-	if res := r.checkRoom(ctx, j); res.Stops() {
+func (r *Runner) newRow(ctx context.Context, it *Item) (*stored.NewRow, result.Result) {
+	if res := r.checkRoom(ctx, it); res.Stops() {
 		return nil, res
 	}
-	msg := msgrow.WithTrace(j.Message, j.Trace)
-	row := &stored.NewRow{Delay: r.delay(j), Claim: r.entry(j, handler.Stored), Message: msg, Ordered: j.Ordered, OnlyOn: j.OnlyOn}
-	if j.Ordered {
+	msg := msgrow.WithTrace(it.Message, it.Trace)
+	row := &stored.NewRow{Delay: r.delay(it), Claim: r.entry(it, handler.Stored), Message: msg, Ordered: it.Ordered, OnlyOn: it.OnlyOn}
+	if it.Ordered {
 		row.MaxPerKey = max(r.cfg.MaxStoredPerKey, 0)
 	}
 	if r.cfg.Codec == nil {
-		j.encoded.Bytes = j.Message.Payload
-	} else if !j.encoded.Encoded {
+		it.encoded.Bytes = it.Message.Payload
+	} else if !it.encoded.Encoded {
 		timed, cancel := r.timed(ctx)
 		defer cancel()
-		payload, err := msgrow.Encode(timed, r.cfg.Codec, j.Message.Payload)
+		payload, err := msgrow.Encode(timed, r.cfg.Codec, it.Message.Payload)
 		if err != nil {
 			return nil, result.Failure(ctx, result.EngineFailed, err)
 		}
-		j.encoded = payload
+		it.encoded = payload
 	}
-	row.Payload = j.encoded
+	row.Payload = it.encoded
 	return row, result.Result{}
 }
 
-func (r *Runner) delay(j *Job) stored.Delay {
-	d := stored.Delay{Attempts: j.Failures.Attempts, Since: j.Failures.First, Tallies: j.Failures.Tallies}
-	if j.Plan.Work != result.Store {
+func (r *Runner) delay(it *Item) stored.Delay {
+	d := stored.Delay{Attempts: it.Failures.Attempts, Since: it.Failures.First, Tallies: it.Failures.Tallies}
+	if it.Plan.Work != result.Store {
 		return d
 	}
-	d.For = j.Plan.Delay
-	if j.Plan.Err != nil {
-		d.Errors = r.cfg.Describe(j.Plan.Err)
+	d.For = it.Plan.Delay
+	if it.Plan.Err != nil {
+		d.Errors = r.cfg.Describe(it.Plan.Err)
 	}
 	return d
 }
@@ -211,13 +211,13 @@ type room struct {
 }
 
 // checkRoom stops the attempt if the inbox is full. One caller refreshes the cache when that is due.
-func (r *Runner) checkRoom(ctx context.Context, j *Job) result.Result {
+func (r *Runner) checkRoom(ctx context.Context, it *Item) result.Result {
 	last, now := r.room.checkedAt.Load(), time.Now().UnixNano()
 	due := r.cfg.MaxStored >= 0 && now-last > int64(roomCheckEvery)
 	if due && r.room.checkedAt.CompareAndSwap(last, now) {
 		var db stored.DB = r.cfg.Pool
-		if j.CallersTx != nil { // such callers may hold the whole pool
-			db = j.CallersTx
+		if it.CallersTx != nil { // such callers may hold the whole pool
+			db = it.CallersTx
 		}
 		full, err := r.rows.IsFull(ctx, db, r.cfg.MaxStored)
 		if err != nil {
@@ -234,11 +234,11 @@ func (r *Runner) checkRoom(ctx context.Context, j *Job) result.Result {
 
 // notInserted explains why a claimed message got no row. Usually its key is full. But shadow mode
 // stores a mismatch under the same id as a replay does, and a waiting replay has a row without a record.
-func (r *Runner) notInserted(ctx context.Context, tx pgx.Tx, j *Job, row *stored.NewRow) result.Result {
-	if !r.cfg.Shadow || j.ReusedID == nil {
+func (r *Runner) notInserted(ctx context.Context, tx pgx.Tx, it *Item, row *stored.NewRow) result.Result {
+	if !r.cfg.Shadow || it.ReusedID == nil {
 		return keyFull(row)
 	}
-	switch isStored, err := r.rows.Has(ctx, tx, j.ID); {
+	switch isStored, err := r.rows.Has(ctx, tx, it.ID); {
 	case err != nil:
 		return engineFailed(ctx, "look for a replay of the message", err)
 	case isStored:

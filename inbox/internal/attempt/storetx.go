@@ -16,9 +16,9 @@ import (
 // runIn follows a plan other than Handle in the caller's transaction, and changes none
 // of its settings. Committed means that the work commits with tx. After Recorded, Alias,
 // TooOld and Rejected, tx has changed no row. After any other result it must be rolled back.
-func (r *Runner) runIn(ctx context.Context, tx pgx.Tx, j *Job) result.Result {
-	res := r.followPlanIn(ctx, tx, j)
-	if res.Kind != result.Recorded || !j.server.Standby {
+func (r *Runner) runIn(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
+	res := r.followPlanIn(ctx, tx, it)
+	if res.Kind != result.Recorded || !it.server.Standby {
 		return res
 	}
 	// The standby may lack the record, and the COMMIT of a transaction without writes does not wait.
@@ -26,19 +26,19 @@ func (r *Runner) runIn(ctx context.Context, tx pgx.Tx, j *Job) result.Result {
 	return either(engineFailed(ctx, "make the commit wait for the standby", err), res)
 }
 
-func (r *Runner) followPlanIn(ctx context.Context, tx pgx.Tx, j *Job) result.Result {
-	if j.Plan.FollowUp != 0 {
-		res, err := r.writeFollowUp(ctx, tx, j)
+func (r *Runner) followPlanIn(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
+	if it.Plan.FollowUp != 0 {
+		res, err := r.writeFollowUp(ctx, tx, it)
 		return either(result.Failure(ctx, result.EngineFailed, err), res)
 	}
-	if !j.HasAliases() {
-		return r.claimAndWrite(ctx, tx, j)
+	if !it.HasAliases() {
+		return r.claimAndWrite(ctx, tx, it)
 	}
 	savepoint, err := tx.Begin(ctx)
 	if err != nil {
 		return engineFailed(ctx, "begin a savepoint", err)
 	}
-	res := r.claimAndWrite(ctx, savepoint, j)
+	res := r.claimAndWrite(ctx, savepoint, it)
 	end := savepoint.Rollback
 	if res.Kind == result.Committed {
 		end = savepoint.Commit
@@ -49,17 +49,17 @@ func (r *Runner) followPlanIn(ctx context.Context, tx pgx.Tx, j *Job) result.Res
 	return res
 }
 
-func (r *Runner) claimAndWrite(ctx context.Context, tx pgx.Tx, j *Job) result.Result {
-	if j.Plan.Work == result.DeadLetter {
-		if res := r.claimIn(ctx, tx, j, handler.Dead); res.Stops() {
+func (r *Runner) claimAndWrite(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
+	if it.Plan.Work == result.DeadLetter {
+		if res := r.claimIn(ctx, tx, it, handler.Dead); res.Stops() {
 			return res
 		}
-		_, err := r.writeDead(ctx, tx, j, r.letter(j))
+		_, err := r.writeDead(ctx, tx, it, r.letter(it))
 		return either(result.Failure(ctx, result.EngineFailed, err), result.Result{Kind: result.Committed, Outcome: handler.Dead})
 	}
-	row, res := r.newRow(ctx, j)
+	row, res := r.newRow(ctx, it)
 	if !res.Stops() {
-		res = r.claimIn(ctx, tx, j, handler.Stored)
+		res = r.claimIn(ctx, tx, it, handler.Stored)
 	}
 	if res.Stops() {
 		return res
@@ -68,41 +68,41 @@ func (r *Runner) claimAndWrite(ctx context.Context, tx pgx.Tx, j *Job) result.Re
 	case err != nil:
 		return result.Failure(ctx, result.EngineFailed, err)
 	case !put.Inserted:
-		return r.notInserted(ctx, tx, j, row)
+		return r.notInserted(ctx, tx, it, row)
 	}
 	return storedAndReady()
 }
 
-func (r *Runner) claimIn(ctx context.Context, tx pgx.Tx, j *Job, outcome handler.Outcome) result.Result {
-	if j.Plan.ReplaceAlias {
-		if _, err := tx.Exec(ctx, r.sql("alias_remove"), r.consumer, j.ID); err != nil {
+func (r *Runner) claimIn(ctx context.Context, tx pgx.Tx, it *Item, outcome handler.Outcome) result.Result {
+	if it.Plan.ReplaceAlias {
+		if _, err := tx.Exec(ctx, r.sql("alias_remove"), r.consumer, it.ID); err != nil {
 			return engineFailed(ctx, "remove an alias", err)
 		}
 	}
 	// The read comes first, because a claim would wait for a worker that handles the message.
-	if seen, res := r.readIn(ctx, tx, j); res.Stops() || seen.Found {
-		return either(res, j.recorded(seen))
+	if seen, res := r.readIn(ctx, tx, it); res.Stops() || seen.Found {
+		return either(res, it.recorded(seen))
 	}
 	if outcome == handler.Stored {
-		if res := r.checkAgeIn(ctx, tx, j.SentAt); res.Stops() {
+		if res := r.checkAgeIn(ctx, tx, it.SentAt); res.Stops() {
 			return res
 		}
 	}
-	switch won, err := r.claims.ClaimMany(ctx, tx, r.consumer, []dedup.Entry{r.entry(j, outcome)}, outcome); {
+	switch won, err := r.claims.ClaimMany(ctx, tx, r.consumer, []dedup.Entry{r.entry(it, outcome)}, outcome); {
 	case err != nil:
 		return result.Failure(ctx, result.ClaimFailed, err)
 	case len(won) == 0:
-		seen, res := r.readIn(ctx, tx, j)
-		return either(res, j.recorded(seen))
+		seen, res := r.readIn(ctx, tx, it)
+		return either(res, it.recorded(seen))
 	}
-	return r.writeAliases(ctx, tx, j, nil)
+	return r.writeAliases(ctx, tx, it, nil)
 }
 
-// readIn reads the message's record. The job learns its server even if there is none.
-func (r *Runner) readIn(ctx context.Context, tx pgx.Tx, j *Job) (seen dedup.Seen, res result.Result) {
+// readIn reads the message's record. The item learns its server even if there is none.
+func (r *Runner) readIn(ctx context.Context, tx pgx.Tx, it *Item) (seen dedup.Seen, res result.Result) {
 	b := &pgx.Batch{}
-	r.claims.QueueSeen(b, r.consumer, j.ID, &seen)
-	durable.Queue(b, &j.server)
+	r.claims.QueueSeen(b, r.consumer, it.ID, &seen)
+	durable.Queue(b, &it.server)
 	if err := tx.SendBatch(ctx, b).Close(); err != nil {
 		return seen, result.Failure(ctx, result.ClaimFailed, fmt.Errorf("read the message's record: %w", err))
 	}

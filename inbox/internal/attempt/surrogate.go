@@ -31,10 +31,10 @@ func SiblingID(surrogate dedup.ID) dedup.ID {
 
 // findLetter decides about a message whose surrogate id is taken. After a COMMIT without an answer,
 // the record cannot show who wrote it, but the letter can.
-func (r *Runner) findLetter(ctx context.Context, tx pgx.Tx, j *Job) (result.Result, error) {
-	if letter := j.Plan.LetterInDoubt; letter != nil {
+func (r *Runner) findLetter(ctx context.Context, tx pgx.Tx, it *Item) (result.Result, error) {
+	if letter := it.Plan.LetterInDoubt; letter != nil {
 		var isWritten bool
-		row := tx.QueryRow(ctx, r.sql("has_letter"), letter.ID, r.consumer, j.ID, letter.FirstFailedAt, letter.LastFailedAt)
+		row := tx.QueryRow(ctx, r.sql("has_letter"), letter.ID, r.consumer, it.ID, letter.FirstFailedAt, letter.LastFailedAt)
 		if err := row.Scan(&isWritten); err != nil {
 			return result.Result{}, fmt.Errorf("look for the message's dead letter: %w", err)
 		}
@@ -42,7 +42,7 @@ func (r *Runner) findLetter(ctx context.Context, tx pgx.Tx, j *Job) (result.Resu
 			return result.Result{Kind: result.Committed, Outcome: handler.Dead, Letter: letter}, nil
 		}
 	}
-	if isCopy, err := r.countCopy(ctx, tx, j); !isCopy || err != nil {
+	if isCopy, err := r.countCopy(ctx, tx, it); !isCopy || err != nil {
 		return result.Result{Kind: result.Distinct}, err
 	}
 	return result.Result{Kind: result.Committed, Outcome: handler.Duplicate}, nil
@@ -50,20 +50,20 @@ func (r *Runner) findLetter(ctx context.Context, tx pgx.Tx, j *Job) (result.Resu
 
 // countCopy reports whether a message whose surrogate id is taken is a copy, and counts it in its letter.
 // A copy is acknowledged and stored nowhere. So any difference makes it another message, which costs only a letter.
-func (r *Runner) countCopy(ctx context.Context, tx pgx.Tx, j *Job) (isCopy bool, err error) {
-	msg := msgrow.AsReceived(j.Message)
+func (r *Runner) countCopy(ctx context.Context, tx pgx.Tx, it *Item) (isCopy bool, err error) {
+	msg := msgrow.AsReceived(it.Message)
 	if msg.Origin.Position != "" {
-		_, err := r.letters.Again(ctx, tx, r.consumer, j.ID)
+		_, err := r.letters.Again(ctx, tx, r.consumer, it.ID)
 		return true, err
 	}
 	storable := msgrow.Storable(msg.Type) && msgrow.Storable(msg.Origin.RoutingKey) && msgrow.Storable(msg.CorrelationID)
 	if !msg.Origin.Redelivered || !storable {
 		return false, nil
 	}
-	first, last := j.ID, j.ID
+	first, last := it.ID, it.ID
 	clear(first[siblingPrefix:])
 	copy(last[siblingPrefix:], bytes.Repeat([]byte{0xff}, len(last)))
-	names, values := lastingHeaders(j.Message)
+	names, values := lastingHeaders(it.Message)
 	tag, err := tx.Exec(ctx, r.sql("count_redelivery"), r.consumer, first, last, msg.Type, msg.Key, msg.Origin.RoutingKey, msg.CorrelationID,
 		names, values, deliveryCounters(), msg.Origin.Partition, msg.Origin.Offset)
 	if err != nil {

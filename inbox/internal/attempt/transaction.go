@@ -32,7 +32,7 @@ type transaction struct {
 	// hasPermit reports that the transaction holds one of the runner's permits.
 	hasPermit bool
 
-	// parts has one element for each job. For a single job it points to single, which
+	// parts has one element for each item. For a single item it points to single, which
 	// saves an allocation.
 	parts  []part
 	single [1]part
@@ -47,9 +47,9 @@ type transaction struct {
 	unreserved bool
 }
 
-// part is the state of one job in a transaction.
+// part is the state of one item in a transaction.
 type part struct {
-	*Job
+	*Item
 	receipt
 	checks checks
 
@@ -57,11 +57,11 @@ type part struct {
 	row *stored.NewRow
 	put stored.Put
 
-	// removed reports that the job's row has left the inbox, and readied that the next row
+	// removed reports that the item's row has left the inbox, and readied that the next row
 	// of its key became ready.
 	removed, readied bool
 
-	// leavesWithBatch reports that [transaction.leaveTogether] removes the job's ordered row.
+	// leavesWithBatch reports that [transaction.leaveTogether] removes the item's ordered row.
 	leavesWithBatch bool
 
 	// own is the attempt's copy of the message. It and the message of cause are set when
@@ -90,15 +90,15 @@ type part struct {
 	record dedup.Seen
 }
 
-func (r *Runner) newTransaction(jobs ...*Job) *transaction {
+func (r *Runner) newTransaction(items ...*Item) *transaction {
 	tx := &transaction{runner: r}
 	tx.parts = tx.single[:]
-	if len(jobs) > 1 {
-		tx.parts = make([]part, len(jobs))
+	if len(items) > 1 {
+		tx.parts = make([]part, len(items))
 	}
-	for i, j := range jobs {
-		tx.parts[i].Job = j
-		tx.parts[i].cause = handler.Cause{Consumer: r.cfg.Consumer, MessageID: j.ID, Attempt: j.Failures.Attempts + 1, Replay: j.Replay != nil}
+	for i, it := range items {
+		tx.parts[i].Item = it
+		tx.parts[i].cause = handler.Cause{Consumer: r.cfg.Consumer, MessageID: it.ID, Attempt: it.Failures.Attempts + 1, Replay: it.Replay != nil}
 	}
 	return tx
 }

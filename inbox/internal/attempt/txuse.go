@@ -16,7 +16,7 @@ const (
 )
 
 // TxUse describes the handler whose transaction has committed.
-func (j *Job) TxUse() TxUse { return j.txUse }
+func (it *Item) TxUse() TxUse { return it.txUse }
 
 // judgeTxUse must run after the handler and its postponed function have returned.
 func (p *part) judgeTxUse() TxUse {

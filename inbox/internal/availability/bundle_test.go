@@ -82,13 +82,13 @@ func (w *testBundle) unavailable() (names []string) {
 
 func (w *testBundle) enter(ids ...string) {
 	for _, id := range ids {
-		w.schedule.Enter(&lanes.Entry{Item: id, Intake: w.intake})
+		w.schedule.Enter(&lanes.Entry{Value: id, Intake: w.intake})
 	}
 }
 
 func (w *testBundle) handle(e *lanes.Entry, drain <-chan struct{}) {
 	defer w.schedule.Leave(e, nil)
-	for id := fmt.Sprint(e.Item); ; {
+	for id := fmt.Sprint(e.Value); ; {
 		err := w.callAll(context.Background(), id)
 		switch b := breaker.Of(err); {
 		case err == nil:

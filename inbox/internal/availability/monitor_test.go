@@ -282,7 +282,7 @@ func TestMonitor_TwoRuns(t *testing.T) {
 		w.Add(t.Context(), other)
 		for _, id := range named(0, 100) {
 			w.enter(id)
-			w.schedule.Enter(&lanes.Entry{Item: "other " + id, Intake: intake})
+			w.schedule.Enter(&lanes.Entry{Value: "other " + id, Intake: intake})
 		}
 		time.Sleep(2*time.Second + 10*time.Millisecond)
 		calls, _ := w.counts()

@@ -25,7 +25,7 @@ const (
 
 // Entry is one piece of work. Its exported fields must not change after [Dispatcher.Enter].
 type Entry struct {
-	Item any
+	Value any
 
 	// Key names the entry's lane. With 0 it is in no lane.
 	Key uint64

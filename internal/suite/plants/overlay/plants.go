@@ -9,11 +9,11 @@ func plants() map[string]Plant {
 			{"dedup/claim.go", "return tag.RowsAffected() == 1, err", "return tag.RowsAffected() >= 0, err"},
 			{"inbox/internal/attempt/sametx.go", "if xid != p.xid {", "if false {"}, // the real check would refuse the COMMIT
 			// A copy's claim returns no row, and so no server. The real check would return it to Kafka for ever.
-			{"inbox/internal/attempt/unchecked.go", "if !j.isBound() ||", "if !j.isBound() || j.server.Started.IsZero() ||"},
+			{"inbox/internal/attempt/unchecked.go", "if !it.isBound() ||", "if !it.isBound() || it.server.Started.IsZero() ||"},
 		},
 		"ack-before-commit": {
-			{"inbox/engine.go", "r.answer(t, err)", "if t.size >= 0 { r.answer(t, err) }"},
-			{"inbox/engine.go", "return ErrRevoked\n\t}", "return ErrRevoked }; t.run.answer(t, nil); t.size = -1"},
+			{"inbox/engine.go", "r.answer(m, err)", "if m.size >= 0 { r.answer(m, err) }"},
+			{"inbox/engine.go", "return ErrRevoked\n\t}", "return ErrRevoked }; m.run.answer(m, nil); m.size = -1"},
 		},
 		"record-before-work": {{"inbox/internal/attempt/attempt.go", "p.reach(ctx, Claimed)", `p.reach(ctx, Claimed)
 			if ctx := context.Background(); tx.Commit(ctx) == nil {
@@ -27,8 +27,8 @@ func plants() map[string]Plant {
 			{"inbox/internal/policy/errors.go", "case b.Open:", "case false:"},
 		},
 		"assume-committed": {{"inbox/internal/policy/policy.go", "d.inDoubt, d.Plan.LetterInDoubt = true, d.r.Letter", "return Action{Kind: Acknowledge, Outcome: handler.Processed}"}},
-		"no-lanes":         {{"inbox/task.go", "msg.Key) | 1", "msg.Key) & 0"}},
-		"settle-unhandled": {{"inbox/engine.go", "t.delivery.Returned(err)", "t.delivery.Settled()"}},
+		"no-lanes":         {{"inbox/inflight.go", "msg.Key) | 1", "msg.Key) & 0"}},
+		"settle-unhandled": {{"inbox/engine.go", "m.delivery.Returned(err)", "m.delivery.Settled()"}},
 		"not-lowest-seq": {
 			{"inbox/internal/stored/queries/take.sql", "AND i.ready_at <= now()", "AND (i.ready_at <= now() OR i.ready_at IS NULL AND i.parked_at IS NULL)"},
 			{"inbox/internal/stored/queries/take.sql", "i.ready_at >= $6::timestamptz", "$6::timestamptz IS NOT NULL"},
@@ -37,19 +37,19 @@ func plants() map[string]Plant {
 		"overtake-inbox":       {{"inbox/internal/attempt/claim.go", "return stored.Last", "return -stored.Last"}},
 		"replay-without-claim": {{"inbox/internal/attempt/claim.go", "i >= 0 {", "i >= 0 && tx.parts[i].Replay == nil {"}},
 
-		"overtake-line": {{"inbox/task.go", "t.FollowsLine = !t.Ordered", "t.FollowsLine = false && !t.Ordered"}},
+		"overtake-line": {{"inbox/inflight.go", "m.FollowsLine = !m.Ordered", "m.FollowsLine = false && !m.Ordered"}},
 
-		"ack-unreplicated-record": {{"inbox/internal/attempt/standby.go", "if !j.Unconfirmed(res) {", "if true {"}},
+		"ack-unreplicated-record": {{"inbox/internal/attempt/standby.go", "if !it.Unconfirmed(res) {", "if true {"}},
 		"ack-cancelled-commit":    {{"inbox/internal/attempt/standby.go", "if !tx.parts[0].server.Standby {", "if true {"}},
 
-		"shortcut-ignores-content": {{"inbox/internal/attempt/records.go", "res := j.recorded(rs.byIndex[index])", "res := j.recorded(rs.byIndex[index]); res.Differs = false"}},
+		"shortcut-ignores-content": {{"inbox/internal/attempt/records.go", "res := it.recorded(rs.byIndex[index])", "res := it.recorded(rs.byIndex[index]); res.Differs = false"}},
 
 		"batch-runs-duplicate": {{"inbox/internal/attempt/transaction.go", "!p.record.Found && ", ""}},
 		"batch-acks-undone":    {{"inbox/internal/policy/policy.go", "Action{Kind: RetryHere, Err: err}", "Action{Kind: Acknowledge, Outcome: handler.Processed}"}},
 		"batch-without-guard":  {{"inbox/internal/attempt/queries/batch_guard.sql", "CURSOR WITH HOLD FOR", "CURSOR FOR"}},
 		"batch-func-not-run":   {{"inbox/internal/attempt/collect.go", "c == nil || c.called", "c == nil || !c.called"}},
 
-		"batch-with-changed-plan": {{"inbox/batch.go", " && t.mayShare()", " && t.Plan.Claim == nil"}},
+		"batch-with-changed-plan": {{"inbox/batch.go", " && m.mayShare()", " && m.Plan.Claim == nil"}},
 		"same-body-is-a-copy":     {{"inbox/internal/attempt/surrogate.go", `Position != ""`, `Position != "-"`}},
 		"release-shuffles":        {{"inbox/internal/stored/queries/release.sql", "attempts = 0", "false"}},
 		"shadow-under-random-id":  {{"inbox/shadow.go", "errors.Is(action.Err, result.ErrAmbiguousID)", "false"}},
@@ -75,7 +75,7 @@ func plants() map[string]Plant {
 		"answer-unreplicated": {{"idempotency/answer.go", "(ctx), t.server)", "(ctx), durable.Server{})"}},
 		"response-of-another": {{"idempotency/queries/load.sql", "scope = $2::bytea", "$2::bytea IS NOT NULL"}},
 
-		"call-without-preview": {{"inbox/internal/attempt/prepared.go", "tx.runner.preview(ctx, p.Job)", "false, result.Result{}"}},
+		"call-without-preview": {{"inbox/internal/attempt/prepared.go", "tx.runner.preview(ctx, p.Item)", "false, result.Result{}"}},
 		"call-for-invalid":     {{"handler/prepared.go", "firstPass := Validated(", "firstPass := JSON("}},
 
 		"guard-lets-older-run": {{"dedup/guard.go", "return true, v.below, nil", "return false, v.below, nil"}},

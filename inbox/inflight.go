@@ -1,0 +1,289 @@
+package inbox
+
+import (
+	"context"
+	"hash/maphash"
+	"log/slog"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/lanes"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/provider/ratelimit"
+)
+
+// unpurgedAge is the age below which no purge can have deleted a message's record. It
+// leaves half a day for clocks that differ.
+const unpurgedAge = dedup.MinRetention / 2
+
+var laneSeed = maphash.MakeSeed()
+
+// inflight is one message in the engine. Only the goroutine that runs it writes to it.
+type inflight struct {
+	attempt.Item
+	in      *Inbox
+	caller  policy.Caller
+	entry   lanes.Entry
+	history policy.History
+
+	// keyLane is the lane of the message's key, or 0 without a key. A serial consumer uses another: see [inflight.lane].
+	keyLane uint64
+
+	// run and delivery are set if the message came from a source or from the poller.
+	run      *run
+	delivery *handler.Delivery
+
+	// sender is the context of such a message. It is a field, so that it needs no allocation.
+	sender ratelimit.Sender
+
+	// size is the payload's share of the run's budget. A handler may change the payload later.
+	size int
+
+	// owner is set if the dispatcher starts the message in another goroutine.
+	owner owner
+	span  span
+
+	// keyErr is the panic of Config.Key. Without its key, the message must not be handled or stored.
+	keyErr error
+
+	// admitted reports that the message has its id, and that its copies in this process wait for it.
+	admitted bool
+
+	// lockedID is the id under which those copies wait. Shadow mode replaces ID, but not lockedID.
+	lockedID dedup.ID
+
+	// overruled reports that shadow mode has counted the message.
+	overruled bool
+
+	// suspect is set if the message may have crashed a process.
+	suspect *suspicion
+
+	// batched reports that the first attempt ran in a shared slot.
+	batched bool
+
+	// place is set if a shared read may find the message's record. See shortcut.go.
+	place readPlace
+
+	// earlierOutage is the result of [availability.Database.Outage] when the message was made.
+	earlierOutage *error
+}
+
+// owner is the run or the call that waits for a message without a goroutine of its own.
+type owner interface {
+	// refuse returns an error if the message must not start any more.
+	refuse(m *inflight) error
+	// conclude passes the message's result on, and takes it out of the dispatcher.
+	conclude(m *inflight, outcome handler.Outcome, err error)
+}
+
+// span is the time from a message's first slot to its outcome.
+type span struct {
+	began time.Time
+	end   func(handler.Outcome, error) // end is nil without a tracer, and after its call.
+
+	// group is the Kafka consumer group that delivered the message, for the tracer.
+	group string
+
+	// endHandle is set between the two passes of a [handler.Prepared], which share one step.
+	endHandle func(handler.Outcome, error)
+}
+
+// newInflight is the message of a message that has just arrived.
+func (in *Inbox) newInflight(msg *handler.Message, caller policy.Caller) *inflight {
+	msg, err := in.cfg.withKey(in.cfg.formOf(msg))
+	m := in.keyedInflight(msg, caller)
+	m.keyErr = err
+	return m
+}
+
+// keyedInflight is the message of a message whose key is final.
+func (in *Inbox) keyedInflight(msg *handler.Message, caller policy.Caller) *inflight {
+	m := &inflight{in: in, caller: caller, earlierOutage: in.intake.database.Outage()}
+	m.Item = attempt.Item{
+		Message:   withUsableID(msg),
+		Ordered:   in.cfg.Ordering != PerKey && len(msg.Key) > 0,
+		ReadFirst: caller == policy.Store,
+		Plan:      &m.history.Plan,
+		Failures:  &m.history.Failures,
+		Hooks:     m,
+	}
+	m.entry.Value = m
+	if len(msg.Key) > 0 {
+		m.keyLane = maphash.Bytes(laneSeed, msg.Key) | 1 // keys with the same hash only wait for each other
+		m.FollowsLine = !m.Ordered && caller == policy.Source
+	}
+	m.entry.Key = m.lane()
+	if in.cfg.TooOld == TooOldDeadLetter && mayBePurged(msg.Origin.Time) {
+		m.SentAt = msg.Origin.Time
+	}
+	if caller == policy.Store || in.cfg.Ordering == ViaInbox {
+		m.Plan.Work = result.Store
+	}
+	m.entry.Shares = m.mayShare()
+	return m
+}
+
+// mayBePurged reports whether a message is old enough that its record may be purged.
+// Only such a message pays for the check against the last purge.
+func mayBePurged(brokerTime time.Time) bool {
+	return producers.PlausibleTime(brokerTime) && time.Since(brokerTime) > unpurgedAge
+}
+
+// storedInflight is the message of a leased row. Letter is nil unless the row replays it.
+func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *dlq.Letter, caller policy.Caller) *inflight {
+	if letter != nil {
+		msg = unwrapped(msg)
+	}
+	m := in.keyedInflight(in.cfg.formOf(msg), caller) // the row has its place under the stored key
+	m.Row, m.Replay = row, letter
+	m.entry.Key = m.lane()
+	m.SentAt = time.Time{} // the age is checked only on the way into the inbox
+	m.entry.Passes = true  // it may pass a delivery that waits for its line, or for room in the inbox
+	m.history = policy.History{}
+	first := time.Now().Add(-row.Failing)
+	if row.Attempts > 0 {
+		m.history.Failures = result.Failures{Attempts: row.Attempts, First: first, Last: first, Tallies: row.Tallies}
+	}
+	m.entry.Shares = m.mayShare() && !m.lineForbidsBatch()
+	// In its turn the message has waited already, and its provider's limit must not go unused.
+	// But a trial will probably fail, and may hang. And a batch needs the time in the queue to fill.
+	if row.InTurn && !row.IsTrial && !m.entry.Shares {
+		in.dispatcher.Prefer(&m.entry)
+	}
+	return m
+}
+
+func inflightOf(e *lanes.Entry) *inflight { return e.Value.(*inflight) }
+
+// begin starts the message's span and returns its context.
+func (m *inflight) begin(ctx context.Context) context.Context {
+	if m.in.cfg.Tracer != nil {
+		ctx, m.span.end = m.traceMessage(ctx)
+	}
+	m.span.began = time.Now()
+	return m.withEntityCheck(ctx)
+}
+
+// endSpan tells the tracer the message's result. A second call does nothing.
+func (m *inflight) endSpan(outcome handler.Outcome, err error) {
+	if end := m.span.end; end != nil {
+		m.span.end = nil
+		end(outcome, err)
+	}
+}
+
+// finish releases the message's copies, counts its outcome and ends its span. After an
+// error the outcome is 0.
+func (m *inflight) finish(ctx context.Context, outcome handler.Outcome, err error) {
+	defer m.endSpan(outcome, err)
+	took := time.Since(m.span.began)
+	m.endSuspicion(ctx)
+	m.releaseCopies(outcome)
+	if outcome == 0 || m.CallersTx != nil {
+		return
+	}
+	m.tellLines(outcome)
+	if !m.batched { // handleGroup has done it for the whole batch
+		m.in.journal.CatchUp(ctx)
+	}
+	if m.Row == nil || outcome != handler.Stored { // a row was counted when it was inserted
+		m.countOutcome(ctx, outcome)
+	}
+	if m.caller != policy.Store {
+		m.in.observe(ctx, Event{Kind: Settled, Message: m.Message, Attempt: m.Failures.Attempts, Outcome: outcome, Took: took})
+	}
+}
+
+// situation collects the facts that the policy needs about a result.
+func (m *inflight) situation(ctx context.Context, res result.Result) policy.Situation {
+	s := policy.Situation{
+		Now:          time.Now(),
+		Random:       rand.Float64(),
+		Caller:       m.caller,
+		Unidentified: !m.Known,
+		Surrogate:    m.Surrogate,
+		HasPosition:  m.Message.Origin.Position != "",
+		Replay:       m.Replay != nil,
+		KeepsPlace:   m.keepsPlace(),
+		MayJoinLine:  m.mayJoinLine(),
+		Suspect:      m.suspect != nil,
+		InCallersTx:  m.CallersTx != nil,
+	}
+	if m.Row != nil {
+		s.Stored, s.StoredFor, s.RefusedFor = true, m.Row.Age, m.Row.RefusedFor
+		s.InLine, s.Line = m.Row.Line.Valid, m.Row.Line.String
+	}
+	if m.run != nil {
+		s.Draining, s.InterruptedByStall = isClosed(m.run.drain.begun), m.run.interruptions.byStall.Load()
+	}
+	if res.Kind == result.Behind || res.Kind == result.BehindLine {
+		s.LineGoesFirst = m.noteBehind(res)
+	}
+	if res.Kind == result.TooOld {
+		s.TooOldInARow = int(m.tooOld().Add(1))
+	}
+	if res.Kind == result.Committed && len(m.history.FailedCalls) == 0 { // a healthy message needs no more facts
+		return s
+	}
+	s.Handled = m.in.counters.handled()
+	s.StalledInARow = m.in.intake.stalled.count(s.Handled)
+	for _, call := range m.history.FailedCalls {
+		m.addBreaker(ctx, &s, call.Breaker)
+	}
+	if res.Err != nil {
+		m.addBreaker(ctx, &s, breaker.Of(res.Err))
+	}
+	return s
+}
+
+func (m *inflight) addBreaker(ctx context.Context, s *policy.Situation, b *breaker.Breaker) {
+	if b == nil {
+		return
+	}
+	if s.Breakers == nil {
+		s.Breakers = make(map[*breaker.Breaker]policy.Breaker)
+	}
+	s.Breakers[b] = policy.Breaker{
+		Open:      b.State() != breaker.Closed,
+		ClosedAt:  b.ClosedAt(),
+		RetryIn:   b.RetryIn(),
+		HasOpened: b.Cause() != nil,
+		HasLine:   m.in.hasLine(b),
+		Line:      m.lineOf(ctx, b),
+	}
+}
+
+// tooOld returns the counter of expired messages in a row. Each run has its own, and all
+// callers share one.
+func (m *inflight) tooOld() *atomic.Int64 {
+	if m.run != nil {
+		return &m.run.interruptions.tooOld
+	}
+	return &m.in.intake.tooOld
+}
+
+// refundInRow writes refunded attempts to the message's row.
+func (m *inflight) refundInRow(ctx context.Context, action policy.Action) {
+	if action.Refunded == 0 || m.Row == nil || m.Failures.Attempts >= m.Row.Attempts {
+		return
+	}
+	if err := m.in.rows.SetAttempts(ctx, m.in.watched, m.Row, m.Failures.Attempts); err != nil && ctx.Err() == nil {
+		m.log().WarnContext(ctx, "refunded attempts are not written to the inbox yet", slog.Any("error", err))
+	}
+}
+
+func answer(yes bool) policy.Answer {
+	if yes {
+		return policy.Yes
+	}
+	return policy.No
+}
