@@ -51,7 +51,7 @@ func (in *Inbox) ProcessBatch(ctx context.Context, msgs []*handler.Message) ([]R
 	results := make([]Result, len(msgs))
 	err := in.accept(ctx, "handle", msgs...)
 	if err == nil {
-		err = in.intake.admit(ctx)
+		err = in.intake.checkOpen(ctx)
 	}
 	rest, restErr := results, err
 	for chunk := range slices.Chunk(msgs, in.cfg.MaxInFlight) { // the chunks bound the number of goroutines
@@ -111,20 +111,20 @@ func (in *Inbox) submit(ctx context.Context, inflights ...*inflight) []submitted
 			m.Identity = m.identityWithoutUserCode()
 		}
 	}
-	in.dispatcher.Submit(entries, start)
+	in.dispatcher.Submit(entries, startInSlot)
 	select {
 	case <-s.done:
 	case <-ctx.Done():
 		for _, e := range in.dispatcher.Recall(entries) {
-			inflightOf(e).owner.conclude(inflightOf(e), 0, context.Cause(ctx))
+			inflightOf(e).owner.answerAndLeave(inflightOf(e), 0, context.Cause(ctx))
 		}
 		<-s.done
 	}
 	return owners
 }
 
-// refuse keeps a message from overtaking an unsettled one of its key, and from starting in an outage or a pause.
-func (o *submitted) refuse(m *inflight) error {
+// checkBeforeStart keeps a message from overtaking an unsettled one of its key, and from starting in an outage or a pause.
+func (o *submitted) checkBeforeStart(m *inflight) error {
 	if m.Context.Err() != nil {
 		return context.Cause(m.Context)
 	}
@@ -134,7 +134,7 @@ func (o *submitted) refuse(m *inflight) error {
 	return m.mayStart(m.Context)
 }
 
-func (o *submitted) conclude(m *inflight, outcome handler.Outcome, err error) {
+func (o *submitted) answerAndLeave(m *inflight, outcome handler.Outcome, err error) {
 	o.Result = Result{outcome, err}
 	if err != nil && m.entry.Key != 0 {
 		o.of.unsettled.LoadOrStore(m.entry.Key, err)
@@ -169,9 +169,9 @@ func (m *inflight) awaitsItsPoll() bool {
 	return m.Row != nil && m.entry.Shares && m.in.cfg.Codec == nil
 }
 
-// handleGroup is [inflight.handle] for messages that share a slot. It makes their first attempt
+// settleAndAnswerBatch is [inflight.settleAndAnswer] for messages that share a slot. It makes their first attempt
 // in one transaction. A message gets a goroutine of its own only if it may have to wait.
-func (in *Inbox) handleGroup(group []*lanes.Entry) {
+func (in *Inbox) settleAndAnswerBatch(group []*lanes.Entry) {
 	batch := make([]*inflight, 0, len(group))
 	for _, e := range group {
 		if m := inflightOf(e); m.joinBatch() {
@@ -190,51 +190,51 @@ func (in *Inbox) handleGroup(group []*lanes.Entry) {
 	in.runTransaction(batch[0].Context, items, results)
 	in.journal.CatchUp(batch[0].Context)
 	for i, m := range batch {
-		m.proceed(m.Context, results[i])
+		m.continueAlone(m.Context, results[i])
 	}
 }
 
 // joinBatch begins a message and admits it without a wait for another message. If it returns false, the message goes on alone.
 func (m *inflight) joinBatch() bool {
-	if err := m.owner.refuse(m); err != nil {
-		m.owner.conclude(m, 0, err)
+	if err := m.owner.checkBeforeStart(m); err != nil {
+		m.owner.answerAndLeave(m, 0, err)
 		return false
 	}
-	ctx := m.begin(m.Context)
+	ctx := m.beginSpan(m.Context)
 	m.Context = ctx
 	res := m.identify(ctx)
 	if !res.Stops() && m.copies().take(m.ID, m) == nil {
-		res = m.takeUp(ctx)
+		res = m.finishAdmission(ctx)
 		if !res.Stops() && m.mayShare() && !m.lineForbidsBatch() {
 			return true
 		}
 	}
-	m.proceed(ctx, res)
+	m.continueAlone(ctx, res)
 	return false
 }
 
-// proceed continues with a member's result, or with an attempt if it has none. It must not
+// continueAlone continues with a member's result, or with an attempt if it has none. It must not
 // wait, because the other members keep the slot until this goroutine reaches them.
-func (m *inflight) proceed(ctx context.Context, res result.Result) {
+func (m *inflight) continueAlone(ctx context.Context, res result.Result) {
 	needsDatabase := res.Err != nil || m.Unconfirmed(res) // for a probe, or for the barrier
 	if needsDatabase {
-		m.goroutines().do(func() { m.pursueForOwner(ctx, m.decide(ctx, res)) })
+		m.goroutines().do(func() { m.resumeAndAnswer(ctx, m.decideAfterAttempt(ctx, res)) })
 		return
 	}
 	action := attemptAtOnce()
 	if res.Stops() {
-		action = m.decide(ctx, res)
+		action = m.decideAfterAttempt(ctx, res)
 	}
 	if action.Kind == policy.Acknowledge {
-		m.pursueForOwner(ctx, action)
+		m.resumeAndAnswer(ctx, action)
 		return
 	}
-	m.goroutines().do(func() { m.pursueForOwner(ctx, action) })
+	m.goroutines().do(func() { m.resumeAndAnswer(ctx, action) })
 }
 
-func (m *inflight) pursueForOwner(ctx context.Context, action policy.Action) {
-	outcome, err := m.pursue(ctx, action)
-	m.owner.conclude(m, outcome, err)
+func (m *inflight) resumeAndAnswer(ctx context.Context, action policy.Action) {
+	outcome, err := m.attemptUntilSettled(ctx, action)
+	m.owner.answerAndLeave(m, outcome, err)
 }
 
 // leaveSharedSlot waits for a slot of the message's own, if it shares one.

@@ -79,10 +79,10 @@ type inflight struct {
 
 // owner is the run or the call that waits for a message without a goroutine of its own.
 type owner interface {
-	// refuse returns an error if the message must not start any more.
-	refuse(m *inflight) error
-	// conclude passes the message's result on, and takes it out of the dispatcher.
-	conclude(m *inflight, outcome handler.Outcome, err error)
+	// checkBeforeStart returns an error if the message must not start any more.
+	checkBeforeStart(m *inflight) error
+	// answerAndLeave passes the message's result on, and takes it out of the dispatcher.
+	answerAndLeave(m *inflight, outcome handler.Outcome, err error)
 }
 
 // span is the time from a message's first slot to its outcome.
@@ -164,8 +164,8 @@ func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *d
 
 func inflightOf(e *lanes.Entry) *inflight { return e.Value.(*inflight) }
 
-// begin starts the message's span and returns its context.
-func (m *inflight) begin(ctx context.Context) context.Context {
+// beginSpan starts the message's span and returns its context.
+func (m *inflight) beginSpan(ctx context.Context) context.Context {
 	if m.in.cfg.Tracer != nil {
 		ctx, m.span.end = m.traceMessage(ctx)
 	}
@@ -181,9 +181,9 @@ func (m *inflight) endSpan(outcome handler.Outcome, err error) {
 	}
 }
 
-// finish releases the message's copies, counts its outcome and ends its span. After an
+// afterLastAttempt releases the message's copies, counts its outcome and ends its span. After an
 // error the outcome is 0.
-func (m *inflight) finish(ctx context.Context, outcome handler.Outcome, err error) {
+func (m *inflight) afterLastAttempt(ctx context.Context, outcome handler.Outcome, err error) {
 	defer m.endSpan(outcome, err)
 	took := time.Since(m.span.began)
 	m.endSuspicion(ctx)
@@ -192,7 +192,7 @@ func (m *inflight) finish(ctx context.Context, outcome handler.Outcome, err erro
 		return
 	}
 	m.tellLines(outcome)
-	if !m.batched { // handleGroup has done it for the whole batch
+	if !m.batched { // settleAndAnswerBatch has done it for the whole batch
 		m.in.journal.CatchUp(ctx)
 	}
 	if m.Row == nil || outcome != handler.Stored { // a row was counted when it was inserted
@@ -281,7 +281,7 @@ func (m *inflight) refundInRow(ctx context.Context, action policy.Action) {
 	}
 }
 
-func answer(yes bool) policy.Answer {
+func yesOrNo(yes bool) policy.Answer {
 	if yes {
 		return policy.Yes
 	}

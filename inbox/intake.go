@@ -31,7 +31,7 @@ var errLostCommits = errors.New("the database has lost commits")
 //	stalled       one source   run.interruptForStalls  a handled message, or some time
 //	too old       one source   run.halt                a restart
 //
-// The monitor pauses sources. It cannot pause a caller of Process, which asks [intake.admit].
+// The monitor pauses sources. It cannot pause a caller of Process, which asks [intake.checkOpen].
 // [Paused] and [Stats] report each interruption alike.
 type intake struct {
 	database *availability.Database
@@ -57,9 +57,11 @@ type intake struct {
 	interruptions, outages atomic.Int64
 }
 
-// admit returns the reason why a caller must start no handler now, or nil. An outage of the database
+// checkOpen returns the reason why a caller must start no handler now, or nil. An outage of the database
 // is none, because without a source only a new call detects the recovery.
-func (i *intake) admit(ctx context.Context) error { return cmp.Or(i.pause.Check(ctx), i.checkGates()) }
+func (i *intake) checkOpen(ctx context.Context) error {
+	return cmp.Or(i.pause.Check(ctx), i.checkGates())
+}
 
 // paused returns [Stats.Paused] and [Stats.PausedBy].
 func (i *intake) paused() (paused bool, causes []string) {

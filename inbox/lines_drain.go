@@ -52,7 +52,7 @@ func (m *inflight) stepAside(ctx context.Context) error {
 	}
 	resumed := time.Now()
 	m.in.dispatcher.Resume(&m.entry)
-	err := m.await(ctx, nil, nil, nil)
+	err := m.awaitSlot(ctx, nil, nil, nil)
 	keys.Passed(m.keyHash(), time.Since(resumed))
 	return err
 }

@@ -340,7 +340,7 @@ func (p *poller) deliver(ctx context.Context, r *run, row *stored.Row, letter *d
 		p.noteTaken(row)
 		m := p.in.storedInflight(row, msg, letter, policy.Source)
 		m.OnlyOn = row.Server // after a failover the row may be gone, or no longer the first of its key
-		err = r.enter(ctx, d, m)
+		err = r.enqueue(ctx, d, m)
 	}
 	if err != nil {
 		p.end(row, err)

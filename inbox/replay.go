@@ -70,7 +70,7 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*inflight, error) {
 	}
 	row := &stored.Row{Owner: stored.NewOwner(), ID: replayID(letter), Key: stored.KeyHash(letter.Message.Key), LetterID: letter.ID}
 	row.Terms = stored.Terms{First: in.cfg.Lease, Full: in.cfg.Lease} // no worker renews this lease
-	if err := in.enqueue(ctx, letter, row); err != nil {
+	if err := in.storeReplay(ctx, letter, row); err != nil {
 		return nil, err
 	}
 	// An edit may have changed the payload since the first read. None can follow now.
@@ -82,8 +82,8 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*inflight, error) {
 	return in.storedInflight(row, letter.Message, letter, policy.Process), nil
 }
 
-// enqueue writes the row of a replay, leased by this process.
-func (in *Inbox) enqueue(ctx context.Context, letter *dlq.Letter, row *stored.Row) (err error) {
+// storeReplay writes the row of a replay, leased by this process.
+func (in *Inbox) storeReplay(ctx context.Context, letter *dlq.Letter, row *stored.Row) (err error) {
 	conn, err := in.watched.Acquire(ctx)
 	if err != nil {
 		return err

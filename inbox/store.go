@@ -111,7 +111,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 	for _, msg := range msgs {
 		m := in.newInflight(msg, policy.Store)
 		inflights = append(inflights, m)
-		m.Context = m.begin(ctx)
+		m.Context = m.beginSpan(ctx)
 		res := m.identify(m.Context)
 		needsOwnTransaction := res.Stops() || cmp.Or(m.Rejection, m.keyErr) != nil || m.HasAliases() || in.cfg.Shadow
 		if needsOwnTransaction {
@@ -139,7 +139,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 			m.endSpan(outcomes[i], nil)
 			continue
 		}
-		outcomes[i], err = m.pursue(m.Context, attemptAtOnce())
+		outcomes[i], err = m.attemptUntilSettled(m.Context, attemptAtOnce())
 		if err != nil {
 			return i, err
 		}

@@ -14,7 +14,7 @@ import (
 func (m *inflight) rest(ctx context.Context, timer <-chan time.Time, wake <-chan struct{}) error {
 	if m.caller != policy.Store {
 		m.in.dispatcher.Rest(&m.entry)
-		return m.await(ctx, timer, wake, nil)
+		return m.awaitSlot(ctx, timer, wake, nil)
 	}
 	select { // Store uses no slot
 	case <-timer:
@@ -28,16 +28,16 @@ func (m *inflight) rest(ctx context.Context, timer <-chan time.Time, wake <-chan
 func (m *inflight) yield(ctx context.Context, d time.Duration) error {
 	m.releaseCopies(0) // one of them may be its own copy
 	m.in.dispatcher.Yield(&m.entry)
-	return m.await(ctx, time.After(d), nil, nil)
+	return m.awaitSlot(ctx, time.After(d), nil, nil)
 }
 
-// waitOut waits for the database or a dependency.
-func (m *inflight) waitOut(ctx context.Context, action policy.Action) error {
+// waitForRecovery waits for the database or a dependency.
+func (m *inflight) waitForRecovery(ctx context.Context, action policy.Action) error {
 	m.in.intake.monitor.WaitFor(&m.entry, action.Breaker, action.Err, action.Probed)
 	if action.Breaker != nil { // a drain waits for no dependency, even if other messages go on
-		return m.await(ctx, nil, nil, m.run.drain.begun)
+		return m.awaitSlot(ctx, nil, nil, m.run.drain.begun)
 	}
-	return m.await(ctx, nil, nil, nil)
+	return m.awaitSlot(ctx, nil, nil, nil)
 }
 
 // waitForLimit waits for a provider's rate limit.
@@ -55,7 +55,7 @@ func (m *inflight) restUntilDrain(ctx context.Context, d time.Duration) error {
 		draining = m.run.drain.begun
 	}
 	m.in.dispatcher.Rest(&m.entry)
-	return m.await(ctx, time.After(d), nil, draining)
+	return m.awaitSlot(ctx, time.After(d), nil, draining)
 }
 
 // probe tests the database. If the message is cancelled or revoked first, it returns that cause.
@@ -78,9 +78,9 @@ func (m *inflight) probe(ctx context.Context) (server durable.Server, failure, c
 	return server, failure, cause
 }
 
-// await waits until the message has a slot. Timer and wake resume a resting message, and stop
+// awaitSlot waits until the message has a slot. Timer and wake resume a resting message, and stop
 // ends the wait. Each may be nil. After an error the message must leave the dispatcher.
-func (m *inflight) await(ctx context.Context, timer <-chan time.Time, wake, stop <-chan struct{}) error {
+func (m *inflight) awaitSlot(ctx context.Context, timer <-chan time.Time, wake, stop <-chan struct{}) error {
 	var revoked <-chan struct{}
 	if m.run != nil {
 		revoked, stop = m.delivery.Revoked, cmp.Or(stop, m.run.drain.givenUp)

@@ -64,7 +64,7 @@ func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 	if p, res := tx.workAll(ctx); p != nil {
 		return p, res
 	}
-	if p, res := tx.each(ctx, (*transaction).conclude); p != nil {
+	if p, res := tx.each(ctx, (*transaction).afterHandler); p != nil {
 		return p, res
 	}
 	if res := tx.leaveTogether(ctx); res.Stops() {

@@ -46,22 +46,22 @@ func (*handlerTx) Rollback(context.Context) error {
 
 // Begin implements [pgx.Tx].
 func (tx *handlerTx) Begin(ctx context.Context) (pgx.Tx, error) {
-	ctx, err := tx.admit(ctx)
+	ctx, err := tx.beginStatement(ctx)
 	if err != nil {
 		return nil, err
 	}
 	nested, err := tx.Tx.Begin(ctx)
 	if err != nil {
-		return nil, tx.finish(err)
+		return nil, tx.endStatement(err)
 	}
 	savepoint := &savepointTx{handlerTx: handlerTx{Tx: nested, txState: tx.txState, closed: tx.closed}}
 	tx.update(savepoint.remember)
-	return savepoint, tx.finish(nil)
+	return savepoint, tx.endStatement(nil)
 }
 
 // Exec implements [pgx.Tx].
 func (tx *handlerTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	ctx, err := tx.admit(ctx)
+	ctx, err := tx.beginStatement(ctx)
 	if err != nil {
 		return pgconn.CommandTag{}, err
 	}
@@ -80,25 +80,25 @@ func (tx *handlerTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.
 	case tx.pg().TxStatus() == 'I':
 		tx.update(func() { tx.escaped = true })
 	}
-	return tag, tx.finish(err)
+	return tag, tx.endStatement(err)
 }
 
 // Query implements [pgx.Tx].
 func (tx *handlerTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	ctx, err := tx.admit(ctx)
+	ctx, err := tx.beginStatement(ctx)
 	if err != nil {
 		return refusal(err).Query()
 	}
 	rows, err := tx.Tx.Query(ctx, sql, args...)
 	if err != nil {
-		return rows, tx.finish(err)
+		return rows, tx.endStatement(err)
 	}
 	return &handlerRows{Rows: rows, openResult: openResult{state: tx.txState}}, nil
 }
 
 // QueryRow implements [pgx.Tx].
 func (tx *handlerTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	ctx, err := tx.admit(ctx)
+	ctx, err := tx.beginStatement(ctx)
 	if err != nil {
 		return refusal(err).QueryRow()
 	}
@@ -107,27 +107,27 @@ func (tx *handlerTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.
 
 // Prepare implements [pgx.Tx].
 func (tx *handlerTx) Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error) {
-	ctx, err := tx.admit(ctx)
+	ctx, err := tx.beginStatement(ctx)
 	if err != nil {
 		return nil, err
 	}
 	description, err := tx.Tx.Prepare(ctx, name, sql)
-	return description, tx.finish(err)
+	return description, tx.endStatement(err)
 }
 
 // CopyFrom implements [pgx.Tx].
 func (tx *handlerTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
-	ctx, err := tx.admit(ctx)
+	ctx, err := tx.beginStatement(ctx)
 	if err != nil {
 		return 0, err
 	}
 	n, err := tx.Tx.CopyFrom(ctx, table, columns, rows)
-	return n, tx.finish(err)
+	return n, tx.endStatement(err)
 }
 
 // SendBatch implements [pgx.Tx].
 func (tx *handlerTx) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
-	ctx, err := tx.admit(ctx)
+	ctx, err := tx.beginStatement(ctx)
 	if err != nil {
 		return refusal(err)
 	}
@@ -154,16 +154,16 @@ func (tx *handlerTx) LargeObjects() pgx.LargeObjects {
 
 func (tx *handlerTx) pg() *pgconn.PgConn { return tx.Tx.Conn().PgConn() }
 
-// admit takes the connection, and returns the context for the next statement. It records the
+// beginStatement takes the connection, and returns the context for the next statement. It records the
 // reasons for which pgx will not send it, because a query reports them only when its rows are read.
-func (tx *handlerTx) admit(ctx context.Context) (context.Context, error) {
+func (tx *handlerTx) beginStatement(ctx context.Context) (context.Context, error) {
 	if err := tx.take(); err != nil {
 		return ctx, tx.record(err)
 	}
 	tx.update(tx.noteUse)
 	switch pg := tx.pg(); {
 	case pg.IsBusy(): // the handler has opened rows on the connection itself
-		return ctx, tx.finish(errBusy)
+		return ctx, tx.endStatement(errBusy)
 	case pg.TxStatus() == 'I': // the statement would commit by itself, in every attempt
 		refused, cancel := context.WithCancelCause(ctx)
 		cancel(result.ErrTxEnded)
@@ -173,8 +173,8 @@ func (tx *handlerTx) admit(ctx context.Context) (context.Context, error) {
 	return ctx, nil
 }
 
-// finish ends an admitted statement, and returns its error.
-func (tx *handlerTx) finish(err error) error {
+// endStatement ends an admitted statement, and returns its error.
+func (tx *handlerTx) endStatement(err error) error {
 	defer tx.release(err)
 	return tx.record(err)
 }

@@ -93,7 +93,7 @@ type Runner struct {
 	mayChangeCalls bool
 
 	// swapsSettings reports that a handler's settings may have broken a statement of the
-	// engine. See [transaction.conclude].
+	// engine. See [transaction.afterHandler].
 	swapsSettings atomic.Bool
 
 	room          room

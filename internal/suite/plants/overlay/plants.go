@@ -12,8 +12,8 @@ func plants() map[string]Plant {
 			{"inbox/internal/attempt/unchecked.go", "if !it.isBound() ||", "if !it.isBound() || it.server.Started.IsZero() ||"},
 		},
 		"ack-before-commit": {
-			{"inbox/engine.go", "r.answer(m, err)", "if m.size >= 0 { r.answer(m, err) }"},
-			{"inbox/engine.go", "return ErrRevoked\n\t}", "return ErrRevoked }; m.run.answer(m, nil); m.size = -1"},
+			{"inbox/engine.go", "r.acknowledgeOrReturn(m, err)", "if m.size >= 0 { r.acknowledgeOrReturn(m, err) }"},
+			{"inbox/engine.go", "return ErrRevoked\n\t}", "return ErrRevoked }; m.run.acknowledgeOrReturn(m, nil); m.size = -1"},
 		},
 		"record-before-work": {{"inbox/internal/attempt/attempt.go", "p.reach(ctx, Claimed)", `p.reach(ctx, Claimed)
 			if ctx := context.Background(); tx.Commit(ctx) == nil {

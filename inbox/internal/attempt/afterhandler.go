@@ -14,12 +14,12 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// conclude runs the engine's statements that follow a successful handler.
+// afterHandler runs the engine's statements that follow a successful handler.
 //
 // The handler's settings, such as SET LOCAL ROLE, can make these statements fail.
 // After the first such failure this consumer runs them under the pool's settings.
 // That costs two round trips, which other consumers do not pay.
-func (tx *transaction) conclude(ctx context.Context, p *part) result.Result {
+func (tx *transaction) afterHandler(ctx context.Context, p *part) result.Result {
 	if !tx.runner.hadNoEffect(p) && !p.leavesLate() {
 		return result.Result{}
 	}
