@@ -31,7 +31,7 @@ func (in *Inbox) newHandle() controlled {
 
 		AskRetention:    in.retention.Ask,
 		NoteWebhook:     in.noteWebhook,
-		RefusedWebhooks: in.silence.refusedWebhooks,
+		RefusedWebhooks: in.noEffect.refusedWebhooks,
 		Gates:           in.cfg.Gates,
 		ReadPauseEvery:  in.intake.pause.ReadEvery,
 

@@ -70,7 +70,7 @@ type inflight struct {
 	// batched reports that the first attempt ran in a shared slot.
 	batched bool
 
-	// place is set if a shared read may find the message's record. See shortcut.go.
+	// place is set if a shared read may find the message's record. See duplicate_shortcut.go.
 	place readPlace
 
 	// earlierOutage is the result of [availability.Database.Outage] when the message was made.

@@ -214,7 +214,7 @@ func (m *inflight) subject() activity.Subject {
 func (m *inflight) countOutcome(ctx context.Context, outcome handler.Outcome) {
 	m.in.counters.outcomes[outcome].Add(1)
 	m.in.activity.Settled(ctx, m.subject(), outcome)
-	m.noteSilence(ctx, outcome)
+	m.noteNoEffect(ctx, outcome)
 	if outcome == handler.Processed {
 		m.noteKey(ctx)
 		m.noteTxUse(ctx)

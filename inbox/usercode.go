@@ -49,9 +49,9 @@ func (m *inflight) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *han
 			m.in.dispatcher.StepAway()
 			defer m.in.dispatcher.StepBack()
 		}
-		c := m.newCall(timed)
-		c.f, c.tx, c.msg = f, tx, msg
-		return c.guard()
+		inv := m.newInvocation(timed)
+		inv.f, inv.tx, inv.msg = f, tx, msg
+		return inv.guard()
 	})
 	if res.Stops() {
 		res.Stopped = context.Cause(ctx)
@@ -61,14 +61,14 @@ func (m *inflight) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *han
 
 // Guard implements [attempt.Hooks].
 func (m *inflight) Guard(ctx context.Context, steps func(attempt.Caller)) result.Result {
-	c := m.newCall(ctx)
-	c.steps = steps
-	return c.guard()
+	inv := m.newInvocation(ctx)
+	inv.steps = steps
+	return inv.guard()
 }
 
-// call is one run of f, or of the steps of a batch, in another goroutine. It is used
+// invocation is one run of f, or of the steps of a batch, in another goroutine. It is used
 // again, so that a message allocates none.
-type call struct {
+type invocation struct {
 	ctx   context.Context //nolint:containedctx // an argument for the other goroutine
 	f     handler.Func
 	tx    pgx.Tx
@@ -91,29 +91,29 @@ type call struct {
 	abandoned bool
 }
 
-func (m *inflight) newCall(ctx context.Context) *call {
-	c, _ := m.in.calls.Get().(*call)
-	if c == nil {
-		c = &call{done: make(chan error, 1)}
-		c.start = c.run
+func (m *inflight) newInvocation(ctx context.Context) *invocation {
+	inv, _ := m.in.invocations.Get().(*invocation)
+	if inv == nil {
+		inv = &invocation{done: make(chan error, 1)}
+		inv.start = inv.run
 	}
-	c.ctx, c.current = ctx, m
-	return c
+	inv.ctx, inv.current = ctx, m
+	return inv
 }
 
 // guard starts the call and waits for it.
-func (c *call) guard() (res result.Result) {
-	ctx, in := c.ctx, c.current.in
-	c.mu.Lock()
-	c.current.goroutines().do(c.start)
-	res.Abandoned, res.Err = c.wait(in.cfg.WatchdogGrace)
+func (inv *invocation) guard() (res result.Result) {
+	ctx, in := inv.ctx, inv.current.in
+	inv.mu.Lock()
+	inv.current.goroutines().do(inv.start)
+	res.Abandoned, res.Err = inv.wait(in.cfg.WatchdogGrace)
 	if res.Abandoned {
 		in.counters.stuck.Add(1)
-		c.current.log().ErrorContext(ctx, "handler is stuck: it ignores its cancelled context")
-		in.observe(context.WithoutCancel(ctx), Event{Kind: Stuck, Message: c.current.Message, Err: res.Err})
+		inv.current.log().ErrorContext(ctx, "handler is stuck: it ignores its cancelled context")
+		in.observe(context.WithoutCancel(ctx), Event{Kind: Stuck, Message: inv.current.Message, Err: res.Err})
 	} else {
-		*c = call{start: c.start, done: c.done}
-		in.calls.Put(c)
+		*inv = invocation{start: inv.start, done: inv.done}
+		in.invocations.Put(inv)
 	}
 	if res.Err != nil {
 		res.Kind, res.Expired = result.HandlerFailed, errors.Is(context.Cause(ctx), ErrHandlerTimeout)
@@ -122,56 +122,56 @@ func (c *call) guard() (res result.Result) {
 }
 
 // run is the other goroutine. It takes over the lock that guard has taken.
-func (c *call) run() {
+func (inv *invocation) run() {
 	var err error
 	defer func() {
-		if !c.returned {
+		if !inv.returned {
 			err = &goexitError{stack: debug.Stack()}
 		}
-		c.returned = true
-		abandoned := c.abandoned
-		c.mu.Unlock()
+		inv.returned = true
+		abandoned := inv.abandoned
+		inv.mu.Unlock()
 		if abandoned {
-			c.current.in.counters.stuck.Add(-1)
-			c.current.log().WarnContext(c.ctx, "stuck handler returned")
+			inv.current.in.counters.stuck.Add(-1)
+			inv.current.log().WarnContext(inv.ctx, "stuck handler returned")
 			return
 		}
-		c.done <- err
+		inv.done <- err
 	}()
-	if c.steps != nil {
-		c.steps(c)
+	if inv.steps != nil {
+		inv.steps(inv)
 	} else {
-		err = c.runUserCode(c.ctx, c.f, c.tx, c.msg)
+		err = inv.runUserCode(inv.ctx, inv.f, inv.tx, inv.msg)
 	}
-	c.returned = true
+	inv.returned = true
 }
 
 // Call implements [attempt.Caller].
-func (c *call) Call(ctx context.Context, it *attempt.Item, f handler.Func, tx pgx.Tx, msg *handler.Message) result.Result {
-	c.current = it.Hooks.(*inflight)
+func (inv *invocation) Call(ctx context.Context, it *attempt.Item, f handler.Func, tx pgx.Tx, msg *handler.Message) result.Result {
+	inv.current = it.Hooks.(*inflight)
 	if ctx.Err() != nil { // the batch has ended
 		return result.Failure(ctx, result.HandlerFailed, context.Cause(ctx))
 	}
 	err := errNoReturn
-	if c.current.in.cfg.Tracer != nil {
+	if inv.current.in.cfg.Tracer != nil {
 		var end func(handler.Outcome, error)
-		ctx, end = c.current.traceCall(ctx, tx)
+		ctx, end = inv.current.traceCall(ctx, tx)
 		defer func() { end(0, err) }()
 	}
-	err = c.runUserCode(ctx, f, tx, msg)
+	err = inv.runUserCode(ctx, f, tx, msg)
 	return result.Failure(ctx, result.HandlerFailed, err)
 }
 
 // runUserCode does not return if the call was abandoned meanwhile: the engine has rolled its transaction back.
-func (c *call) runUserCode(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler.Message) (err error) {
-	c.mu.Unlock()
+func (inv *invocation) runUserCode(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler.Message) (err error) {
+	inv.mu.Unlock()
 	defer func() {
 		if value := recover(); value != nil {
 			err = &PanicError{Value: value, Stack: debug.Stack()}
 		}
-		err = readable(err)
-		c.mu.Lock()
-		if c.abandoned {
+		err = safeToInspect(err)
+		inv.mu.Lock()
+		if inv.abandoned {
 			runtime.Goexit()
 		}
 	}()
@@ -179,23 +179,23 @@ func (c *call) runUserCode(ctx context.Context, f handler.Func, tx pgx.Tx, msg *
 }
 
 // wait abandons user code that has not returned a grace time after its context ended.
-func (c *call) wait(grace time.Duration) (abandoned bool, err error) {
+func (inv *invocation) wait(grace time.Duration) (abandoned bool, err error) {
 	select {
-	case err := <-c.done:
+	case err := <-inv.done:
 		return false, err
-	case <-c.ctx.Done():
+	case <-inv.ctx.Done():
 	}
 	select {
-	case err := <-c.done:
+	case err := <-inv.done:
 		return false, err
 	case <-time.After(grace):
 	}
-	c.mu.Lock()
-	abandoned = !c.returned
-	c.abandoned = abandoned
-	c.mu.Unlock()
+	inv.mu.Lock()
+	abandoned = !inv.returned
+	inv.abandoned = abandoned
+	inv.mu.Unlock()
 	if !abandoned { // it returned at the same moment
-		return false, <-c.done
+		return false, <-inv.done
 	}
 	return true, errors.New("handler ignored the end of its context")
 }
@@ -282,10 +282,10 @@ func (p *goroutinePool) serve(f func()) {
 // longestChain is the most errors that one error may wrap.
 const longestChain = 10_000
 
-// readable returns err, or a substitute if inspecting err panics or never ends. A typed
+// safeToInspect returns err, or a substitute if inspecting err panics or never ends. A typed
 // nil pointer, a careless Is method or a cyclic chain then costs an attempt, not the
 // process.
-func readable(err error) (answer error) {
+func safeToInspect(err error) (answer error) {
 	if err == nil {
 		return nil
 	}
@@ -294,7 +294,7 @@ func readable(err error) (answer error) {
 			answer = fmt.Errorf("error of type %T cannot be read, its methods panic: %v", err, value)
 		}
 	}()
-	if left := longestChain; endless(err, &left) {
+	if left := longestChain; wrapsMoreThan(err, &left) {
 		return fmt.Errorf("error of type %T cannot be read, it wraps itself", err)
 	}
 	// These are the calls that the engine makes later. Any of them may panic.
@@ -307,18 +307,18 @@ func readable(err error) (answer error) {
 	return err
 }
 
-// endless reports whether err wraps more than left errors.
-func endless(err error, left *int) bool {
+// wrapsMoreThan reports whether err wraps more than left errors.
+func wrapsMoreThan(err error, left *int) bool {
 	*left--
 	if *left < 0 {
 		return true
 	}
 	switch e := err.(type) { //nolint:errorlint // this walks the chain itself
 	case interface{ Unwrap() error }:
-		return endless(e.Unwrap(), left)
+		return wrapsMoreThan(e.Unwrap(), left)
 	case interface{ Unwrap() []error }:
 		for _, joined := range e.Unwrap() {
-			if endless(joined, left) {
+			if wrapsMoreThan(joined, left) {
 				return true
 			}
 		}

@@ -15,9 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// silence is the state for reporting the messages that lack a key or an effect, and cause no
+// noEffectWatch is the state for reporting the messages that lack a key or an effect, and cause no
 // dead letter. One such message is normal. If all are so, an operator must learn of it.
-type silence struct {
+type noEffectWatch struct {
 	// keys watches for a message with a key, and txUses for one whose handler uses its transaction.
 	keys, txUses firstMessages
 
@@ -51,8 +51,8 @@ func (m *firstMessages) allLack(hasProperty bool, n int64) bool {
 	return m.lacking.Add(1) == n
 }
 
-// noteSilence records why a message had no effect, unless that is plainly intended.
-func (m *inflight) noteSilence(ctx context.Context, outcome handler.Outcome) {
+// noteNoEffect records why a message had no effect, unless that is plainly intended.
+func (m *inflight) noteNoEffect(ctx context.Context, outcome handler.Outcome) {
 	c := activity.Condition{Kind: activity.NoEffect}
 	switch {
 	case m.Replay != nil: // its operator sees the outcome
@@ -64,7 +64,7 @@ func (m *inflight) noteSilence(ctx context.Context, outcome handler.Outcome) {
 		c.Reason = "superseded by a higher version"
 	case outcome == handler.Mismatch && m.in.cfg.Mismatch == MismatchSkip:
 		c.Reason = "dropped by MismatchSkip, because the id is recorded with another payload"
-	case outcome == handler.Duplicate && m.in.silence.reusesID(m.ID, m.Message):
+	case outcome == handler.Duplicate && m.in.noEffect.reusesID(m.ID, m.Message):
 		c.Reason = "taken for duplicates, because different messages have the same id"
 	default:
 		return
@@ -104,20 +104,20 @@ func (m *inflight) whySkipped() activity.Condition {
 // reusesID reports whether a duplicate has the id of the one before it, but another key or
 // payload. That reveals a constant id where the fingerprint does not. A rewind has changing
 // ids, so it pays for no hash.
-func (s *silence) reusesID(id dedup.ID, msg *handler.Message) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if id != s.duplicate {
-		s.duplicate, s.content = id, 0
+func (w *noEffectWatch) reusesID(id dedup.ID, msg *handler.Message) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if id != w.duplicate {
+		w.duplicate, w.content = id, 0
 		return false
 	}
 	payload := msg.Stable
 	if payload == nil {
 		payload = msg.Payload
 	}
-	before := s.content
-	s.content = maphash.Bytes(laneSeed, msgrow.AsReceived(msg).Key) + maphash.Bytes(laneSeed, payload)
-	return before != 0 && before != s.content
+	before := w.content
+	w.content = maphash.Bytes(laneSeed, msgrow.AsReceived(msg).Key) + maphash.Bytes(laneSeed, payload)
+	return before != 0 && before != w.content
 }
 
 // noteWebhook is [control.Inbox.NoteWebhook].
@@ -125,25 +125,25 @@ func (in *Inbox) noteWebhook(ctx context.Context, w control.Webhook) {
 	c := activity.Condition{Kind: activity.NoEffect, Subject: w.Endpoint, Reason: w.Reason, Type: w.Type, Routine: w.Routine}
 	if w.RefusedWith != 0 {
 		c.Kind = activity.Refused
-		in.silence.countRefusal(w.RefusedWith)
+		in.noEffect.countRefusal(w.RefusedWith)
 	} else { // even a dropped event proves that the provider's requests get in
 		in.activity.Note(ctx, activity.Condition{Kind: activity.Refused, Subject: w.Endpoint}, nil)
 	}
 	in.activity.Note(ctx, c, nil)
 }
 
-func (s *silence) countRefusal(status int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.refusals == nil {
-		s.refusals = make(map[int]int64)
+func (w *noEffectWatch) countRefusal(status int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.refusals == nil {
+		w.refusals = make(map[int]int64)
 	}
-	s.refusals[status]++
+	w.refusals[status]++
 }
 
 // refusedWebhooks is [control.Inbox.RefusedWebhooks].
-func (s *silence) refusedWebhooks() map[int]int64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return maps.Clone(s.refusals)
+func (w *noEffectWatch) refusedWebhooks() map[int]int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return maps.Clone(w.refusals)
 }

@@ -58,7 +58,7 @@ func TestShortcut_NoReadAfterAFailure(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	s := &shortcut{reading: make(chan struct{}, 1)} // a failure leaves the share at 0
+	s := &duplicateShortcut{reading: make(chan struct{}, 1)} // a failure leaves the share at 0
 	waiting := s.join(dedup.ID{}).read
 
 	require.NoError(t, s.send(t.Context(), nil, waiting))

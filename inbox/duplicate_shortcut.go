@@ -37,8 +37,8 @@ const (
 	joinFrom = allDuplicates / 8
 )
 
-// shortcut groups the ids of waiting messages into reads. It is safe for concurrent use.
-type shortcut struct {
+// duplicateShortcut groups the ids of waiting messages into reads. It is safe for concurrent use.
+type duplicateShortcut struct {
 	// share is the recent share of messages that a read finds, or would find. A lost update is harmless.
 	share atomic.Int32
 
@@ -133,15 +133,15 @@ func (m *inflight) noteDuplicate(res result.Result, a policy.Action) {
 	}
 }
 
-func (s *shortcut) isOn() bool { return s.share.Load() >= joinFrom }
+func (s *duplicateShortcut) isOn() bool { return s.share.Load() >= joinFrom }
 
 // turnOn is [control.Inbox.ExpectDuplicates].
-func (s *shortcut) turnOn() {
+func (s *duplicateShortcut) turnOn() {
 	s.always = true
 	s.share.Store(allDuplicates)
 }
 
-func (s *shortcut) join(id dedup.ID) readPlace {
+func (s *duplicateShortcut) join(id dedup.ID) readPlace {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.next == nil || len(s.next.ids) == maxSharedRead {
@@ -153,7 +153,7 @@ func (s *shortcut) join(id dedup.ID) readPlace {
 
 // isWorthSending reports whether a read probably saves round trips. It costs one, and each duplicate
 // saves two. The members before p do not count, because most of them have left.
-func (s *shortcut) isWorthSending(p *readPlace) bool {
+func (s *duplicateShortcut) isWorthSending(p *readPlace) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	waiting := len(p.read.ids) - p.index
@@ -162,7 +162,7 @@ func (s *shortcut) isWorthSending(p *readPlace) bool {
 
 // send waits for the reads before r, and sends r unless another member has. A failure turns the
 // shortcut off, so that the waiting reads do not run into the same timeout. The claims report its cause.
-func (s *shortcut) send(ctx context.Context, runner *attempt.Runner, r *sharedRead) (err error) {
+func (s *duplicateShortcut) send(ctx context.Context, runner *attempt.Runner, r *sharedRead) (err error) {
 	select {
 	case s.reading <- struct{}{}:
 		defer func() { <-s.reading }()
