@@ -19,8 +19,8 @@ const slotInspectEvery = 600 * time.Millisecond
 const replaceSlot = "stop the reader, delete its offsets, create the slot again, " +
 	"and publish the pending events with a relay before the reader starts"
 
-// markedSlot is the state of a slot, its publication and the server at one moment.
-type markedSlot struct {
+// slotState is the state of a slot, its publication and the server at one moment.
+type slotState struct {
 	// found reports that this database has a permanent logical slot of that name.
 	found bool
 
@@ -49,13 +49,13 @@ type markedSlot struct {
 
 // changedSince reports whether the start time or the publication differs from an
 // earlier state. The slot may then lack events that were pending at that time.
-func (s markedSlot) changedSince(earlier markedSlot) bool {
+func (s slotState) changedSince(earlier slotState) bool {
 	sameStart := s.start.Valid == earlier.start.Valid && s.start.Time.Equal(earlier.start.Time)
 	return !sameStart || s.publication != earlier.publication
 }
 
 // inspect returns an error unless the slot's position can prove that events were published.
-func (m *slotMarking) inspect(ctx context.Context) (s markedSlot, err error) {
+func (m *slotMarking) inspect(ctx context.Context) (s slotState, err error) {
 	targets := []any{
 		&s.found, &s.lost, &s.confirmed, pgscan.Time(&s.start),
 		&s.publication, &s.relayRuns, pgscan.Time(&s.now), &s.position,
@@ -104,7 +104,7 @@ func (m *slotMarking) noStartError() error {
 //
 // A recreated slot also has a later position, and its start time is not read
 // atomically with it. So one more inspection follows the confirmation.
-func (m *slotMarking) await(ctx context.Context, first markedSlot) error {
+func (m *slotMarking) await(ctx context.Context, first slotState) error {
 	began := time.Now()
 	target, passed := int64(-1), false
 	for {

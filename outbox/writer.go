@@ -109,7 +109,7 @@ func (w Writer) Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	}
 	statement, args := w.insert(rows)
 	if _, err := tx.Exec(ctx, statement, args...); err != nil {
-		return fmt.Errorf("write %s to the outbox: %w", named(events), err)
+		return fmt.Errorf("write %s to the outbox: %w", describeEvents(events), err)
 	}
 	w.wakeAfter(ctx)
 	return nil
@@ -141,7 +141,7 @@ func (w Writer) WriteSQL(ctx context.Context, tx *sql.Tx, events ...Event) error
 	}
 	for i := range rows {
 		if _, err := tx.ExecContext(ctx, w.queries().sql("insert"), rows[i].sqlArgs()...); err != nil {
-			return fmt.Errorf("write %s to the outbox: %w", named(events), err)
+			return fmt.Errorf("write %s to the outbox: %w", describeEvents(events), err)
 		}
 	}
 	w.wakeAfter(ctx)
@@ -193,8 +193,8 @@ func (w Writer) rowsOf(ctx context.Context, events []Event) ([]row, error) {
 	return rows, nil
 }
 
-// named describes events for an error text.
-func named(events []Event) string {
+// describeEvents describes events for an error text.
+func describeEvents(events []Event) string {
 	e := events[0]
 	if len(events) == 1 {
 		return fmt.Sprintf("event %q of %s %q", e.Type, e.AggregateType, e.AggregateID)

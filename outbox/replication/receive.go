@@ -46,7 +46,7 @@ func (s *session) confirm(ctx context.Context, next time.Time) error {
 	if err := errors.Join(socket.SetReadDeadline(next), socket.SetWriteDeadline(next.Add(s.Timeout))); err != nil {
 		return err
 	}
-	at := pglogrepl.LSN(s.settled.position.Load())
+	at := pglogrepl.LSN(s.confirmable.position.Load())
 	return pglogrepl.SendStandbyStatusUpdate(ctx, s.conn, pglogrepl.StandbyStatusUpdate{
 		WALWritePosition: at, WALFlushPosition: at, WALApplyPosition: at, ReplyRequested: true,
 	})

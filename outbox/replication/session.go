@@ -37,7 +37,7 @@ type session struct {
 	// it.
 	received atomic.Uint64
 
-	settled settlement
+	confirmable confirmable
 }
 
 // run follows the log until ctx ends or an error occurs. It never returns nil.
@@ -50,7 +50,7 @@ func (s *session) run(ctx context.Context, config *pgx.ConnConfig) error {
 		return err
 	}
 	defer s.close(ctx)
-	if err := s.limit(ctx); err != nil {
+	if err := s.setTimeouts(ctx); err != nil {
 		return err
 	}
 	revision, err := s.ensurePublication(ctx, version)
@@ -91,8 +91,8 @@ func (s *session) connect(ctx context.Context, config *pgx.ConnConfig) (err erro
 	return nil
 }
 
-// limit makes the server drop the slot of a relay that is frozen or killed.
-func (s *session) limit(ctx context.Context) error {
+// setTimeouts makes the server drop the slot of a relay that is frozen or killed.
+func (s *session) setTimeouts(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	// With this setting, the slot of a killed relay ends even during its creation.

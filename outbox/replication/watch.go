@@ -25,8 +25,8 @@ var (
 	errLag                = errors.New("the log has lagged for a minute")
 )
 
-// state is the result of a probe.
-type state struct {
+// probeResult is the result of a probe.
+type probeResult struct {
 	// flushed is the position of the end of the log.
 	flushed int64
 
@@ -47,13 +47,13 @@ type state struct {
 }
 
 // probe asks through the pool, because the relay reads from that server.
-func (s *session) probe(ctx context.Context) (now state, err error) {
+func (s *session) probe(ctx context.Context) (now probeResult, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	row := s.pool.QueryRow(ctx, s.sql("probe"), s.slot, s.publication, s.Schema)
 	err = row.Scan(&now.flushed, &now.hasSlot, &now.standbys, &now.revision, &now.oldestXID, &now.nextXID)
 	if err != nil {
-		return state{}, fmt.Errorf("check the slot and the publication: %w", err)
+		return probeResult{}, fmt.Errorf("check the slot and the publication: %w", err)
 	}
 	return now, nil
 }
@@ -90,7 +90,7 @@ func (s *session) watch(ctx context.Context, revision string) error {
 			return errAnyStandby
 		default:
 			goal = uint64(now.flushed)
-			s.settled.advance(received, now)
+			s.confirmable.advance(received, now)
 		}
 		select {
 		case <-ctx.Done():

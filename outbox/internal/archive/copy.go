@@ -18,8 +18,8 @@ import (
 // rowVersion identifies the version of a row that was read. Updating the row,
 // or deleting and reinserting it, creates another version.
 type rowVersion struct {
-	id          uuid.UUID
-	place, xmin string
+	id         uuid.UUID
+	ctid, xmin string
 
 	// hash is the hash of the row's line.
 	hash [sha256.Size]byte

@@ -52,7 +52,7 @@ type Row struct {
 func (r *Row) scan(rows pgx.Rows, version *rowVersion) error {
 	var values [][]byte
 	err := rows.Scan(
-		&version.place, &version.xmin, &r.Seq, &r.ID, &r.AggregateType, &r.AggregateID, &r.Type, &r.Version,
+		&version.ctid, &version.xmin, &r.Seq, &r.ID, &r.AggregateType, &r.AggregateID, &r.Type, &r.Version,
 		pgscan.Time(&r.CreatedAt.Timestamptz), pgscan.Time(&r.PublishedAt.Timestamptz), pgscan.Time(&r.DiscardedAt.Timestamptz),
 		pgscan.Time(&r.OccurredAt.Timestamptz), &r.ContentType, &r.CorrelationID, &r.CausationID, &r.Source,
 		pgscan.Bytes((*[]byte)(&r.Payload)), &r.HeaderNames, pgscan.BytesArray(&values), &r.HeaderTags, &r.Attempts, &r.LastError,
@@ -101,14 +101,14 @@ func (r *Row) line() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode event %s as a line: %w", r.ID, err)
 	}
-	return append(sealed(text), '\n'), nil
+	return append(withChecksum(text), '\n'), nil
 }
 
 // readLine decodes the result of [Row.line] without its newline. Any
 // changed byte is an error.
 func readLine(line []byte) (*Row, error) {
 	r := &Row{}
-	if err := unseal(line, r); err != nil {
+	if err := verifyAndDecode(line, r); err != nil {
 		return nil, err
 	}
 	if !r.PublishedAt.Valid && !r.DiscardedAt.Valid {
@@ -120,23 +120,23 @@ func readLine(line []byte) (*Row, error) {
 // Each line ends with its own checksum, which locates damage. The hash of the
 // object only detects it.
 const (
-	sealBegin = `,"crc32c":"`
-	sealEnd   = `"}`
-	sealSize  = len(sealBegin) + 8 + len(sealEnd)
+	checksumBegin = `,"crc32c":"`
+	checksumEnd   = `"}`
+	checksumSize  = len(checksumBegin) + 8 + len(checksumEnd)
 )
 
-func sealed(object []byte) []byte {
+func withChecksum(object []byte) []byte {
 	open := object[:len(object)-1] // without }
-	return fmt.Appendf(open, "%s%08x%s", sealBegin, checksum(open), sealEnd)
+	return fmt.Appendf(open, "%s%08x%s", checksumBegin, checksum(open), checksumEnd)
 }
 
-func unseal(line []byte, v any) error {
-	cut := len(line) - sealSize
+func verifyAndDecode(line []byte, v any) error {
+	cut := len(line) - checksumSize
 	if cut < 0 {
 		return errors.New("data is truncated")
 	}
 	open := line[:cut]
-	if want := fmt.Sprintf("%s%08x%s", sealBegin, checksum(open), sealEnd); want != string(line[cut:]) {
+	if want := fmt.Sprintf("%s%08x%s", checksumBegin, checksum(open), checksumEnd); want != string(line[cut:]) {
 		return errors.New("data is corrupt: checksum mismatch")
 	}
 	d := json.NewDecoder(bytes.NewReader(append(bytes.Clone(open), '}')))

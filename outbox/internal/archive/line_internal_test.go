@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func seal(object []byte) []byte { return sealed(bytes.Clone(object)) }
+func seal(object []byte) []byte { return withChecksum(bytes.Clone(object)) }
 
 func lineError(line []byte) error {
 	_, err := readLine(line)

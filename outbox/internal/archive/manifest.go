@@ -80,14 +80,14 @@ func (m *Manifest) bytes() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode the manifest of object %q: %w", m.Object, err)
 	}
-	return append(sealed(text), '\n'), nil
+	return append(withChecksum(text), '\n'), nil
 }
 
 // readManifest undoes [Manifest.bytes].
 func readManifest(name string, data []byte) (*Manifest, error) {
 	m := &Manifest{}
 	line, ended := bytes.CutSuffix(data, []byte("\n"))
-	err := unseal(line, m)
+	err := verifyAndDecode(line, m)
 	switch {
 	case err != nil:
 	case !ended || bytes.ContainsRune(line, '\n'):

@@ -130,7 +130,7 @@ func (a *archiving) flush(ctx context.Context) (deleted int64, err error) {
 		if b == nil || b.sum != c.sum {
 			continue // another purge filled the batch and deletes its rows
 		}
-		n, err := a.settle(ctx, b, c)
+		n, err := a.storeAndDelete(ctx, b, c)
 		return deleted + n, err
 	}
 	return deleted, nil
@@ -146,11 +146,11 @@ func (a *archiving) resume(ctx context.Context) (deleted int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return a.settle(ctx, b, c)
+	return a.storeAndDelete(ctx, b, c)
 }
 
-// settle writes and verifies the object of a batch, then deletes its rows.
-func (a *archiving) settle(ctx context.Context, b *archiveBatch, c *archiveCopy) (deleted int64, err error) {
+// storeAndDelete writes and verifies the object of a batch, then deletes its rows.
+func (a *archiving) storeAndDelete(ctx context.Context, b *archiveBatch, c *archiveCopy) (deleted int64, err error) {
 	stored, err := a.writeAndVerify(ctx, b, c)
 	if err != nil || stored == nil {
 		return 0, err

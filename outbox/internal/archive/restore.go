@@ -17,32 +17,32 @@ func (s Table) Restore(ctx context.Context, tx pgx.Tx, object string, lines []Li
 	for len(lines) > 0 {
 		part := lines[:min(restoredAtOnce, len(lines))]
 		lines = lines[len(part):]
-		there, err := s.restore(ctx, tx, part)
+		existing, err := s.restore(ctx, tx, part)
 		if err == nil {
-			err = s.compare(ctx, tx, there)
+			err = s.compare(ctx, tx, existing)
 		}
 		if err != nil {
 			return 0, 0, fmt.Errorf("restore the events of object %q: %w", object, err)
 		}
-		restored += len(part) - len(there)
-		skipped += len(there)
+		restored += len(part) - len(existing)
+		skipped += len(existing)
 	}
 	return restored, skipped, nil
 }
 
 // restore inserts rows and returns those whose ids already exist.
-func (s Table) restore(ctx context.Context, tx pgx.Tx, lines []Line) (there []Line, err error) {
+func (s Table) restore(ctx context.Context, tx pgx.Tx, lines []Line) (existing []Line, err error) {
 	batch := &pgx.Batch{}
 	for _, l := range lines {
 		batch.Queue(s.sql("archive_restore"), l.Row.args()...).Exec(func(tag pgconn.CommandTag) error {
 			if tag.RowsAffected() == 0 {
-				there = append(there, l)
+				existing = append(existing, l)
 			}
 			return nil
 		})
 	}
 	err = tx.SendBatch(ctx, batch).Close() // runs the callbacks
-	return there, err
+	return existing, err
 }
 
 // compare returns an error unless the outbox rows match the archived lines.

@@ -109,18 +109,18 @@ const deletedAtOnce = 1000
 // row stays and is archived again later.
 func (a *archiving) deleteArchived(ctx context.Context, c *archiveCopy, archived map[[16]byte][sha256.Size]byte) (deleted int64, err error) {
 	var ids []pgtype.UUID
-	var places, xmins []string
+	var ctids, xmins []string
 	for i, r := range c.rows {
 		if hash, ok := archived[r.id]; ok && hash == r.hash {
 			ids = append(ids, pgtype.UUID{Bytes: r.id, Valid: true})
-			places, xmins = append(places, r.place), append(xmins, r.xmin)
+			ctids, xmins = append(ctids, r.ctid), append(xmins, r.xmin)
 		}
 		isDue := len(ids) >= deletedAtOnce || i == len(c.rows)-1
 		if len(ids) == 0 || !isDue {
 			continue
 		}
 		var n int64
-		rows, err := a.db.Query(ctx, a.sql("archive_delete"), ids, places, xmins)
+		rows, err := a.db.Query(ctx, a.sql("archive_delete"), ids, ctids, xmins)
 		if err == nil {
 			_, err = pgx.ForEachRow(rows, []any{&n}, func() error { return nil })
 		}
@@ -128,7 +128,7 @@ func (a *archiving) deleteArchived(ctx context.Context, c *archiveCopy, archived
 			return deleted, fmt.Errorf("delete archived events: %w", err)
 		}
 		deleted += n
-		ids, places, xmins = ids[:0], places[:0], xmins[:0]
+		ids, ctids, xmins = ids[:0], ctids[:0], xmins[:0]
 	}
 	return deleted, nil
 }

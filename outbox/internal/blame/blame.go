@@ -36,7 +36,7 @@ type Judge struct {
 	// These fields describe the time since the last confirmation.
 	streak     *streak // streak is nil until an attempt fails.
 	permanents int     // permanents counts the permanent failures that spent an attempt.
-	excused    int     // excused counts the blameless failures.
+	blameless  int     // blameless counts the blameless failures.
 	failures   int     // failures counts the events that spent their first attempt.
 }
 
@@ -81,9 +81,9 @@ func (h *History) Due() time.Time {
 	return h.due
 }
 
-// ByPromise puts the suspects with the fewest failures first, and among them the one that has waited longest.
+// ByFewestFailures puts the suspects with the fewest failures first, and among them the one that has waited longest.
 // So a healthy event that has failed by chance does not queue behind many sick ones.
-func ByPromise(a, b *History) int {
+func ByFewestFailures(a, b *History) int {
 	return cmp.Or(cmp.Compare(a.failures, b.failures), cmp.Compare(a.last, b.last))
 }
 
@@ -100,7 +100,7 @@ func (j *Judge) InOutage() bool { return j.doubts[0] > j.confirmed }
 // Otherwise the attempt would only test whether the broker is available.
 func (j *Judge) WorthRetrying(h *History) bool {
 	if h.part != nil {
-		return j.excused < maxExcused
+		return j.blameless < maxBlameless
 	}
 	return h.blamed > 0 || j.passed(h)
 }
@@ -108,7 +108,7 @@ func (j *Judge) WorthRetrying(h *History) bool {
 // Confirm records a confirmed attempt. h is nil for an event that never failed.
 func (j *Judge) Confirm(h *History, ticket int64) {
 	j.confirmed = max(j.confirmed, ticket)
-	j.streak, j.permanents, j.failures, j.excused = nil, 0, 0, 0
+	j.streak, j.permanents, j.failures, j.blameless = nil, 0, 0, 0
 	if h == nil {
 		return
 	}

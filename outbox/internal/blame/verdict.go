@@ -74,7 +74,7 @@ const (
 func (j *Judge) Decide(h *History, f Failure, retries Retries, now time.Time) Verdict {
 	h.failures++
 	if f.Blameless {
-		return j.excuse(h, f, retries, now)
+		return j.decideBlameless(h, f, retries, now)
 	}
 	blamed := j.fail(h, f.Ticket, f.Symptom)
 	outage := j.possibleOutage(f, blamed)

@@ -108,7 +108,7 @@ func (s *Set) HasSpentAttempt(e Event) bool {
 func (s *Set) Count() int { return len(s.blocks) }
 
 // Fail blocks the aggregate of an event that spends an attempt, and returns the
-// attempt's number. The head is not due until [Set.Schedule] is called.
+// attempt's number. The head is not due until [Set.SetRetry] is called.
 func (s *Set) Fail(e Event, h *blame.History) (attempt int) {
 	attempt = 1
 	if b := s.blocks[e.Aggregate]; b != nil {
@@ -118,8 +118,8 @@ func (s *Set) Fail(e Event, h *blame.History) (attempt int) {
 	return attempt
 }
 
-// Schedule sets the next attempt of a head whose failure its row now records.
-func (s *Set) Schedule(e Event, attempts int, due time.Time) {
+// SetRetry sets the next attempt of a head whose failure its row now records.
+func (s *Set) SetRetry(e Event, attempts int, due time.Time) {
 	if b := s.headedBy(e); b != nil {
 		b.attempts, b.due = attempts, due
 	}

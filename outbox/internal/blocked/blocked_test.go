@@ -46,7 +46,7 @@ func TestSet_LifeOfAStoredBlock(t *testing.T) {
 	require.Zero(t, s.Due(now, fakeRelay{}), "the failure is not yet recorded")
 
 	due := now.Add(time.Second)
-	s.Schedule(head, 1, due)
+	s.SetRetry(head, 1, due)
 	require.Equal(t, blocked.Due{Next: due}, s.Due(now, fakeRelay{}))
 	require.Zero(t, s.Due(due, fakeRelay{inMemory: true}))
 	require.Zero(t, s.Due(due, fakeRelay{backsOff: true}))

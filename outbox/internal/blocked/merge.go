@@ -44,7 +44,7 @@ func (s *Set) Merge(rows Rows, inMemory func(seq int64) bool) (ended []Event) {
 		fresh := &block{head: row.Head, attempts: row.Attempts, due: row.Due}
 		switch known := s.blocks[a]; {
 		case known == nil:
-		case known.outranks(row, inMemory):
+		case known.takesPrecedence(row, inMemory):
 			continue
 		case known.head.Seq == row.Head.Seq:
 			fresh.history = known.history
@@ -56,9 +56,9 @@ func (s *Set) Merge(rows Rows, inMemory func(seq int64) bool) (ended []Event) {
 	return ended
 }
 
-// outranks reports whether the relay knows more about an aggregate than its row
+// takesPrecedence reports whether the relay knows more about an aggregate than its row
 // shows. A head in memory has a result that the row may still lack. A transient
 // head has no row that could speak for it, and the row of another event must not free it.
-func (b *block) outranks(row Row, inMemory func(seq int64) bool) bool {
+func (b *block) takesPrecedence(row Row, inMemory func(seq int64) bool) bool {
 	return inMemory(b.head.Seq) || b.transient && b.head.Seq != row.Head.Seq
 }

@@ -43,10 +43,10 @@ func (h *Horizon) IsOpen(writer string) bool {
 
 // Move records the last assigned seq and the open transactions that may hold
 // seqs up to it. It returns the seq after which new events may have appeared.
-func (h *Horizon) Move(last int64, writers []string) (back int64) {
-	back = NoRewind
+func (h *Horizon) Move(last int64, writers []string) (rewindTo int64) {
+	rewindTo = NoRewind
 	if last < h.last { // The sequence was lowered, and assigns its seqs again.
-		back, h.last, h.writers = 0, 0, nil
+		rewindTo, h.last, h.writers = 0, 0, nil
 	}
 	running := make(map[string]int64, len(writers))
 	for _, w := range writers {
@@ -61,11 +61,11 @@ func (h *Horizon) Move(last int64, writers []string) (back int64) {
 	}
 	for w, from := range h.writers {
 		if _, ok := running[w]; !ok {
-			back = min(back, from)
+			rewindTo = min(rewindTo, from)
 		}
 	}
 	h.last, h.writers = last, running
-	return back
+	return rewindTo
 }
 
 // Straddles reports whether a transaction that has not ended may have drawn

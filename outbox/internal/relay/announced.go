@@ -33,7 +33,7 @@ type announcement struct {
 // It loads their rows, so it publishes only visible and pending events. An
 // announcement is part of every load until its commit is visible. A load that finds
 // an event therefore finds its unread predecessors too.
-func (r *reader) readLog(ctx context.Context, p *plan) (rest time.Duration, err error) {
+func (r *reader) readLog(ctx context.Context, p *plan) (delay time.Duration, err error) {
 	f := r.follower
 	if !f.following { // The reader has left the log during this poll.
 		return 0, nil
@@ -50,21 +50,21 @@ func (r *reader) readLog(ctx context.Context, p *plan) (rest time.Duration, err 
 		if err != nil {
 			return 0, err
 		}
-		found.cut = loaded.cut
+		found.truncated = loaded.truncated
 		r.counters.fromLog.Add(int64(found.taken))
 		f.unseen = slices.DeleteFunc(f.unseen, func(a announcement) bool { return seen.includes(a.xid) })
 	}
-	rest = r.rest(p, found)
+	delay = r.nextPollDelay(p, found)
 	var waited time.Duration
 	if len(f.unseen) > 0 {
 		waited = time.Since(f.unseen[0].taken)
-		rest = min(rest, max(minUnseen, waited/4))
+		delay = min(delay, max(minUnseen, waited/4))
 	}
-	if found.cut || waited > maxUnseen {
+	if found.truncated || waited > maxUnseen {
 		f.leave()
 		return 0, nil
 	}
-	return rest, nil
+	return delay, nil
 }
 
 // announcements selects the events of these leases. The reader leaves the log when

@@ -19,8 +19,8 @@ const (
 	// bypassAfter is how long a queue must have been too full for a read. A quick queue needs no bypass.
 	bypassAfter = 500 * time.Millisecond
 
-	// A bypass scans the whole backlog. The next one waits bypassRest times as long as that took.
-	bypassRest = 5
+	// A bypass scans the whole backlog. The next one waits bypassPauseFactor times as long as that took.
+	bypassPauseFactor = 5
 
 	// bypassPoll is the delay between the reader's checks during a bypass.
 	bypassPoll = 100 * time.Millisecond
@@ -62,7 +62,7 @@ func (r *reader) planBypass(p *plan, stream *stream, now time.Time) {
 	case b.from == nil && now.Before(b.notBefore):
 		p.wakeAt(b.notBefore, now)
 	default:
-		isFull = !r.shed(stream, now)
+		isFull = !r.trimQueue(stream, now)
 	}
 	if b.from == nil {
 		return
@@ -72,15 +72,15 @@ func (r *reader) planBypass(p *plan, stream *stream, now time.Time) {
 	if b.took == 0 && !isScanning {
 		b.took = now.Sub(b.began)
 	}
-	if b.took > 0 && b.hasRunDry(stream) {
+	if b.took > 0 && b.needsRefill(stream) {
 		s.position.Revisit(stream.kind, slices.Min(slices.Collect(maps.Values(b.from))))
-		*b = bypass{notBefore: now.Add(max(bypassAfter, bypassRest*b.took))}
+		*b = bypass{notBefore: now.Add(max(bypassAfter, bypassPauseFactor*b.took))}
 	}
 }
 
-// shed cuts a queue to a quarter, and bypasses the aggregates that have lost events. It reports
+// trimQueue cuts a queue to a quarter, and bypasses the aggregates that have lost events. It reports
 // false if the queue has enough aggregates to keep the publisher busy.
-func (r *reader) shed(stream *stream, now time.Time) bool {
+func (r *reader) trimQueue(stream *stream, now time.Time) bool {
 	s, b := r.state, &stream.bypass
 	aggregates, kept := len(stream.queued()), max(s.streams.capacity/4, 1)
 	if aggregates >= r.sender.window() || aggregates > kept || len(b.from) >= kept {
@@ -104,8 +104,8 @@ func (r *reader) shed(stream *stream, now time.Time) bool {
 	return true
 }
 
-// hasRunDry reports whether a bypassed aggregate has no more events in the queue.
-func (b *bypass) hasRunDry(stream *stream) bool {
+// needsRefill reports whether a bypassed aggregate has no more events in the queue.
+func (b *bypass) needsRefill(stream *stream) bool {
 	queued := stream.queued()
 	for a := range b.from {
 		if !queued[a] {

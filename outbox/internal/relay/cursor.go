@@ -25,17 +25,17 @@ type cursor struct {
 	// read further, it would carry the cursor past unread events of the first.
 	upTo int64
 
-	// [reach.limit] sets these fields. isShortened reports that upTo is before the horizon.
+	// [rangeLimit.apply] sets these fields. isShortened reports that upTo is before the horizon.
 	isShortened bool
 	cancelAfter time.Duration
 }
 
 // progress is the result of a read.
 type progress struct {
-	last int64 // last is the seq up to which all spans were read.
-	more bool  // more is set if further events may follow.
-	torn bool  // torn is set if the read may have missed events, so that none was accepted.
-	cut  bool  // cut is set if the read reached its byte limit.
+	last      int64 // last is the seq up to which all spans were read.
+	more      bool  // more is set if further events may follow.
+	torn      bool  // torn is set if the read may have missed events, so that none was accepted.
+	truncated bool  // truncated is set if the read reached its byte limit.
 
 	taken, heldBack int
 }
@@ -43,7 +43,7 @@ type progress struct {
 // isSparse reports whether so many events were held back that the next read
 // should omit payloads. If events are large, a few are enough.
 func (p progress) isSparse(batch int) bool {
-	return p.heldBack > p.taken && (p.cut || p.heldBack >= batch/2)
+	return p.heldBack > p.taken && (p.truncated || p.heldBack >= batch/2)
 }
 
 // dueCursors returns the cursors to read from, the shared one last. The caller holds state.mu.
@@ -96,12 +96,12 @@ func (r *reader) paceOf(c position.Cursor) *pace {
 }
 
 // readTable reads from the cursors and returns the delay before the next poll.
-func (r *reader) readTable(ctx context.Context, p *plan) (rest time.Duration, err error) {
+func (r *reader) readTable(ctx context.Context, p *plan) (delay time.Duration, err error) {
 	var found progress
 	for _, c := range p.cursors {
 		r.start(c, p)
 		got, err := r.readFrom(ctx, c, p)
-		got, err = r.reach.conclude(c, got, err)
+		got, err = r.rangeLimit.adapt(c, got, err)
 		if err != nil || got.torn {
 			r.advance(c, p, progress{last: c.after, more: true, torn: got.torn})
 			r.torn = err == nil
@@ -111,15 +111,15 @@ func (r *reader) readTable(ctx context.Context, p *plan) (rest time.Duration, er
 		found.taken += got.taken
 		found.more = found.more || got.more
 	}
-	return r.follower.join(found, r.rest(p, found)), nil
+	return r.follower.join(found, r.nextPollDelay(p, found)), nil
 }
 
 func (r *reader) start(c *cursor, p *plan) {
 	r.state.mu.Lock()
 	defer r.state.mu.Unlock()
-	c.after = min(r.state.position.Start(c.name), p.back)
+	c.after = min(r.state.position.Start(c.name), p.rewindTo)
 	c.upTo = r.horizon.Last()
-	r.reach.limit(c, r.cfg.StatementTimeout)
+	r.rangeLimit.apply(c, r.cfg.StatementTimeout)
 }
 
 // advance moves a cursor to the end of a read, but not past events that may have
@@ -129,7 +129,7 @@ func (r *reader) advance(c *cursor, p *plan, got progress) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	s.position.Advance(c.name, min(got.last, p.back), got.more, now)
+	s.position.Advance(c.name, min(got.last, p.rewindTo), got.more, now)
 	if !c.name.Own {
 		r.behind = got.more
 	}
@@ -176,7 +176,7 @@ func (p *progress) add(span progress) {
 	case !p.more:
 		p.last = max(p.last, span.last)
 	}
-	p.cut = p.cut || span.cut
+	p.truncated = p.truncated || span.truncated
 	p.taken += span.taken
 	p.heldBack += span.heldBack
 }
@@ -191,7 +191,7 @@ func (r *reader) readSpan(ctx context.Context, c *cursor, span lease.Span, p *pl
 	if ok, err := r.mayAccept(ctx, c, p); !ok {
 		return progress{torn: true}, err
 	}
-	got := progress{last: found.lastSeq(), more: found.cut || len(found.events) == c.limit, cut: found.cut}
+	got := progress{last: found.lastSeq(), more: found.truncated || len(found.events) == c.limit, truncated: found.truncated}
 	got.taken, got.heldBack, err = r.enqueue(ctx, found, c.name, p.grants)
 	return got, err
 }
@@ -215,7 +215,7 @@ func (r *reader) scanSpan(ctx context.Context, c *cursor, span lease.Span, p *pl
 	if ok, err := r.mayAccept(ctx, c, p); !ok {
 		return progress{torn: true}, err
 	}
-	if found.cut { // The next read gets the events that did not fit.
+	if found.truncated { // The next read gets the events that did not fit.
 		got.last, got.more = found.lastSeq(), true
 	}
 	got.taken, _, err = r.enqueue(ctx, found, c.name, p.grants)
@@ -252,12 +252,12 @@ func (r *reader) mayAccept(ctx context.Context, c *cursor, p *plan) (bool, error
 	if !r.horizon.Straddles(c.after) {
 		return true, nil
 	}
-	back, err := r.moveHorizon(ctx)
+	rewindTo, err := r.moveHorizon(ctx)
 	if err != nil {
 		return false, err
 	}
-	p.back = min(p.back, back)
-	return back >= c.after, nil
+	p.rewindTo = min(p.rewindTo, rewindTo)
+	return rewindTo >= c.after, nil
 }
 
 // refreshHorizon moves the horizon before a read of the table, unless it is fresh enough.
@@ -274,16 +274,16 @@ func (r *reader) refreshHorizon(ctx context.Context) error {
 }
 
 // moveHorizon rewinds the cursors to where events may have appeared, and returns that seq.
-func (r *reader) moveHorizon(ctx context.Context) (back int64, err error) {
+func (r *reader) moveHorizon(ctx context.Context) (rewindTo int64, err error) {
 	began := time.Now()
 	last, writers, err := r.table.writers(ctx)
 	if err != nil {
 		return 0, err
 	}
 	r.horizonAt = began
-	back = r.horizon.Move(last, writers)
+	rewindTo = r.horizon.Move(last, writers)
 	r.state.mu.Lock()
 	defer r.state.mu.Unlock()
-	r.state.position.Rewind(back)
-	return back, nil
+	r.state.position.Rewind(rewindTo)
+	return rewindTo, nil
 }

@@ -55,10 +55,10 @@ func (p *peers) compare(ctx context.Context, members [][16]byte) {
 	}
 }
 
-// letterWatch notices dead letters that go where ordinary events go. A letter keeps its
+// deadLetterCheck notices dead letters that go where ordinary events go. A letter keeps its
 // type and has a new id, so a consumer there takes it for a new event. It is safe for
 // concurrent use.
-type letterWatch struct {
+type deadLetterCheck struct {
 	log *slog.Logger
 	own *relayhint.KnownDestination // own is nil if it is unknown.
 
@@ -73,12 +73,12 @@ type sample struct {
 	isLetter bool
 }
 
-func newLetterWatch(log *slog.Logger, own *relayhint.KnownDestination) *letterWatch {
-	return &letterWatch{log: log, own: own, seen: map[sample]bool{}, places: map[string]sample{}}
+func newDeadLetterCheck(log *slog.Logger, own *relayhint.KnownDestination) *deadLetterCheck {
+	return &deadLetterCheck{log: log, own: own, seen: map[sample]bool{}, places: map[string]sample{}}
 }
 
 // observe looks at the first dead letter and the first ordinary event of each aggregate type.
-func (w *letterWatch) observe(e *event) {
+func (w *deadLetterCheck) observe(e *event) {
 	if w.own == nil {
 		return
 	}
@@ -96,7 +96,7 @@ func (w *letterWatch) observe(e *event) {
 	}
 }
 
-func (w *letterWatch) isFirst(s sample) bool {
+func (w *deadLetterCheck) isFirst(s sample) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	first := !w.seen[s]
@@ -105,7 +105,7 @@ func (w *letterWatch) isFirst(s sample) bool {
 }
 
 // sharesPlace notes where a sample went, and reports whether the other sort went there first.
-func (w *letterWatch) sharesPlace(s sample, place string) bool {
+func (w *deadLetterCheck) sharesPlace(s sample, place string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	first, used := w.places[place]

@@ -21,9 +21,9 @@
 //
 //	plan.go       what one poll reads
 //	retries.go    which failed events it loads again
-//	stops.go      the types that have too many blocked aggregates
+//	stoppedtypes.go      the types that have too many blocked aggregates
 //	bypass.go     passing the backlog of a few aggregates
-//	reach.go      reading in ranges under a held snapshot
+//	rangelimit.go      reading in ranges under a held snapshot
 //	cursor.go     reading the table from a position
 //	pace.go       how much and how often to read
 //	reload.go     reading the blocked aggregates

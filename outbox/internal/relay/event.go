@@ -28,8 +28,8 @@ type event struct {
 	ticket  int64           // ticket numbers the running attempt for the blame.Judge.
 
 	// The recorder uses these fields.
-	recorded bool // recorded is set once its result needs no more writing.
-	apart    bool // apart is set once the database has refused a statement that marked it as published.
+	recorded   bool // recorded is set once its result needs no more writing.
+	wasRefused bool // wasRefused is set once the database has refused a statement that marked it as published.
 }
 
 // ref identifies the event to the blocked aggregates.

@@ -15,7 +15,7 @@ import (
 )
 
 // This file decides the consequence of each failed event of an attempt. All its methods
-// run inside [sender.conclude], which holds state.mu.
+// run inside [sender.applyAnswers], which holds state.mu.
 
 // waitLogEvery is the shortest interval between two logs of [sender.reportWait] for one type.
 const waitLogEvery = 10 * time.Second
@@ -50,7 +50,7 @@ func (s *sender) fail(o *outcome, e *event, err error) {
 			o.stream.searched = searchStep
 		}
 	default:
-		s.judge(o, e, err)
+		s.blockAggregate(o, e, err)
 	}
 	if o.failed == nil {
 		o.failed = make(map[blocked.Aggregate]bool)
@@ -58,8 +58,8 @@ func (s *sender) fail(o *outcome, e *event, err error) {
 	o.failed[e.aggregate] = true
 }
 
-// judge blocks the aggregate of a failed event.
-func (s *sender) judge(o *outcome, e *event, err error) {
+// blockAggregate blocks the aggregate of a failed event.
+func (s *sender) blockAggregate(o *outcome, e *event, err error) {
 	history := cmp.Or(s.state.blocked.HistoryOf(e.ref()), &blame.History{})
 	verdict := o.stream.judge.Decide(history, blame.Failure{
 		Err:             err,

@@ -24,9 +24,9 @@ const (
 
 // page is the events of one read, in the order of seq.
 type page struct {
-	events []*event
-	cut    bool // cut is set if the read stopped at maxRead, so that rows may be missing.
-	server durable.Server
+	events    []*event
+	truncated bool // truncated is set if the read stopped at maxRead, so that rows may be missing.
+	server    durable.Server
 }
 
 // lastSeq must not be called on an empty page.
@@ -100,14 +100,14 @@ func (t *table) writers(ctx context.Context) (last int64, open []string, err err
 func (t *table) collectInto(p *page) func(pgx.Rows) error {
 	return func(rows pgx.Rows) error {
 		var row eventRow
-		for size := 0; !p.cut && rows.Next(); {
+		for size := 0; !p.truncated && rows.Next(); {
 			if err := row.scan(rows); err != nil {
 				return err
 			}
 			e := row.event(rows.RawValues(), t.interner)
 			p.events = append(p.events, e)
 			size += e.size
-			p.cut = size > maxRead
+			p.truncated = size > maxRead
 		}
 		return rows.Err()
 	}

@@ -107,11 +107,11 @@ func (f *follower) awaitWriters(horizon *position.Horizon, movedAt time.Time) {
 }
 
 // join takes step 3 after a read of the table. It returns the delay before the
-// next poll, which is at most rest.
-func (f *follower) join(found progress, rest time.Duration) time.Duration {
+// next poll, which is at most delay.
+func (f *follower) join(found progress, delay time.Duration) time.Duration {
 	switch {
 	case !f.hasEngine() || !f.feed.Intact():
-		return rest
+		return delay
 	case found.more:
 		f.leave()
 	case f.listed && len(f.awaited) == 0:
@@ -119,7 +119,7 @@ func (f *follower) join(found progress, rest time.Duration) time.Duration {
 		f.setFollowing(true)
 		return 0
 	}
-	return min(rest, joinPoll)
+	return min(delay, joinPoll)
 }
 
 func (f *follower) setFollowing(following bool) {

@@ -33,13 +33,13 @@ func TestHint_KeepsBatches(t *testing.T) {
 
 			synctest.Test(t, func(t *testing.T) {
 				began, hinted := time.Now(), newSignal()
-				r := &reader{state: &state{}, rhythm: rhythm{longest: time.Hour, delay: time.Hour, polled: began}}
+				r := &reader{state: &state{}, pollInterval: pollInterval{longest: time.Hour, delay: time.Hour, polled: began}}
 				time.AfterFunc(tt.hintAt, hinted.send)
 
-				r.wait(t.Context(), r.rhythm.after(tt.taken, began), nil, hinted)
+				r.wait(t.Context(), r.pollInterval.after(tt.taken, began), nil, hinted)
 
 				require.Equal(t, tt.want, time.Since(began))
-				require.Equal(t, quickPoll, r.rhythm.after(0, time.Now()), "the commit may still be to come")
+				require.Equal(t, quickPoll, r.pollInterval.after(0, time.Now()), "the commit may still be to come")
 			})
 		})
 	}

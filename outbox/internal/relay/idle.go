@@ -13,10 +13,10 @@ import (
 // poll is as safe as one after a longer [Config.Poll].
 func (r *reader) isStillIdle(ctx context.Context) (bool, error) {
 	leasesChanged := r.noteLeases()
-	if leasesChanged || !r.rhythm.atRest || r.follower.hasEngine() || r.remembersEvents() {
+	if leasesChanged || !r.pollInterval.atRest || r.follower.hasEngine() || r.remembersEvents() {
 		return false, nil
 	}
-	if r.reach.isLimited() { // The check reads from the start.
+	if r.rangeLimit.isLimited() { // The check reads from the start.
 		return false, nil
 	}
 	var last int64

@@ -11,7 +11,7 @@ import (
 // rest polls until the reader is at rest.
 func (b *testBundle) rest(t *testing.T) {
 	t.Helper()
-	for !b.reader.rhythm.atRest {
+	for !b.reader.pollInterval.atRest {
 		_, err := b.reader.poll(t.Context())
 		require.NoError(t, err)
 	}

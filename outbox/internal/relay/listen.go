@@ -54,7 +54,7 @@ func (l listener) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-conn.deaf:
+		case <-conn.unsupported:
 			l.log.InfoContext(ctx, "relay polls", slog.Duration("at_rest_every", l.cfg.Poll), slog.Any("because", errNoNotifications))
 			return
 		case err := <-broken:

@@ -53,7 +53,7 @@ func (ls *listenConns) join(ctx context.Context, run *env, sub *subscriber) *lis
 	}
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx)) // The listenConn may outlast its first relay.
 	l := &listenConn{
-		db: run.db, timeout: run.cfg.StatementTimeout, stop: stop, stopped: make(chan struct{}), deaf: make(chan struct{}),
+		db: run.db, timeout: run.cfg.StatementTimeout, stop: stop, stopped: make(chan struct{}), unsupported: make(chan struct{}),
 		subscribers: make(map[string][]*subscriber),
 	}
 	l.db.pool = run.db.pool.Whole() // The listenConn must not wait for the statements of one schema.
@@ -79,11 +79,11 @@ func (ls *listenConns) leave(l *listenConn, sub *subscriber) {
 
 // listenConn is the one connection on which all relays of a pool listen to one server.
 type listenConn struct {
-	db      database
-	timeout time.Duration // timeout limits a statement.
-	stop    context.CancelFunc
-	stopped chan struct{} // stopped is closed when run has returned.
-	deaf    chan struct{} // deaf is closed if the server's notifications do not arrive.
+	db          database
+	timeout     time.Duration // timeout limits a statement.
+	stop        context.CancelFunc
+	stopped     chan struct{} // stopped is closed when run has returned.
+	unsupported chan struct{} // unsupported is closed if the server's notifications do not arrive.
 
 	mu sync.Mutex // mu guards the fields below.
 
@@ -125,7 +125,7 @@ func (l *listenConn) run(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case errors.Is(err, errNoNotifications):
-			close(l.deaf)
+			close(l.unsupported)
 			return
 		}
 		l.report(fmt.Errorf("listen for new events: %w", err))

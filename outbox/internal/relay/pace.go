@@ -17,8 +17,8 @@ const (
 	busyFor = 250 * time.Millisecond
 )
 
-// rhythm decides how long a reader that has caught up waits between polls.
-type rhythm struct {
+// pollInterval decides how long a reader that has caught up waits between polls.
+type pollInterval struct {
 	longest     time.Duration
 	delay       time.Duration // delay is the previous delay.
 	polled      time.Time     // polled is when the last poll ended.
@@ -27,7 +27,7 @@ type rhythm struct {
 }
 
 // after returns the delay after a poll that has taken so many events.
-func (r *rhythm) after(taken int, now time.Time) time.Duration {
+func (r *pollInterval) after(taken int, now time.Time) time.Duration {
 	busy := taken >= busyBatch && float64(taken) > busyRate*now.Sub(r.polled).Seconds()
 	r.polled, r.gatherUntil = now, now
 	switch {
@@ -44,7 +44,7 @@ func (r *rhythm) after(taken int, now time.Time) time.Duration {
 }
 
 // reset makes the next delay a short one.
-func (r *rhythm) reset() { r.delay, r.atRest = 0, false }
+func (r *pollInterval) reset() { r.delay, r.atRest = 0, false }
 
 // pace sizes and times a cursor's next read, based on its last one.
 type pace struct {
@@ -67,7 +67,7 @@ func (p *pace) limit(room int) int {
 // with each full read, until it reaches the capacity of a queue.
 func (p *pace) adapt(got page, limit, capacity int) {
 	switch {
-	case got.cut:
+	case got.truncated:
 		p.fit = len(got.events)
 	case p.fit > 0 && len(got.events) == limit:
 		p.fit *= 2

@@ -16,7 +16,9 @@ func TestPace_Limit(t *testing.T) {
 
 	const capacity = 400
 	var p pace
-	read := func(n int, cut bool) { p.adapt(page{events: make([]*event, n), cut: cut}, p.limit(capacity), capacity) }
+	read := func(n int, truncated bool) {
+		p.adapt(page{events: make([]*event, n), truncated: truncated}, p.limit(capacity), capacity)
+	}
 	require.Equal(t, capacity, p.limit(capacity))
 
 	read(3, true)

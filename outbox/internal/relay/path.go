@@ -10,9 +10,9 @@ import (
 
 // This file is an event's way from pending to published:
 //
-//	table --poll--> enqueue --> queue --attempt--> conclude --> results --record--> published
-//	  ^                                               |                               |
-//	  +----------- failed: blocks its aggregate ------+           forgetFinished <----+
+//	table --poll--> enqueue --> queue --attempt--> applyAnswers --> results --record--> published
+//	  ^                                                   |                               |
+//	  +----------- failed: blocks its aggregate ----------+           forgetFinished <----+
 //
 // Four rules hold on that way:
 //
@@ -23,7 +23,7 @@ import (
 
 // poll is step 1: the reader finds pending events, in the table or through the log.
 // It returns the delay before the next poll.
-func (r *reader) poll(ctx context.Context) (rest time.Duration, err error) {
+func (r *reader) poll(ctx context.Context) (delay time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()
 	r.forgetFinished()
@@ -51,7 +51,7 @@ func (r *reader) poll(ctx context.Context) (rest time.Duration, err error) {
 	}
 	switch {
 	case p.full:
-		return p.rest, nil // A finished event wakes the reader.
+		return p.maxDelay, nil // A finished event wakes the reader.
 	case fromLog:
 		return r.readLog(ctx, p)
 	}
@@ -92,7 +92,7 @@ func (s *sender) attempt(stream *stream, batch []*event) {
 		return
 	}
 	answers := s.send(batch)
-	outcome := s.conclude(stream, batch, answers)
+	outcome := s.applyAnswers(stream, batch, answers)
 	s.results.add(outcome.results)
 	reportToBreaker(outcome.confirmed > 0 || !outcome.brokerUnavailable)
 	if outcome.confirmed > 0 {
@@ -100,9 +100,9 @@ func (s *sender) attempt(stream *stream, batch []*event) {
 	}
 }
 
-// conclude is step 4: a confirmed event becomes a result. A failed event blocks its
+// applyAnswers is step 4: a confirmed event becomes a result. A failed event blocks its
 // aggregate or its type backs off, as [sender.fail] decides. Its successors leave the queue.
-func (s *sender) conclude(stream *stream, batch []*event, answers []error) *outcome {
+func (s *sender) applyAnswers(stream *stream, batch []*event, answers []error) *outcome {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	o := &outcome{stream: stream, results: make([]result, 0, len(batch))}

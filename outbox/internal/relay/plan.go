@@ -10,21 +10,21 @@ import (
 
 // plan is the work of one poll.
 type plan struct {
-	grants  *lease.Grants   // grants has the leases to read.
-	retries []blocked.Event // retries has the heads that are due.
-	cursors []*cursor       // cursors has the cursors that are due.
-	full    bool            // full is set if the poll reads only the retries.
-	backlog bool            // backlog is set if the table has events that the log will not announce.
-	rest    time.Duration   // rest is the longest delay after which the next work is due.
+	grants   *lease.Grants   // grants has the leases to read.
+	retries  []blocked.Event // retries has the heads that are due.
+	cursors  []*cursor       // cursors has the cursors that are due.
+	full     bool            // full is set if the poll reads only the retries.
+	backlog  bool            // backlog is set if the table has events that the log will not announce.
+	maxDelay time.Duration   // maxDelay is the longest delay after which the next work is due.
 
-	// back is the seq after which events may have appeared during the poll.
-	back int64
+	// rewindTo is the seq after which events may have appeared during the poll.
+	rewindTo int64
 }
 
 // wakeAt shortens the delay after the poll, if t is still to come.
 func (p *plan) wakeAt(t, now time.Time) {
 	if t.After(now) {
-		p.rest = max(min(p.rest, t.Sub(now)), time.Millisecond)
+		p.maxDelay = max(min(p.maxDelay, t.Sub(now)), time.Millisecond)
 	}
 }
 
@@ -35,9 +35,9 @@ func (r *reader) plan(fromLog bool) *plan {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	p := &plan{grants: s.leases.Readable(now), back: position.NoRewind, rest: r.cfg.Poll}
+	p := &plan{grants: s.leases.Readable(now), rewindTo: position.NoRewind, maxDelay: r.cfg.Poll}
 
-	r.stops.update(s)
+	r.stoppedTypes.update(s)
 	r.planRetries(p, now)
 	for _, stream := range s.streams.byKind {
 		p.wakeAt(stream.backoffUntil, now)

@@ -49,8 +49,8 @@ func TestPlans_BesidePublishedRows(t *testing.T) {
 		{"Blocked", sql("blocked"), `0, 255, 1001, true, -1, 0, '{}'`, "outbox_blocked_idx"},
 		{"IdleCheck", sql("idle_check"), ``, "outbox_blocked_idx"},
 		{"Mark", sql("mark_published"), ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
-		{"Remove", sql("remove"), ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
-		{"Free", sql("free"), ids, "outbox_pkey"},
+		{"Remove", sql("delete_published"), ids + `, '{0}', '{1}', ` + owner, "outbox_pkey"},
+		{"Free", sql("unlocked"), ids, "outbox_pkey"},
 		{"Unrecorded", sql("unrecorded"), ids, "outbox_pkey"},
 		{"Fail", sql("fail"), `'ffffffff-0000-0000-0000-000000000001', ` + owner + `, 1, 'no', false, '1 s', '1 h', '0 s'`, "outbox_pkey"},
 	}

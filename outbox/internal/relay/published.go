@@ -16,12 +16,12 @@ import (
 // refuses their statement, they take a slower way, so that one row does not delay the others.
 func (r *recorder) recordConfirmed(ctx context.Context, results []result) error {
 	together := make([]*event, 0, len(results))
-	var apart []*event
+	var refusedBefore []*event
 	for _, res := range results {
 		switch {
 		case res.err != nil:
-		case res.event.apart:
-			apart = append(apart, res.event)
+		case res.event.wasRefused:
+			refusedBefore = append(refusedBefore, res.event)
 		default:
 			together = append(together, res.event)
 		}
@@ -30,7 +30,7 @@ func (r *recorder) recordConfirmed(ctx context.Context, results []result) error 
 	if err != nil && !isRefusal(err) {
 		return err
 	}
-	return r.markApart(ctx, append(apart, unmarked...))
+	return r.markAfterRefusal(ctx, append(refusedBefore, unmarked...))
 }
 
 // markPublished marks or deletes the rows of confirmed events, and finishes the events. After
@@ -62,17 +62,17 @@ func underOneEpoch(events []*event) (n int, grants *lease.Grants) {
 // After a few runs, PostgreSQL caches a generic plan for a prepared statement.
 // A plan made for an empty outbox scans the whole table until the next ANALYZE.
 // With a backlog of 100,000, such a plan takes 10 s to record 1,000 events. So
-// by_id.sql disables sequential scans first.
+// force_index.sql disables sequential scans first.
 func (r *recorder) markRows(ctx context.Context, events []*event, grants *lease.Grants) error {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()
 	sql := r.sql("mark_published")
 	if r.cfg.Delete {
-		sql = r.sql("remove")
+		sql = r.sql("delete_published")
 	}
 	var stale int64
 	b := &pgx.Batch{}
-	b.Queue(r.sql("by_id"))
+	b.Queue(r.sql("force_index"))
 	b.Queue(sql, eventIDs(events), grants.Leases().FirstShards(), grants.Epochs(), r.owner).Exec(func(tag pgconn.CommandTag) error {
 		stale = int64(len(events)) - tag.RowsAffected()
 		return nil

@@ -20,12 +20,12 @@ type reader struct {
 	written signal // written tells the reader that events were written.
 	hinted  signal // hinted does the same, but leaves time for a batch to form.
 
-	reloader *reloader
-	follower *follower
-	stops    *stops
-	reach    reach
-	rhythm   rhythm
-	paces    map[position.Cursor]*pace
+	reloader     *reloader
+	follower     *follower
+	stoppedTypes *stoppedTypes
+	rangeLimit   rangeLimit
+	pollInterval pollInterval
+	paces        map[position.Cursor]*pace
 
 	horizon   position.Horizon
 	horizonAt time.Time // horizonAt is when the horizon was last moved.
@@ -41,17 +41,17 @@ type reader struct {
 
 func newReader(env *env, shared *state, outbox *table, sender *sender, written signal) *reader {
 	return &reader{
-		env:      env,
-		state:    shared,
-		table:    outbox,
-		sender:   sender,
-		written:  written,
-		hinted:   newSignal(),
-		reloader: &reloader{env: env, state: shared},
-		follower: newFollower(env, shared, written),
-		stops:    &stops{env: env, activity: sender.activity, ends: make(map[string]func())},
-		rhythm:   rhythm{longest: env.cfg.Poll},
-		paces:    make(map[position.Cursor]*pace),
+		env:          env,
+		state:        shared,
+		table:        outbox,
+		sender:       sender,
+		written:      written,
+		hinted:       newSignal(),
+		reloader:     &reloader{env: env, state: shared},
+		follower:     newFollower(env, shared, written),
+		stoppedTypes: &stoppedTypes{env: env, activity: sender.activity, ends: make(map[string]func())},
+		pollInterval: pollInterval{longest: env.cfg.Poll},
+		paces:        make(map[position.Cursor]*pace),
 	}
 }
 
@@ -60,9 +60,9 @@ func (r *reader) run(ctx context.Context) {
 	backoff := jitter.New(50*time.Millisecond, r.cfg.Poll)
 	var failing trouble
 	defer r.follower.leave()
-	defer r.stops.endAll()
+	defer r.stoppedTypes.endAll()
 	for {
-		rest, err := r.poll(ctx)
+		delay, err := r.poll(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -76,10 +76,10 @@ func (r *reader) run(ctx context.Context) {
 			if failing.begins() {
 				r.log.ErrorContext(ctx, "relay cannot read the outbox: retrying", slog.Any("error", err))
 			}
-			rest = backoff.NextBackOff()
+			delay = backoff.NextBackOff()
 			r.forgetPosition()
-			r.reach.noteError(err)
-			r.rhythm.reset()
+			r.rangeLimit.noteError(err)
+			r.pollInterval.reset()
 		case failing.ends():
 			backoff.Reset()
 			r.log.InfoContext(ctx, "relay reads the outbox again")
@@ -88,8 +88,8 @@ func (r *reader) run(ctx context.Context) {
 		if err != nil || r.follower.following { // A hint must not end a backoff, and the log needs none.
 			hinted = nil
 		}
-		if r.wait(ctx, rest, r.written, hinted) {
-			r.rhythm.reset()
+		if r.wait(ctx, delay, r.written, hinted) {
+			r.pollInterval.reset()
 			r.wait(ctx, r.wakeDelay(), nil, nil)
 		}
 	}
@@ -119,8 +119,8 @@ func (r *reader) wait(ctx context.Context, d time.Duration, written, hinted sign
 	case <-written:
 		return true
 	case <-hinted:
-		r.rhythm.reset() // If the commit is still to come, the next polls find it.
-		steady := max(quickPoll, r.rhythm.gatherUntil.Sub(began))
+		r.pollInterval.reset() // If the commit is still to come, the next polls find it.
+		steady := max(quickPoll, r.pollInterval.gatherUntil.Sub(began))
 		return r.wait(ctx, min(d, steady)-time.Since(began), written, nil)
 	}
 	return false
@@ -128,7 +128,7 @@ func (r *reader) wait(ctx context.Context, d time.Duration, written, hinted sign
 
 // wakeDelay returns the delay between the news of written events and the next poll.
 func (r *reader) wakeDelay() time.Duration {
-	gathering := time.Until(r.rhythm.gatherUntil)
+	gathering := time.Until(r.pollInterval.gatherUntil)
 	switch {
 	case !r.follower.hasEngine():
 		return gathering
@@ -139,20 +139,20 @@ func (r *reader) wakeDelay() time.Duration {
 	return max(gathering, NotifyEvery-time.Since(r.horizonAt))
 }
 
-// rest returns the delay after a poll that has read.
-func (r *reader) rest(p *plan, found progress) time.Duration {
+// nextPollDelay returns the delay after a poll that has read.
+func (r *reader) nextPollDelay(p *plan, found progress) time.Duration {
 	s := r.state
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	skipping := s.position.AnyDetached()
 	if found.more && (found.taken > 0 || !skipping) {
-		r.rhythm.reset()
+		r.pollInterval.reset()
 		return 0
 	}
 	now := time.Now()
-	rest := min(p.rest, r.rhythm.after(found.taken, now))
+	delay := min(p.maxDelay, r.pollInterval.after(found.taken, now))
 	if due := r.nextPacedRead(now); skipping && !due.IsZero() {
-		rest = max(0, min(rest, due.Sub(now)))
+		delay = max(0, min(delay, due.Sub(now)))
 	}
-	return rest
+	return delay
 }

@@ -42,7 +42,7 @@ func TestPlan_HeadsThatMustWait(t *testing.T) {
 	b := setup(t)
 	head := orderEvent("a", 3, owned).ref()
 	b.state.blocked.Fail(head, nil)
-	b.state.blocked.Schedule(head, 1, time.Now().Add(-time.Second))
+	b.state.blocked.SetRetry(head, 1, time.Now().Add(-time.Second))
 	retries := func() []blocked.Event { return b.reader.plan(false).retries }
 	require.Equal(t, []blocked.Event{head}, retries())
 
@@ -64,8 +64,8 @@ func TestProgress_IsSparse(t *testing.T) {
 	const batch = 100
 	require.True(t, progress{heldBack: 50, taken: 49}.isSparse(batch))
 	require.False(t, progress{heldBack: 49}.isSparse(batch), "too few events to justify a scan")
-	require.True(t, progress{heldBack: 8, cut: true}.isSparse(batch))
-	require.False(t, progress{heldBack: 8, taken: 8, cut: true}.isSparse(batch))
+	require.True(t, progress{heldBack: 8, truncated: true}.isSparse(batch))
+	require.False(t, progress{heldBack: 8, taken: 8, truncated: true}.isSparse(batch))
 }
 
 // The spans share a cursor, which must not pass the unread events of any.

@@ -178,7 +178,7 @@ func (r *recorder) writeFailure(ctx context.Context, res result) (row failedRow,
 	case row.quarantined:
 		s.blocked.Quarantine(e.ref(), row.leaseAttempts)
 	default:
-		s.blocked.Schedule(e.ref(), row.leaseAttempts, time.Now().Add(res.delay))
+		s.blocked.SetRetry(e.ref(), row.leaseAttempts, time.Now().Add(res.delay))
 	}
 	s.wakeReader.send()
 	return row, found, nil

@@ -29,14 +29,14 @@ func isRefusal(err error) bool {
 	return isLocked || sqlstate.IsRefusedRow(err)
 }
 
-// markApart marks all of these events that the database accepts, and returns the reason
+// markAfterRefusal marks all of these events that the database accepts, and returns the reason
 // why it refuses the others. Those stay apart from later events.
-func (r *recorder) markApart(ctx context.Context, events []*event) error {
+func (r *recorder) markAfterRefusal(ctx context.Context, events []*event) error {
 	if len(events) == 0 {
 		return nil
 	}
 	for _, e := range events {
-		e.apart = true
+		e.wasRefused = true
 	}
 	locked, err := r.findLocked(ctx, eventIDs(events))
 	if err != nil {
@@ -71,9 +71,9 @@ func (r *recorder) findLocked(ctx context.Context, ids []*pgtype.UUID) (map[pgty
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()
 	b := &pgx.Batch{}
-	b.Queue(r.sql("by_id"))
+	b.Queue(r.sql("force_index"))
 	var free, unrecorded []pgtype.UUID
-	b.Queue(r.sql("free"), ids).Query(collectIDs(&free))
+	b.Queue(r.sql("unlocked"), ids).Query(collectIDs(&free))
 	b.Queue(r.sql("unrecorded"), ids).Query(collectIDs(&unrecorded))
 	if err := r.db.write(ctx, b); err != nil {
 		return nil, err

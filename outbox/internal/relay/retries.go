@@ -21,21 +21,21 @@ func (r *reader) planRetries(p *plan, now time.Time) {
 	var trials []blocked.Event
 	for kind, suspects := range due.Suspects {
 		stream := s.streams.of(kind)
-		retries, doubted := r.sortSuspects(stream, suspects)
+		retries, doubted := r.splitSuspects(stream, suspects)
 		due.Retries = append(due.Retries, retries...)
 		if len(doubted) > 0 && r.needsTrial(stream, due.Sending[kind], now) {
-			trials = append(trials, slices.MinFunc(doubted, byPromise).Head)
+			trials = append(trials, slices.MinFunc(doubted, byFewestFailures).Head)
 		}
 		p.wakeAt(stream.nextTrial, now)
 	}
 	if len(due.Retries)+len(trials) > 0 {
-		p.retries = notOvertaking(append(r.leavingRoom(due.Retries), trials...), &s.memory)
+		p.retries = notOvertaking(append(r.limitRetries(due.Retries), trials...), &s.memory)
 	}
 }
 
-// leavingRoom returns a random choice of heads that leaves new events their share of the memory, the
+// limitRetries returns a random choice of heads that leaves new events their share of the memory, the
 // queues and the publisher. Retries often hang until their timeout. The caller holds state.mu.
-func (r *reader) leavingRoom(heads []blocked.Event) []blocked.Event {
+func (r *reader) limitRetries(heads []blocked.Event) []blocked.Event {
 	inMemory, size := make(map[string]int), 0
 	for _, e := range r.state.memory.bySeq {
 		if e.retry {
@@ -57,10 +57,10 @@ func (r *reader) leavingRoom(heads []blocked.Event) []blocked.Event {
 	})
 }
 
-func byPromise(a, b blocked.Suspect) int { return blame.ByPromise(a.History, b.History) }
+func byFewestFailures(a, b blocked.Suspect) int { return blame.ByFewestFailures(a.History, b.History) }
 
-// sortSuspects returns a batch of the suspects that are worth retrying, and those whose retry could only test the broker.
-func (r *reader) sortSuspects(stream *stream, suspects []blocked.Suspect) (retries []blocked.Event, doubted []blocked.Suspect) {
+// splitSuspects returns a batch of the suspects that are worth retrying, and those whose retry could only test the broker.
+func (r *reader) splitSuspects(stream *stream, suspects []blocked.Suspect) (retries []blocked.Event, doubted []blocked.Suspect) {
 	var worthRetrying []blocked.Suspect
 	for _, c := range suspects {
 		if stream.judge.WorthRetrying(c.History) {
@@ -69,7 +69,7 @@ func (r *reader) sortSuspects(stream *stream, suspects []blocked.Suspect) (retri
 			doubted = append(doubted, c)
 		}
 	}
-	slices.SortFunc(worthRetrying, byPromise)
+	slices.SortFunc(worthRetrying, byFewestFailures)
 	for _, c := range worthRetrying[:min(len(worthRetrying), r.cfg.Batch)] {
 		retries = append(retries, c.Head)
 	}
@@ -132,7 +132,7 @@ func (r *reader) readRetries(ctx context.Context, p *plan) error {
 		}
 	}
 	r.sender.startStreams()
-	if found.cut {
+	if found.truncated {
 		return nil // The missing heads may be beyond the byte limit.
 	}
 	for _, head := range missing { // An operator has discarded or deleted them.

@@ -30,7 +30,7 @@ type sender struct {
 	results  *resultQueue
 	activity *activity.Recorder
 	retries  blame.Retries
-	letters  *letterWatch
+	letters  *deadLetterCheck
 
 	publisher handler.Publisher
 	ordered   bool // ordered is set if the publisher keeps the order within a batch.
@@ -51,7 +51,7 @@ func newSender(env *env, shared *state, publisher handler.Publisher, results *re
 		results:   results,
 		activity:  history,
 		retries:   blame.Retries{Delay: env.cfg.RetryDelay, MaxDelay: env.cfg.RetryMaxDelay, MaxAge: env.cfg.MaxAge},
-		letters:   newLetterWatch(env.log, relayhint.DestinationOf(publisher)),
+		letters:   newDeadLetterCheck(env.log, relayhint.DestinationOf(publisher)),
 		publisher: publisher,
 		ordered:   keepsOrder(publisher),
 		atOnce:    atOnce,

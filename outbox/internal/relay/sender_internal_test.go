@@ -36,7 +36,7 @@ func TestTakeBatch_LeaseExpiresAndIsRenewed(t *testing.T) {
 
 // After a failure, the aggregate's events leave the stream immediately. The
 // reader may unblock the aggregate before the stream is next pruned.
-func TestConclude_PrunesTheStream(t *testing.T) {
+func TestApplyAnswers_PrunesTheStream(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -47,7 +47,7 @@ func TestConclude_PrunesTheStream(t *testing.T) {
 	orders := b.state.streams.of("order")
 	batch := b.sender.takeBatch(orders, 2)
 
-	b.sender.conclude(orders, batch, []error{handler.Unavailable(errNoAnswer), nil})
+	b.sender.applyAnswers(orders, batch, []error{handler.Unavailable(errNoAnswer), nil})
 
 	require.Equal(t, events[3:], orders.queue)
 	require.False(t, b.state.memory.has(3))
@@ -55,7 +55,7 @@ func TestConclude_PrunesTheStream(t *testing.T) {
 
 // A publisher's pause blocks no aggregate, and a timeout beside it starts a search, which keeps
 // the queue. The successor of the first event must still leave it.
-func TestConclude_MixedOutagesKeepOrder(t *testing.T) {
+func TestApplyAnswers_MixedOutagesKeepOrder(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
@@ -66,7 +66,7 @@ func TestConclude_MixedOutagesKeepOrder(t *testing.T) {
 	orders := b.state.streams.of("order")
 	batch := b.sender.takeBatch(orders, 2)
 
-	b.sender.conclude(orders, batch, []error{handler.BrokerDown(handler.RetryAfter(time.Second, errNoAnswer)), errAttemptTimeout})
+	b.sender.applyAnswers(orders, batch, []error{handler.BrokerDown(handler.RetryAfter(time.Second, errNoAnswer)), errAttemptTimeout})
 
 	require.Equal(t, events[3:], orders.queue)
 	require.False(t, b.state.memory.has(3))

@@ -40,7 +40,7 @@ type identity struct {
 	server            durable.Server
 }
 
-// inspection holds the columns of queries/table.sql.
+// inspection holds the columns of queries/inspect.sql.
 type inspection struct {
 	otherSequence string // otherSequence is used by writers, and the reader does not see it.
 	isCached      bool   // isCached is set if each writer draws its own range of the sequence.
@@ -112,7 +112,7 @@ func (t *table) watch(ctx context.Context) error {
 
 func (t *table) inspect(ctx context.Context) (found inspection, id identity, err error) {
 	b := &pgx.Batch{}
-	b.Queue(t.sql("table"), t.cfg.Schema).QueryRow(func(row pgx.Row) error { return row.Scan(&found.otherSequence, &found.beyond, &found.isCached) })
+	b.Queue(t.sql("inspect"), t.cfg.Schema).QueryRow(func(row pgx.Row) error { return row.Scan(&found.otherSequence, &found.beyond, &found.isCached) })
 	id, err = t.sendAndIdentify(ctx, b)
 	if err != nil {
 		return found, id, fmt.Errorf("inspect the outbox table: %w", err)

@@ -1,5 +1,5 @@
 -- Returns the first transaction id that is not visible, the open transactions before
--- it, and the last assigned seq. Like by_id.sql, it makes the next statement use the
+-- it, and the last assigned seq. Like force_index.sql, it makes the next statement use the
 -- index on id. That statement must not read the sequence: a disabled scan is priced
 -- so high that PostgreSQL compiles the statement at each run.
 -- The generic plan saves planning it again for each event.

@@ -13,22 +13,22 @@ import (
 
 // Thirty million dead rows follow a billion unused seqs, and a million of them take a second.
 // The reads reach the end. Once the rows are gone, a read covers the whole table again.
-func TestReach_CrossesDeadRows(t *testing.T) {
+func TestRangeLimit_CrossesDeadRows(t *testing.T) {
 	t.Parallel()
 
 	const firstDead, horizon = 1_000_000_000, 1_030_000_000
-	var r reach
+	var r rangeLimit
 	sweep := func(perRow time.Duration) {
 		for after, reads := int64(0), 0; after < horizon; reads++ {
 			require.Less(t, reads, 300)
 			c := &cursor{after: after, upTo: horizon, pace: &pace{}}
-			r.limit(c, 10*time.Second)
+			r.apply(c, 10*time.Second)
 			c.pace.took = time.Duration(max(c.upTo-max(after, firstDead), 0)) * perRow
 			var err error
 			if c.cancelAfter > 0 && c.pace.took > c.cancelAfter {
 				err = &pgconn.PgError{Code: sqlstate.Cancelled}
 			}
-			got, err := r.conclude(c, progress{last: after}, err)
+			got, err := r.adapt(c, progress{last: after}, err)
 			require.NoError(t, err)
 			after = got.last
 		}

@@ -2,7 +2,7 @@ package replication
 
 import "sync/atomic"
 
-// settlement finds the positions that a session may confirm.
+// confirmable finds the positions that a session may confirm.
 //
 // The server can begin to count the relay as a synchronous standby at any moment, and
 // then uses its last confirmation. So the relay confirms no commit that may still wait
@@ -11,7 +11,7 @@ import "sync/atomic"
 // A position is therefore settled once all transactions have ended that had an id when
 // the position was received. An open transaction retains its WAL anyway. Without
 // synchronous standbys no commit waits, so the next probe settles the position.
-type settlement struct {
+type confirmable struct {
 	// position is settled. Only this field is safe for concurrent use.
 	position atomic.Uint64
 
@@ -21,7 +21,7 @@ type settlement struct {
 }
 
 // advance takes the result of a probe, and a position that was received before that probe.
-func (s *settlement) advance(received uint64, now state) {
+func (s *confirmable) advance(received uint64, now probeResult) {
 	mayWait := now.standbys != "" && now.oldestXID < s.nextXID
 	if mayWait {
 		return

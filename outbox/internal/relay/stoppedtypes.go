@@ -7,8 +7,8 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// stops tells operators about the aggregate types that MaxBlocked has stopped. It belongs to the reader.
-type stops struct {
+// stoppedTypes tells operators about the aggregate types that MaxBlocked has stopped. It belongs to the reader.
+type stoppedTypes struct {
 	*env
 	activity *activity.Recorder
 
@@ -17,7 +17,7 @@ type stops struct {
 }
 
 // update stops and resumes types. The caller holds state.mu, and no read is in progress.
-func (st *stops) update(s *state) {
+func (st *stoppedTypes) update(s *state) {
 	stopped, resumed := s.blocked.Recount()
 	for _, kind := range stopped {
 		st.log.Error("relay publishes nothing new of this type: too many aggregates are held back by an event that failed",
@@ -33,7 +33,7 @@ func (st *stops) update(s *state) {
 }
 
 // endAll ends the reports together with their run.
-func (st *stops) endAll() {
+func (st *stoppedTypes) endAll() {
 	for _, end := range st.ends {
 		end()
 	}
