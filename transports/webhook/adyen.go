@@ -57,7 +57,7 @@ const (
 //
 // Sources: docs.adyen.com/development-resources/webhooks, and Adyen's Go library and Magento plugin.
 func Adyen(secrets ...string) Preset {
-	keys, err := keysOf(Hex, secrets)
+	keys, err := decodeSecrets(Hex, secrets)
 	s := adyen{keys}
 	p := Custom(Provider{Name: "adyen", Live: true, Answer: adyenAccepted, Verify: s.verify, Events: adyenEvents, Sign: s.sign})
 	p.traits.retention = adyenRetention
@@ -77,7 +77,7 @@ func (s adyen) verify(_ context.Context, r *Request) (time.Time, error) {
 		if item.signature == "" {
 			return time.Time{}, errUnsigned
 		}
-		if err := anyOf(s.keys, [][]byte{Base64.bytes(item.signature)}, item.signed()); err != nil {
+		if err := verifyAny(s.keys, [][]byte{Base64.bytes(item.signature)}, item.signed()); err != nil {
 			return time.Time{}, err
 		}
 	}

@@ -66,7 +66,7 @@ func (h *Handler) unwrap(c callback) callback {
 	}
 	arrived := c
 	c.envelope = &arrived
-	c.header, c.body = c.header.Clone(), whole(m.Payload)
+	c.header, c.body = c.header.Clone(), wholePayload(m.Payload)
 	c.header.Set("Content-Type", m.ContentType)
 	for _, attribute := range m.Headers {
 		if name, ok := strings.CutPrefix(attribute.Name, "ce_"); ok {

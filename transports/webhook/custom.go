@@ -135,7 +135,7 @@ func (custom) verify(http.Header, []byte) (time.Time, error) { return time.Time{
 
 func (custom) read(http.Header, []byte) event { return event{} }
 
-func (custom) stable(payload []byte) []byte { return whole(payload) }
+func (custom) stable(payload []byte) []byte { return wholePayload(payload) }
 
 func (custom) sign(http.Header, []byte, time.Time) error {
 	return errors.New("its Provider has no function Sign")

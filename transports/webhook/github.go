@@ -70,7 +70,7 @@ func GitHub(secrets ...string) Preset {
 type github struct{ keys []key }
 
 func (g github) verify(h http.Header, body []byte) (time.Time, error) {
-	line, err := oneLine(h, githubHeader)
+	line, err := singleHeader(h, githubHeader)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -78,7 +78,7 @@ func (g github) verify(h http.Header, body []byte) (time.Time, error) {
 	if !found {
 		return time.Time{}, errMalformed
 	}
-	return time.Time{}, anyOf(g.keys, [][]byte{fromHex(signature)}, body)
+	return time.Time{}, verifyAny(g.keys, [][]byte{fromHex(signature)}, body)
 }
 
 func (g github) sign(h http.Header, body []byte, _ time.Time) error {
@@ -147,7 +147,7 @@ func githubRecipient(h http.Header, installation string) string {
 	return ""
 }
 
-func (github) stable(payload []byte) []byte { return whole(payload) }
+func (github) stable(payload []byte) []byte { return wholePayload(payload) }
 
 // FormPayload extracts the JSON from a GitHub webhook sent as
 // application/x-www-form-urlencoded. It returns any other payload unchanged. If

@@ -106,7 +106,7 @@ type HMACConfig struct {
 // Stable: all of the body.
 func HMAC(cfg HMACConfig) Preset {
 	cfg = cfg.withDefaults()
-	s := &generic{cfg: cfg}
+	s := &hmacScheme{cfg: cfg}
 	traits := traits{
 		name: cfg.Name, signature: http.CanonicalHeaderKey(cfg.Header), types: cfg.ContentTypes, maxBody: defaultMaxBody,
 	}
@@ -122,8 +122,8 @@ func HMAC(cfg HMACConfig) Preset {
 	return Preset{scheme: s, traits: traits, hooks: hooks{events: cfg.Events}, err: err}
 }
 
-// generic is the scheme that an [HMACConfig] describes.
-type generic struct {
+// hmacScheme is the scheme that an [HMACConfig] describes.
+type hmacScheme struct {
 	cfg   HMACConfig
 	parts []part
 	keys  []key
@@ -199,7 +199,7 @@ func (c HMACConfig) validate() error {
 	return errors.Join(errs...)
 }
 
-func (s *generic) add(secret string) error {
+func (s *hmacScheme) add(secret string) error {
 	raw := s.cfg.KeyForm.bytes(secret)
 	if len(raw) == 0 {
 		return fmt.Errorf("is not valid %s", s.cfg.KeyForm)
@@ -209,7 +209,7 @@ func (s *generic) add(secret string) error {
 }
 
 // compile reads the template and the pointers.
-func (s *generic) compile() (err error) {
+func (s *hmacScheme) compile() (err error) {
 	s.parts, err = parseTemplate(s.cfg.Template)
 	if err != nil {
 		return err
@@ -218,12 +218,12 @@ func (s *generic) compile() (err error) {
 	return err
 }
 
-func (s *generic) verify(h http.Header, body []byte) (signed time.Time, err error) {
-	line, err := oneLine(h, s.cfg.Header)
+func (s *hmacScheme) verify(h http.Header, body []byte) (signed time.Time, err error) {
+	line, err := singleHeader(h, s.cfg.Header)
 	if err != nil {
 		return signed, err
 	}
-	texts, err := split(line, s.cfg.Separator)
+	texts, err := splitList(line, s.cfg.Separator)
 	if err != nil {
 		return signed, err
 	}
@@ -239,7 +239,7 @@ func (s *generic) verify(h http.Header, body []byte) (signed time.Time, err erro
 		if err != nil {
 			return signed, err
 		}
-		signed, err = unix(at, s.cfg.TimestampUnit)
+		signed, err = parseUnixTime(at, s.cfg.TimestampUnit)
 		if err != nil {
 			return signed, err
 		}
@@ -248,13 +248,13 @@ func (s *generic) verify(h http.Header, body []byte) (signed time.Time, err erro
 	if err != nil {
 		return signed, err
 	}
-	return signed, anyOf(s.keys, signatures, parts...)
+	return signed, verifyAny(s.keys, signatures, parts...)
 }
 
 // timestamp returns the signed time, from its own header or from the parts of Header.
-func (s *generic) timestamp(h http.Header, parts []string) (string, error) {
+func (s *hmacScheme) timestamp(h http.Header, parts []string) (string, error) {
 	if s.cfg.TimestampHeader != "" {
-		return oneLine(h, s.cfg.TimestampHeader)
+		return singleHeader(h, s.cfg.TimestampHeader)
 	}
 	var found []string
 	for _, part := range parts {
@@ -268,7 +268,7 @@ func (s *generic) timestamp(h http.Header, parts []string) (string, error) {
 	return found[0], nil
 }
 
-func (s *generic) sign(h http.Header, body []byte, at time.Time) error {
+func (s *hmacScheme) sign(h http.Header, body []byte, at time.Time) error {
 	stamp, prefix := strconv.FormatInt(at.Unix(), 10), s.cfg.Prefix
 	if s.cfg.TimestampUnit == time.Millisecond {
 		stamp = strconv.FormatInt(at.UnixMilli(), 10)
@@ -287,7 +287,7 @@ func (s *generic) sign(h http.Header, body []byte, at time.Time) error {
 	return nil
 }
 
-func (s *generic) read(h http.Header, body []byte) event {
+func (s *hmacScheme) read(h http.Header, body []byte) event {
 	found := s.paths.read(body)
 	if s.cfg.CloudEvents {
 		found.readCloudEvent(h)
@@ -301,4 +301,4 @@ func (s *generic) read(h http.Header, body []byte) event {
 	return found
 }
 
-func (*generic) stable(payload []byte) []byte { return whole(payload) }
+func (*hmacScheme) stable(payload []byte) []byte { return wholePayload(payload) }

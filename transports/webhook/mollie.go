@@ -31,7 +31,7 @@ const mollieHeader = "X-Mollie-Signature"
 //
 // Sources: github.com/mollie/openapi, and the signature validators of Mollie's Go and PHP libraries.
 func Mollie(secrets ...string) Preset {
-	keys, err := keysOf(Text, secrets)
+	keys, err := decodeSecrets(Text, secrets)
 	s := mollie{keys}
 	p := Custom(Provider{Name: "mollie", Signature: mollieHeader, Verify: s.verify, Events: mollieEvents, Sign: s.sign})
 	p.traits.retention = longRetention
@@ -49,7 +49,7 @@ func (s mollie) verify(_ context.Context, r *Request) (time.Time, error) {
 	case len(line) > maxHeaderBytes:
 		return time.Time{}, errMalformed
 	}
-	texts, err := split(line, ",")
+	texts, err := splitList(line, ",")
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -57,7 +57,7 @@ func (s mollie) verify(_ context.Context, r *Request) (time.Time, error) {
 	for _, text := range texts {
 		signatures = append(signatures, fromHex(strings.TrimPrefix(text, "sha256=")))
 	}
-	return time.Time{}, anyOf(s.keys, signatures, r.Body)
+	return time.Time{}, verifyAny(s.keys, signatures, r.Body)
 }
 
 func (s mollie) sign(r *Request, _ time.Time) error {
@@ -117,7 +117,7 @@ func checkToken(token string) error {
 type mollieClassic struct{ tokens []string }
 
 func (s mollieClassic) verify(_ context.Context, r *Request) (time.Time, error) {
-	got, err := oneLine(map[string][]string(r.Query), "token")
+	got, err := singleHeader(map[string][]string(r.Query), "token")
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -37,7 +37,7 @@ func (paddle) stable(payload []byte) []byte {
 		NotificationID text `json:"notification_id"`
 	}
 	if !decode(payload, &e) || e.NotificationID == "" {
-		return whole(payload)
+		return wholePayload(payload)
 	}
 	return bytes.Replace(payload, []byte(`"`+e.NotificationID+`"`), nil, 1)
 }

@@ -74,7 +74,7 @@ func (p paths) read(body []byte) event {
 
 // eventTime reads a field that is known to hold a time, so even a small number is seconds.
 func eventTime(text string) time.Time {
-	if at, err := unix(text, time.Second); err == nil {
+	if at, err := parseUnixTime(text, time.Second); err == nil {
 		return at
 	}
 	return producers.ParseTime(text)
@@ -163,7 +163,7 @@ func withoutNumber(body []byte, name string) []byte {
 		case '}', ']':
 			depth--
 		case '"':
-			end := endOfText(body, i)
+			end := endOfString(body, i)
 			if depth == 1 && string(body[i+1:max(end-1, i+1)]) == name {
 				if from, to := digits(body, end); to > from {
 					return slices.Concat(body[:from], body[to:])
@@ -175,9 +175,9 @@ func withoutNumber(body []byte, name string) []byte {
 	return body
 }
 
-// endOfText returns the index after the closing quote of the string at
+// endOfString returns the index after the closing quote of the string at
 // body[from].
-func endOfText(body []byte, from int) int {
+func endOfString(body []byte, from int) int {
 	for i := from + 1; i < len(body); i++ {
 		switch body[i] {
 		case '\\':

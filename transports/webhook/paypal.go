@@ -106,7 +106,7 @@ type payPal struct {
 }
 
 func (s *payPal) verify(ctx context.Context, r *Request) (time.Time, error) {
-	lines, err := oneLineEach(r.Header, payPalID, payPalTime, payPalSignature, payPalCertificate, payPalAlgorithm)
+	lines, err := singleHeaderEach(r.Header, payPalID, payPalTime, payPalSignature, payPalCertificate, payPalAlgorithm)
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -132,7 +132,7 @@ func (p Preset) Name() string { return p.traits.name }
 // inbox.Config.Fingerprint only to compare something else.
 func (p Preset) Fingerprint(msg *handler.Message) []byte {
 	if p.scheme == nil {
-		return whole(msg.Payload)
+		return wholePayload(msg.Payload)
 	}
 	if p.hooks.events != nil && msg.Stable != nil {
 		return msg.Stable
@@ -140,8 +140,8 @@ func (p Preset) Fingerprint(msg *handler.Message) []byte {
 	return p.scheme.stable(msg.Payload)
 }
 
-// whole returns payload, but never nil, which would disable the comparison.
-func whole(payload []byte) []byte {
+// wholePayload returns payload, but never nil, which would disable the comparison.
+func wholePayload(payload []byte) []byte {
 	if payload == nil {
 		return []byte{}
 	}

@@ -44,9 +44,9 @@ func (e *checkError) Unwrap() error { return e.kind }
 
 var errNoUnixTime = &checkError{errMalformed, "the signed time is no Unix time in the expected unit"}
 
-// oneLine returns the value of a header that must occur exactly once. With two
+// singleHeader returns the value of a header that must occur exactly once. With two
 // values, another component could use the one that was not verified.
-func oneLine(h http.Header, name string) (string, error) {
+func singleHeader(h http.Header, name string) (string, error) {
 	lines := h[name] // name must be canonical
 	switch {
 	case len(lines) > 1:
@@ -59,11 +59,11 @@ func oneLine(h http.Header, name string) (string, error) {
 	return lines[0], nil
 }
 
-func oneLineEach(h http.Header, names ...string) ([]string, error) {
+func singleHeaderEach(h http.Header, names ...string) ([]string, error) {
 	lines := make([]string, len(names))
 	for i, name := range names {
 		var err error
-		lines[i], err = oneLine(h, name)
+		lines[i], err = singleHeader(h, name)
 		if err != nil {
 			return nil, err
 		}
@@ -74,8 +74,8 @@ func oneLineEach(h http.Header, names ...string) ([]string, error) {
 // blanks may surround the parts of a list in a header. Proxies add them when they join a list.
 const blanks = " \t"
 
-// split cuts text at every separator, and removes the blanks around each part.
-func split(text, separator string) ([]string, error) {
+// splitList cuts text at every separator, and removes the blanks around each part.
+func splitList(text, separator string) ([]string, error) {
 	if separator == "" {
 		return []string{strings.Trim(text, blanks)}, nil
 	}
@@ -89,7 +89,7 @@ func split(text, separator string) ([]string, error) {
 	return parts, nil
 }
 
-// cutPrefix is [strings.CutPrefix] for a part from [split]. A configured prefix may begin
+// cutPrefix is [strings.CutPrefix] for a part from [splitList]. A configured prefix may begin
 // with a blank, which the part has lost.
 func cutPrefix(part, prefix string) (rest string, found bool) {
 	return strings.CutPrefix(part, strings.TrimLeft(prefix, blanks))
@@ -109,8 +109,8 @@ func (k key) sum(parts ...[]byte) []byte {
 	return mac.Sum(nil)
 }
 
-// keysOf decodes the secrets of a provider that signs with HMAC-SHA256.
-func keysOf(form Encoding, secrets []string) (keys []key, err error) {
+// decodeSecrets decodes the secrets of a provider that signs with HMAC-SHA256.
+func decodeSecrets(form Encoding, secrets []string) (keys []key, err error) {
 	err = checkSecrets(secrets, func(secret string) error {
 		raw := form.bytes(secret)
 		if len(raw) == 0 {
@@ -122,9 +122,9 @@ func keysOf(form Encoding, secrets []string) (keys []key, err error) {
 	return keys, err
 }
 
-// anyOf compares every signature with that of every key, in constant time for
+// verifyAny compares every signature with that of every key, in constant time for
 // each pair.
-func anyOf(keys []key, signatures [][]byte, signed ...[]byte) error {
+func verifyAny(keys []key, signatures [][]byte, signed ...[]byte) error {
 	if len(signatures) == 0 {
 		return errMalformed
 	}
@@ -139,9 +139,9 @@ func anyOf(keys []key, signatures [][]byte, signed ...[]byte) error {
 	return errWrong
 }
 
-// unix parses a Unix time in canonical decimal form only. The text is signed,
+// parseUnixTime parses a Unix time in canonical decimal form only. The text is signed,
 // so moving a digit across its boundary must change the time.
-func unix(text string, unit time.Duration) (time.Time, error) {
+func parseUnixTime(text string, unit time.Duration) (time.Time, error) {
 	digits := 10 // of seconds, until the year 2286
 	if unit == time.Millisecond {
 		digits = 13
@@ -174,7 +174,7 @@ func checkSecrets(secrets []string, check func(secret string) error) error {
 		errs = append(errs, fmt.Errorf("%d secrets are given; at most %d may be valid at once", n, maxSecrets))
 	}
 	for i, secret := range secrets {
-		err := checkText(secret)
+		err := checkSecretText(secret)
 		if err == nil {
 			err = check(secret)
 		}
@@ -185,9 +185,9 @@ func checkSecrets(secrets []string, check func(secret string) error) error {
 	return errors.Join(errs...)
 }
 
-// checkText detects common mistakes in loading a secret from a file or a
+// checkSecretText detects common mistakes in loading a secret from a file or a
 // variable.
-func checkText(secret string) error {
+func checkSecretText(secret string) error {
 	if secret == "" {
 		return errors.New("is empty")
 	}

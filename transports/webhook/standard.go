@@ -92,20 +92,20 @@ func (s *standard) add(secret string) error {
 	return nil
 }
 
-// family is the names of the three headers.
-type family struct{ id, timestamp, signature string }
+// standardHeaders is the names of the three headers.
+type standardHeaders struct{ id, timestamp, signature string }
 
-// familyOf selects the standard or the Svix headers. The two are never mixed.
-func familyOf(h http.Header) family {
+// standardHeadersOf selects the standard or the Svix headers. The two are never mixed.
+func standardHeadersOf(h http.Header) standardHeaders {
 	if len(h[standardSignature]) == 0 && len(h[svixSignature]) > 0 {
-		return family{svixID, svixTimestamp, svixSignature}
+		return standardHeaders{svixID, svixTimestamp, svixSignature}
 	}
-	return family{standardID, standardTimestamp, standardSignature}
+	return standardHeaders{standardID, standardTimestamp, standardSignature}
 }
 
 func (s *standard) verify(h http.Header, body []byte) (time.Time, error) {
-	names := familyOf(h)
-	lines, err := oneLineEach(h, names.id, names.timestamp, names.signature)
+	names := standardHeadersOf(h)
+	lines, err := singleHeaderEach(h, names.id, names.timestamp, names.signature)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -113,11 +113,11 @@ func (s *standard) verify(h http.Header, body []byte) (time.Time, error) {
 	if strings.Contains(id, ".") { // it could move the boundary between the parts
 		return time.Time{}, errMalformed
 	}
-	signed, err := unix(at, time.Second)
+	signed, err := parseUnixTime(at, time.Second)
 	if err != nil {
 		return time.Time{}, err
 	}
-	signatures, err := split(lines[2], " ")
+	signatures, err := splitList(lines[2], " ")
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -141,7 +141,7 @@ func (s *standard) checkSignatures(signatures []string, prefix, body []byte) err
 	if len(shared)+len(asymmetric) == 0 {
 		return errMalformed
 	}
-	if len(shared) > 0 && anyOf(s.keys, shared, prefix, body) == nil {
+	if len(shared) > 0 && verifyAny(s.keys, shared, prefix, body) == nil {
 		return nil
 	}
 	message := slices.Concat(prefix, body)
@@ -179,7 +179,7 @@ func (s *standard) sign(h http.Header, body []byte, at time.Time) error {
 
 // signAll makes a signature with each secret.
 func (s *standard) signAll(h http.Header, body []byte, at time.Time) error {
-	id, err := oneLine(h, standardID)
+	id, err := singleHeader(h, standardID)
 	if err != nil {
 		return errors.New("set exactly one webhook-id header before signing")
 	}
@@ -198,7 +198,7 @@ func (s *standard) signAll(h http.Header, body []byte, at time.Time) error {
 }
 
 func (s *standard) read(h http.Header, body []byte) event {
-	found := event{id: h.Get(familyOf(h).id)}
+	found := event{id: h.Get(standardHeadersOf(h).id)}
 	var e struct {
 		Type      text `json:"type"`
 		Timestamp text `json:"timestamp"`
@@ -212,4 +212,4 @@ func (s *standard) read(h http.Header, body []byte) event {
 	return found
 }
 
-func (*standard) stable(payload []byte) []byte { return whole(payload) }
+func (*standard) stable(payload []byte) []byte { return wholePayload(payload) }

@@ -98,11 +98,11 @@ type stripe struct {
 // verify reads t=<seconds>,v1=<hex>, with v1 repeated during a secret rotation.
 // It skips other parts, such as Stripe's test scheme v0.
 func (s stripe) verify(h http.Header, body []byte) (time.Time, error) {
-	line, err := oneLine(h, stripeHeader)
+	line, err := singleHeader(h, stripeHeader)
 	if err != nil {
 		return time.Time{}, err
 	}
-	parts, err := split(line, ",")
+	parts, err := splitList(line, ",")
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -119,11 +119,11 @@ func (s stripe) verify(h http.Header, body []byte) (time.Time, error) {
 			signatures = append(signatures, fromHex(value))
 		}
 	}
-	signed, err := unix(at, time.Second)
+	signed, err := parseUnixTime(at, time.Second)
 	if err != nil {
 		return time.Time{}, err
 	}
-	return signed, anyOf(s.keys, signatures, []byte(at), []byte("."), body)
+	return signed, verifyAny(s.keys, signatures, []byte(at), []byte("."), body)
 }
 
 func (s stripe) sign(h http.Header, body []byte, at time.Time) error {
@@ -188,4 +188,6 @@ func (s stripe) singletonKey(e event, account, customer string) string {
 	return ""
 }
 
-func (stripe) stable(payload []byte) []byte { return withoutNumber(whole(payload), "pending_webhooks") }
+func (stripe) stable(payload []byte) []byte {
+	return withoutNumber(wholePayload(payload), "pending_webhooks")
+}

@@ -69,7 +69,7 @@ func parseTemplate(template string) ([]part, error) {
 }
 
 // fill returns the parts of the signed content.
-func (s *generic) fill(h http.Header, timestamp string, body []byte) ([][]byte, error) {
+func (s *hmacScheme) fill(h http.Header, timestamp string, body []byte) ([][]byte, error) {
 	filled := make([][]byte, 0, len(s.parts))
 	for _, p := range s.parts {
 		switch p.name {
@@ -80,7 +80,7 @@ func (s *generic) fill(h http.Header, timestamp string, body []byte) ([][]byte, 
 		case "timestamp":
 			filled = append(filled, []byte(timestamp))
 		case "id":
-			id, err := oneLine(h, s.cfg.IDHeader)
+			id, err := singleHeader(h, s.cfg.IDHeader)
 			if err != nil {
 				return nil, err
 			}
