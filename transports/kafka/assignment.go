@@ -32,7 +32,7 @@ type partition struct {
 // partition is assigned again, it gets a new assignment, and deliveries of the
 // old one end without effect.
 //
-// Each assignment has a worker that delivers its records sequentially. A
+// Each assignment has a goroutine, deliverLoop, that delivers its records sequentially. A
 // blocked sink therefore delays only this partition, never the poll loop or a
 // rebalance.
 type assignment struct {
@@ -45,7 +45,7 @@ type assignment struct {
 	// idle is closed when the assignment has ended and no delivery is in flight.
 	idle chan struct{}
 
-	// wake wakes the worker. One pending signal is enough.
+	// wake wakes deliverLoop. One pending signal is enough.
 	wake chan struct{}
 
 	stop context.CancelFunc
@@ -67,8 +67,8 @@ type assignment struct {
 	// queue holds the fetched records that are not delivered yet.
 	queue []*entry
 
-	// redeliveries holds the returned and refused records, sorted by offset. The
-	// worker delivers them before queue.
+	// redeliveries holds the returned and refused records, sorted by offset. They
+	// are delivered before queue.
 	redeliveries []*entry
 
 	redeliverAt time.Time
@@ -80,8 +80,8 @@ type assignment struct {
 	// returning is set from the return of a delivery until inFlight reaches zero.
 	returning bool
 
-	// held is set while the partition is not fetched, because its window is full.
-	held bool
+	// fetchPaused is set while the partition is not fetched, because its window is full.
+	fetchPaused bool
 
 	ended bool
 }
@@ -100,12 +100,12 @@ func newAssignment(m *member, p partition, stop context.CancelFunc) *assignment 
 	}
 }
 
-// work delivers records until ctx ends.
-func (a *assignment) work(ctx context.Context) {
+// deliverLoop delivers records until ctx ends.
+func (a *assignment) deliverLoop(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
-		d, wait := a.next()
+		d, wait := a.nextDelivery()
 		if d != nil {
 			if err := a.member.proofs.deliver(ctx, d.forSink(), d.server); err != nil {
 				d.refused(err)
@@ -121,10 +121,10 @@ func (a *assignment) work(ctx context.Context) {
 	}
 }
 
-// next returns the next delivery, or how long the worker may sleep.
+// nextDelivery returns the next delivery, or how long deliverLoop may sleep.
 //
 // Newer records wait for a returned record, because they may have its key.
-func (a *assignment) next() (d *delivery, wait time.Duration) {
+func (a *assignment) nextDelivery() (d *delivery, wait time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	const untilWoken = time.Hour
@@ -149,7 +149,7 @@ func (a *assignment) next() (d *delivery, wait time.Duration) {
 	return &delivery{assignment: a, entry: e, topicID: a.topicID, server: a.proof.server}, 0
 }
 
-// mayDeliver reports whether the worker may start a delivery. The caller holds mu.
+// mayDeliver reports whether deliverLoop may start a delivery. The caller holds mu.
 //
 // A returned record waits for all deliveries in flight, because an earlier one
 // may be returned too. All records wait for a commit with ownerRunning, so that
@@ -190,11 +190,11 @@ func (a *assignment) pin(offset int64) {
 	a.tracker.next, a.proof.offset, a.pinned = offset, offset, true
 }
 
-// add queues the records of a non-empty fetch without blocking. It returns the
+// enqueue queues the records of a non-empty fetch without blocking. It returns the
 // expected offset and the number of records that were deleted before the fetch.
-// If the log was rewound, add queues nothing and returns false. The caller must
-// then replace the assignment. Foreign is the result of [filter.sort].
-func (a *assignment) add(f *kgo.FetchPartition, id topicID, foreign []bool) (expected, lost int64, ok bool) {
+// If the log was rewound, enqueue queues nothing and returns false. The caller must
+// then replace the assignment. Foreign is the result of [filter.findForeign].
+func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) (expected, lost int64, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	first, expected := f.Records[0].Offset, a.tracker.next
@@ -236,7 +236,7 @@ func (a *assignment) add(f *kgo.FetchPartition, id topicID, foreign []bool) (exp
 	}
 	w, limit := a.tracker.window(), a.member.share()
 	if w.records >= limit.records || w.bytes >= limit.bytes {
-		a.holdFetching()
+		a.pauseFetching()
 	}
 	if a.ownerState != ownerRunning {
 		a.member.commits.commitSoon()
@@ -256,7 +256,7 @@ func (a *assignment) proveHalfWindow() {
 	}
 }
 
-// requeue schedules e for redelivery, unless the assignment has ended.
+// requeue queues e for redelivery, unless the assignment has ended.
 func (a *assignment) requeue(e *entry) {
 	if a.ended {
 		return
@@ -281,7 +281,7 @@ func (a *assignment) end() {
 	a.resumeFetching() // the client would keep the pause for the next assignment
 }
 
-// close stops the worker and revokes the deliveries. The caller holds mu.
+// close stops deliverLoop and revokes the deliveries. The caller holds mu.
 func (a *assignment) close() {
 	a.stop()
 	a.ended = true
@@ -329,21 +329,21 @@ func (a *assignment) committed(point commitPoint) {
 	}
 }
 
-func (a *assignment) holdFetching() {
-	if !a.held {
-		a.held = true
+func (a *assignment) pauseFetching() {
+	if !a.fetchPaused {
+		a.fetchPaused = true
 		a.member.client.PauseFetchPartitions(a.partition.set())
 	}
 }
 
 func (a *assignment) resumeFetching() {
-	if a.held {
-		a.held = false
+	if a.fetchPaused {
+		a.fetchPaused = false
 		a.member.client.ResumeFetchPartitions(a.partition.set())
 	}
 }
 
-// signal wakes the worker.
+// signal wakes deliverLoop.
 func (a *assignment) signal() {
 	select {
 	case a.wake <- struct{}{}:

@@ -74,9 +74,9 @@ type filter struct {
 	foreign []bool
 }
 
-// sort reports for each record whether another database owns it. The result is nil for a
+// findForeign reports for each record whether another database owns it. The result is nil for a
 // source without buckets, and valid until the next call.
-func (f *filter) sort(records []*kgo.Record, id topicID) (foreign []bool, err error) {
+func (f *filter) findForeign(records []*kgo.Record, id topicID) (foreign []bool, err error) {
 	if f.buckets == nil {
 		return nil, nil
 	}

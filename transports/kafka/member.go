@@ -55,11 +55,11 @@ type member struct {
 	// inFlight counts the deliveries that are neither settled nor returned.
 	inFlight sync.WaitGroup
 
-	workers sync.WaitGroup
-	commits *committer
-	proofs  *prover
-	polls   pollSync
-	filter  filter
+	deliverLoops sync.WaitGroup
+	commits      *committer
+	proofs       *prover
+	polls        pollSync
+	filter       filter
 
 	// handover keeps the restart of an assignment apart from the loss of its partition.
 	handover sync.Mutex
@@ -74,7 +74,7 @@ type member struct {
 	// firstCounts holds each topic's number of partitions when the Run first saw it.
 	firstCounts map[string]int
 
-	// ending is set when polling has ended. It prevents new workers.
+	// ending is set when polling has ended. It prevents new assignments.
 	ending bool
 }
 
@@ -140,7 +140,7 @@ func (m *member) run(ctx context.Context) {
 	m.mu.Lock()
 	m.ending = true
 	m.mu.Unlock()
-	m.workers.Wait()
+	m.deliverLoops.Wait()
 	m.inFlight.Wait()
 	m.handover.Lock()
 	for _, a := range m.all() {

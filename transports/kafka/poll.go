@@ -22,7 +22,7 @@ func (m *member) poll(ctx context.Context) {
 			for j := range fetches[i].Topics {
 				topic := &fetches[i].Topics[j]
 				for k := range topic.Partitions {
-					m.fetched(ctx, topic, &topic.Partitions[k])
+					m.routeFetch(ctx, topic, &topic.Partitions[k])
 				}
 			}
 		}
@@ -30,7 +30,7 @@ func (m *member) poll(ctx context.Context) {
 	}
 }
 
-func (m *member) fetched(ctx context.Context, topic *kgo.FetchTopic, f *kgo.FetchPartition) {
+func (m *member) routeFetch(ctx context.Context, topic *kgo.FetchTopic, f *kgo.FetchPartition) {
 	p := partition{topic.Topic, f.Partition}
 	if f.Err != nil {
 		m.fetchFailed(p, f.Err)
@@ -42,14 +42,14 @@ func (m *member) fetched(ctx context.Context, topic *kgo.FetchTopic, f *kgo.Fetc
 	if a == nil {
 		return // partition lost: the new owner fetches these records
 	}
-	foreign, err := m.filter.sort(f.Records, topic.TopicID)
+	foreign, err := m.filter.findForeign(f.Records, topic.TopicID)
 	if err != nil {
 		m.fail(err)
 	}
 	if ctx.Err() != nil {
 		return // a later fetch of this poll must not pass the record that ended the Run
 	}
-	expected, lost, ok := a.add(f, topic.TopicID, foreign)
+	expected, lost, ok := a.enqueue(f, topic.TopicID, foreign)
 	if !ok {
 		m.source.health.rewound()
 		m.report.partition(p, "the log was rewound; reading the partition from its start",
@@ -60,7 +60,7 @@ func (m *member) fetched(ctx context.Context, topic *kgo.FetchTopic, f *kgo.Fetc
 		if a == nil {
 			return
 		}
-		_, lost, _ = a.add(f, topic.TopicID, foreign)
+		_, lost, _ = a.enqueue(f, topic.TopicID, foreign)
 	}
 	if expected == unknown {
 		m.warnOfHistory(ctx, p, f)

@@ -28,7 +28,7 @@ const idleProofInterval = 2 * time.Second
 // its own goroutine, so an unavailable database delays no commit of earlier offsets.
 type prover struct {
 	member      *member
-	tracker     lostcommits.Tracker
+	offsets     lostcommits.Tracker
 	checkpoints checkpoints
 
 	// soon requests an early round. One pending signal is enough.
@@ -98,18 +98,18 @@ func newProver(ctx context.Context, m *member) *prover {
 		done:        make(chan struct{}),
 	}
 	if sink, ok := control.SinkAs[lostcommits.Sink](ctx, m.sink); ok {
-		p.tracker = sink.Track(lostcommits.Group{Name: m.source.config.Group, AutoRecover: m.source.config.AutoRecover, Buckets: m.source.config.Buckets.owned()})
+		p.offsets = sink.Track(lostcommits.Group{Name: m.source.config.Group, AutoRecover: m.source.config.AutoRecover, Buckets: m.source.config.Buckets.owned()})
 	}
 	return p
 }
 
 // isOff reports whether the sink keeps no offsets. That never changes during a run.
-func (p *prover) isOff() bool { return p.tracker == nil }
+func (p *prover) isOff() bool { return p.offsets == nil }
 
 // deliver passes a delivery to the sink, for the server that its assignment has checked.
 func (p *prover) deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error {
 	if !p.isOff() {
-		ctx = p.tracker.Bind(ctx, server)
+		ctx = p.offsets.Bind(ctx, server)
 	}
 	return p.member.sink.Deliver(ctx, d)
 }
@@ -120,7 +120,7 @@ func (p *prover) run(ctx, consuming context.Context) {
 	if p.isOff() {
 		return
 	}
-	defer p.tracker.Close()
+	defer p.offsets.Close()
 	ticker := time.NewTicker(p.member.source.commitEvery)
 	defer ticker.Stop()
 	for {
@@ -175,7 +175,7 @@ func (p *prover) prove(ctx context.Context) {
 	if err := p.load(ctx); err != nil && ctx.Err() == nil {
 		m.report.warn("new partitions are not checked for lost commits yet; retrying", err)
 	}
-	err := p.sync(ctx)
+	err := p.writeOffsets(ctx)
 	switch {
 	case errors.Is(err, buckets.ErrRefused):
 		m.fail(err)
@@ -186,7 +186,7 @@ func (p *prover) prove(ctx context.Context) {
 	if m.shares.Load() > 0 { // a member without partitions makes no request that could end the report
 		failure = p.checkpoints.brokersError()
 	}
-	p.tracker.ReportCheckpoints(failure)
+	p.offsets.ReportCheckpoints(failure)
 }
 
 // load gives new assignments their topic id and their checkpoint.
@@ -200,7 +200,7 @@ func (p *prover) load(ctx context.Context) error {
 	if len(assignments) == 0 {
 		return nil
 	}
-	identity, err := p.tracker.Identity(ctx)
+	identity, err := p.offsets.Identity(ctx)
 	if err != nil {
 		return err
 	}
@@ -214,8 +214,8 @@ func (p *prover) load(ctx context.Context) error {
 	return nil
 }
 
-// sync writes the settled offsets and their checkpoints, and applies the verdicts.
-func (p *prover) sync(ctx context.Context) error {
+// writeOffsets writes the settled offsets and their checkpoints, and applies the verdicts.
+func (p *prover) writeOffsets(ctx context.Context) error {
 	var assignments []*assignment
 	var partitions []lostcommits.Progress
 	var positions []commitPoint
@@ -230,7 +230,7 @@ func (p *prover) sync(ctx context.Context) error {
 	if !isDue {
 		return nil
 	}
-	verdicts, err := p.tracker.Sync(ctx, partitions)
+	verdicts, err := p.offsets.Sync(ctx, partitions)
 	if err != nil {
 		return err
 	}
@@ -247,7 +247,7 @@ func (p *prover) sync(ctx context.Context) error {
 		if verdicts[i].Recreated {
 			p.reportRecreated(a.partition, partitions[i].Offset, verdicts[i].Step)
 		}
-		a.follow(verdicts[i], positions[i], partitions[i].Deleted)
+		a.applyVerdict(verdicts[i], positions[i], partitions[i].Deleted)
 	}
 	p.member.commits.commitSoon()
 	p.examineAll(ctx, assignments, partitions, verdicts)
@@ -310,8 +310,8 @@ func (a *assignment) loaded(topicID string, found mark) {
 	a.proof.known.First = min(a.proof.known.First, a.proof.offset)
 }
 
-// follow applies a verdict. Position and deleted are those that [assignment.progress] returned.
-func (a *assignment) follow(v lostcommits.Verdict, position commitPoint, deleted []lostcommits.Range) {
+// applyVerdict applies a verdict. Position and deleted are those that [assignment.progress] returned.
+func (a *assignment) applyVerdict(v lostcommits.Verdict, position commitPoint, deleted []lostcommits.Range) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch v.Step {

@@ -25,7 +25,7 @@ func TestAssignment_EndedBeforeItsRestart(t *testing.T) {
 
 			a := &assignment{ended: true, proof: p}
 
-			a.follow(lostcommits.Verdict{Step: lostcommits.Restart, Checkpoint: lostcommits.Checkpoint{Offset: 1}}, commitPoint{}, nil)
+			a.applyVerdict(lostcommits.Verdict{Step: lostcommits.Restart, Checkpoint: lostcommits.Checkpoint{Offset: 1}}, commitPoint{}, nil)
 			a.end()
 
 			_, _, reports := a.progress()

@@ -118,7 +118,7 @@ func (m *member) logRebalance(change string, partitions map[string][]int32) {
 	}
 }
 
-// assign makes the assignment of a partition and starts its worker. It returns
+// assign makes the assignment of a partition and starts its deliverLoop. It returns
 // nil when the Run is ending.
 func (m *member) assign(ctx context.Context, p partition) *assignment {
 	ctx, stop := context.WithCancel(ctx)
@@ -131,7 +131,7 @@ func (m *member) assign(ctx context.Context, p partition) *assignment {
 	}
 	m.assignments[p] = a
 	m.shares.Store(int64(len(m.assignments)))
-	m.workers.Go(func() { a.work(ctx) })
+	m.deliverLoops.Go(func() { a.deliverLoop(ctx) })
 	return a
 }
 

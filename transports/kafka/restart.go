@@ -14,7 +14,7 @@ func (a *assignment) interrupt() {
 	}
 	a.close()
 	a.proof.interrupted = true
-	a.holdFetching()
+	a.pauseFetching()
 	a.member.proofs.proveSoon()
 }
 

@@ -35,7 +35,7 @@ func (s *Source) Stats() SourceStats {
 	for _, a := range m.all() {
 		a.mu.Lock()
 		stats.Partitions++
-		if a.held {
+		if a.fetchPaused {
 			stats.Held++
 		}
 		stats.Waiting += len(a.queue) + len(a.redeliveries)
