@@ -136,7 +136,7 @@ func catalogue() []plant {
 			{pkg: "./internal/suite/relaymodel", test: "TestRandom", shows: "PROMISE BROKEN: reordered"},
 		}},
 		{"successor-stays-queued", []proof{ // after two kinds of outage in one batch, an event overtakes a failed one
-			unit("./outbox/internal/relay", "TestConclude_MixedOutagesKeepOrder"),
+			unit("./outbox/internal/relay", "TestApplyAnswers_MixedOutagesKeepOrder"),
 			{pkg: "./internal/suite/relaymodel", test: "TestRandom", shows: "PROMISE BROKEN: reordered"},
 		}},
 		{"batch-with-changed-plan", []proof{ // a message that must be stored joins a batch
