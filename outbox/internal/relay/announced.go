@@ -12,9 +12,12 @@ import (
 	"github.com/semel-go/semel/outbox/internal/position"
 )
 
-// A commit is in the log before it is visible, at length if it waits for a
-// synchronous standby. The reader checks again after at least minUnseen, and leaves
-// the log after maxUnseen.
+// While the reader follows PostgreSQL's log (see follow.go), the log announces each commit with the
+// ids of its events. This file loads those events from the table.
+
+// A commit appears in the log before queries can see its rows. That gap can be long if the commit
+// waits for a synchronous standby. The reader checks such an unseen commit again after minUnseen or
+// more. After maxUnseen, it stops following the log and polls the table.
 const (
 	minUnseen = 200 * time.Microsecond
 	maxUnseen = 250 * time.Millisecond
@@ -30,9 +33,9 @@ type announcement struct {
 // readLog enqueues the events that the log has announced, and returns the delay
 // before the next poll.
 //
-// It loads their rows, so it publishes only visible and pending events. An
-// announcement is part of every load until its commit is visible. A load that finds
-// an event therefore finds its unread predecessors too.
+// The reader loads each event's row, so it publishes only visible and pending events. It asks for
+// the events of an unseen commit again in every load. So a load that finds an event also finds the
+// earlier, unread events of the same aggregate.
 func (r *reader) readLog(ctx context.Context, p *plan) (delay time.Duration, err error) {
 	f := r.follower
 	if !f.following { // The reader has left the log during this poll.
@@ -67,8 +70,8 @@ func (r *reader) readLog(ctx context.Context, p *plan) (delay time.Duration, err
 	return delay, nil
 }
 
-// announcements selects the events of these leases. The reader leaves the log when
-// its leases change.
+// announcements keeps only the events of these leases. If the relay gains a lease later, the reader
+// returns to the table, and finds the dropped events there.
 func announcements(commits []commitlog.Commit, leases lease.Set) (selected []announcement) {
 	now := time.Now()
 	for _, c := range commits {
@@ -98,7 +101,8 @@ type snapshot struct {
 	open []int64 // open has the lower ids that are not visible either.
 }
 
-// includes compares ids modulo 2³², because the log has only their low 32 bits.
+// includes reports whether a committed transaction is visible in the snapshot. It compares ids
+// modulo 2³², because the log has only their low 32 bits.
 func (s snapshot) includes(xid uint32) bool {
 	age := int32(uint32(s.next) - xid)
 	return age > 0 && !slices.Contains(s.open, s.next-int64(age))

@@ -8,18 +8,23 @@ import (
 	"github.com/semel-go/semel/outbox/internal/blocked"
 )
 
-// An unordered publisher gets one event of each aggregate at a time. So the backlog of a few
-// aggregates can fill their type's queue, while the publisher is almost idle. The reader then
-// bypasses these aggregates for a while, and finds the events behind them.
+// A publisher that keeps no order gets only one event of each aggregate at a time. If a few
+// aggregates have a long backlog, their events fill the queue of their type. The publisher is then
+// almost idle, while the events of other aggregates wait in the table.
 //
-// That keeps the rule of package position. The reader takes no event of a bypassed aggregate
-// before it has returned to the first one that it passed over.
+// A bypass solves that. The reader removes most events of those few aggregates from the queue, and
+// ignores their rows while it scans the table for other aggregates.
+//
+// The order is kept: when the bypass ends, the reader first returns to the earliest event that it
+// has removed or ignored.
 
 const (
-	// bypassAfter is how long a queue must have been too full for a read. A quick queue needs no bypass.
+	// bypassAfter is how long a queue must stay too full for another read before a bypass begins. A
+	// queue that drains sooner needs none.
 	bypassAfter = 500 * time.Millisecond
 
-	// A bypass scans the whole backlog. The next one waits bypassPauseFactor times as long as that took.
+	// A bypass is expensive, because it scans the whole backlog. So the reader pauses for
+	// bypassPauseFactor times the duration of that scan before it begins the next bypass.
 	bypassPauseFactor = 5
 
 	// bypassPoll is the delay between the reader's checks during a bypass.
@@ -28,7 +33,7 @@ const (
 
 // bypass is the aggregates of one type that the reader passes over. Its zero value has none.
 type bypass struct {
-	// from has the first seq that each of them has outside memory.
+	// from has the lowest seq that the reader has removed or ignored, for each bypassed aggregate.
 	from map[blocked.Aggregate]int64
 
 	began time.Time
@@ -37,7 +42,8 @@ type bypass struct {
 	notBefore time.Time // notBefore is the earliest start of the next bypass.
 }
 
-// passesOver reports whether the event's aggregate is bypassed, and then remembers the event.
+// passesOver reports whether the event's aggregate is bypassed. If so, it makes sure that the
+// reader returns to the event when the bypass ends.
 func (b *bypass) passesOver(e blocked.Event) bool {
 	from, bypassed := b.from[e.Aggregate]
 	if bypassed && e.Seq < from {
@@ -78,8 +84,9 @@ func (r *reader) planBypass(p *plan, stream *stream, now time.Time) {
 	}
 }
 
-// trimQueue cuts a queue to a quarter, and bypasses the aggregates that have lost events. It reports
-// false if the queue has enough aggregates to keep the publisher busy.
+// trimQueue shortens a queue to a quarter of its capacity, and bypasses the aggregates whose events
+// it has removed. It does nothing and reports false if the queue has enough aggregates to keep the
+// publisher busy, or if too many are queued or bypassed already.
 func (r *reader) trimQueue(stream *stream, now time.Time) bool {
 	s, b := r.state, &stream.bypass
 	aggregates, kept := len(stream.queued()), max(s.streams.capacity/4, 1)

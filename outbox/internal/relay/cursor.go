@@ -11,18 +11,27 @@ import (
 	"github.com/semel-go/semel/outbox/internal/position"
 )
 
+// This file reads pending events from the table, in the order of seq. All aggregate types share one
+// cursor. A type that has fallen behind is detached: it has its own cursor until it has caught up.
+// Package position stores the cursors, and the horizon: the highest seq that is safe to read.
+//
+// One read runs a statement for each span, which is a range of adjacent shards that this relay
+// owns. Each new event is either taken into its queue, or held back: it stays in the table, for
+// example because its aggregate is blocked or its queue is full.
+
 // horizonFor is how long a reader that is behind may use a horizon before refreshing it.
 const horizonFor = 100 * time.Millisecond
 
-// cursor is one read from a position.
+// cursor holds the parameters of one read from a [position.Cursor].
 type cursor struct {
 	name  position.Cursor
 	pace  *pace
 	limit int   // limit is how many events to take at most.
 	after int64 // after is the seq after which the read starts.
 
-	// upTo is the horizon at the start of the read. It may move between two spans. If the second
-	// read further, it would carry the cursor past unread events of the first.
+	// upTo is the highest seq to read: a copy of the horizon at the start of the read. The horizon
+	// itself may move between two spans. If the second span used the newer value, the cursor would
+	// advance past events of the first span that were never read.
 	upTo int64
 
 	// [rangeLimit.apply] sets these fields. isShortened reports that upTo is before the horizon.
@@ -66,8 +75,8 @@ func (r *reader) dueCursors(now time.Time) (cursors []*cursor) {
 	return cursors
 }
 
-// nextPacedRead returns the earliest read of the cursors that only skip events, or zero.
-// The caller holds state.mu.
+// nextPacedRead returns the earliest time that [reader.advance] has set for a cursor's next read,
+// or zero if it has set none. The caller holds state.mu.
 func (r *reader) nextPacedRead(now time.Time) time.Time {
 	next := r.paceOf(position.Cursor{}).due
 	for kind, stream := range r.state.streams.byKind {
@@ -122,8 +131,11 @@ func (r *reader) start(c *cursor, p *plan) {
 	r.rangeLimit.apply(c, r.cfg.StatementTimeout)
 }
 
-// advance moves a cursor to the end of a read, but not past events that may have
-// appeared meanwhile.
+// advance moves a cursor to the end of a read, but not past events that may have committed during
+// the poll.
+//
+// If the read took no event and more rows follow, the cursor is crossing a backlog that must wait.
+// In a busy relay, advance delays that cursor's next read, to leave time for publishing.
 func (r *reader) advance(c *cursor, p *plan, got progress) {
 	s := r.state
 	s.mu.Lock()
@@ -245,9 +257,10 @@ func (r *reader) pickFree(c *cursor, scanned []blocked.Event) (free []pgtype.UUI
 	return free, got
 }
 
-// mayAccept reports whether a read from the cursor is complete. A writer may have
-// committed during the read, with one event before the cursor and its successor after
-// it. Such a read is torn, and the cursors go back.
+// mayAccept reports whether the reader may use the events of a read. Suppose that a writer has just
+// committed two events of an aggregate, one before the cursor's position and one after it. The read
+// then has only the second, which must not be published first. Such a read is torn: the reader
+// drops it, and rewinds the cursors.
 func (r *reader) mayAccept(ctx context.Context, c *cursor, p *plan) (bool, error) {
 	if !r.horizon.Straddles(c.after) {
 		return true, nil

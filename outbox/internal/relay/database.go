@@ -13,8 +13,8 @@ import (
 )
 
 var (
-	// errServerChanged ends a run. A failover or a restore may have removed the events that it
-	// knows, and may assign their seqs again.
+	// errServerChanged ends a run. After a failover or a restore, events that the relay has read
+	// may be gone, and the database may give their seqs to new events.
 	errServerChanged = errors.New("another server is the primary, or the server has restarted")
 
 	// errReadOnly refuses a read. A standby lags and lists no open writers, and a former
@@ -22,11 +22,11 @@ var (
 	errReadOnly = primary.ErrReadOnly
 )
 
-// database runs statements on the user's pool, and leads them away from a former primary.
-// It is safe for concurrent use.
+// database runs statements on the user's pool, and stops using a server that is no longer the
+// primary. It is safe for concurrent use.
 //
-// The pool checks a server only when it connects. So database closes a connection that turns
-// out to be read-only. Package primary closes those to a silent server.
+// The pool checks a server's role only when it connects. So database closes a connection that turns
+// out to be read-only. Package primary closes the connections to a server that no longer answers.
 type database struct {
 	pool *primary.Pool
 
@@ -67,8 +67,8 @@ func (d database) write(ctx context.Context, b *pgx.Batch) error {
 	return d.use(ctx, func(conn *pgx.Conn) error { return conn.SendBatch(ctx, b).Close() })
 }
 
-// read runs a batch whose results count only if they come from the run's server, while
-// that is the primary. It returns the server that answered.
+// read runs a batch, and returns the server that answered. It returns an error if that server is
+// read-only, or is not the one on which the run began. The caller must then ignore the results.
 func (d database) read(ctx context.Context, b *pgx.Batch) (seen durable.Server, err error) {
 	err = d.use(ctx, func(conn *pgx.Conn) error {
 		seen, err = d.readOn(ctx, conn, b)
@@ -92,7 +92,8 @@ func (d database) readOn(ctx context.Context, conn *pgx.Conn, b *pgx.Batch) (dur
 	return seen.Server, err
 }
 
-// readPrimary runs a batch outside a run. Its results count only if they come from a primary.
+// readPrimary is [database.read] for a caller outside a run. It accepts any server that is not
+// read-only.
 func (d database) readPrimary(ctx context.Context, b *pgx.Batch) error {
 	var seen serverState
 	seen.queue(b)

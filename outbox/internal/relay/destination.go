@@ -9,8 +9,9 @@ import (
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
-// This file warns of two mistakes that let events reach the wrong readers without any error.
-// Both need a publisher whose destination is known.
+// This file warns of two configuration mistakes that send events to the wrong consumers without any
+// error: two relays of one outbox publish to different destinations, or dead letters go to the
+// destination of ordinary events. Both checks need a publisher that describes its destination.
 
 // peers compares this relay's destination with those of the other relays. Relays share the
 // events, so each of two destinations would get only a part. Only the keeper uses it.
@@ -50,7 +51,7 @@ func (p *peers) compare(ctx context.Context, members [][16]byte) {
 		}
 		compared[id] = true
 	}, p.sql("destinations"))
-	if err != nil { // A relay works without the grants on its activity.
+	if err != nil { // A relay's role need not have access to the activity tables.
 		p.log.DebugContext(ctx, "relay cannot read the destinations of other relays", slog.Any("error", err))
 	}
 }
@@ -87,7 +88,9 @@ func (w *deadLetterCheck) observe(e *event) {
 		return
 	}
 	place := w.own.Place(e.msg)
-	// The ordinary events may come from another outbox, so a letter's own route is evidence too.
+	// The ordinary events may come from another outbox, so that this relay never sees one. It
+	// therefore also warns if the publisher ignores the letter's aggregate type, and sends the
+	// letter to its only place, or to that of the event type.
 	ignoresRoute := s.isLetter && place != s.kind && (w.own.OnePlace || place == e.msg.Type)
 	shared := w.sharesPlace(s, place)
 	if ignoresRoute || shared {
@@ -104,7 +107,8 @@ func (w *deadLetterCheck) isFirst(s sample) bool {
 	return first
 }
 
-// sharesPlace notes where a sample went, and reports whether the other sort went there first.
+// sharesPlace notes the place, such as a topic, to which a sample went. It reports whether a dead
+// letter follows an ordinary event to that place, or the reverse.
 func (w *deadLetterCheck) sharesPlace(s sample, place string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
-// event is a row that a relay is processing. It belongs to one worker at a time: the
+// event is a row that a relay is processing. It belongs to one component at a time: the
 // reader, then the sender, then the recorder.
 type event struct {
 	seq       int64
@@ -19,7 +19,7 @@ type event struct {
 
 	// The reader sets these fields.
 	grant lease.Grant // grant is the ownership under which the event was read.
-	retry bool        // retry is set for the head of a block that is due.
+	retry bool        // retry is set if the event blocks its aggregate, and was loaded for another attempt.
 
 	// The sender uses these fields.
 	msg     *handler.Message
@@ -32,7 +32,7 @@ type event struct {
 	wasRefused bool // wasRefused is set once the database has refused a statement that marked it as published.
 }
 
-// ref identifies the event to the blocked aggregates.
+// ref returns the event's identity in the form that package blocked uses.
 func (e *event) ref() blocked.Event {
 	return blocked.Event{Aggregate: e.aggregate, Seq: e.seq, ID: e.id, Lease: e.grant.Lease, Retry: e.retry}
 }

@@ -14,8 +14,12 @@ import (
 	"github.com/semel-go/semel/outbox/internal/blocked"
 )
 
-// This file decides the consequence of each failed event of an attempt. All its methods
-// run inside [sender.applyAnswers], which holds state.mu.
+// When publishing an event fails, the later events of its aggregate must wait: the aggregate is
+// blocked. This file asks package blame for the cause. If the event caused the failure, it spends
+// an attempt, which its row records. If the cause may be an outage, the event becomes a suspect: it
+// blocks its aggregate only in memory, and spends no attempt.
+//
+// All methods here run inside [sender.applyAnswers], which holds state.mu.
 
 // waitLogEvery is the shortest interval between two logs of [sender.reportWait] for one type.
 const waitLogEvery = 10 * time.Second
@@ -28,7 +32,7 @@ type outcome struct {
 	failed    map[blocked.Aggregate]bool
 
 	outage            error // outage is the last failure that may be an outage.
-	brokerUnavailable bool  // brokerUnavailable is set if such a failure claims to be one.
+	brokerUnavailable bool  // brokerUnavailable is set if claimsOutage is true for any such failure.
 }
 
 func (o *outcome) noteOutage(err error) {
@@ -78,12 +82,13 @@ func (s *sender) blockAggregate(o *outcome, e *event, err error) {
 	case blame.Doubt:
 		s.suspect(e, history)
 		o.noteOutage(verdict.Outage)
-		// In a certain outage, the breaker's trials are enough to find a part that works.
+		// If the publisher knows that the broker is down, the stream does not search for aggregates
+		// that work. The circuit breaker's trial calls are enough to find them.
 		o.stream.searching = !isCertainOutage(err) && s.state.blocked.HasRoomForSuspect(o.stream.kind)
 	case blame.Grace:
 		s.suspect(e, history)
 		switch {
-		case !s.state.blocked.Holds(e.aggregate, e.seq): // It found no room, and the reader returns to it.
+		case !s.state.blocked.Holds(e.aggregate, e.seq): // There are too many suspects, so the reader reads the event again.
 			o.outage, o.stream.searching = err, false
 		case !o.stream.judge.WorthRetrying(history):
 			o.stream.nextTrial = time.Now().Add(o.stream.backoff.NextBackOff())
@@ -95,7 +100,8 @@ func (s *sender) blockAggregate(o *outcome, e *event, err error) {
 	}
 }
 
-// suspect blocks an aggregate until the reader chooses its event for another attempt.
+// suspect blocks an aggregate until the reader chooses its event for another attempt. If there are
+// too many suspects already, it moves the reader back to the event instead.
 func (s *sender) suspect(e *event, history *blame.History) {
 	if s.state.blocked.Suspect(e.ref(), history, time.Now()) {
 		s.state.memory.drop(e)
@@ -125,7 +131,7 @@ func (s *sender) reportWait(o *outcome, e *event, err error) {
 // dropSuccessor drops an event whose predecessor has failed.
 func (s *sender) dropSuccessor(e *event) {
 	if s.state.blocked.Holds(e.aggregate, e.seq) {
-		s.state.memory.drop(e) // The end of the block brings the reader back.
+		s.state.memory.drop(e) // The reader reads it again when the block ends.
 		return
 	}
 	s.state.skip(e)
@@ -152,15 +158,19 @@ func claimsOutage(err error) bool {
 	return unanswered || handler.IsUnavailable(err)
 }
 
+// isCertainOutage reports whether the publisher knows that the broker, and not the event, caused a
+// failure.
 func isCertainOutage(err error) bool { return claimsOutage(err) && handler.IsBrokerDown(err) }
 
-// asksForPause reports whether the publisher sends nothing for a while. That says nothing about one aggregate.
+// asksForPause reports whether the publisher says that the whole broker is down, and asks for a
+// delay. Such a failure is no evidence against the event, so its aggregate is not blocked.
 func asksForPause(err error) bool {
 	_, asked := handler.RetryDelay(err)
 	return asked && isCertainOutage(err) && !errors.Is(err, relayhint.ErrPartial)
 }
 
-// symptomOf is equal for failures of one kind.
+// symptomOf returns a number that is equal for similar failures. Package blame uses it to see
+// whether an event fails in the same way as before.
 func symptomOf(err error) int {
 	symptom := relayhint.Symptom(err)
 	if symptom == 0 && claimsOutage(err) {

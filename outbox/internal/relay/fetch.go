@@ -81,7 +81,8 @@ func (t *table) loadAnnounced(ctx context.Context, ids []*pgtype.UUID) (found pa
 	b.Queue(t.sql("announced"), ids).Query(t.collectInto(&found))
 	found.server, err = t.query(ctx, b)
 
-	// As with polling, an event beyond the sequence waits for its repair, see [table.watch].
+	// If the sequence was set back, an event can have a seq above its last value. As with polling,
+	// that event waits until an operator has repaired the sequence, see [table.watch].
 	found.events = slices.DeleteFunc(found.events, func(e *event) bool { return e.seq > last })
 	return found, seen, err
 }

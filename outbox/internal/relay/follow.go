@@ -18,15 +18,17 @@ const (
 	joinPoll = 100 * time.Millisecond
 )
 
-// follower decides whether the reader reads the log or the table. Without an engine,
-// it is always the table.
+// follower decides whether the reader finds new events through PostgreSQL's log, or by polling the
+// table. An engine (package replication) reads the log, and puts each commit into a queue, the
+// feed. Without an engine, the reader always polls.
 //
-// The reader follows the log under one condition. Each pending event of its shards
-// is in memory, is behind a block, or is still to come from the feed. The feed has
-// the order of commits, which is the order of seq within an aggregate. So no event
-// is lost or overtaken.
+// The feed has only new commits. So the reader may rely on it only while each pending event of its
+// shards is in memory, waits behind a failed event, or is still to come from the feed. The feed has
+// the order of commits, which is the order of seq within an aggregate. So no event is lost or
+// overtaken.
 //
-// At any doubt the reader leaves the log and polls. It joins again in three steps:
+// Whenever that condition may be false, the reader leaves the log and polls. It joins the log again
+// in three steps:
 //
 //  1. It restarts the feed, which then receives all later commits.
 //  2. It waits until the transactions that were writing at that time have ended.

@@ -10,12 +10,17 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// A hint is the wake-up that every write causes. Unlike a user's call of Wake, it never makes the
-// reader poll sooner than quickPoll after its last poll. So steady traffic still forms batches.
+// An idle relay polls rarely, so a new event could wait long. Therefore an outbox.Writer sends a
+// hint, a wake-up in memory, to the relays of its process. Another process may own the event's
+// shard, so those relays forward the hint with NOTIFY.
+//
+// Unlike a user's call of Wake, a hint never makes the reader poll sooner than quickPoll after its
+// last poll. So steady traffic still forms batches.
 
 const (
-	// maxHinted is the most relays that one write wakes. A writer knows its schema, but not its
-	// database. With a database for each tenant, each write would make all their relays poll.
+	// If a process runs more than maxHinted relays with one schema name, a write wakes none of
+	// them. A writer knows its schema, but not its database. With a database for each tenant, each
+	// write would otherwise make the relays of all tenants poll.
 	maxHinted = 4
 
 	// forwardEvery is the minimum interval between hints to other processes. Their readers poll
@@ -26,7 +31,8 @@ const (
 	hintPayload = "hint"
 )
 
-// receivers has the runs of this process by schema. Nothing else relates a writer to them.
+// receivers has the running relays of this process by schema. It is a package variable because a
+// writer has no reference to a relay.
 var receivers = struct {
 	sync.RWMutex
 	of map[string][]*hintReceiver
@@ -64,9 +70,9 @@ func (h *hintReceiver) run(ctx context.Context) {
 			return
 		case <-h.forward:
 		}
-		// Beside a relay that follows the log, the others usually do so too.
+		// If this relay follows PostgreSQL's log, the others usually do so too, and need no hint.
 		if !h.ownsAllShards() && !h.counters.followsLog.Load() {
-			_ = Notify(ctx, h.db.pool, ChannelOf(h.cfg.Schema), hintPayload) // They also poll.
+			_ = Notify(ctx, h.db.pool, ChannelOf(h.cfg.Schema), hintPayload) // After an error, their next poll finds the events.
 		}
 		sleep(ctx, forwardEvery)
 	}

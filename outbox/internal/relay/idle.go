@@ -6,17 +6,19 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// isStillIdle replaces the four round trips of a poll with one, the idle check, while the reader is
-// at rest. It reports whether the outbox has no unfinished event, and has assigned no new seq.
+// isStillIdle reports whether the reader may skip a poll. A poll costs four round trips, even on an
+// empty outbox. So once the reader is at rest, which means that empty polls have raised its delay
+// to [Config.Poll], it first makes a check of one round trip.
 //
-// A poll would then find nothing. Skipping it changes none of the reader's state, so the next
-// poll is as safe as one after a longer [Config.Poll].
+// If no event is ready or blocks its aggregate, and the sequence has assigned no new seq, a poll
+// would find nothing. Skipping it changes none of the reader's state, so it is as safe as a longer
+// [Config.Poll].
 func (r *reader) isStillIdle(ctx context.Context) (bool, error) {
 	leasesChanged := r.noteLeases()
 	if leasesChanged || !r.pollInterval.atRest || r.follower.hasEngine() || r.remembersEvents() {
 		return false, nil
 	}
-	if r.rangeLimit.isLimited() { // The check reads from the start.
+	if r.rangeLimit.isLimited() { // The check reads the index from its start, which is too slow now.
 		return false, nil
 	}
 	var last int64

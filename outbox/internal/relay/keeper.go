@@ -20,11 +20,13 @@ import (
 var errNoLeaseRows = errors.New("the table relay_leases lacks rows, as after pg_dump --schema-only, so events are not published: " +
 	"run in Semel's schema: INSERT INTO relay_leases (lo, hi) SELECT lo, lo + 3 FROM generate_series(0, 252, 4) AS lo ON CONFLICT DO NOTHING")
 
-// keeper makes the relay's leases in the database match its share among the live
-// relays, and reports them to the lease.Table.
+// keeper acquires, renews and releases the relay's leases. The live relays divide the leases
+// evenly, and each relay's part is its share. At each heartbeat the keeper computes that share,
+// releases the leases outside it, and acquires the missing ones. It records the result in the
+// lease.Table, which the other components read.
 //
-// A lease changes its epoch only while it has no events in memory. Otherwise an event
-// of the new grant could overtake one that is still being sent.
+// The keeper does not acquire a lease while events from an earlier ownership of that lease are in
+// memory. Otherwise a newly read event could overtake one that is still being sent.
 type keeper struct {
 	*env
 	state *state
@@ -48,8 +50,9 @@ func newKeeper(env *env, shared *state, self member, destination *relayhint.Know
 	}
 }
 
-// run renews and rebalances the leases until ctx ends. The statements use work instead.
-// A cancelled statement could still acquire leases after the shutdown has released them all.
+// run renews and rebalances the leases until ctx ends. Its statements use the context work, which
+// outlasts ctx. If the shutdown cancelled a statement, the server could still run it, and acquire
+// leases after the relay has released them all.
 func (k *keeper) run(ctx, work context.Context) {
 	heartbeat := min(k.cfg.Lease/6, time.Second)
 	var failing trouble
@@ -122,7 +125,8 @@ func (k *keeper) share(members [][16]byte) lease.Set {
 }
 
 // heartbeat returns the live relays, and renews the leases if that is due. Either way it runs one
-// statement. It decides after the wait for a connection, which may have made it late.
+// statement. It chooses that statement only when it has a connection, because a long wait for the
+// pool can make a renewal due.
 func (k *keeper) heartbeat(ctx context.Context) (members [][16]byte, err error) {
 	err = k.db.use(ctx, func(conn *pgx.Conn) (err error) {
 		if k.term.IsDue(time.Now()) {
@@ -170,11 +174,12 @@ func (k *keeper) keepOnly(ctx context.Context, renewed *lease.Grants, deadline t
 	readable := s.leases.Readable(now).Leases()
 	lost := s.leases.Renew(renewed, deadline)
 	s.giveUp(lost)
-	// A lease is unknown if the statement that acquired it lost its answer.
+	// If the answer to an acquiring statement was lost, the relay owns leases that it does not
+	// know.
 	if unknown := renewed.Leases() &^ s.leases.Held(); unknown != 0 {
 		s.gain(renewed.Only(unknown&^s.memory.leases()), deadline)
 	}
-	if s.leases.Readable(now).Leases() != readable { // A renewal in time costs no poll.
+	if s.leases.Readable(now).Leases() != readable { // An ordinary renewal must not cause a poll.
 		s.wakeReader.send()
 	}
 	s.mu.Unlock()
@@ -235,8 +240,8 @@ func (k *keeper) acquire(ctx context.Context, share lease.Set) error {
 	return nil
 }
 
-// deadline returns the last start of an attempt that ends before its lease expires. The time
-// counts from before the statement that has granted the lease.
+// deadline returns the latest time at which the sender may start an attempt, so that the attempt
+// ends before the lease expires. To be safe, began is a time before the database granted the lease.
 func (k *keeper) deadline(began time.Time, length time.Duration) time.Time {
 	return began.Add(length - k.cfg.AttemptTimeout)
 }

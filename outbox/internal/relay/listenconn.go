@@ -17,13 +17,18 @@ import (
 	"github.com/semel-go/semel/internal/postgres/perpool"
 )
 
+// LISTEN needs a connection of its own. A process may run many relays on one pool, for example one
+// for each schema, so those relays share one such connection. It listens to the channel of each
+// schema, and wakes the matching readers.
+
 // errNoNotifications makes the relays of a listenConn stop listening.
 var errNoNotifications = errors.New("notifications are not delivered, for example behind a pooler in transaction mode")
 
 // listenConns holds the LISTEN connections of one pool. It is safe for concurrent use.
 //
-// It has one, except during a failover. A connection to a former primary may stay open and
-// silent. So a run on the new primary gets a new one, and the old one ends with its last run.
+// A pool normally has one. After a failover, the connection to the former primary may stay open and
+// receive nothing. So a relay that restarts on the new primary gets a new connection, and the old
+// one is closed when its last relay has left it.
 type listenConns struct {
 	mu   sync.Mutex // mu guards open. It is taken before a listenConn's mu.
 	open []*listenConn
@@ -35,7 +40,7 @@ func listenConnsOf(pool *pgxpool.Pool) *listenConns {
 	return sharedListenConns.Of(pool, func() *listenConns { return &listenConns{} })
 }
 
-// subscriber is one run on a listenConn.
+// subscriber is a running relay that receives notifications from a listenConn.
 type subscriber struct {
 	channel string
 	written signal
@@ -115,7 +120,7 @@ func (l *listenConn) remove(sub *subscriber) (isLast bool) {
 	return len(l.subscribers) == 0
 }
 
-// run listens, and reconnects, until ctx ends or the listenConn turns out to be deaf.
+// run listens, and reconnects, until ctx ends or a test shows that notifications do not arrive.
 func (l *listenConn) run(ctx context.Context) {
 	defer close(l.stopped)
 	backoff := jitter.New(100*time.Millisecond, 30*time.Second)
@@ -173,8 +178,9 @@ func (l *listenConn) listenOnce(ctx context.Context, onListening func()) error {
 // testChannel is the channel of all test notifications. It wakes no relay.
 const testChannel = "semel_outbox_test"
 
-// checkNotifications tests whether notifications are delivered. Both ends are on the listenConn's
-// server, so a former primary is not mistaken for a pooler.
+// checkNotifications sends a test notification, and waits for it on conn. Behind a pooler in
+// transaction mode, it never arrives. It would not arrive on a former primary either, so both the
+// sending and the listening connection first check their server.
 func (l *listenConn) checkNotifications(ctx context.Context, conn *pgx.Conn) error {
 	sending, stopSending := context.WithTimeout(ctx, l.timeout) // A new connection may first wait for a silent host.
 	defer stopSending()

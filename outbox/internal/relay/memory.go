@@ -4,8 +4,9 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
-// memory is the events that were read and are not yet forgotten. It keeps the reader
-// from taking an event twice while its row is still pending.
+// memory holds the events that the relay is processing: queued, being sent, or being recorded.
+// Their rows are still pending, so a read can return them again. The reader looks here to avoid
+// taking an event twice.
 type memory struct {
 	bySeq map[int64]*event
 	top   int64 // top is the highest seq that was ever added. It saves most lookups.
@@ -42,7 +43,8 @@ func (m *memory) drop(e *event) {
 
 func (m *memory) finish(e *event) { m.finished = append(m.finished, e) }
 
-// dropFinished must not be called during a read.
+// dropFinished forgets the finished events. It must not be called during a read, which could then
+// take them again.
 func (m *memory) dropFinished() {
 	for _, e := range m.finished {
 		m.drop(e)

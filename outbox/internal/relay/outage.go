@@ -7,10 +7,18 @@ import (
 	"github.com/semel-go/semel/breaker"
 )
 
-// This file slows down a stream whose destination seems unavailable. No attempt is spent.
+// This file slows down a stream, the queue of one aggregate type, when its destination seems
+// unavailable. The events spend no attempt meanwhile. There are three means:
+//
+//   - While the cause is unclear, the stream searches: it tries other aggregates, to learn whether
+//     only some events fail.
+//   - After searchStep such failures in a row, or at once if it does not search, the stream backs
+//     off: it empties its queue, and takes no events for a growing delay.
+//   - If the broker stays unavailable, the stream's circuit breaker opens, and allows only trial
+//     calls.
 
-// slowDown lets a stream back off after an attempt with failures, if they call for it. The caller
-// holds state.mu.
+// slowDown decides whether a stream backs off after an attempt with failures. The caller holds
+// state.mu.
 func (s *sender) slowDown(o *outcome) {
 	// A search goes on at full speed as long as the broker confirms other events.
 	stream := o.stream
@@ -47,7 +55,7 @@ func (s *sender) backOff(stream *stream) {
 	s.state.wakeReader.send()
 }
 
-// postpone gives back a batch that the breaker did not allow.
+// postpone drops a batch that the breaker has rejected. The reader reads it again after a backoff.
 func (s *sender) postpone(stream *stream, batch []*event) {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
@@ -57,9 +65,9 @@ func (s *sender) postpone(stream *stream, batch []*event) {
 	s.backOff(stream)
 }
 
-// askBreaker reports whether a stream may make an attempt. The caller must then report
-// whether the broker was available. A searching stream sets its own pace and passes an
-// open breaker.
+// askBreaker reports whether a stream may make an attempt. The caller must then report whether the
+// broker was available. A searching stream may send even if its breaker is open, because
+// [sender.slowDown] limits its rate.
 func (s *sender) askBreaker(stream *stream) (report func(available bool), allowed bool) {
 	s.state.mu.Lock()
 	b, searching := stream.breaker, stream.searching
@@ -71,7 +79,8 @@ func (s *sender) askBreaker(stream *stream) (report func(available bool), allowe
 	return report, true
 }
 
-// resetBreaker ends an outage that a confirmation outside the breaker's trials has disproved.
+// resetBreaker replaces an open breaker when a searching stream has published an event. The breaker
+// has not seen that attempt, and would stay open although the broker works.
 func (s *sender) resetBreaker(stream *stream) {
 	s.state.mu.Lock()
 	disproved := stream.searching && !stream.judge.InOutage() && stream.breaker.State() != breaker.Closed

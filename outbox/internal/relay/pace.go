@@ -2,8 +2,13 @@ package relay
 
 import "time"
 
+// Frequent reads shorten the delay of events, but load the database. This file balances the two:
+// pollInterval chooses the time between polls, and pace the size and the time of one cursor's
+// reads.
+
 const (
-	// quickPoll is the delay after a poll that found events. It doubles up to Poll.
+	// quickPoll is the delay after a poll that found events. Each empty poll doubles the delay, up
+	// to [Config.Poll].
 	quickPoll = 25 * time.Millisecond
 
 	// Above busyRate events a second, with at least busyBatch in one poll, the reader
@@ -13,7 +18,8 @@ const (
 	busyBatch = 8
 	busyPoll  = 50 * time.Millisecond
 
-	// For busyFor after a poll has seen a batch of results, the cursors that only skip events are slowed down.
+	// busyFor is how long the relay counts as busy after it has finished a full batch of events.
+	// During that time, the reader slows down the cursors that only skip events.
 	busyFor = 250 * time.Millisecond
 )
 
@@ -26,7 +32,7 @@ type pollInterval struct {
 	atRest      bool          // atRest is set if polls without events have raised the delay to the longest.
 }
 
-// after returns the delay after a poll that has taken so many events.
+// after returns the delay after a poll that has queued the given number of events.
 func (r *pollInterval) after(taken int, now time.Time) time.Duration {
 	busy := taken >= busyBatch && float64(taken) > busyRate*now.Sub(r.polled).Seconds()
 	r.polled, r.gatherUntil = now, now
@@ -77,9 +83,10 @@ func (p *pace) adapt(got page, limit, capacity int) {
 	}
 }
 
-// skipDelay returns the delay of a cursor that only skips events, in a busy relay. It is longer if the
-// relay knows only one type, because then no known events are waiting. It is capped so
-// that one slow read does not cause a long delay.
+// skipDelay returns how long a busy relay delays a cursor whose last read only skipped events. Such
+// a cursor looks for events of other types behind a backlog. If the relay has seen only one type,
+// there are probably none, so the delay is longer. It is capped so that one slow read does not
+// cause a long delay.
 func (p *pace) skipDelay(onlyType bool, poll time.Duration) time.Duration {
 	delay := 10 * p.took
 	if onlyType {

@@ -11,25 +11,27 @@ import (
 // plan is the work of one poll.
 type plan struct {
 	grants   *lease.Grants   // grants has the leases to read.
-	retries  []blocked.Event // retries has the heads that are due.
+	retries  []blocked.Event // retries has the failed events whose next attempt is due.
 	cursors  []*cursor       // cursors has the cursors that are due.
-	full     bool            // full is set if the poll reads only the retries.
+	full     bool            // full is set if memory is full, so that the poll reads only the retries.
 	backlog  bool            // backlog is set if the table has events that the log will not announce.
-	maxDelay time.Duration   // maxDelay is the longest delay after which the next work is due.
+	maxDelay time.Duration   // maxDelay is the longest time that the reader may wait after this poll.
 
-	// rewindTo is the seq after which events may have appeared during the poll.
+	// rewindTo is the seq after which a writer may have committed events during this poll. No
+	// cursor may advance past it.
 	rewindTo int64
 }
 
-// wakeAt shortens the delay after the poll, if t is still to come.
+// wakeAt makes the next poll start no later than t. It ignores a time in the past.
 func (p *plan) wakeAt(t, now time.Time) {
 	if t.After(now) {
 		p.maxDelay = max(min(p.maxDelay, t.Sub(now)), time.Millisecond)
 	}
 }
 
-// plan decides the work of a poll. It also moves the cursors in ways that are unsafe
-// during a read, such as the start of a sweep.
+// plan decides the work of a poll. No read is in progress now, so plan also makes the moves of
+// cursors that would be unsafe during one. An example is a sweep: the periodic return to seq 0,
+// which finds the rows that an operator has made pending again.
 func (r *reader) plan(fromLog bool) *plan {
 	s := r.state
 	s.mu.Lock()
@@ -46,7 +48,7 @@ func (r *reader) plan(fromLog bool) *plan {
 		}
 	}
 
-	if !fromLog && !s.streams.anyDown() { // A sweep would take all types across the backlog of that one.
+	if !fromLog && !s.streams.anyDown() { // All types would wait while a sweep crosses the backlog of an outage.
 		s.position.SweepIfDue(now)
 	}
 	p.backlog = s.position.Begin(p.grants.Leases())

@@ -12,8 +12,9 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
-// recordConfirmed marks the confirmed events among the results as published. If the database
-// refuses their statement, they take a slower way, so that one row does not delay the others.
+// recordConfirmed marks the confirmed events among the results as published, normally in one
+// statement. One locked or rejected row fails that whole statement. Its events then go to
+// [recorder.markAfterRefusal], so that this row does not delay the others.
 func (r *recorder) recordConfirmed(ctx context.Context, results []result) error {
 	together := make([]*event, 0, len(results))
 	var refusedBefore []*event
@@ -47,8 +48,9 @@ func (r *recorder) markPublished(ctx context.Context, events []*event) (left []*
 	return nil, nil
 }
 
-// underOneEpoch returns how many of the first events one statement can mark, and their
-// grants. That is all of them, unless a lease was lost and acquired again between two.
+// underOneEpoch returns how many of the first events one statement can mark, and their grants. The
+// statement takes one epoch for each lease. So it can mark all events, unless the relay lost a
+// lease and acquired it again between reading two of them.
 func underOneEpoch(events []*event) (n int, grants *lease.Grants) {
 	grants = &lease.Grants{}
 	for n < len(events) && grants.Add(events[n].grant) {
@@ -88,7 +90,8 @@ func (r *recorder) markRows(ctx context.Context, events []*event, grants *lease.
 	return nil
 }
 
-// finishPublished finishes and counts published events. A published head ends its block.
+// finishPublished finishes and counts published events. If one of them has blocked its aggregate,
+// that block is released.
 func (r *recorder) finishPublished(events []*event) {
 	r.counters.addSent(events)
 	s := r.state

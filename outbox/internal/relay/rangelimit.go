@@ -9,18 +9,22 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// minRange is a range of seqs that no number of dead rows can make slow.
+// minRange is a number of seqs that is quick to read, even if all their rows are dead.
 const minRange = 1000
 
 // rangeLimit limits the range of seqs that one read covers. Its zero value sets no limit.
 //
-// A held snapshot keeps the index entries of all published events, and a read from the start passes
-// them all. Once that outlasts StatementTimeout, the reader crosses them in ranges. A range doubles while
-// reads are quick, because billions of earlier seqs may have no entry.
+// While a long transaction holds an old snapshot, vacuum cannot remove the index entries of
+// published events. A read from seq 0 must step over all these dead entries, and may exceed
+// StatementTimeout. After such a timeout, the reader reads in short ranges of seqs. It doubles the
+// range after each quick read, because billions of old seqs may have no entry at all.
 //
-// So a range can be far too long. The server then cancels the read. Unlike the reader's own timeout, that
-// answer shows that the server has not crashed, so the position stays valid.
+// When the grown range reaches the dead entries, it can be far too long. So the reader asks the
+// server to cancel a slow read early, and then shrinks the range. After a timeout in the client,
+// the server may have crashed, and the reader must return to seq 0. A cancellation by the server
+// shows that it has not crashed, so the reader keeps its position.
 type rangeLimit struct {
+	// seqs is the length of the range, or 0 for no limit.
 	seqs int64
 
 	// overhead is the time of a read of minRange, which includes the wait for a connection.
@@ -36,7 +40,8 @@ func (r *rangeLimit) noteError(err error) {
 	}
 }
 
-// apply shortens a read. The shortest one gets the whole time, because the server may just be slow.
+// apply limits a read to the range, and sets the time after which the server cancels it. A read of
+// minRange is not cancelled early, because it cannot shrink, and the server may just be slow.
 func (r *rangeLimit) apply(c *cursor, timeout time.Duration) {
 	if r.isLimited() && c.upTo-c.after > r.seqs {
 		c.upTo, c.isShortened = c.after+r.seqs, true

@@ -11,7 +11,8 @@ import (
 	"github.com/semel-go/semel/outbox/internal/position"
 )
 
-// reader finds the events to publish. It belongs to one goroutine.
+// reader finds the events to publish, and puts them into the sender's queues. This file has its
+// loop and its waits; one poll is [reader.poll] in path.go. Only one goroutine uses a reader.
 type reader struct {
 	*env
 	state   *state
@@ -95,8 +96,9 @@ func (r *reader) run(ctx context.Context) {
 	}
 }
 
-// forgetPosition makes the next poll read the table from its start. The sequence may go back
-// while reads fail: a server that recovers from a crashed session keeps its start time.
+// forgetPosition makes the next poll read the table from its start. A failed read may mean that
+// PostgreSQL is recovering from the crash of one of its processes. That can set the sequence back.
+// The relay would not notice it otherwise, because the server keeps its start time.
 func (r *reader) forgetPosition() {
 	r.follower.leave()
 	r.horizon, r.behind, r.torn = position.Horizon{}, false, false
@@ -105,8 +107,9 @@ func (r *reader) forgetPosition() {
 	r.state.position.Invalidate()
 }
 
-// wait waits for d, for another worker's wake-up, or for written. A hint shortens d to the delay
-// under steady traffic. Both signals may be nil. It reports whether written has ended the wait.
+// wait waits until d has passed, another component wakes the reader, or written is signalled. It
+// reports true only in the last case. A signal on hinted shortens the wait to the usual delay
+// between polls that find events. Both signals may be nil.
 func (r *reader) wait(ctx context.Context, d time.Duration, written, hinted signal) bool {
 	if d <= 0 {
 		return false
@@ -126,7 +129,7 @@ func (r *reader) wait(ctx context.Context, d time.Duration, written, hinted sign
 	return false
 }
 
-// wakeDelay returns the delay between the news of written events and the next poll.
+// wakeDelay returns how long the reader still waits after written has woken it.
 func (r *reader) wakeDelay() time.Duration {
 	gathering := time.Until(r.pollInterval.gatherUntil)
 	switch {
@@ -135,7 +138,7 @@ func (r *reader) wakeDelay() time.Duration {
 	case r.follower.following:
 		return 0
 	}
-	// An engine wakes the reader at each commit, which is too often for the table.
+	// An engine wakes the reader at each commit, which is too often to poll the table.
 	return max(gathering, NotifyEvery-time.Since(r.horizonAt))
 }
 

@@ -25,15 +25,16 @@ const (
 	maxErrorText = 4096
 )
 
-// recorder writes results to the table. It belongs to one goroutine.
+// recorder writes the sender's results to the table: it marks confirmed events as published, and
+// stores failed attempts in their rows. Only one goroutine uses a recorder.
 type recorder struct {
 	*env
 	state   *state
 	results *resultQueue
 	owner   uuid.UUID
 
-	failing  trouble // failing is active while the database takes no results.
-	refusing trouble // refusing is active while it refuses those of some rows.
+	failing  trouble // failing is active while writes fail as a whole, as in an outage.
+	refusing trouble // refusing is active while single rows are locked or rejected, see refused.go.
 }
 
 // run records results until ctx ends. It retries failed writes so that confirmations
@@ -88,9 +89,9 @@ func (r *recorder) isUrgent() bool {
 	return r.state.stopped || r.state.readerFull
 }
 
-// toRetry returns the results that a write has left unrecorded. If the database refused
-// a result whose lease is ending, the event is left to the next owner. It must not
-// delay the handover.
+// toRetry returns the results that the recorder must write again after an error. If the database
+// has refused a row, and the relay is giving up that row's lease, toRetry drops the result.
+// Retrying it would delay the handover, so the next owner publishes the event again.
 func (r *recorder) toRetry(results []result, cause error) (unrecorded []result) {
 	if cause == nil {
 		return nil

@@ -14,6 +14,10 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
+// The recorder marks many events in one statement, and a single row can fail it: another
+// transaction has locked the row, or a user's constraint or trigger rejects the change. Such an
+// error is a refusal. This file finds the refused rows, and marks all others.
+
 // lockedError reports that results were not recorded because another
 // transaction has locked their rows. It does not indicate a database outage.
 type lockedError struct{ events int }
@@ -29,8 +33,9 @@ func isRefusal(err error) bool {
 	return isLocked || sqlstate.IsRefusedRow(err)
 }
 
-// markAfterRefusal marks all of these events that the database accepts, and returns the reason
-// why it refuses the others. Those stay apart from later events.
+// markAfterRefusal marks all of these events that the database accepts, and returns the reason why
+// it refuses the others. It sets wasRefused, so that their retries do not fail the statement for
+// newer events.
 func (r *recorder) markAfterRefusal(ctx context.Context, events []*event) error {
 	if len(events) == 0 {
 		return nil

@@ -40,7 +40,7 @@ type Relay struct {
 	EndAttempts context.CancelFunc
 }
 
-// env is the surroundings of all workers.
+// env holds the settings and dependencies that all components of a relay share.
 type env struct {
 	cfg         Config
 	db          database
@@ -50,7 +50,7 @@ type env struct {
 	listenConns *listenConns
 }
 
-// on returns the surroundings of a run on one server.
+// on returns a copy of e whose reads fail unless this server answers them.
 func (e env) on(server durable.Server) *env {
 	e.db.server = &server
 	return &e
@@ -80,8 +80,8 @@ func (r *Relay) Wake() { r.written.send() }
 
 // Run publishes events until ctx ends. outbox.Relay.Run has the contract.
 //
-// All that a run knows refers to one server, one table and one sequence. If any of them
-// is replaced, the run ends and a new one starts from nothing.
+// The relay's positions and blocks are valid only for one server, one table and one sequence. If
+// any of them is replaced, the current [run] ends, and a new one starts with an empty state.
 func (r *Relay) Run(ctx context.Context) error {
 	outbox, err := r.open(ctx)
 	if err != nil {

@@ -18,17 +18,21 @@ const (
 	// reloadEvery is the shortest interval at which all blocks are read again.
 	reloadEvery = 500 * time.Millisecond
 
-	// maxBlockRows limits the rows read to find the blocked aggregates of a type in a span. One
-	// aggregate can have many waiting rows if an operator parked them.
+	// maxBlockRows limits the additional rows of already known blocks that one load reads for a
+	// type. An aggregate can have many waiting rows if an operator has parked them, by setting
+	// next_attempt_at by hand.
 	maxBlockRows = 100_000
 
 	// blockPage is the number of rows in one statement.
 	blockPage = 2000
 )
 
-// reloader reads the stored blocks for the reader. It reads those of a new lease before
-// any of its events. It also reads all of them periodically, because operators retry
-// and discard events.
+// reloader finds the blocked aggregates in the table. A row blocks its aggregate while it waits for
+// a retry, or is in quarantine without [Config.Continue].
+//
+// When the relay gains a lease, the reloader loads its blocks before the reader takes any of its
+// events. Otherwise an event could overtake one that failed under the previous owner. It also loads
+// all blocks periodically, because operators retry and discard events.
 type reloader struct {
 	*env
 	state *state

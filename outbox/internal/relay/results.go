@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// result is the answer for one event that its row must record.
+// result is a confirmation or a failure that the recorder must write to the event's row.
 type result struct {
 	event *event
 	err   error         // err is nil if the broker has confirmed the event.

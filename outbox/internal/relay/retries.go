@@ -13,6 +13,13 @@ import (
 	"github.com/semel-go/semel/outbox/internal/blocked"
 )
 
+// A failed event leaves memory, and blocks its aggregate: it is the head of that block. This file
+// chooses the heads that get another attempt, and loads them by their ids.
+//
+// A head that has spent an attempt is retried after its delay. A suspect, whose failure may be an
+// outage, is retried when the result can show the cause, see [blame.Judge.WorthRetrying]. The other
+// suspects of a type are sent one at a time, as trials that test whether the broker is back.
+
 // planRetries chooses the heads that a poll loads. The caller holds state.mu.
 func (r *reader) planRetries(p *plan, now time.Time) {
 	s := r.state
@@ -33,8 +40,9 @@ func (r *reader) planRetries(p *plan, now time.Time) {
 	}
 }
 
-// limitRetries returns a random choice of heads that leaves new events their share of the memory, the
-// queues and the publisher. Retries often hang until their timeout. The caller holds state.mu.
+// limitRetries returns a random subset of the heads. Retries often hang until their timeout.
+// Without a limit they would occupy the memory, the queues and the publisher, and new events would
+// wait. The caller holds state.mu.
 func (r *reader) limitRetries(heads []blocked.Event) []blocked.Event {
 	inMemory, size := make(map[string]int), 0
 	for _, e := range r.state.memory.bySeq {
@@ -59,7 +67,8 @@ func (r *reader) limitRetries(heads []blocked.Event) []blocked.Event {
 
 func byFewestFailures(a, b blocked.Suspect) int { return blame.ByFewestFailures(a.History, b.History) }
 
-// splitSuspects returns a batch of the suspects that are worth retrying, and those whose retry could only test the broker.
+// splitSuspects returns up to one batch of suspects that are worth retrying. It also returns the
+// doubted ones, which can only serve as trials.
 func (r *reader) splitSuspects(stream *stream, suspects []blocked.Suspect) (retries []blocked.Event, doubted []blocked.Suspect) {
 	var worthRetrying []blocked.Suspect
 	for _, c := range suspects {
@@ -76,8 +85,9 @@ func (r *reader) splitSuspects(stream *stream, suspects []blocked.Suspect) (retr
 	return retries, doubted
 }
 
-// needsTrial reports whether a suspect may test the broker now. One does so at a time, and untried
-// aggregates go first. The caller holds state.mu.
+// needsTrial reports whether the reader should load a suspect as a trial now. A type has one trial
+// at a time. It needs none while the reader can still take untried aggregates, because those test
+// the broker too. The caller holds state.mu.
 func (r *reader) needsTrial(stream *stream, sending []blocked.Suspect, now time.Time) bool {
 	s := r.state
 	untriedAggregates := s.position.Detached(stream.kind) && !s.readerFull && s.blocked.HasRoomForSuspect(stream.kind)
@@ -85,8 +95,8 @@ func (r *reader) needsTrial(stream *stream, sending []blocked.Suspect, now time.
 	return !untriedAggregates && !hasTrial && !now.Before(stream.nextTrial) && s.memory.bytes < maxBytes
 }
 
-// notOvertaking returns the heads that have no predecessor in memory. An operator may
-// have parked an event in the middle of an aggregate.
+// notOvertaking returns the heads whose aggregates have no earlier event in memory. A head is
+// normally its aggregate's first event, but an operator may have postponed a later one by hand.
 func notOvertaking(heads []blocked.Event, m *memory) []blocked.Event {
 	free := make(map[blocked.Aggregate]blocked.Event, len(heads))
 	for _, head := range heads {

@@ -58,7 +58,7 @@ func (f *eventRow) scan(rows pgx.Rows) error {
 	return rows.Scan(f.targets[:]...)
 }
 
-// event builds the event of the scanned row. Its grant still lacks the epoch.
+// event builds the event of the scanned row. The reader adds the epoch of its grant later.
 func (f *eventRow) event(text [][]byte, interner interner) *event {
 	e := &event{seq: f.seq, id: f.id, grant: lease.Grant{Lease: lease.Of(f.shard)}, size: len(f.payload)}
 	for _, value := range f.values {

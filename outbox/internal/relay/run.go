@@ -13,14 +13,14 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
-// member is a relay as other relays and operators know it.
+// member is the identity under which other relays and operators see this relay.
 //
-// It outlasts a run. A restored database may show the leases of an earlier run, and the
-// next run can take them at once only as the same owner.
+// It stays the same when a new run starts. After a restore, the database may still show the leases
+// of an earlier run. With the same id, the new run can use them without waiting for their expiry.
 type member struct {
 	id uuid.UUID
 
-	// term remembers the outage of a failover, which ends a run.
+	// term outlasts a run too, so that the run after a failover knows that heartbeats were late.
 	term *lease.Term
 
 	// activity records the relay's starts, its outages and the backlog for package story.
@@ -36,7 +36,8 @@ func (r *Relay) newMember() member {
 	})}
 }
 
-// run is the workers that publish from one table on one server.
+// run holds the components that publish from one table on one server. If the table or the server is
+// replaced, the relay starts a new run.
 type run struct {
 	*env
 	keeper   *keeper
@@ -66,9 +67,9 @@ func (r *Relay) newRun(outbox *table, self member) *run {
 	}
 }
 
-// publish runs the workers until ctx ends, or the server or the table changes. Then it
-// finishes the attempts in progress, records their results, and releases the leases.
-// The end of attempts cancels them instead.
+// publish runs the components until ctx ends, or the server or the table changes. Then it waits for
+// the attempts in progress, records their results, and releases the leases. When the context
+// attempts ends, the attempts in progress are cancelled.
 func (r *run) publish(ctx, attempts context.Context) {
 	ctx, stopReading := context.WithCancel(ctx)
 	work, stopWorking := context.WithCancel(context.WithoutCancel(ctx)) // The drain outlives ctx.

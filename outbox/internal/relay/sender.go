@@ -23,7 +23,12 @@ var (
 	errHeldBack = errors.New("an earlier event of its aggregate failed")
 )
 
-// sender publishes the queued events. Each stream with events has a goroutine.
+// sender publishes the queued events. Each aggregate type has a queue, its stream, and each stream
+// with events has a goroutine.
+//
+// The events of an aggregate must reach the broker in order. If the publisher keeps the order
+// within a batch, the sender gives it one batch after another. Otherwise the sender publishes
+// single events concurrently, but never two of one aggregate.
 type sender struct {
 	*env
 	state    *state
@@ -123,8 +128,8 @@ func (s *sender) takeBatch(stream *stream, n int) []*event {
 	return batch
 }
 
-// startRetries sends a batch of retries beside the new events, which would otherwise wait for its
-// timeout. The caller holds state.mu.
+// startRetries sends a batch of retries in its own goroutine. Retries often hang until their
+// timeout, and new events must not wait for that. The caller holds state.mu.
 func (s *sender) startRetries(stream *stream) {
 	batch := stream.takeRetries(s.cfg.Batch, func(e *event) bool { return s.state.blocked.HistoryOf(e.ref()).NeedsOwnBatch() })
 	if len(batch) == 0 {
@@ -141,7 +146,7 @@ func (s *sender) startRetries(stream *stream) {
 
 // serveInParallel publishes single events concurrently, at most one per aggregate.
 func (s *sender) serveInParallel(stream *stream) {
-	// A goroutine that has finished its event takes the next one, because a new one must grow its stack first.
+	// The goroutines are reused, because each new one would have to grow its stack again.
 	next := make(chan *event)
 	defer close(next)
 	for {
@@ -184,8 +189,8 @@ func (s *sender) takeFree(stream *stream) (free []*event, running bool) {
 	return free, stream.running
 }
 
-// window returns how many events of a stream an unordered publisher may have. The running streams
-// share its limit. The caller holds state.mu.
+// window returns how many events of one stream may be in flight with an unordered publisher. The
+// running streams share the publisher's limit equally. The caller holds state.mu.
 func (s *sender) window() int {
 	return min(s.cfg.Window, max(1, s.atOnce/max(1, s.state.streams.running())))
 }
@@ -228,8 +233,9 @@ func (s *sender) send(batch []*event) []error {
 	return answers
 }
 
-// logOvertaking reports the first event that the publisher has confirmed behind a failure of its aggregate.
-// That breaks the contract of [handler.OrderedPublisher], and the relay cannot undo it.
+// logOvertaking logs an error if the publisher has confirmed an event although an earlier event of
+// its aggregate failed. That breaks the contract of [handler.OrderedPublisher], and the relay
+// cannot undo it.
 func (s *sender) logOvertaking(batch []*event, answers []error) {
 	failed := make(map[blocked.Aggregate]string)
 	for i, e := range batch {

@@ -22,7 +22,7 @@ var (
 // noPublisher is never called.
 type noPublisher struct{ handler.Publisher }
 
-// testBundle is a run whose workers are not started, so a test can take their steps.
+// testBundle is a run whose components are not started, so a test can take their steps.
 type testBundle struct {
 	*run
 	state *state

@@ -13,11 +13,12 @@ import (
 // maxBytes limits the size of the events in memory. The reader waits above it.
 const maxBytes = 64 << 20
 
-// state is shared by the workers of a run. One mutex guards its parts, because the
-// order of events depends on changing them together. For example, an event leaves
-// its queue and memory, and the reader's position goes back to it.
+// state is shared by the keeper, the reader, the sender and the recorder. One mutex guards its
+// parts, because the order of events depends on changing them together. For example, when the
+// sender drops an unpublished event, the reader's position must go back to it in the same step.
+// Otherwise the reader could take a later event of that aggregate first.
 //
-// The methods of state are those joint changes. Their caller holds mu.
+// The methods of state make such combined changes. Their caller holds mu.
 type state struct {
 	wakeReader signal
 
@@ -65,8 +66,8 @@ func (s *state) giveUp(leases lease.Set) {
 	s.blocked.Forget(leases)
 }
 
-// passOverLease notes that an event was left out because of its lease. The lease may
-// become usable again, so the reader must start over.
+// passOverLease is called when an event is dropped because its lease has expired or is being given
+// up. The lease may become usable again, so the reader must start over at seq 0.
 func (s *state) passOverLease() {
 	s.position.Invalidate()
 	s.wakeReader.send()
@@ -96,8 +97,9 @@ func (s *state) admit(e *event) {
 	stream.queue = append(stream.queue, e)
 }
 
-// prune drops the queued events that may no longer be sent. They must all be gone
-// before their aggregate or lease resumes, or they would overtake a dropped event.
+// prune drops the queued events whose lease is no longer valid, or whose aggregate is blocked. It
+// drops them all at once: if one stayed until its aggregate or lease resumed, it would overtake a
+// dropped event.
 func (s *state) prune(stream *stream, now time.Time) {
 	stream.queue = slices.DeleteFunc(stream.queue, func(e *event) bool {
 		switch {
@@ -111,8 +113,8 @@ func (s *state) prune(stream *stream, now time.Time) {
 	})
 }
 
-// skip drops an event that was not published. The reader reads it again before any
-// later event of its type. The head of a block needs no cursor: it becomes due again.
+// skip drops an event that was not published. The reader reads it again before any later event of
+// its type. For a retry no cursor moves, because the reader loads retries by their ids.
 func (s *state) skip(e *event) {
 	s.memory.drop(e)
 	if !e.retry {
@@ -137,10 +139,10 @@ func (s *state) finish(e *event) {
 	}
 }
 
-// revisit returns the reader to the events that waited behind these heads.
+// revisit returns the reader to the events that waited behind these failed events.
 func (s *state) revisit(ended []blocked.Event) {
 	for _, head := range ended {
-		if kind := head.Aggregate.Kind; !s.blocked.Stops(kind) { // A type resumes from its start.
+		if kind := head.Aggregate.Kind; !s.blocked.Stops(kind) { // A stopped type is read from its start when it resumes.
 			s.position.Revisit(kind, head.Seq)
 		}
 	}

@@ -7,12 +7,14 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// stoppedTypes tells operators about the aggregate types that MaxBlocked has stopped. It belongs to the reader.
+// stoppedTypes tells operators about stopped aggregate types. The relay keeps each blocked
+// aggregate in memory. So when a type has MaxBlocked of them, it stops: the reader takes no new
+// events of that type until the number has fallen. Only the reader uses stoppedTypes.
 type stoppedTypes struct {
 	*env
 	activity *activity.Recorder
 
-	// ends has the function that ends the report of each stopped type.
+	// ends has a function for each stopped type, which records the end of its pause.
 	ends map[string]func()
 }
 
@@ -32,7 +34,7 @@ func (st *stoppedTypes) update(s *state) {
 	}
 }
 
-// endAll ends the reports together with their run.
+// endAll records the end of all pauses. The reader calls it when it stops.
 func (st *stoppedTypes) endAll() {
 	for _, end := range st.ends {
 		end()

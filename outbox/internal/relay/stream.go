@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/outbox/internal/blocked"
 )
 
-// searchStep is how many suspects fail in a row before their stream backs off.
+// searchStep is how many events of a searching stream fail in a row before it backs off.
 const searchStep = 32
 
 // stream is the queue of one aggregate type, and the health of its destination. A slow
@@ -24,7 +24,8 @@ type stream struct {
 	queue   []*event
 	running bool // running is set while a goroutine of the sender serves the stream.
 
-	// inFlight has the aggregates with an unanswered event. For an ordered publisher it has only those of retries.
+	// inFlight has the aggregates with an event that the publisher has not answered yet. With an
+	// ordered publisher, only retries are listed.
 	inFlight map[blocked.Aggregate]bool
 
 	// An unordered publisher needs these fields.
@@ -35,8 +36,9 @@ type stream struct {
 	backoff      *backoff.ExponentialBackOff
 	backoffUntil time.Time
 
-	// After a failure that may be an outage, the stream searches: it tries other
-	// aggregates, so that the judge can compare their results.
+	// After a failure that may be an outage, the failed event is a suspect, and the stream
+	// searches: it tries other aggregates. Their results tell the judge whether the event or the
+	// broker is at fault.
 	judge     blame.Judge
 	searching bool
 	searched  int       // searched counts the suspects' failures since the last backoff or confirmation.
@@ -158,7 +160,8 @@ func (ss *streams) running() (n int) {
 	return n
 }
 
-// anyDown reports whether a certain outage has opened the breaker of a type that still has events to try.
+// anyDown reports whether the broker is down for any type: its breaker is not closed, and it does
+// not search. A type without a recent backoff does not count, because it has no events to try.
 func (ss *streams) anyDown() bool {
 	const triedWithin = time.Minute
 	for _, s := range ss.byKind {

@@ -21,11 +21,13 @@ const inspectEvery = time.Second
 // errTableChanged ends a run: its positions and blocks refer to another table or sequence.
 var errTableChanged = errors.New("the outbox has changed")
 
-// table is the outbox as a run found it at its start. It belongs to the reader.
+// table reads the outbox, and checks that it is still the one on which the run began. Only the
+// reader uses it.
 //
-// A seq has a meaning only on one server, in one table with one sequence. A new or restored
-// sequence can pass the reader's position between two polls, and the reader would then skip
-// its first events. So every read also checks all three, see [table.query].
+// The reader's position is a seq, which is valid only for one server, one table and one sequence.
+// Suppose that the sequence is restarted, and grows past that position between two polls. The
+// reader would then miss the new events with lower seqs. So every read also checks all three, see
+// [table.query].
 type table struct {
 	*env
 	identity  identity
@@ -42,7 +44,7 @@ type identity struct {
 
 // inspection holds the columns of queries/inspect.sql.
 type inspection struct {
-	otherSequence string // otherSequence is used by writers, and the reader does not see it.
+	otherSequence string // otherSequence names the table's sequence, unless that is the one that the reader watches.
 	isCached      bool   // isCached is set if each writer draws its own range of the sequence.
 	beyond        bool   // beyond is set if a ready event has a higher seq than the sequence.
 }
