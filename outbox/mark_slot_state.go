@@ -11,6 +11,11 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
+// [Store.MarkPublished] takes a replication slot's confirmed position as proof that the slot's
+// reader, such as Debezium, has published the earlier events. That holds only if the slot and its
+// publication were in place when those events were written. This file checks that, and waits for
+// the confirmation.
+
 // slotInspectEvery exceeds the 500 ms for which PostgreSQL 14 may return old statistics.
 const slotInspectEvery = 600 * time.Millisecond
 
@@ -99,11 +104,12 @@ func (m *slotMarking) noStartError() error {
 		"docs/guides/debezium.md has the steps for older events, and for a server without a superuser", m.slot)
 }
 
-// await returns when the slot has confirmed a position after all commits so far.
-// An equal position is no proof: a new slot has it during its reader's snapshot.
+// await returns when the slot has confirmed a position after all commits so far. An equal position
+// is no proof, because a new slot has it while its reader is still taking the initial snapshot.
 //
-// A recreated slot also has a later position, and its start time is not read
-// atomically with it. So one more inspection follows the confirmation.
+// If the slot is dropped and created again, it also has a later position. Its start time reveals
+// that, but PostgreSQL does not return the two values atomically. So await inspects the slot once
+// more after the confirmation.
 func (m *slotMarking) await(ctx context.Context, first slotState) error {
 	began := time.Now()
 	target, passed := int64(-1), false

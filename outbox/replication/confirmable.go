@@ -2,20 +2,21 @@ package replication
 
 import "sync/atomic"
 
-// confirmable finds the positions that a session may confirm.
+// confirmable finds the position in the log that a session may confirm to the server.
 //
-// The server can begin to count the relay as a synchronous standby at any moment, and
-// then uses its last confirmation. So the relay confirms no commit that may still wait
-// for a standby. Such a commit is already in the log, but its transaction has not ended.
+// If synchronous_standby_names changes to "*", the server counts the relay as a synchronous standby
+// at once, and uses its last confirmation. A commit that waits for a standby could then succeed
+// although no real standby has it. So the relay must never confirm such a commit, which is already
+// in the log while its transaction is still open.
 //
-// A position is therefore settled once all transactions have ended that had an id when
-// the position was received. An open transaction retains its WAL anyway. Without
-// synchronous standbys no commit waits, so the next probe settles the position.
+// The session therefore notes which transactions were open when it received a position, and
+// confirms that position only after they have ended. An open transaction retains its WAL anyway.
+// Without synchronous standbys no commit waits, so the position is safe after the next probe.
 type confirmable struct {
-	// position is settled. Only this field is safe for concurrent use.
+	// position may be confirmed. Only this field is safe for concurrent use.
 	position atomic.Uint64
 
-	// candidate is settled when all transactions below nextXID have ended.
+	// candidate becomes the position when all transactions below nextXID have ended.
 	candidate uint64
 	nextXID   int64
 }

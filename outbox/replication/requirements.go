@@ -10,7 +10,7 @@ import (
 )
 
 // spare is how many slots and WAL senders a relay leaves to standbys and backups.
-// Relays that start at the same moment can miss each other.
+// Relays that start at the same moment may count the same free slots, and so leave fewer.
 const spare = 2
 
 // errAnyStandby keeps a relay from taking the place of a standby. Commits would wait
@@ -90,8 +90,8 @@ func (s *session) publicationAdvice(ctx context.Context, statement string) (stri
 	return strings.Join(steps, "; then "), nil
 }
 
-// publicationStatement blocks no writer. From PostgreSQL 15 on, its column list
-// keeps the payloads out of the stream.
+// publicationStatement returns the SQL that replaces the publication, which blocks no writer. From
+// PostgreSQL 15 on, its column list keeps the payloads out of the stream.
 func (s *session) publicationStatement(version int) string {
 	table := pgx.Identifier{s.Schema, "outbox"}.Sanitize()
 	if version >= 15 {

@@ -20,8 +20,9 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// session is one replication connection with its temporary slot. No position
-// outlives it: the relay reads the table before it follows the next session.
+// session is one replication connection with its temporary slot. It passes commits to the relay
+// through a queue, the feed. It stores no position: the relay finds the events between two sessions
+// by reading the table.
 type session struct {
 	commitlog.Source
 	pool              *primary.Pool // pool is Source.Pool.

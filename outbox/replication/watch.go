@@ -8,13 +8,16 @@ import (
 	"time"
 )
 
+// A replication stream that lags or is broken looks like an outbox without new events. So a session
+// regularly probes the server: it queries the end of the log, its slot and its publication.
+
 const (
 	// probeEvery is how often a session compares its position with the server's. It
 	// lags if it has not reached the position of the previous probe.
 	probeEvery = 250 * time.Millisecond
 
-	// maxLag ends a session. The next slot starts at the end of the log, so a slow or
-	// silent connection retains no more WAL.
+	// maxLag is how long a session may lag before it ends. The next slot starts at the end of the
+	// log, so a slow or silent connection retains no more WAL.
 	maxLag = time.Minute
 )
 
@@ -58,8 +61,9 @@ func (s *session) probe(ctx context.Context) (now probeResult, err error) {
 	return now, nil
 }
 
-// watch suspends the feed while the log lags, and settles the received positions. It
-// returns an error if the stream may be incomplete.
+// watch probes the server, and advances the confirmable position. While the stream lags, watch
+// suspends the feed, so that the relay polls the table. It returns an error if the stream may be
+// incomplete.
 func (s *session) watch(ctx context.Context, revision string) error {
 	var goal uint64
 	lagging, current := false, time.Now()

@@ -94,7 +94,9 @@ func (a *archiving) step(ctx context.Context, from, to pgtype.TID, limit int) (f
 	return int64(limit), deleted, err
 }
 
-// flush archives and deletes the collected rows, unless another purge does.
+// flush archives and deletes the collected rows. Several purges may run at once, but only one batch
+// can be open. If another purge has filled that batch, flush completes it first, and then tries
+// again with its own rows.
 func (a *archiving) flush(ctx context.Context) (deleted int64, err error) {
 	ids := a.found
 	a.found, a.bytes = nil, 0

@@ -1,9 +1,13 @@
 // Package blame decides whether a failed attempt to publish was caused by its event
 // or by an outage. It does no I/O, and its types are not safe for concurrent use.
 //
-// One failure cannot tell the two causes apart, but the results of other events
-// can. Until then the event is a suspect: it blocks its aggregate in memory and
-// spends no attempt, while the relay tries other aggregates.
+// The cause matters. An event that is at fault spends an attempt: its row records the failure,
+// which in the end leads to quarantine. An outage must not quarantine healthy events.
+//
+// One failure cannot tell the two causes apart, but the results of other events can. Until then the
+// event is a suspect: it blocks its aggregate in memory and spends no attempt, while the relay
+// tries other aggregates. If the broker confirms an event that was sent later, that event has
+// passed the suspect. If the suspect then fails in the same way again, it is blamed.
 package blame
 
 import (
@@ -13,11 +17,12 @@ import (
 )
 
 const (
-	// outageAfter is how many new failures behind the last confirmed event indicate an outage.
+	// outageAfter is how many new failures indicate an outage, if their events were all sent after
+	// the last confirmed event.
 	outageAfter = 3
 
-	// blameAfter is how often other events must pass an event whose failures coincide
-	// with outages. Such an event probably causes them.
+	// An event can itself cause a short outage each time it is sent, so that it never fails alone.
+	// The judge blames it once other events have passed it blameAfter times.
 	blameAfter = 3
 )
 
@@ -30,7 +35,7 @@ type Judge struct {
 	// doubts has the highest tickets of new failures that may be an outage, ascending.
 	doubts [outageAfter]int64
 
-	// part is nil unless events wait for a part of the broker.
+	// part is nil unless events wait for an unavailable part of the broker, such as a partition.
 	part *partialOutage
 
 	// These fields describe the time since the last confirmation.
@@ -42,7 +47,8 @@ type Judge struct {
 
 // streak stands for all failures between two confirmations.
 type streak struct {
-	// outage is set if one of its events was published later. Its failures then prove nothing.
+	// outage is set if one of the failed events was published later. The streak was then an outage,
+	// and is no evidence against its other events.
 	outage bool
 }
 
@@ -59,7 +65,7 @@ type History struct {
 	suspect  bool      // suspect is set if the last failure spent no attempt.
 	blamed   int       // blamed counts the failures in a row that the event caused.
 	blamedAt time.Time // blamedAt is the time of the first of them.
-	due      time.Time // due is the earliest retry of a suspect in its grace.
+	due      time.Time // due is the earliest retry of a suspect.
 
 	// part is set if the event waits for a part of the broker. waits counts its failures since then.
 	part  *partialOutage
@@ -81,8 +87,9 @@ func (h *History) Due() time.Time {
 	return h.due
 }
 
-// ByFewestFailures puts the suspects with the fewest failures first, and among them the one that has waited longest.
-// So a healthy event that has failed by chance does not queue behind many sick ones.
+// ByFewestFailures puts the suspects with the fewest failures first, and among them the one that
+// has waited longest. So an event that has failed once by chance does not wait behind many that
+// always fail.
 func ByFewestFailures(a, b *History) int {
 	return cmp.Or(cmp.Compare(a.failures, b.failures), cmp.Compare(a.last, b.last))
 }

@@ -8,18 +8,24 @@ import (
 	"github.com/semel-go/semel/internal/jitter"
 )
 
+// A failure is blameless if the event cannot have caused it: the publisher knows that the broker is
+// down, or an encryption key is unavailable. Such a failure never spends an attempt. The only
+// question is whether the outage affects all events of the type, or only a part, such as those of
+// one partition.
+
 // maxPartDelay limits the delay between the retries of an event that waits for a part of the broker.
 const maxPartDelay = 10 * time.Second
 
-// After maxBlameless blameless failures without a confirmation, the whole broker may be down.
-// The events that wait for a part of it then get single trials.
+// After maxBlameless blameless failures without a confirmation, the whole broker may be down. The
+// relay then retries the events of a partial outage only one at a time.
 const maxBlameless = 100
 
-// partialOutage joins the events that wait for a partition, a queue or an encryption key. Once one
-// of them is confirmed, the others need not await their delays.
+// partialOutage is shared by the events that wait for a partition, a queue or an encryption key.
+// Once the broker confirms one of them, the others are due at once.
 type partialOutage struct{ isOver bool }
 
-// decideBlameless judges a failure that never spends an attempt. It only decides whether the whole type must slow down.
+// decideBlameless returns [Grace] if other events still succeed, so that only this event's
+// aggregate waits. Otherwise it returns [Doubt], which slows down the whole type.
 func (j *Judge) decideBlameless(h *History, f Failure, retries Retries, now time.Time) Verdict {
 	isNew := h.last == 0
 	othersPass := f.OthersConfirmed || errors.Is(f.Err, relayhint.ErrPartial) || j.confirmed > f.Ticket || !isNew && j.passed(h)

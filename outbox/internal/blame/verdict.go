@@ -15,17 +15,17 @@ const (
 	// event is published.
 	maxPermanents = 10
 
-	// maxFailures limits the aggregates that failures block in a row. An outage must
-	// not stop their type at MaxBlocked. Blocked aggregates are still
-	// retried, which detects recovery.
+	// maxFailures limits how many events in a row spend their first attempt. Further failures count
+	// as an outage, which would otherwise block aggregates until their type stops at MaxBlocked.
+	// Blocked aggregates are still retried, which detects recovery.
 	maxFailures = 100
 
-	// maxGrace is how long a blamed suspect spends no attempt: a short outage of
-	// a part of the broker looks the same.
+	// An event may fail as "unavailable" while other events succeed. It seems to be at fault, but a
+	// short outage of one partition looks the same. So it spends no attempt for up to maxGrace.
 	maxGrace = time.Minute
 )
 
-// These errors explain why failures count as an outage although none claims to be one.
+// These errors explain why failures count as an outage although the publisher has reported none.
 var (
 	errManyPermanents = errors.New("too many permanent failures in a row")
 	errManyFailures   = errors.New("too many failed events in a row")
@@ -51,7 +51,8 @@ type Verdict struct {
 	Kind   Kind
 	Outage error // Outage is the reason for a verdict of [Doubt].
 
-	// Age is how long the event failed before a verdict of [Spend], unless its row knows that.
+	// Age is how long the event has been blamed before a verdict of [Spend]. It is zero if the
+	// event's row already has the time of its first failure.
 	Age time.Duration
 }
 
@@ -62,11 +63,11 @@ const (
 	// Doubt means that the failure may be an outage. The event becomes a suspect.
 	Doubt Kind = iota + 1
 
-	// Grace means that the event fails while others pass. It stays a suspect for a while, or for
-	// as long as its failures are blameless.
+	// Grace means that the event fails while others succeed, but spends no attempt yet. It stays a
+	// suspect for up to maxGrace, or for as long as its failures are blameless.
 	Grace
 
-	// Spend means that the event caused the failure, and spends an attempt.
+	// Spend means that the event caused the failure, and spends an attempt: its row records the failure.
 	Spend
 )
 

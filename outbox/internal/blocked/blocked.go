@@ -5,13 +5,13 @@
 //
 //   - A stored block belongs to an event that has spent an attempt. The event's row
 //     records that, so the block also binds the next owner of the lease.
-//   - A transient block belongs to a suspect: an event that an outage may have failed. It
+//   - A transient block belongs to a suspect: an event whose failure may be an outage. It
 //     exists only in memory.
 //
-// When a block ends, the reader must return to the events that it held back. So only
-// [Set.TakeReleased] and [Set.Merge] end blocks. The reader calls them between two
-// reads, and they return the heads. [Set.Forget] drops the blocks of a lease that changes
-// its owner, which is read from the start in any case.
+// When a block ends, the reader must return to the events that waited behind it, and that is safe
+// only between two reads. So only [Set.TakeReleased] and [Set.Merge] end blocks: the reader calls
+// them at that point, and moves back to the heads that they return. [Set.Forget] needs no such
+// care, because a lease's new owner reads it from the start.
 package blocked
 
 import (
@@ -70,8 +70,8 @@ func NewSet(limits Limits) *Set {
 	return &Set{blocks: make(map[Aggregate]*block), limits: limits, incomplete: make(map[string]lease.Set)}
 }
 
-// Holds reports whether a block keeps an event back. That includes the head, but
-// not the events before it: an operator may park an event in the middle of an aggregate.
+// Holds reports whether an event is the head of a block, or waits behind one. Events before the
+// head are free. They exist if an operator has parked a later event, by postponing it by hand.
 func (s *Set) Holds(a Aggregate, seq int64) bool {
 	b := s.blocks[a]
 	return b != nil && seq >= b.head.Seq
@@ -125,7 +125,8 @@ func (s *Set) SetRetry(e Event, attempts int, due time.Time) {
 	}
 }
 
-// Quarantine makes a head wait for an operator, who may retry it without its history.
+// Quarantine makes a head wait for an operator. It drops the head's history, so that earlier
+// failures do not count against it after the operator's retry.
 func (s *Set) Quarantine(e Event, attempts int) {
 	if b := s.headedBy(e); b != nil {
 		b.attempts, b.due, b.history = attempts, time.Time{}, nil

@@ -19,7 +19,8 @@ type Relay interface {
 	MayRetry(head Event, now time.Time) bool
 }
 
-// Due is the blocks whose time has come.
+// Due lists the heads that may be sent again now. A head is the failed event that blocks its
+// aggregate.
 type Due struct {
 	Retries []Event // Retries has the heads of stored blocks that may be sent again.
 
@@ -31,7 +32,7 @@ type Due struct {
 	Next time.Time // Next is when another block becomes due, or zero.
 }
 
-// Suspect is a head whose failure may be its own or an outage.
+// Suspect is a head whose last failure spent no attempt, because an outage may be the cause.
 type Suspect struct {
 	Head    Event
 	History *blame.History

@@ -6,7 +6,9 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
-// Limits bounds the memory of a [Set].
+// Limits bounds the memory of a [Set]. The relay must know every blocked aggregate, or it would
+// publish events out of order. So when a type has too many stored blocks, the type stops: the
+// reader takes none of its new events until there are fewer.
 type Limits struct {
 	// Stored and Suspects limit the blocks of one aggregate type.
 	Stored, Suspects int
@@ -39,7 +41,8 @@ func (s *Set) HasRoomForSuspect(kind string) bool {
 	return s.suspects.byKind[kind] < s.limits.Suspects && s.suspects.all < s.limits.AllTypes
 }
 
-// RoomForRows returns how many stored blocks these leases may have beside those of the others.
+// RoomForRows returns how many stored blocks the caller may load for these leases: the limit for
+// all types, minus the stored blocks of the other leases.
 func (s *Set) RoomForRows(leases lease.Set) int {
 	room := s.limits.AllTypes
 	for _, b := range s.blocks {
@@ -53,8 +56,9 @@ func (s *Set) RoomForRows(leases lease.Set) int {
 // Stops reports whether the reader must pass over all events of a type, except the heads that are due.
 func (s *Set) Stops(kind string) bool { return s.stopped[kind] }
 
-// Recount stops the types that have too many stored blocks, or unknown ones, and resumes the others.
-// It returns the changes. The reader calls it between two reads, and returns to all events of a resumed type.
+// Recount stops each type whose stored blocks are too many, or were not all loaded. It resumes the
+// other types, and returns the changes. The reader calls it between two reads, and then reads a
+// resumed type from its start.
 func (s *Set) Recount() (stopped, resumed []string) {
 	var stored tally
 	s.suspects = tally{}
@@ -87,7 +91,8 @@ func without(kinds, others map[string]bool) (rest []string) {
 	return rest
 }
 
-// noteIncomplete records that only these types have unknown blocks in the leases.
+// noteIncomplete records the types whose blocks in these leases were not all loaded. That replaces
+// the earlier record for these leases.
 func (s *Set) noteIncomplete(leases lease.Set, kinds map[string]bool) {
 	for kind := range s.incomplete {
 		s.incomplete[kind] &^= leases

@@ -6,7 +6,7 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
-// Row is a stored block as the table has it.
+// Row is a block that was read from the table. Its head is the failed event that blocks the aggregate.
 type Row struct {
 	Head     Event
 	Attempts int       // Attempts counts those that the head spent under the present grant.
@@ -22,9 +22,10 @@ type Rows struct {
 	Incomplete map[string]bool
 }
 
-// Merge brings the blocks of the rows' leases up to date, because operators retry,
-// park and discard events. It returns the former heads whose events are now free.
-// inMemory reports whether the relay is processing the event with a seq.
+// Merge updates the blocks in memory from the table, where operators may have retried, postponed or
+// discarded events. It changes only the blocks of rows.Leases. It returns the heads of the blocks
+// that have ended, so that the reader can return to the events behind them. inMemory reports
+// whether the relay is processing the event with a seq.
 func (s *Set) Merge(rows Rows, inMemory func(seq int64) bool) (ended []Event) {
 	s.noteIncomplete(rows.Leases, rows.Incomplete)
 	for a, b := range s.blocks {
@@ -56,9 +57,9 @@ func (s *Set) Merge(rows Rows, inMemory func(seq int64) bool) (ended []Event) {
 	return ended
 }
 
-// takesPrecedence reports whether the relay knows more about an aggregate than its row
-// shows. A head in memory has a result that the row may still lack. A transient
-// head has no row that could speak for it, and the row of another event must not free it.
+// takesPrecedence reports whether Merge must keep this block and ignore the row. While the relay is
+// processing the head, the row may still lack the newest result. And a transient block exists only
+// in memory, so another event's row must not replace it.
 func (b *block) takesPrecedence(row Row, inMemory func(seq int64) bool) bool {
 	return inMemory(b.head.Seq) || b.transient && b.head.Seq != row.Head.Seq
 }

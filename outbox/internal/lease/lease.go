@@ -37,8 +37,8 @@ func SetOf(ids ...ID) (s Set) {
 	return s
 }
 
-// Share returns the adjacent leases that belong to the relay of a rank among the
-// live relays. The shares differ by at most one lease.
+// Share returns the adjacent leases that one relay should own. rank is its index in the sorted list
+// of live relays. The sizes of the shares differ by at most one lease.
 func Share(rank, relays int) (s Set) {
 	for i := rank * count / relays; i < (rank+1)*count/relays; i++ {
 		s |= 1 << i
@@ -60,7 +60,7 @@ func (s Set) All() iter.Seq[ID] {
 	}
 }
 
-// FirstShards returns the leases as a statement takes them.
+// FirstShards returns the first shard of each lease, by which SQL statements identify it.
 func (s Set) FirstShards() (shards []int16) {
 	for id := range s.All() {
 		shards = append(shards, int16(id))

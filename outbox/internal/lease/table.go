@@ -8,7 +8,7 @@ import "time"
 //
 //	held      Its blocked aggregates are unknown, so the relay reads nothing yet.
 //	loaded    The relay reads and sends its events until the lease's deadline.
-//	leaving   It belongs to another relay. Events in memory finish, and no more are read.
+//	leaving   It is in another relay's share. Events in memory finish, and no more are read.
 type Table struct {
 	held    Grants
 	loaded  Set
@@ -61,8 +61,9 @@ func (t *Table) StillHeld(grants *Grants) (held Set) {
 // LeaveOutside starts to leave the leases outside the relay's share, and returns
 // all leases that it is leaving.
 //
-// A lease keeps leaving even if it returns to the share. An earlier release may
-// have succeeded without an answer, so the relay must acquire it again.
+// A lease stays in the state leaving even if it returns to the share. The database may have
+// released it already, and the answer may be lost. So the relay must release it and acquire it
+// again.
 func (t *Table) LeaveOutside(share Set) *Grants {
 	t.leaving |= t.Held() &^ share
 	return t.held.Only(t.leaving)

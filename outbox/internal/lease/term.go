@@ -8,7 +8,7 @@ const lateAfter = 3 * time.Second
 // Term decides when a relay renews its leases, and for how long.
 //
 // A short lease frees the shards of a dead relay soon. But on an overloaded machine or pool, it
-// would expire between two renewals. So after a late heartbeat, the relay renews for the long time.
+// would expire between two renewals. So after a late heartbeat, the relay takes a long lease.
 type Term struct {
 	short, long time.Duration
 
@@ -32,8 +32,8 @@ func (t *Term) Length(now time.Time) time.Duration {
 	return t.short
 }
 
-// Current returns the length of the last renewal. A lease that is acquired for this long lasts
-// beyond the next one.
+// Current returns the length of the last renewal. The relay acquires new leases for this long, so
+// that they do not expire before the next renewal.
 func (t *Term) Current() time.Duration { return t.length }
 
 // IsDue reports whether a heartbeat that begins now must renew the leases.
@@ -62,8 +62,9 @@ func (t *Term) Renewed(length time.Duration, began, now time.Time) {
 // Left records that the relay has given up its registration, so the next heartbeat must renew.
 func (t *Term) Left() { t.renewed = time.Time{} }
 
-// MayTakeExpired reports whether the relay may take the expired leases of others. A database
-// outage lets all short leases expire. So the first relay to return gives the others time to renew.
+// MayTakeExpired reports whether the relay may take the expired leases of other relays. During a
+// database outage, the short leases of all relays expire, although the relays are alive. So after a
+// late heartbeat, this relay gives the others one short lease's time to renew theirs.
 func (t *Term) MayTakeExpired(now time.Time) bool { return !now.Before(t.graceEnd) }
 
 func (t *Term) isLate(now time.Time) bool { return now.Sub(t.answered) > lateAfter }

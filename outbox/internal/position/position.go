@@ -27,8 +27,8 @@ const (
 	// number of rows that await vacuum.
 	sweepShare = 20
 
-	// nothingSkipped is the place of a detached type during its read, until an
-	// event is skipped.
+	// nothingSkipped is the value of detached.next from the start of a read until an event is
+	// skipped.
 	nothingSkipped = math.MaxInt64
 )
 
@@ -59,7 +59,7 @@ type detached struct {
 	anchored bool  // anchored is set once Begin has compared it with the shared cursor.
 }
 
-// sweep is the shared cursor's last return to seq 0.
+// sweep describes the last time that the shared cursor started again at seq 0.
 type sweep struct {
 	began   time.Time
 	target  int64         // target is where the cursor stood before.
@@ -67,9 +67,9 @@ type sweep struct {
 	took    time.Duration // took is the duration of the last complete sweep.
 }
 
-// Begin prepares the cursors for a poll of these leases. It reports whether the
-// reader must return to events that it has passed. The log will not announce
-// those again.
+// Begin prepares the cursors for a poll of these leases. It reports whether the reader must return
+// to events that it has passed. A reader that follows PostgreSQL's log must then poll the table,
+// because the log announces each event only once.
 func (p *Position) Begin(leases lease.Set) (backlog bool) {
 	if p.invalid || leases != p.leases {
 		p.invalid, p.leases, p.revisits = false, leases, true
