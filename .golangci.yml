@@ -233,7 +233,7 @@ linters:
           deny:
             - pkg: github.com/semel-go/semel$
               desc: "only programs import the service"
-        schedule:
+        lanes:
           list-mode: strict
           files:
             - "**/inbox/internal/lanes/*.go"

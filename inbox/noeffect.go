@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"maps"
 	"sync"
-	"sync/atomic"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
@@ -15,12 +14,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// noEffectWatch is the state for reporting the messages that lack a key or an effect, and cause no
-// dead letter. One such message is normal. If all are so, an operator must learn of it.
+// noEffectWatch helps to report the messages that end with neither an effect nor a dead letter,
+// such as skipped messages and refused webhooks. One such message is normal. If all end that
+// way, an operator must learn of it.
 type noEffectWatch struct {
-	// keys watches for a message with a key, and txUses for one whose handler uses its transaction.
-	keys, txUses firstMessages
-
 	// mu guards the fields below.
 	mu sync.Mutex
 
@@ -31,24 +28,6 @@ type noEffectWatch struct {
 
 	// refusals counts the refused webhooks by their status.
 	refusals map[int]int64
-}
-
-// firstMessages watches the first messages of a process for a property. It is safe for concurrent use.
-type firstMessages struct {
-	found   atomic.Bool
-	lacking atomic.Int64
-}
-
-// allLack counts a message. It reports true once, if n have come and none had the property.
-func (m *firstMessages) allLack(hasProperty bool, n int64) bool {
-	if m.found.Load() {
-		return false
-	}
-	if hasProperty {
-		m.found.Store(true)
-		return false
-	}
-	return m.lacking.Add(1) == n
 }
 
 // noteNoEffect records why a message had no effect, unless that is plainly intended.

@@ -86,7 +86,7 @@ func (m *inflight) noteKey(ctx context.Context) {
 	if in.cfg.Ordering == PerKey || m.Message.Origin.Transport == producers.Timer {
 		return
 	}
-	if in.noEffect.keys.allLack(m.Ordered, activity.ManyKeyless) {
+	if in.logged.keys.allLack(m.Ordered, activity.ManyKeyless) {
 		in.log().WarnContext(ctx, "no message has a key: the ordering orders nothing", slog.String("ordering", in.cfg.Ordering.String()))
 	}
 	if in.cfg.Ordering != Strict { // ViaInbox also serves sources that only need a quick answer

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/semel-go/semel/dlq"
@@ -187,6 +188,27 @@ type logLimits struct {
 	hiddenDeadlock, lostPlace   pace.Throttle
 	missingID, groupAsEntity    sync.Once
 	skippedTypes                display.TypeLog
+
+	// keys watches for a message with a key, and txUses for one whose handler uses its transaction.
+	keys, txUses firstMessages
+}
+
+// firstMessages watches the first messages of a process for a property. It is safe for concurrent use.
+type firstMessages struct {
+	found   atomic.Bool
+	lacking atomic.Int64
+}
+
+// allLack counts a message. It reports true once, if n have come and none had the property.
+func (m *firstMessages) allLack(hasProperty bool, n int64) bool {
+	if m.found.Load() {
+		return false
+	}
+	if hasProperty {
+		m.found.Store(true)
+		return false
+	}
+	return m.lacking.Add(1) == n
 }
 
 // FlushActivity writes the recorded activity without waiting for the next periodic write.

@@ -55,6 +55,9 @@ type scheduler struct {
 // It is stored. As an array it cannot pass for a period, in the handler of a release that knows no clocks.
 type clockState [2]time.Time
 
+func (c clockState) lastEnd() time.Time { return c[0] }
+func (c clockState) nextDue() time.Time { return c[1] }
+
 func newScheduler(consumer string, cfg Config, store Store) *scheduler {
 	return &scheduler{
 		timers:   Timers{consumer, store.WithCodec(cfg.Codec)},
@@ -109,7 +112,7 @@ func (s *scheduler) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *
 	if err != nil || latest != msg.ID && latest != "" { // an operator has reopened a clock that was replaced
 		return err
 	}
-	from, due := state[0], state[1]
+	from, due := state.lastEnd(), state.nextDue()
 	s.watchAnswers(ctx, from)
 	to, next, err := s.calendar.periodEnd(from, due, now)
 	if err != nil {
@@ -144,7 +147,7 @@ func (s *scheduler) setClock(ctx context.Context, tx pgx.Tx, state clockState) e
 	if err != nil {
 		return err
 	}
-	return s.timers.Set(ctx, tx, Timer{Name: producers.Clock, Type: producers.Clock, At: state[1], Payload: payload})
+	return s.timers.Set(ctx, tx, Timer{Name: producers.Clock, Type: producers.Clock, At: state.nextDue(), Payload: payload})
 }
 
 func unlessDue(err error) error {
@@ -205,15 +208,15 @@ func (s *scheduler) repair(ctx context.Context, tx pgx.Tx) error {
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	s.watchAnswers(ctx, state[0])
-	_, next, err := s.calendar.lastAndNext(state[0], now)
+	s.watchAnswers(ctx, state.lastEnd())
+	_, next, err := s.calendar.lastAndNext(state.lastEnd(), now)
 	switch {
 	case err != nil:
 		return fmt.Errorf("ask the Schedule: %w", err)
 	case next.IsZero() && latest != "": // the latest clock reports the end, or has done so
 		return nil
-	case found == nil || s.calendar.replaces(next, state[1]):
-		state[1] = next
+	case found == nil || s.calendar.replaces(next, state.nextDue()):
+		state = clockState{state.lastEnd(), next}
 		if err := unlessDue(s.setClock(ctx, tx, state)); err != nil {
 			return err
 		}
@@ -224,7 +227,7 @@ func (s *scheduler) repair(ctx context.Context, tx pgx.Tx) error {
 
 // announce logs the next run. It warns of a dropped run now, because its tick can be weeks after the deploy.
 func (s *scheduler) announce(ctx context.Context, state clockState, now time.Time) {
-	from, due := state[0], state[1]
+	from, due := state.lastEnd(), state.nextDue()
 	next := s.calendar.nextRun(from, due, now)
 	if next.IsZero() { // a dead letter reports the end
 		return

@@ -18,7 +18,7 @@ func (m *inflight) noteTxUse(ctx context.Context) {
 	if use == attempt.TxNotNeeded || m.isOfSchedule() {
 		return
 	}
-	if m.in.noEffect.txUses.allLack(use == attempt.TxUsed, manyWithoutTx) {
+	if m.in.logged.txUses.allLack(use == attempt.TxUsed, manyWithoutTx) {
 		m.in.log().WarnContext(ctx, "the handler has not used its transaction: its effects elsewhere can happen twice",
 			slog.Int("messages", manyWithoutTx),
 			slog.String("todo", "write through tx, make calls in handler.Prepared, or end unwanted messages with handler.Skip"))

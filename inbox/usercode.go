@@ -3,7 +3,6 @@ package inbox
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"runtime"
 	"runtime/debug"
@@ -12,15 +11,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// This file shields the engine from user code. A call survives a panic or a handler that
-// never returns, a pool supplies its goroutine, and readable disarms its error.
+// User code runs in another goroutine (goroutines.go), so that the engine survives a handler that
+// panics or never returns. An error whose methods panic or loop is replaced (usercode_errors.go).
 
 // errNoReturn ends the span of a batch's handler that called runtime.Goexit or was abandoned.
 var errNoReturn = errors.New("handler did not return")
@@ -205,123 +202,4 @@ func (m *inflight) AfterCommit(ctx context.Context, cause *handler.Cause) {
 	if err := recovered(cause.Committed); err != nil {
 		m.log().ErrorContext(ctx, "AfterCommit callback panicked: the message stays settled", slog.Any("error", err))
 	}
-}
-
-// recovered runs a user's callback and returns its panic, or nil.
-func recovered(f func()) (err *PanicError) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = &PanicError{Value: value, Stack: debug.Stack()}
-		}
-	}()
-	f()
-	return nil
-}
-
-// goexitError fails an attempt whose handler called runtime.Goexit.
-type goexitError struct{ stack []byte }
-
-func (e *goexitError) Error() string { return "handler called runtime.Goexit" }
-
-// describe returns the texts of an error's chain, and the stack of a panic.
-func describe(err error) []string {
-	if panicked, ok := errors.AsType[*PanicError](err); ok {
-		return append(dlq.Chain(err), string(panicked.Stack))
-	}
-	if exited, ok := errors.AsType[*goexitError](err); ok {
-		return append(dlq.Chain(err), string(exited.stack))
-	}
-	return dlq.Chain(err)
-}
-
-// goroutineIdleTimeout is short, so that a check for leaked goroutines outlasts it.
-const goroutineIdleTimeout = 50 * time.Millisecond
-
-// goroutinePool reuses goroutines, because growing a new stack for the database client is
-// expensive. A goroutine exits after goroutineIdleTimeout without work, or when ended is closed.
-type goroutinePool struct {
-	work  chan func()
-	ended <-chan struct{}
-}
-
-func newGoroutinePool(ended <-chan struct{}) *goroutinePool {
-	return &goroutinePool{work: make(chan func()), ended: ended}
-}
-
-func (m *inflight) goroutines() *goroutinePool {
-	if m.run != nil {
-		return m.run.goroutines
-	}
-	return m.in.goroutines
-}
-
-// do runs f in another goroutine. It does not block.
-func (p *goroutinePool) do(f func()) {
-	select {
-	case p.work <- f:
-	default:
-		go p.serve(f)
-	}
-}
-
-func (p *goroutinePool) serve(f func()) {
-	idle := time.NewTimer(goroutineIdleTimeout)
-	for {
-		f()
-		idle.Reset(goroutineIdleTimeout)
-		select {
-		case f = <-p.work:
-		case <-idle.C:
-			return
-		case <-p.ended:
-			return
-		}
-	}
-}
-
-// longestChain is the most errors that one error may wrap.
-const longestChain = 10_000
-
-// safeToInspect returns err, or a substitute if inspecting err panics or never ends. A typed
-// nil pointer, a careless Is method or a cyclic chain then costs an attempt, not the
-// process.
-func safeToInspect(err error) (answer error) {
-	if err == nil {
-		return nil
-	}
-	defer func() {
-		if value := recover(); value != nil {
-			answer = fmt.Errorf("error of type %T cannot be read, its methods panic: %v", err, value)
-		}
-	}()
-	if left := longestChain; wrapsMoreThan(err, &left) {
-		return fmt.Errorf("error of type %T cannot be read, it wraps itself", err)
-	}
-	// These are the calls that the engine makes later. Any of them may panic.
-	_ = err.Error()
-	_ = dlq.Chain(err)
-	_ = handler.IsPermanent(err)
-	_, _ = handler.RetryDelay(err)
-	_ = sqlstate.IsOutage(err)
-	_ = errors.Is(err, handler.ErrUndecodable)
-	return err
-}
-
-// wrapsMoreThan reports whether err wraps more than left errors.
-func wrapsMoreThan(err error, left *int) bool {
-	*left--
-	if *left < 0 {
-		return true
-	}
-	switch e := err.(type) { //nolint:errorlint // this walks the chain itself
-	case interface{ Unwrap() error }:
-		return wrapsMoreThan(e.Unwrap(), left)
-	case interface{ Unwrap() []error }:
-		for _, joined := range e.Unwrap() {
-			if wrapsMoreThan(joined, left) {
-				return true
-			}
-		}
-	}
-	return false
 }

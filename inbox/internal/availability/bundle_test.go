@@ -22,10 +22,10 @@ func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 // testBundle is a consumer without a database. Its messages only call dependencies.
 type testBundle struct {
 	*availability.Monitor
-	schedule *lanes.Dispatcher
-	intake   *lanes.Intake
-	source   *availability.Source
-	needs    func(id string) []*breaker.Breaker
+	dispatcher *lanes.Dispatcher
+	intake     *lanes.Intake
+	source     *availability.Source
+	needs      func(id string) []*breaker.Breaker
 
 	mu             sync.Mutex                // guards the fields below
 	calls, handled []string                  // message ids
@@ -39,9 +39,9 @@ type testBundle struct {
 }
 
 func setup(gates []*breaker.Breaker, workers int) *testBundle {
-	w := &testBundle{schedule: lanes.New(workers), down: map[*breaker.Breaker]bool{}}
+	w := &testBundle{dispatcher: lanes.New(workers), down: map[*breaker.Breaker]bool{}}
 	w.Monitor = availability.New(availability.Config{
-		Dispatcher: w.schedule, Gates: gates, Probe: w.probe, Report: w.report,
+		Dispatcher: w.dispatcher, Gates: gates, Probe: w.probe, Report: w.report,
 		HasLine: func(*breaker.Breaker) bool { return false },
 		Delay:   50 * time.Millisecond, MaxDelay: 5 * time.Second, RetrialDelay: time.Second,
 	})
@@ -82,12 +82,12 @@ func (w *testBundle) unavailable() (names []string) {
 
 func (w *testBundle) enter(ids ...string) {
 	for _, id := range ids {
-		w.schedule.Enter(&lanes.Entry{Value: id, Intake: w.intake})
+		w.dispatcher.Enter(&lanes.Entry{Value: id, Intake: w.intake})
 	}
 }
 
 func (w *testBundle) handle(e *lanes.Entry, drain <-chan struct{}) {
-	defer w.schedule.Leave(e, nil)
+	defer w.dispatcher.Leave(e, nil)
 	for id := fmt.Sprint(e.Value); ; {
 		err := w.callAll(context.Background(), id)
 		switch b := breaker.Of(err); {
@@ -97,9 +97,9 @@ func (w *testBundle) handle(e *lanes.Entry, drain <-chan struct{}) {
 		case b != nil && b.State() != breaker.Closed:
 			w.WaitFor(e, b, err, time.Time{})
 		default:
-			w.schedule.Rest(e)
+			w.dispatcher.Rest(e)
 			time.Sleep(10 * time.Millisecond)
-			w.schedule.Resume(e)
+			w.dispatcher.Resume(e)
 		}
 		select {
 		case <-e.Granted():
@@ -204,7 +204,7 @@ func (w *testBundle) requireOnce(t *testing.T, n int) {
 	require.Len(t, w.handled, n)
 	slices.Sort(w.handled)
 	require.Len(t, slices.Compact(w.handled), n)
-	running, waiting := w.schedule.Counts()
+	running, waiting := w.dispatcher.Counts()
 	require.Zero(t, running+waiting)
 	require.False(t, w.paused)
 }

@@ -225,7 +225,7 @@ func TestMonitor_NoGate(t *testing.T) {
 		require.Equal(t, 900, handled)
 		require.Less(t, calls, 60)
 		require.Zero(t, w.pausesSoFar())
-		running, waiting := w.schedule.Counts()
+		running, waiting := w.dispatcher.Counts()
 		require.Zero(t, running)
 		require.Equal(t, 100, waiting)
 
@@ -282,7 +282,7 @@ func TestMonitor_TwoRuns(t *testing.T) {
 		w.Add(t.Context(), other)
 		for _, id := range named(0, 100) {
 			w.enter(id)
-			w.schedule.Enter(&lanes.Entry{Value: "other " + id, Intake: intake})
+			w.dispatcher.Enter(&lanes.Entry{Value: "other " + id, Intake: intake})
 		}
 		time.Sleep(2*time.Second + 10*time.Millisecond)
 		calls, _ := w.counts()
@@ -296,8 +296,8 @@ func TestMonitor_TwoRuns(t *testing.T) {
 		require.NotZero(t, of[false])
 
 		close(drain)
-		w.schedule.Halt(intake)
-		w.schedule.Freeze(intake)
+		w.dispatcher.Halt(intake)
+		w.dispatcher.Freeze(intake)
 		synctest.Wait()
 		w.Remove(other)
 		w.set(func() { w.down[b] = false })

@@ -21,7 +21,7 @@ func TestOutage_Database(t *testing.T) {
 		w.Add(t.Context(), w.source)
 		defer w.Remove(w.source)
 		e, probed := &lanes.Entry{Intake: lanes.NewIntake(func(*lanes.Entry) {})}, time.Now()
-		w.schedule.Enter(e)
+		w.dispatcher.Enter(e)
 		w.WaitFor(e, nil, errDown, probed)
 		w.enter(named(0, 100)...)
 
@@ -41,7 +41,7 @@ func TestOutage_Database(t *testing.T) {
 		w.WaitFor(e, nil, errDown, probed)
 		require.False(t, w.Blocked(), "a probe from before the recovery begins no outage")
 		require.Len(t, e.Granted(), 1)
-		w.schedule.Leave(e, nil)
+		w.dispatcher.Leave(e, nil)
 		w.requireOnce(t, 100)
 		require.Empty(t, w.unavailable())
 		require.Equal(t, 1, w.pausesSoFar())

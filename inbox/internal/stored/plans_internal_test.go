@@ -190,7 +190,7 @@ func TestPlans_AdmitTimers(t *testing.T) {
 			b := &pgx.Batch{}
 			b.Queue(table.sql("poll_begin"), "timers_pkey")
 			b.Queue(rowsRead).QueryRow(func(row pgx.Row) error { return row.Scan(&before) })
-			b.Queue(table.sql("admit"), 1, 10, time.Time{}, true)
+			b.Queue(table.sql("move_timers"), 1, 10, time.Time{}, true)
 			b.Queue(table.sql("next_timer"), 1, time.Time{}, nil)
 			b.Queue(rowsRead).QueryRow(func(row pgx.Row) error { return row.Scan(&after) })
 			err := tx.SendBatch(t.Context(), b).Close()

@@ -59,7 +59,7 @@ func (t *Table) MoveDueTimers(ctx context.Context, db DB, n int, ordered bool) (
 	p := c.begin(time.Now())
 	var earliest pgtype.Timestamptz
 	due, err = t.poll(ctx, db, c, p, "timers_consumer_id_due_at_idx", t.sql("next_timer"), func(b *pgx.Batch) {
-		b.Queue(t.sql("admit"), t.consumer, n, p.from, ordered).QueryRow(func(row pgx.Row) error { return row.Scan(&p.taken, pgscan.Time(&earliest)) })
+		b.Queue(t.sql("move_timers"), t.consumer, n, p.from, ordered).QueryRow(func(row pgx.Row) error { return row.Scan(&p.taken, pgscan.Time(&earliest)) })
 	})
 	t.cursors.rows.lower(earliest) // each row is ready since the due time of its timer
 	if err != nil || p.taken == n {
