@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/pace"
 )
 
 // flushPoll is the delay between two reads of [Inbox.flush].

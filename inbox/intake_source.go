@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/inbox/internal/lines"
-	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/pace"
 )
 
 // A delivery whose key waits in a line is normally stored behind it. But a stored message costs three

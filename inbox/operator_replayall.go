@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
@@ -111,21 +112,22 @@ type bulkReplay struct {
 
 func (b *bulkReplay) run(ctx context.Context, ids []int64) error {
 	next, checked := time.Now(), time.Now()
-	pace := checkEvery
+	interval := checkEvery
 	for _, id := range ids {
 		if b.cfg.Rate > 0 {
-			if err := sleepUntil(ctx, next); err != nil {
+			pace.Sleep(time.Until(next), ctx.Done())
+			if err := context.Cause(ctx); err != nil {
 				return err
 			}
 			next = next.Add(time.Duration(float64(time.Second) / b.cfg.Rate))
 		}
-		if time.Since(checked) >= pace {
+		if time.Since(checked) >= interval {
 			began := time.Now()
 			if err := b.check(ctx); err != nil {
 				return err
 			}
 			checked = time.Now()
-			pace = max(checkEvery, 10*checked.Sub(began)) // a check of many letters is slow
+			interval = max(checkEvery, 10*checked.Sub(began)) // a check of many letters is slow
 			if next.Before(began) {
 				next = checked // no burst after a delay
 			}
@@ -158,12 +160,4 @@ func (b *bulkReplay) check(ctx context.Context) error {
 		return fmt.Errorf("%w: %d of them", ErrDieAgain, d.DiedAgain)
 	}
 	return nil
-}
-
-func sleepUntil(ctx context.Context, at time.Time) error {
-	select {
-	case <-time.After(time.Until(at)):
-	case <-ctx.Done():
-	}
-	return context.Cause(ctx)
 }

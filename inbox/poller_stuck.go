@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/pace"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/buckets"

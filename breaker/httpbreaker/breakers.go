@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
@@ -30,7 +31,7 @@ type breakers struct {
 	cfg Config
 
 	// full limits the warnings about MaxBreakers.
-	full reminder
+	full pace.Throttle
 
 	// mu guards the fields below.
 	mu     sync.Mutex
@@ -43,7 +44,7 @@ type breakers struct {
 // forRequest returns the dependency of a request. It warns if that is the shared one.
 func (bs *breakers) forRequest(ctx context.Context, name string) *dependency {
 	d := bs.of(name, false)
-	if d.breaker.Name() != name && bs.full.isDue() {
+	if d.breaker.Name() != name && bs.full.DueEvery(logEvery) {
 		bs.cfg.Logger.WarnContext(ctx, "no room for another breaker: raise MaxBreakers", slog.Int("max_breakers", bs.cfg.MaxBreakers))
 	}
 	return d

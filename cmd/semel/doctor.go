@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/brokers/amqpnodes"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/operator/doctor/brokers"
 	"github.com/semel-go/semel/internal/tables/buckets"
@@ -323,13 +324,6 @@ func (d *doctorCommand) print(findings []doctor.Finding) {
 			fmt.Fprint(d.stdout, output.Wrapped(fmt.Sprintf("%*s", adviceIndent, "do:  "), f.Do))
 		}
 	}
-	fmt.Fprintf(d.stdout, "\n%s, %s, %d not checked, %d ok\n", counted(doctor.Count(findings, doctor.Problem), "problem"),
-		counted(doctor.Count(findings, doctor.Warning), "warning"), doctor.Count(findings, doctor.NotChecked), doctor.Count(findings, doctor.OK))
-}
-
-func counted(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
+	fmt.Fprintf(d.stdout, "\n%s, %s, %d not checked, %d ok\n", display.Count(doctor.Count(findings, doctor.Problem), "problem"),
+		display.Count(doctor.Count(findings, doctor.Warning), "warning"), doctor.Count(findings, doctor.NotChecked), doctor.Count(findings, doctor.OK))
 }

@@ -64,7 +64,7 @@ func (m *Monitor) waitOut(ctx context.Context, o *outage, await func(context.Con
 }
 
 func (m *Monitor) awaitDatabase(ctx context.Context, _ *outage) bool {
-	for n := 1; sleep(ctx, jitter.Draw(m.cfg.Delay, m.cfg.MaxDelay, n), nil); n++ {
+	for n := 1; sleepOrWake(ctx, jitter.Draw(m.cfg.Delay, m.cfg.MaxDelay, n), nil); n++ {
 		if m.cfg.Probe(ctx) == nil {
 			return true
 		}
@@ -83,7 +83,7 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 		if wait := min(o.Breaker.RetryIn(), m.cfg.MaxDelay); wait > 0 {
 			m.needMessage(o, false)
 			fruitless = 0
-			sleep(ctx, wait, changed)
+			sleepOrWake(ctx, wait, changed)
 			continue
 		}
 		trial := m.nextTrial(ctx, o, changed)
@@ -91,7 +91,7 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 			if !m.cfg.HasLine(o.Breaker) {
 				break
 			}
-			sleep(ctx, m.cfg.RetrialDelay, changed)
+			sleepOrWake(ctx, m.cfg.RetrialDelay, changed)
 			continue
 		}
 		select {
@@ -103,7 +103,7 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 			if left {
 				fruitless = 0
 			} else {
-				sleep(ctx, jitter.Draw(m.cfg.Delay, m.cfg.MaxDelay, fruitless), changed)
+				sleepOrWake(ctx, jitter.Draw(m.cfg.Delay, m.cfg.MaxDelay, fruitless), changed)
 			}
 		}
 	}
@@ -134,8 +134,8 @@ func (m *Monitor) nextTrial(ctx context.Context, o *outage, changed <-chan struc
 
 func (m *Monitor) needMessage(o *outage, needs bool) { m.change(func() { o.needsMessage = needs }) }
 
-// sleep waits for d or wake. It returns false if ctx has ended.
-func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+// sleepOrWake waits for d or wake. It returns false if ctx has ended.
+func sleepOrWake(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
 	select {
 	case <-time.After(d):
 	case <-wake:

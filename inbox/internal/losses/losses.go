@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/inbox/internal/availability"
-	"github.com/semel-go/semel/inbox/internal/pace"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/inbox/internal/witness"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/lostcommits"

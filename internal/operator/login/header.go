@@ -9,10 +9,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/semel-go/semel/internal/operator/web"
+	"github.com/semel-go/semel/internal/pace"
 )
 
 // Everyone in [Header.Actors] lets each signed-in user act.
@@ -36,9 +36,7 @@ type Header struct {
 	Public web.Address
 	Logger *slog.Logger
 
-	// mu guards logged, the time of the last refusal in the log.
-	mu     sync.Mutex
-	logged time.Time
+	logged pace.Throttle
 }
 
 var headerName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
@@ -116,13 +114,7 @@ func (h *Header) nameOf(r *http.Request) (string, error) {
 }
 
 func (h *Header) logRefusal(r *http.Request, cause error) {
-	h.mu.Lock()
-	due := time.Since(h.logged) >= logInterval
-	if due {
-		h.logged = time.Now()
-	}
-	h.mu.Unlock()
-	if due {
+	if h.logged.DueEvery(logInterval) {
 		h.Logger.WarnContext(r.Context(), "request without a trusted name refused", slog.String("peer", peer(r).String()), slog.String("error", cause.Error()))
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/pace"
 )
 
 const (
@@ -63,22 +65,13 @@ func walk(ctx context.Context, blocks, largest int64, batch int, step Step, prog
 			progress(deleted, float64(at)/float64(blocks))
 		}
 		if at < blocks {
-			if err := sleep(ctx, min(2*time.Since(began), maxDelay)); err != nil {
+			pace.Sleep(min(2*time.Since(began), maxDelay), ctx.Done())
+			if err := context.Cause(ctx); err != nil {
 				return deleted, err
 			}
 		}
 	}
 	return deleted, nil
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
-	}
-	return context.Cause(ctx) // both may be ready
 }
 
 func tid(block int64) pgtype.TID {

@@ -25,7 +25,7 @@ const horizonFor = 100 * time.Millisecond
 // cursor holds the parameters of one read from a [position.Cursor].
 type cursor struct {
 	name  position.Cursor
-	pace  *pace
+	pace  *cursorPace
 	limit int   // limit is how many events to take at most.
 	after int64 // after is the seq after which the read starts.
 
@@ -97,9 +97,9 @@ func (r *reader) needsOwnRead(stream *stream, now time.Time) bool {
 	return s.position.Detached(stream.kind) && s.streams.isHalfEmpty(stream) && !stream.backsOff(now)
 }
 
-func (r *reader) paceOf(c position.Cursor) *pace {
+func (r *reader) paceOf(c position.Cursor) *cursorPace {
 	if r.paces[c] == nil {
-		r.paces[c] = &pace{}
+		r.paces[c] = &cursorPace{}
 	}
 	return r.paces[c]
 }

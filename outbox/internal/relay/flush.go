@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
@@ -32,7 +33,7 @@ func (r *Relay) Flush(ctx context.Context) error {
 			r.Wake()
 			notified = notified || Notify(ctx, r.env.db.pool, ChannelOf(r.env.cfg.Schema), "") == nil
 		}
-		sleep(ctx, flushPoll)
+		pace.Sleep(flushPoll, ctx.Done())
 		if ctx.Err() != nil {
 			return cmp.Or(err, context.Cause(ctx))
 		}

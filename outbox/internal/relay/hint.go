@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/outbox/internal/lease"
 	"github.com/semel-go/semel/schema"
 )
@@ -74,7 +75,7 @@ func (h *hintReceiver) run(ctx context.Context) {
 		if !h.ownsAllShards() && !h.counters.followsLog.Load() {
 			_ = Notify(ctx, h.db.pool, ChannelOf(h.cfg.Schema), hintPayload) // After an error, their next poll finds the events.
 		}
-		sleep(ctx, forwardEvery)
+		pace.Sleep(forwardEvery, ctx.Done())
 	}
 }
 

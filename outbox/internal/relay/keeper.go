@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/internal/brokers/relayhint"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
@@ -65,7 +66,7 @@ func (k *keeper) run(ctx, work context.Context) {
 		case err == nil && failing.ends():
 			k.log.InfoContext(ctx, "relay maintains its leases again")
 		}
-		sleep(ctx, heartbeat)
+		pace.Sleep(heartbeat, ctx.Done())
 	}
 }
 

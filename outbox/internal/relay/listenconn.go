@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/perpool"
 )
 
@@ -134,7 +135,7 @@ func (l *listenConn) run(ctx context.Context) {
 			return
 		}
 		l.report(fmt.Errorf("listen for new events: %w", err))
-		sleep(ctx, backoff.NextBackOff())
+		pace.Sleep(backoff.NextBackOff(), ctx.Done())
 	}
 }
 

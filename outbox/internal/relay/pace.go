@@ -52,8 +52,8 @@ func (r *pollInterval) after(taken int, now time.Time) time.Duration {
 // reset makes the next delay a short one.
 func (r *pollInterval) reset() { r.delay, r.atRest = 0, false }
 
-// pace sizes and times a cursor's next read, based on its last one.
-type pace struct {
+// cursorPace sizes and times a cursor's next read, based on its last one.
+type cursorPace struct {
 	fit    int           // fit is how many events fit into the byte limit. Zero means no such limit.
 	sparse bool          // sparse is set if most events were held back.
 	took   time.Duration // took is the duration of the read.
@@ -62,7 +62,7 @@ type pace struct {
 
 // limit returns how many events to request for a queue with this room. Rows beyond the
 // byte limit of a read are wasted, so it requests fewer when events are large.
-func (p *pace) limit(room int) int {
+func (p *cursorPace) limit(room int) int {
 	if p.fit > 0 {
 		return min(room, p.fit)
 	}
@@ -71,7 +71,7 @@ func (p *pace) limit(room int) int {
 
 // adapt sizes the next read after one that requested limit events. The size doubles
 // with each full read, until it reaches the capacity of a queue.
-func (p *pace) adapt(got page, limit, capacity int) {
+func (p *cursorPace) adapt(got page, limit, capacity int) {
 	switch {
 	case got.truncated:
 		p.fit = len(got.events)
@@ -87,7 +87,7 @@ func (p *pace) adapt(got page, limit, capacity int) {
 // a cursor looks for events of other types behind a backlog. If the relay has seen only one type,
 // there are probably none, so the delay is longer. It is capped so that one slow read does not
 // cause a long delay.
-func (p *pace) skipDelay(onlyType bool, poll time.Duration) time.Duration {
+func (p *cursorPace) skipDelay(onlyType bool, poll time.Duration) time.Duration {
 	delay := 10 * p.took
 	if onlyType {
 		delay = 50 * p.took

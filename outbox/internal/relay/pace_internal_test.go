@@ -15,7 +15,7 @@ func TestPace_Limit(t *testing.T) {
 	t.Parallel()
 
 	const capacity = 400
-	var p pace
+	var p cursorPace
 	read := func(n int, truncated bool) {
 		p.adapt(page{events: make([]*event, n), truncated: truncated}, p.limit(capacity), capacity)
 	}
@@ -40,7 +40,9 @@ func TestPace_SkipDelayIsBounded(t *testing.T) {
 	services.Slow(t)
 
 	for _, onlyType := range []bool{true, false} {
-		delayAfter := func(took time.Duration) time.Duration { return (&pace{took: took}).skipDelay(onlyType, time.Second) }
+		delayAfter := func(took time.Duration) time.Duration {
+			return (&cursorPace{took: took}).skipDelay(onlyType, time.Second)
+		}
 		require.LessOrEqual(t, delayAfter(time.Millisecond), 50*time.Millisecond)
 		require.LessOrEqual(t, delayAfter(500*time.Millisecond), time.Second)
 		require.LessOrEqual(t, delayAfter(7*time.Second), 7*time.Second)
@@ -54,7 +56,7 @@ func TestAdvance_SleepsOnlyInABusyRelay(t *testing.T) {
 
 	b := setup(t)
 	sleeps := func() bool {
-		c := &cursor{pace: &pace{took: time.Hour}}
+		c := &cursor{pace: &cursorPace{took: time.Hour}}
 		b.reader.advance(c, &plan{}, progress{more: true})
 		return time.Until(c.pace.due) > 0
 	}

@@ -21,7 +21,7 @@ func TestRangeLimit_CrossesDeadRows(t *testing.T) {
 	sweep := func(perRow time.Duration) {
 		for after, reads := int64(0), 0; after < horizon; reads++ {
 			require.Less(t, reads, 300)
-			c := &cursor{after: after, upTo: horizon, pace: &pace{}}
+			c := &cursor{after: after, upTo: horizon, pace: &cursorPace{}}
 			r.apply(c, 10*time.Second)
 			c.pace.took = time.Duration(max(c.upTo-max(after, firstDead), 0)) * perRow
 			var err error

@@ -26,7 +26,7 @@ type reader struct {
 	stoppedTypes *stoppedTypes
 	rangeLimit   rangeLimit
 	pollInterval pollInterval
-	paces        map[position.Cursor]*pace
+	paces        map[position.Cursor]*cursorPace
 
 	horizon   position.Horizon
 	horizonAt time.Time // horizonAt is when the horizon was last moved.
@@ -52,7 +52,7 @@ func newReader(env *env, shared *state, outbox *table, sender *sender, written s
 		follower:     newFollower(env, shared, written),
 		stoppedTypes: &stoppedTypes{env: env, activity: sender.activity, ends: make(map[string]func())},
 		pollInterval: pollInterval{longest: env.cfg.Poll},
-		paces:        make(map[position.Cursor]*pace),
+		paces:        make(map[position.Cursor]*cursorPace),
 	}
 }
 

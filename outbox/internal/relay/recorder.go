@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/pace"
 )
 
 const (
@@ -54,7 +55,7 @@ func (r *recorder) run(ctx context.Context) {
 		case err == nil:
 			backoff.Reset()
 		case len(unrecorded) == len(results): // The write made no progress.
-			sleep(ctx, backoff.NextBackOff())
+			pace.Sleep(backoff.NextBackOff(), ctx.Done())
 		}
 	}
 }
@@ -68,7 +69,7 @@ func (r *recorder) awaitResults(ctx context.Context) bool {
 		case <-r.results.added:
 		}
 		if r.expectsMore() {
-			sleep(ctx, recordLinger)
+			pace.Sleep(recordLinger, ctx.Done())
 		}
 	}
 	return ctx.Err() == nil

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/layout"
 	"github.com/semel-go/semel/internal/postgres/primary"
@@ -154,6 +155,6 @@ func (r *Relay) reopen(ctx context.Context) *table {
 			logged = time.Now()
 			r.env.log.ErrorContext(ctx, "relay publishes nothing until the outbox is repaired", slog.Any("error", err))
 		}
-		sleep(ctx, inspectEvery)
+		pace.Sleep(inspectEvery, ctx.Done())
 	}
 }

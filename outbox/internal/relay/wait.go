@@ -1,10 +1,5 @@
 package relay
 
-import (
-	"context"
-	"time"
-)
-
 // signal wakes one goroutine. It keeps one wake-up for a goroutine that is busy.
 type signal chan struct{}
 
@@ -15,14 +10,6 @@ func (s signal) send() {
 	select {
 	case s <- struct{}{}:
 	default:
-	}
-}
-
-// sleep waits for d or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }
 
