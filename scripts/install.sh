@@ -172,6 +172,8 @@ check_together() {
 	import_packages inbox/inboxtest "${addons[@]}"
 	copy_programs "$published/README.md" "$published/docs/guides/service.md"
 	tidy_and_build "$newest"
+	[ ! -e "$(go list -m -f '{{.Dir}}' "$semel")/internal/suite/released/testdata" ] ||
+		fail "the module from $source contains the records of the releases, which users do not need"
 
 	GOBIN=$PWD quietly go install "$semel/cmd/semel@latest"
 	[[ $(./semel version) == "semel $newest,"* ]] || fail "the command from $source is not at $newest: $(./semel version)"

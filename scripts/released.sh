@@ -28,6 +28,11 @@ fail() {
 	exit 2
 }
 
+# releases prints the name of each recorded release.
+releases() {
+	basename -a "$records"/*/
+}
+
 # verdict fails if check $1 has findings $2.
 verdict() {
 	[ -z "$2" ] || { printf 'RELEASED %s BROKEN\n%s\n' "$1" "$2" && exit 1; }
@@ -111,7 +116,7 @@ check_cli() {
 	local release
 	build semel ./cmd/semel
 	commands >"$tmp/commands"
-	for release in $(ls "$records"); do
+	for release in $(releases); do
 		require_lines "$release cli" "$records/$release/cli.txt" "$tmp/commands"
 	done
 }
@@ -128,8 +133,8 @@ check_routes() {
 check_data() {
 	local release
 	build semel ./cmd/semel
-	for release in $(ls "$records"); do
-		build program "$records/$release/program"
+	for release in $(releases); do
+		build program "$records/$release"/program/*.go
 
 		load_dump "$records/$release/seed.sql"
 		step "$release dump" semel migrate up
