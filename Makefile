@@ -118,7 +118,7 @@ check_in = $(call lint_in,$(1)) && $(call tidy_in,$(1))
 RACE_FLAGS = -race -count=1 -timeout $(TIMEOUT) -p $(PACKAGES) -parallel $(PARALLEL)
 
 # make help shows these first.
-DAILY := test|test-full|test-suites|lint|fmt
+DAILY := check|test|test-full|test-suites|lint|fmt
 
 # list_targets prints the described targets whose name meets a condition of awk.
 list_targets = awk -F ':.*\#\# ' '/^[a-z-]+:.*\#\# / && $$1 $(1) { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -129,6 +129,10 @@ help: ## list the targets
 	@$(call list_targets,~ /^($(DAILY))$$/)
 	@printf '\nFor particular changes (see docs/contributing/tests.md):\n'
 	@$(call list_targets,!~ /^($(DAILY))$$/)
+
+.PHONY: check
+check: fmt ## before a pull request: format the code, and run the gate of CI; installs software
+	@.ci/run
 
 # Without cgo, a C compiler that lacks its headers does no harm.
 .PHONY: test
