@@ -31,6 +31,29 @@ func Await(tb testing.TB, what string, reached func() bool) {
 	}
 }
 
+// AwaitWithin is [Await] with the deadline d. It is for a state that must come before a timeout
+// of the product, or that needs longer than [Timeout].
+//
+// It cannot interrupt reached. If reached blocks and returns true after d, the test fails too.
+func AwaitWithin(tb testing.TB, what string, d time.Duration, reached func() bool) {
+	tb.Helper()
+	AwaitEvery(tb, what, d, pollInterval, reached)
+}
+
+// AwaitEvery is [AwaitWithin] with its own interval between the calls of reached.
+// It is for an expensive condition, or for a state that lasts only milliseconds.
+func AwaitEvery(tb testing.TB, what string, d, interval time.Duration, reached func() bool) {
+	tb.Helper()
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(context.Background(), d)
+	defer cancel()
+	if err := poll(ctx, what, interval, reached); err != nil {
+		tb.Fatal(err)
+	} else if took := time.Since(began); took > d {
+		tb.Fatal(fmt.Errorf("reached too late: %s: took %s, want at most %s", what, took, d))
+	}
+}
+
 // AwaitCount waits until count returns want. It is [Await] for a backlog, which a busy machine
 // may not finish within any fixed time. It fails the test only after [Timeout] without progress.
 //
@@ -69,7 +92,11 @@ func Never(tb testing.TB, what string, d time.Duration, happened func() bool) {
 // Poll is [Await] for code without a test, or with a deadline of its own. It
 // returns an error if ctx ends before reached returns true.
 func Poll(ctx context.Context, what string, reached func() bool) error {
-	ticker := time.NewTicker(pollInterval)
+	return poll(ctx, what, pollInterval, reached)
+}
+
+func poll(ctx context.Context, what string, interval time.Duration, reached func() bool) error {
+	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for !reached() {
 		select {

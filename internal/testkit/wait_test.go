@@ -35,6 +35,57 @@ func TestAwait(t *testing.T) {
 	})
 }
 
+func TestAwaitWithin(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name                    string
+		deadline, after, blocks time.Duration
+		wantErr                 string
+	}{
+		{name: "InTime", deadline: 2 * time.Second, after: time.Second},
+		{name: "BeyondTimeout", deadline: 3 * testkit.Timeout, after: 2 * testkit.Timeout},
+		{name: "Late", deadline: time.Second, after: 2 * time.Second, wantErr: "not reached: an empty queue"},
+		{name: "ConditionBlocks", deadline: time.Second, blocks: 2 * time.Second, wantErr: "too late: an empty queue"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			synctest.Test(t, func(t *testing.T) {
+				f, began := &failure{TB: t}, time.Now()
+
+				testkit.AwaitWithin(f, "an empty queue", tt.deadline, func() bool {
+					time.Sleep(tt.blocks)
+					return time.Since(began) >= tt.after
+				})
+
+				if tt.wantErr == "" {
+					require.NoError(t, f.err)
+					require.Equal(t, tt.after, time.Since(began))
+				} else {
+					require.ErrorContains(t, f.err, tt.wantErr)
+				}
+			})
+		})
+	}
+}
+
+func TestAwaitEvery(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		calls, began := 0, time.Now()
+
+		testkit.AwaitEvery(t, "the third call", time.Minute, time.Second, func() bool {
+			calls++
+			return calls == 3
+		})
+
+		require.Equal(t, 2*time.Second, time.Since(began))
+	})
+}
+
 func TestAwaitCount(t *testing.T) {
 	t.Parallel()
 
