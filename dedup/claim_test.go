@@ -18,6 +18,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -151,11 +152,11 @@ func TestClaim_WaitsForTheFirst(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, !commit, claimed)
 		})
-		require.Eventually(t, func() bool {
+		testkit.Await(t, "the second transaction's wait for the lock", func() bool {
 			var waits bool
 			require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT coalesce(wait_event_type = 'Lock', false) FROM pg_stat_activity WHERE pid = $1`, pid).Scan(&waits))
 			return waits
-		}, time.Minute, time.Millisecond)
+		})
 		if commit {
 			require.NoError(t, first.Commit(t.Context()))
 		} else {

@@ -4,13 +4,13 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -45,11 +45,11 @@ func TestVersionGuard_WaitsForTheFirst(t *testing.T) {
 			cause := &handler.Cause{Consumer: "shipping", Message: older}
 			done := make(chan error, 1)
 			go func() { done <- h(handler.WithCause(t.Context(), cause), second, older) }()
-			require.Eventually(t, func() bool {
+			testkit.Await(t, "the second transaction's wait for the lock", func() bool {
 				var waits bool
 				require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT coalesce(wait_event_type = 'Lock', false) FROM pg_stat_activity WHERE pid = $1`, pid).Scan(&waits))
 				return waits
-			}, time.Minute, time.Millisecond)
+			})
 			if tt.commit {
 				require.NoError(t, first.Commit(t.Context()))
 			} else {

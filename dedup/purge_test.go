@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -311,10 +312,10 @@ func (b *purgeBundle) awaitHorizon(t *testing.T) {
 	t.Helper()
 	var now string
 	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT pg_current_xact_id()::xid::text`).Scan(&now))
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "the end of all older transactions", 3*time.Minute, func() bool {
 		var older int
 		err := b.Pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_activity
 			WHERE age(backend_xmin) > age($1::text::xid) OR age(backend_xid) > age($1::text::xid)`, now).Scan(&older)
 		return err == nil && older == 0
-	}, 3*time.Minute, 20*time.Millisecond)
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -104,9 +105,9 @@ func TestPurgeCalls_TakenMeanwhile(t *testing.T) {
 		n, err := b.store.PurgeCalls(context.Background(), b.Pool, month, dedup.PurgeConfig{})
 		done <- purged{n, err}
 	}()
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "a purge that waits for the lock", func() bool {
 		return len(b.strings(t, `SELECT 'waits' FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND application_name = current_setting('application_name')`)) == 1
-	}, time.Minute, 5*time.Millisecond)
+	})
 	require.NoError(t, tx.Commit(t.Context()))
 
 	got := <-done

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -154,9 +155,9 @@ func TestSettings_ConcurrentUpdate(t *testing.T) {
 	require.NoError(t, err)
 	noted := make(chan error)
 	go func() { noted <- b.store.NoteSettings(t.Context(), strict, "shipping", someSettings()) }()
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "an update that waits for the lock", func() bool {
 		return len(b.strings(t, `SELECT 'waits' FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND application_name = current_setting('application_name')`)) == 1
-	}, time.Minute, 10*time.Millisecond)
+	})
 
 	require.NoError(t, other.Commit(t.Context()))
 

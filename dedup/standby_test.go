@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
@@ -72,7 +73,7 @@ func TestClaim_CommitWaitsForStandbyAfterDuplicate(t *testing.T) {
 
 			go func() { committed <- tt.claimAndCommit(t.Context()) }()
 
-			require.Eventually(t, func() bool { return len(committed) > 0 || server.Waiting(t) > 0 }, time.Minute, 5*time.Millisecond)
+			testkit.Await(t, "a commit that ends or waits for the standby", func() bool { return len(committed) > 0 || server.Waiting(t) > 0 })
 			require.Empty(t, committed)
 			server.CancelWaiting(t)
 			require.NoError(t, <-committed)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -264,11 +265,11 @@ func TestStore_Purge_ConcurrentReopen(t *testing.T) {
 // awaitLockWait waits until a connection to the schema waits for a lock.
 func (b *testBundle) awaitLockWait(t *testing.T) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "a session that waits for a lock", func() bool {
 		var waiting int
 		err := b.pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1 AND wait_event_type = 'Lock'`, b.schema).Scan(&waiting)
 		return err == nil && waiting > 0
-	}, time.Minute, 10*time.Millisecond)
+	})
 }
 
 // A large purge uses short transactions and reports progress to the end.

@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -175,7 +176,7 @@ func TestBatch_FailureAndRestart(t *testing.T) {
 	require.Equal(t, slices.Repeat([]handler.Outcome{handler.Duplicate}, 100), processAll(t, restarted, distinctKeys(100)...))
 	works(t, restarted)
 
-	require.Eventually(t, func() bool { return b.Effects(t, "m50") == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of m50", deadline, func() bool { return b.Effects(t, "m50") == 1 })
 	require.Equal(t, 100, b.Count(t, `SELECT count(*) FROM effects`))
 }
 
@@ -200,7 +201,7 @@ func TestBatch_StoredInbox(t *testing.T) {
 
 			works(t, in)
 
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 			require.Equal(t, 11, b.Count(t, `SELECT count(*) FROM effects`))
 			require.Equal(t, 2, b.effectTransactions(t))
 		})

@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -171,10 +172,10 @@ func TestCodec(t *testing.T) {
 				}
 			}
 			works(t, in)
-			require.Eventually(t, func() bool {
+			testkit.AwaitWithin(t, "an empty inbox after RunNow", deadline, func() bool {
 				_, err := inbox.NewStore(b.Schema).RunNow(t.Context(), pool, "shipping", "late")
 				return err == nil && b.InboxRows(t) == 0
-			}, deadline, tick)
+			})
 			require.Equal(t, 10, s.count())
 			for id, n := range s.seen {
 				require.Equal(t, 1, n, id)
@@ -241,10 +242,10 @@ func TestCodec_KeyMissing(t *testing.T) {
 	ring.Remove("k1")
 	stop := works(t, in)
 
-	require.Eventually(t, func() bool { return b.Effects(t, "b1") == 1 }, deadline, tick)
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "the effect of b1", deadline, func() bool { return b.Effects(t, "b1") == 1 })
+	testkit.AwaitWithin(t, "a message postponed for its missing key", deadline, func() bool {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE errors[1] LIKE '%key id "k1"%' AND attempts = 0 AND ready_at > now() + interval '5 minutes'`) == 1
-	}, deadline, tick)
+	})
 	require.Equal(t, 2, b.InboxRows(t), "a2 waits behind a1")
 	store := inbox.NewStore(b.Schema)
 	whole, err := store.Load(t.Context(), b.Pool, "shipping", "a1")
@@ -264,7 +265,7 @@ func TestCodec_KeyMissing(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, results[0].Changed)
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Effects(t, "a1") == 1 && b.Effects(t, "a2") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "both effects and an empty inbox", deadline, func() bool { return b.Effects(t, "a1") == 1 && b.Effects(t, "a2") == 1 && b.InboxRows(t) == 0 })
 	require.Empty(t, b.Letters(t))
 }
 
@@ -291,7 +292,7 @@ func TestCodec_KeysUnavailable(t *testing.T) {
 	require.Zero(t, b.Count(t, `SELECT coalesce(sum(attempts), 0) FROM inbox_messages`))
 
 	ring.Fail(nil)
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	for _, id := range ids {
 		require.Equal(t, 1, b.Effects(t, id))
 	}
@@ -393,15 +394,15 @@ func TestReplay_KeyMissing(t *testing.T) {
 
 	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, id, "ann"))
 	stop := works(t, b.Inbox(t, s.handle, inbox.Config{}))
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a recorded error about the missing key", deadline, func() bool {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE errors[1] LIKE '%encoded under key id "k1": set Config.Codec%'`) == 1
-	}, deadline, tick)
+	})
 	stop()
 	require.Zero(t, s.count())
 	require.Equal(t, 1, b.Count(t, `SELECT attempts FROM inbox_messages`), "a job counts the replay as failing")
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = now()`)
 	works(t, b.Inbox(t, s.handle, inbox.Config{Codec: ring}))
-	require.Eventually(t, func() bool { return s.count() == 1 && b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "the replay and an empty inbox", deadline, func() bool { return s.count() == 1 && b.InboxRows(t) == 0 })
 	require.Equal(t, dlq.Resolved, b.Letters(t)[0].State)
 }
 

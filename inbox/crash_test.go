@@ -85,7 +85,7 @@ func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 			}
 			_, err := in.Store(t.Context(), message("after"))
 			require.NoError(t, err)
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 && b.Effects(t, "after") == 1 }, child.Timeout, tick)
+			testkit.AwaitWithin(t, "the later effect and an empty inbox", child.Timeout, func() bool { return b.InboxRows(t) == 0 && b.Effects(t, "after") == 1 })
 			alive.Finish(t)
 			rows, err := b.Pool.Query(t.Context(), `SELECT DISTINCT message_id || ' ' || count(*) FROM effects GROUP BY message_id HAVING count(*) <> 1 OR message_id = $1`, fmt.Sprint("evt_", killer))
 			require.NoError(t, err)
@@ -154,14 +154,14 @@ func TestCrash_KilledWhileWaiting(t *testing.T) {
 				var now time.Time // by the database's clock
 				require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT clock_timestamp()`).Scan(&now))
 				w := b.worker(t)
-				require.Eventually(t, func() bool {
+				testkit.AwaitWithin(t, "a waiting process or a dead letter", child.Timeout, func() bool {
 					return b.Count(t, tt.waitsFor, b.Schema, now) > 0 || letters() > 0
-				}, child.Timeout, tick)
+				})
 				w.Kill()
 			}
 			require.NoError(t, holder.Rollback(t.Context()))
 			w := b.worker(t)
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, child.Timeout, tick)
+			testkit.AwaitWithin(t, "an empty inbox", child.Timeout, func() bool { return b.InboxRows(t) == 0 })
 			err = w.Terminate(t)
 			if !w.KilledBy(syscall.SIGTERM) { // with no work left, the signal may arrive before its handler is installed
 				require.NoError(t, err)
@@ -264,5 +264,5 @@ func TestCrashMarks_ReplayFindsItsIDAlone(t *testing.T) {
 	testkit.Never(t, "a second call", 300*time.Millisecond, func() bool { return calls.Load() > 1 })
 
 	release()
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == 2 }, deadline, tick)
+	testkit.AwaitWithin(t, "both effects", deadline, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == 2 })
 }

@@ -84,7 +84,7 @@ func TestWork_DamagedRows(t *testing.T) {
 
 	works(t, in)
 	works(t, process())
-	require.Eventually(t, func() bool { return b.InboxRows(t) == stays }, deadline, tick, "a damaged row blocks other rows")
+	testkit.AwaitWithin(t, "progress past the damaged rows", deadline, func() bool { return b.InboxRows(t) == stays })
 	require.Equal(t, 1, b.Effects(t, "last"))
 	for _, tt := range tests {
 		require.Equal(t, 1, b.Effects(t, "before-"+tt.name), tt.name)
@@ -95,10 +95,10 @@ func TestWork_DamagedRows(t *testing.T) {
 		require.Zero(t, b.Effects(t, tt.name), tt.name)
 		require.Equal(t, tt.says, damageOf(tt.name), tt.name)
 		if tt.want == left {
-			require.Eventually(t, func() bool {
+			testkit.AwaitWithin(t, "the postponed row "+tt.name, deadline, func() bool {
 				return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE message_id = message_id($1)
 					AND ready_at > clock_timestamp() + interval '5 minutes' AND lease_owner IS NULL AND cardinality(errors) > 0`, tt.name) == 1
-			}, deadline, tick, "the row is postponed: %s", tt.name)
+			})
 		}
 	}
 	require.Equal(t, len(tests)+1+len(tests)-stays, b.Count(t, `SELECT count(*) FROM effects`))
@@ -115,7 +115,7 @@ func TestWork_DamagedRows(t *testing.T) {
 			require.True(t, results[0].Changed, "%s is %s", tt.name, results[0].State)
 		}
 	}
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	require.Equal(t, 2*len(tests)+1, b.Count(t, `SELECT count(*) FROM effects`))
 	require.Empty(t, b.Letters(t))
 }
@@ -156,7 +156,7 @@ func TestWork_EditedAttempts(t *testing.T) {
 
 			works(t, in)
 
-			require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 }, deadline, tick)
+			testkit.AwaitWithin(t, "the dead letter", deadline, func() bool { return len(b.Letters(t)) == 1 })
 			letter := b.Letters(t)[0]
 			require.Equal(t, dlq.Exhausted, letter.Reason)
 			require.GreaterOrEqual(t, letter.Attempts, tt.want)
@@ -184,11 +184,11 @@ func TestWork_RetryWithEditedAttempts(t *testing.T) {
 
 	works(t, in)
 
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a recorded failure", deadline, func() bool {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE cardinality(errors) > 0`) == 1
-	}, deadline, tick, "the failure is recorded")
+	})
 	fixed.Store(true)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of evt_1", deadline, func() bool { return b.Effects(t, "evt_1") == 1 })
 }
 
 // An operator set the attempts of a dead letter to their maximum. A failed
@@ -249,7 +249,7 @@ func TestStore_EditedPlace(t *testing.T) {
 			require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 
 			works(t, in)
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 			require.Equal(t, []string{"first", "second", "third", "fourth", "fifth", "replayed"}, h.seen(t))
 			require.Len(t, b.Letters(t), 1)
 		})
@@ -275,7 +275,7 @@ func TestWork_EditedAges(t *testing.T) {
 	works(t, unknown)
 	works(t, failing)
 
-	require.Eventually(t, func() bool { return len(b.Letters(t)) == 2 }, deadline, tick)
+	testkit.AwaitWithin(t, "two dead letters", deadline, func() bool { return len(b.Letters(t)) == 2 })
 	for _, l := range b.Letters(t) {
 		require.Equal(t, map[string]dlq.Reason{"shipping": dlq.UnknownType, "billing": dlq.Exhausted}[l.Consumer], l.Reason)
 	}
@@ -349,7 +349,7 @@ func TestRunNow_ClearedReadyAt(t *testing.T) {
 		require.Equal(t, inbox.StateReady, r.State)
 	}
 	works(t, in)
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	for _, id := range []string{"stopped", "inserted", "head", "behind"} {
 		require.Equal(t, 1, b.Effects(t, id), id)
 	}
@@ -371,9 +371,9 @@ func TestWork_ManuallyRedacted(t *testing.T) {
 	b.Exec(t, `UPDATE dead_letters SET payload = NULL, redacted_at = now()`)
 
 	works(t, in)
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a recorded failure", deadline, func() bool {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL AND cardinality(errors) > 0`) == 1
-	}, deadline, tick)
+	})
 	require.Zero(t, b.Effects(t, "evt_1"))
 	b.Exec(t, `DELETE FROM inbox_messages`)
 	require.ErrorIs(t, store.Replay(t.Context(), b.Pool, letter, "ann"), inbox.ErrRedacted)

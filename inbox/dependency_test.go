@@ -68,14 +68,14 @@ func TestDependency_Unavailable(t *testing.T) {
 			queue := memory.NewQueue("payments")
 			publish(t, queue, 0, 100)
 			stop := runs(t, in, memory.NewSource(queue))
-			require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == 90 }, deadline, tick, "other messages continue")
+			testkit.AwaitWithin(t, "the effects of the other messages", deadline, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == 90 })
 			require.Eventually(t, func() bool { return p.Calls.Load() > 3 }, deadline, tick, "trial calls are made")
 			require.Eventually(t, func() bool { s := in.Stats(); return s.Waiting == 10 && s.Running == 0 }, deadline, tick, "all ten wait between two trials")
 			require.False(t, in.Stats().Paused)
 			require.Empty(t, in.Stats().GatesClosed)
-			require.Eventually(t, func() bool { // between two trials
+			testkit.AwaitWithin(t, "no open transaction", deadline, func() bool { // between two trials
 				return b.Count(t, `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1 AND state LIKE 'idle in transaction%'`, b.Schema) == 0
-			}, deadline, tick)
+			})
 			b.RequireNothingSpent(t, in)
 
 			p.Down.Store(false)
@@ -233,7 +233,7 @@ func TestDependency_LeaseIsKept(t *testing.T) {
 	other := b.Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error { return errors.New("taken by another worker") }, cfg)
 	works(t, other)
 	p.Down.Store(false)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of evt_1", deadline, func() bool { return b.Effects(t, "evt_1") == 1 })
 	require.Zero(t, other.Stats().FailedAttempts)
 	stop()
 }
@@ -285,7 +285,7 @@ func TestDependency_TrialEndsBadly(t *testing.T) {
 				publish(t, queue, 0, 20)
 				stop := runs(t, in, memory.NewSource(queue))
 				require.NoError(t, queue.Wait(t.Context()))
-				require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+				testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 				close(release)
 				require.Eventually(t, func() bool { return in.Stats().Stuck == 0 }, deadline, tick)
 				stop()
@@ -415,10 +415,10 @@ func TestDependency_QuickAttemptsGivenBack(t *testing.T) {
 	require.Len(t, b.Events.Kinds(inbox.AttemptFailed), 2)
 
 	p.Down.Store(false)
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a processed message", deadline, func() bool {
 		outcome, err := in.Process(t.Context(), message("evt_1"))
 		return err == nil && outcome == handler.Processed
-	}, deadline, tick)
+	})
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 }
 
@@ -451,12 +451,12 @@ func TestDependency_RefundsStoredAttempts(t *testing.T) {
 	p.GoesDown()
 	stop := works(t, in)
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp()`)
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT attempts FROM inbox_messages`) == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the refund of two attempts", deadline, func() bool { return b.Count(t, `SELECT attempts FROM inbox_messages`) == 1 })
 	testkit.Await(t, "the refund in Stats", func() bool { return in.Stats().FailedAttempts == 1 })
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE first_failed_at IS NOT NULL`))
 
 	p.Down.Store(false)
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	stop()
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 }
@@ -486,7 +486,7 @@ func TestDependency_UnrelatedFinalError(t *testing.T) {
 		publish(t, queue, 1, 1)
 		stop := runs(t, in, memory.NewSource(queue))
 		require.NoError(t, queue.Wait(t.Context()))
-		require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+		testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 		stop()
 		require.EqualValues(t, 3, attempts.Load(), "the handler ran once more")
 		letter := b.Letters(t)[0]
@@ -518,7 +518,7 @@ func TestDependency_PoisonAmongOthers(t *testing.T) {
 		publish(t, queue, sent, 10)
 		require.NoError(t, queue.Wait(t.Context()))
 	}
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	stop()
 	letter := b.Letters(t)[0]
 	require.Equal(t, dlq.Exhausted, letter.Reason)

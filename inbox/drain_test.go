@@ -265,7 +265,7 @@ func TestWork_DrainsAtAnyMoment(t *testing.T) {
 			}
 			works(t, b.Inbox(t, effect, inbox.Config{Ordering: ordering}))
 			for left := stored - n; left >= 0; left -= n { // a busy machine cannot handle all within one deadline
-				require.Eventually(t, func() bool { return b.InboxRows(t) <= left }, deadline, tick)
+				testkit.AwaitWithin(t, fmt.Sprintf("at most %d stored messages", left), deadline, func() bool { return b.InboxRows(t) <= left })
 			}
 			b.requireEffectsOnce(t, stored)
 		})

@@ -67,7 +67,7 @@ func TestGate(t *testing.T) {
 
 	p.Down.Store(false)
 	src.Out.Wait()
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 && !in.Stats().Paused }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox and resumed intake", deadline, func() bool { return b.InboxRows(t) == 0 && !in.Stats().Paused })
 	require.False(t, src.Paused.Load())
 	r.Stop()
 	require.NoError(t, r.Wait(t))
@@ -108,7 +108,7 @@ func TestGate_Poison(t *testing.T) {
 	stop := runs(t, in, memory.NewSource(queue))
 	require.Eventually(t, func() bool { return p.Calls.Load() > 3 }, deadline, tick)
 	p.Down.Store(false)
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == 29 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effects of the healthy messages", deadline, func() bool { return b.Count(t, `SELECT count(*) FROM effects`) == 29 })
 	p.Poison.Store("")
 	require.NoError(t, queue.Wait(t.Context()))
 	stop()
@@ -237,10 +237,10 @@ func TestGate_Process(t *testing.T) {
 	require.EqualValues(t, 1, p.Calls.Load())
 
 	p.Down.Store(false)
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a processed message", deadline, func() bool {
 		outcome, err := in.Process(t.Context(), message("evt_2"))
 		return err == nil && outcome == handler.Processed
-	}, deadline, tick)
+	})
 	require.Equal(t, 1, b.Effects(t, "evt_2"))
 	b.RequireNothingSpent(t, in)
 }
@@ -287,7 +287,7 @@ func TestGate_KeepsOrder(t *testing.T) {
 			require.Eventually(t, func() bool { return p.Calls.Load() > 10 }, deadline, tick)
 			p.Down.Store(false)
 			require.NoError(t, queue.Wait(t.Context()))
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 			stop()
 			got := seen.seen(t)
 			require.Len(t, got, len(want))
@@ -499,7 +499,7 @@ func TestGate_PoisonInLightTraffic(t *testing.T) {
 				publish(t, queue, 0, tt.poisons)
 			}
 
-			require.Eventually(t, func() bool {
+			testkit.AwaitEvery(t, "a dead letter for each poison message", deadline, time.Millisecond, func() bool {
 				// Other calls come only while the breaker is open, so they never interrupt the poison's failures.
 				if p.Breaker.State() == breaker.Open {
 					_ = p.Call(t.Context(), message("healthy"))
@@ -507,7 +507,7 @@ func TestGate_PoisonInLightTraffic(t *testing.T) {
 					_, _ = in.Process(t.Context(), message("evt_0"))
 				}
 				return in.Stats().Dead == int64(tt.poisons)
-			}, deadline, time.Millisecond)
+			})
 
 			for _, letter := range b.Letters(t) {
 				require.Equal(t, dlq.Exhausted, letter.Reason)
@@ -530,7 +530,7 @@ func TestGate_SecondOutageUsesNoAttempt(t *testing.T) {
 		_, err := in.Process(t.Context(), message("evt_1"))
 		require.ErrorIs(t, err, inbox.ErrOutage)
 		p.Down.Store(false)
-		require.Eventually(t, func() bool { return p.Call(t.Context(), message("other")) == nil }, deadline, tick)
+		testkit.AwaitWithin(t, "a successful call", deadline, func() bool { return p.Call(t.Context(), message("other")) == nil })
 	}
 
 	b.RequireNothingSpent(t, in)

@@ -105,7 +105,7 @@ func (b *testBundle) requireWholeEngine(t *testing.T, pool *pgxpool.Pool) {
 	done := make(chan error, 1)
 	go func() { done <- in.Run(ctx, memory.NewSource(queue)) }()
 	require.NoError(t, queue.Wait(t.Context()))
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM processed WHERE message LIKE 'purged-%'`) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "the purge of the old records", deadline, func() bool { return b.Count(t, `SELECT count(*) FROM processed WHERE message LIKE 'purged-%'`) == 0 })
 	process(handler.Dead, inboxkit.Old("purged-1", 21*day))
 	cancel()
 	require.NoError(t, <-done)

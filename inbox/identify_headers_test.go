@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -74,7 +75,7 @@ func (b *testBundle) emptyInbox(t *testing.T, in *inbox.Inbox) {
 	defer stop()
 	ended := make(chan error, 1)
 	go func() { ended <- in.Work(ctx) }()
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM inbox_messages`) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.Count(t, `SELECT count(*) FROM inbox_messages`) == 0 })
 	stop()
 	require.NoError(t, <-ended)
 }

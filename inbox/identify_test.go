@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -357,7 +358,7 @@ func TestMissingID_Stored(t *testing.T) {
 	go func() { ended <- in.Work(t.Context()) }()
 	t.Cleanup(func() { require.NoError(t, <-ended) })
 
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM inbox_messages`) == 0 }, time.Minute, 10*time.Millisecond)
+	testkit.Await(t, "an empty inbox", func() bool { return b.Count(t, `SELECT count(*) FROM inbox_messages`) == 0 })
 	requireProcessedAs(t, in, plainRecord("t/0/1"), handler.Duplicate)
 	require.Equal(t, 2, b.Effects(t, ""))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -66,7 +67,7 @@ func TestNearLimit_FollowerIsNotBatched(t *testing.T) {
 			}
 			require.Zero(t, b.Effects(t, "a2"), "it follows a1 into the inbox")
 			b.Exec(t, `UPDATE inbox_messages SET ready_at = stored_at`)
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 			for _, id := range append(tt.waiting, "a1", "b1") {
 				require.Equal(t, 1, b.Effects(t, id), id)
 			}
@@ -106,9 +107,9 @@ func TestNearLimit_StoredWithoutAnAnswer(t *testing.T) {
 	require.Empty(t, source.Answer("a1"), "the outage lasts")
 	proxy.Refuse(false)
 
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a settled delivery, its effect and an empty inbox", deadline, func() bool {
 		return source.Answer("a1") == "settled" && b.Effects(t, "a1") > 0 && b.InboxRows(t) == 0
-	}, deadline, tick)
+	})
 	require.Equal(t, 1, b.Effects(t, "a1"))
 	require.Zero(t, in.Stats().ShadowDuplicates)
 }

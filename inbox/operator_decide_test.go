@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -92,7 +93,7 @@ func TestStrict_ParkedForASettledLetter(t *testing.T) {
 	b.Exec(t, `UPDATE dead_letters SET state = 'resolved', resolved_at = now()`)
 
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Effects(t, "a2") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of a2 and an empty inbox", deadline, func() bool { return b.Effects(t, "a2") == 1 && b.InboxRows(t) == 0 })
 }
 
 // heads creates n keys, each with a dead message (k000-1) and its successors
@@ -178,7 +179,7 @@ func TestReplay_FromTwoTabs(t *testing.T) {
 	})
 	wg.Wait()
 
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	for key, seen := range h.ofKeys(t) {
 		require.Equal(t, []string{key + "-1", key + "-2", key + "-3"}, seen)
 	}
@@ -287,7 +288,7 @@ func discardRacesReplay(t *testing.T, ordering inbox.Ordering) {
 	close(queue)
 	operators.Wait()
 
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	seen, wins := h.ofKeys(t), 0
 	for i, l := range b.Letters(t) {
 		key := fmt.Sprintf("k%03d", i)
@@ -324,9 +325,9 @@ func (d withinTx) BeginTx(ctx context.Context, _ pgx.TxOptions) (pgx.Tx, error) 
 // awaitKeyLockWaiter returns once a session waits for the lock of a key.
 func (b *testBundle) awaitKeyLockWaiter(t *testing.T) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a session that waits for a key's lock", deadline, func() bool {
 		return b.Count(t, `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1 AND wait_event = 'advisory'`, b.Schema) > 0
-	}, deadline, tick)
+	})
 }
 
 // A worker waited so long with a replay that another took it over, and failed. The first
@@ -388,9 +389,9 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 			works(t, late)
 			require.Eventually(t, func() bool { return slow.Running.Load() == 1 }, deadline, tick)
 			require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, letter, "ann"))
-			require.Eventually(t, func() bool {
+			testkit.AwaitWithin(t, "two leased messages", deadline, func() bool {
 				return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`) == 2
-			}, deadline, tick)
+			})
 
 			outcome, err := failing.Replay(t.Context(), letter)
 			require.NoError(t, err)
@@ -405,9 +406,9 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 			later.Payload = []byte("later")
 			_, err = late.Store(t.Context(), later)
 			require.NoError(t, err)
-			require.Eventually(t, func() bool {
+			testkit.AwaitWithin(t, "the later effect and the end of the replay", deadline, func() bool {
 				return b.Effects(t, "later") == 1 && b.Letters(t)[0].State != dlq.Replaying
-			}, deadline, tick)
+			})
 			require.Equal(t, tt.wantState, b.Letters(t)[0].State)
 			require.Equal(t, tt.wantEffects, []int{b.Effects(t, "original"), b.Effects(t, "edited")})
 			require.False(t, calledWithOriginal.Load(), "no rollback undoes a call to a provider")
@@ -446,9 +447,9 @@ func TestReopen_WhileWorkerRemovesDiscardedRow(t *testing.T) {
 	works(t, in)
 	require.Eventually(t, func() bool { return slow.Running.Load() == 1 }, deadline, tick)
 	require.NoError(t, store.Replay(t.Context(), b.Pool, letter, "ann"))
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "two leased messages", deadline, func() bool {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`) == 2
-	}, deadline, tick)
+	})
 	require.NoError(t, store.Discard(t.Context(), b.Pool, letter, "ann"))
 
 	// The worker finds the message discarded and waits for the key's lock.
@@ -462,7 +463,7 @@ func TestReopen_WhileWorkerRemovesDiscardedRow(t *testing.T) {
 	require.NoError(t, store.Reopen(t.Context(), withinTx{tx}, letter, "ben"))
 	require.NoError(t, tx.Commit(t.Context()))
 
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of evt_1 and an empty inbox", deadline, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 })
 	require.Equal(t, 1, b.Effects(t, "evt_2"))
 	require.Equal(t, dlq.Resolved, b.Letters(t)[0].State)
 }
@@ -491,7 +492,7 @@ func TestStore_ReplayAfterRowWasDeleted(t *testing.T) {
 
 	require.NoError(t, store.Replay(t.Context(), b.Pool, letter, "ben"))
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Letters(t)[0].State == dlq.Resolved }, deadline, tick)
+	testkit.AwaitWithin(t, "a resolved letter", deadline, func() bool { return b.Letters(t)[0].State == dlq.Resolved })
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 }
 

@@ -45,7 +45,7 @@ func TestReplayAll(t *testing.T) {
 
 	r.Fixed.Store(true)
 	works(t, in)
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM effects`))
 	done, err = store.ReplayAll(t.Context(), b.Pool, ids, inbox.ReplayAllConfig{})
 	require.NoError(t, err)
@@ -104,7 +104,7 @@ func TestReplayAll_Cancelled(t *testing.T) {
 	require.Less(t, len(done.Begun), n)
 
 	works(t, in)
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	rest, err := store.ReplayAll(t.Context(), b.Pool, ids, inbox.ReplayAllConfig{Rate: -1})
 	require.NoError(t, err)
 	require.Len(t, rest.Begun, n-len(done.Begun))

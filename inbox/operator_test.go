@@ -285,7 +285,7 @@ func TestRunNow_IsHandled(t *testing.T) {
 	results, err := inbox.NewStore(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "a1")
 	require.NoError(t, err)
 	require.True(t, results[0].Changed)
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	require.Equal(t, []string{"a1", "a2", "a3"}, h.seen(t))
 }
 

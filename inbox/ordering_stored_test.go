@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -102,7 +103,7 @@ func TestPerKey_StoredOrderSurvivesAStopInAPoll(t *testing.T) {
 	}
 
 	works(t, b.Inbox(t, s.handle, inbox.Config{}))
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	require.Equal(t, want, s.seen(t))
 }
 
@@ -122,6 +123,6 @@ func TestPerKey_StoredOrderIgnoresThePlaceOnDisk(t *testing.T) {
 
 	works(t, in)
 
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	require.Equal(t, want, s.seen(t))
 }

@@ -96,7 +96,7 @@ func TestStrict_PoisonAtTheHead(t *testing.T) {
 			} else {
 				require.NoError(t, store.Discard(t.Context(), b.Pool, letters[0].ID, "ann"))
 			}
-			require.Eventually(t, func() bool { return len(h.seen(t)) == len(want) && b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "all effects and an empty inbox", deadline, func() bool { return len(h.seen(t)) == len(want) && b.InboxRows(t) == 0 })
 			require.Equal(t, want, h.seen(t))
 			process("a5", "a", handler.Processed)
 			require.Equal(t, "ann", b.Letters(t)[0].DecidedBy)
@@ -196,7 +196,7 @@ func TestOrdering_ChangedToPerKey(t *testing.T) {
 	}
 
 	works(t, b.Inbox(t, s.handle, inbox.Config{}))
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 1 }, deadline, tick) // the parked row
+	testkit.AwaitWithin(t, "one remaining message", deadline, func() bool { return b.InboxRows(t) == 1 }) // the parked row
 	require.Equal(t, []string{"evt_1", "evt_2", "evt_3", "evt_4"}, s.seen(t))
 	require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 	require.Zero(t, b.InboxRows(t))

@@ -171,10 +171,10 @@ func TestFault_ProcessDuringOutage(t *testing.T) {
 			proxy.BlackHole(false)
 			proxy.Cut()
 			proxy.Resume()
-			require.Eventually(t, func() bool {
+			testkit.AwaitWithin(t, "a processed message", deadline, func() bool {
 				outcome, err := in.Process(t.Context(), message("evt_1"))
 				return err == nil && outcome == handler.Processed
-			}, deadline, 10*time.Millisecond)
+			})
 			require.Equal(t, 1, b.Effects(t, "evt_1"))
 			require.Empty(t, b.Letters(t))
 		})
@@ -302,12 +302,12 @@ func TestProbe_MissingSynchronousStandby(t *testing.T) {
 	setStandby := func(name string, wantCommit bool) {
 		b.Exec(t, `ALTER SYSTEM SET synchronous_standby_names = '`+name+`'`)
 		b.Exec(t, `SELECT pg_reload_conf()`)
-		require.Eventually(t, func() bool {
+		testkit.AwaitWithin(t, "the reloaded standby setting", deadline, func() bool {
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 			defer cancel()
 			_, err := b.Pool.Exec(ctx, `INSERT INTO effects VALUES ('reloaded')`)
 			return (err == nil) == wantCommit
-		}, deadline, tick)
+		})
 	}
 
 	setStandby("missing", false)
@@ -378,7 +378,7 @@ func TestStalled_SessionEndsBeforeEveryCommit(t *testing.T) {
 	runWith(t, in, keyed("idle", "k"), keyed("next", "k"))
 
 	require.Equal(t, dlq.Exhausted, b.onlyLetter(t, "while the database was available: commit").Reason)
-	require.Eventually(t, func() bool { return b.Effects(t, "next") == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of the next message", deadline, func() bool { return b.Effects(t, "next") == 1 })
 	require.Zero(t, b.Effects(t, "idle"))
 }
 
@@ -392,10 +392,10 @@ func TestStalled_CallerRepeats(t *testing.T) {
 	b.failsAtCommit(t)
 	in, _ := b.stalling(t, effect, inbox.Config{})
 
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a result other than an outage", 3*deadline, func() bool {
 		_, err := in.Process(t.Context(), message("evt_1"))
 		return !errors.Is(err, inbox.ErrOutage)
-	}, 3*deadline, tick)
+	})
 
 	require.Equal(t, 3, b.onlyLetter(t, "tablespace is full").Attempts)
 	require.GreaterOrEqual(t, len(b.Events.Kinds(inbox.Handled)), 3*20)

@@ -66,7 +66,7 @@ func TestOrdering_RollingDeploy(t *testing.T) {
 				stopPerKey()
 			}
 
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 			require.Equal(t, tt.want, s.seen(t))
 		})
 	}
@@ -91,7 +91,7 @@ func TestWork_FindsStuckKeysAmongMany(t *testing.T) {
 
 	works(t, in)
 
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 3000 }, deadline, tick)
+	testkit.AwaitWithin(t, "the removal of the stuck messages", deadline, func() bool { return b.InboxRows(t) == 3000 })
 	require.ElementsMatch(t, []string{"first", "last"}, s.seen(t))
 }
 
@@ -112,7 +112,7 @@ func TestOrdering_ChangedToPerKeyKeepsTheStoredOrder(t *testing.T) {
 
 	works(t, perKey)
 
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	require.Equal(t, []string{"m1", "m2", "m3", "m4"}, s.seen(t))
 }
 

@@ -82,7 +82,7 @@ func (f *fleet) testKill(t *testing.T) {
 	require.Zero(t, f.Count(t, `SELECT count(*) FROM inbox_messages
 		WHERE message_type <> 'keyless' AND ready_at > clock_timestamp() + $1::interval`, f.lease))
 	for _, id := range []string{"plain.a.1", "plain.a.2", "timer", "keyed.b"} {
-		awaitSlowly(t, func() bool { return f.Effects(t, id) == 1 })
+		awaitSlowly(t, "the effect of "+id, func() bool { return f.Effects(t, id) == 1 })
 		t.Logf("%s took effect after %s", id, time.Since(killed).Round(100*time.Millisecond))
 	}
 	dead := f.awaitOutcomes(t, 5)
@@ -145,12 +145,12 @@ func (f *fleet) testExhaustedPool(t *testing.T) {
 	owner.database.Refuse(true)
 	unblock()
 	other := f.start(t, f.other, answers(http.StatusTooEarly))
-	awaitSlowly(t, func() bool { return f.Count(t, `SELECT count(*) FROM inbox_messages WHERE attempts = 1`) == 3 })
+	awaitSlowly(t, "three messages with one attempt", func() bool { return f.Count(t, `SELECT count(*) FROM inbox_messages WHERE attempts = 1`) == 3 })
 	other.Kill()
 	owner.database.Refuse(false)
 
 	f.put(t, "plain.a.last")
-	awaitSlowly(t, func() bool { return f.Effects(t, "plain.a.last") == 1 })
+	awaitSlowly(t, "the effect of the last message", func() bool { return f.Effects(t, "plain.a.last") == 1 })
 
 	require.Empty(t, f.Letters(t))
 	require.Len(t, f.sent("bare.a.1", "attempt"), 2, "one run is uncounted")
@@ -303,7 +303,7 @@ func (f *fleet) sent(id, field string) (values []string) {
 // awaitOutcomes requires that each of n messages has one effect or a dead letter. It returns the reasons of those.
 func (f *fleet) awaitOutcomes(t *testing.T, n int) map[string]dlq.Reason {
 	t.Helper()
-	awaitSlowly(t, func() bool { return f.InboxRows(t) == 0 })
+	awaitSlowly(t, "an empty inbox", func() bool { return f.InboxRows(t) == 0 })
 	dead := make(map[string]dlq.Reason)
 	for _, letter := range f.Letters(t) {
 		dead[letter.Message.ID] = letter.Reason
@@ -313,7 +313,7 @@ func (f *fleet) awaitOutcomes(t *testing.T, n int) map[string]dlq.Reason {
 	return dead
 }
 
-func awaitSlowly(t *testing.T, reached func() bool) {
+func awaitSlowly(t *testing.T, what string, reached func() bool) {
 	t.Helper()
-	require.Eventually(t, reached, child.Timeout, 100*time.Millisecond)
+	testkit.AwaitEvery(t, what, child.Timeout, 100*time.Millisecond, reached)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -49,16 +50,16 @@ func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 					require.NoError(t, err)
 				}
 				works(t, frozen)
-				require.Eventually(t, func() bool {
+				testkit.AwaitWithin(t, "a running handler and no unleased message", deadline, func() bool {
 					return slow.Running.Load() == 1 && b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL`) == 0
-				}, deadline, tick)
+				})
 
 				// The lease expires, and another worker's handler rejects the message.
 				b.Exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp(), lease_owner = gen_random_uuid() WHERE message_text = 'evt_1'`)
 				stop := works(t, b.Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {
 					return handler.Permanent(errors.New("unknown account"))
 				}, inbox.Config{Ordering: ordering}))
-				require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 }, deadline, tick)
+				testkit.AwaitWithin(t, "the dead letter", deadline, func() bool { return len(b.Letters(t)) == 1 })
 				stop()
 				store := inbox.NewStore(b.Schema)
 				if replayed {
@@ -66,11 +67,11 @@ func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 				}
 				close(slow.Release)
 				if replayed {
-					require.Eventually(t, func() bool { return b.Letters(t)[0].State == dlq.Resolved }, deadline, tick)
+					testkit.AwaitWithin(t, "a resolved letter", deadline, func() bool { return b.Letters(t)[0].State == dlq.Resolved })
 					require.Equal(t, 1, b.Effects(t, "evt_1"))
 					return
 				}
-				require.Eventually(t, func() bool { return frozen.Stats().Running+frozen.Stats().Waiting == 0 && b.Effects(t, "slow") == 1 }, deadline, tick)
+				testkit.AwaitWithin(t, "the slow effect and an idle worker", deadline, func() bool { return frozen.Stats().Running+frozen.Stats().Waiting == 0 && b.Effects(t, "slow") == 1 })
 				require.NoError(t, store.Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 				require.Zero(t, b.Effects(t, "evt_1"))
 			})
@@ -102,9 +103,9 @@ func TestWork_TakesItsOwnExpiredLease(t *testing.T) {
 		require.NoError(t, err)
 	}
 	awaitLease := func() {
-		require.Eventually(t, func() bool {
+		testkit.AwaitWithin(t, "the lease of the failing message", deadline, func() bool {
 			return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE message_text = 'failing' AND ready_at > now()`) == 1
-		}, deadline, tick)
+		})
 	}
 	store("slow")
 	store("failing")
@@ -116,7 +117,7 @@ func TestWork_TakesItsOwnExpiredLease(t *testing.T) {
 	store("last")
 	close(slow.Release)
 
-	require.Eventually(t, func() bool { return b.Effects(t, "last") == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of the last message", deadline, func() bool { return b.Effects(t, "last") == 1 })
 	require.EqualValues(t, 1, runs.Load())
 }
 
@@ -157,7 +158,7 @@ func TestWork_ManyWaitForTheirNextAttempt(t *testing.T) {
 		b.Exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp() - interval '1 h' WHERE message_text LIKE 'due%'`) // these run first
 
 		w := b.worker(t)
-		require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM effects WHERE message_id LIKE 'due%'`) == due }, child.Timeout, tick, tt.name)
+		testkit.AwaitWithin(t, "the effects of the due messages: "+tt.name, child.Timeout, func() bool { return b.Count(t, `SELECT count(*) FROM effects WHERE message_id LIKE 'due%'`) == due })
 		w.Finish(t)
 
 		var kB int
@@ -273,7 +274,7 @@ func TestWork_ClockSkew(t *testing.T) {
 			_, err = in.Process(t.Context(), message("twice"))
 			require.NoError(t, err)
 
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 1 }, deadline, tick, "only the delayed message remains")
+			testkit.AwaitWithin(t, "an inbox with only the delayed message", deadline, func() bool { return b.InboxRows(t) == 1 })
 			require.Equal(t, n+1, b.Count(t, `SELECT count(*) FROM effects`))
 			require.Zero(t, b.Effects(t, "later"))
 			var until, failing time.Duration // by the database's clock
@@ -333,9 +334,9 @@ func TestWork_TypeOfAnotherProgram(t *testing.T) {
 	}
 
 	works(t, old)
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "two postponed messages", deadline, func() bool {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at > clock_timestamp() AND lease_owner IS NULL`) == 2
-	}, deadline, tick)
+	})
 	require.ElementsMatch(t, []string{"k000-0", "k001-4"}, h.seen(t), "successors wait")
 	records, err := inbox.NewStore(b.Schema).List(t.Context(), b.Pool, inbox.Filter{State: inbox.StateDelayed})
 	require.NoError(t, err)
@@ -346,7 +347,7 @@ func TestWork_TypeOfAnotherProgram(t *testing.T) {
 	}
 
 	works(t, recent)
-	require.Eventually(t, func() bool { return b.runDelayedNow(t) }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.runDelayedNow(t) })
 	seen := h.ofKeys(t)
 	require.Equal(t, want, append(seen["k000"], seen["k001"]...))
 	require.Empty(t, b.Letters(t))
@@ -375,7 +376,7 @@ func TestReplay_TypeOfAnotherProgram(t *testing.T) {
 	require.Zero(t, b.Effects(t, "evt_1"))
 
 	works(t, b.Inbox(t, effect, inbox.Config{}))
-	require.Eventually(t, func() bool { return b.runDelayedNow(t) }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.runDelayedNow(t) })
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 	require.Equal(t, dlq.Resolved, b.Letters(t)[0].State)
 	require.Equal(t, 1, b.Letters(t)[0].Attempts, "a successful replay adds no attempts")
@@ -392,7 +393,7 @@ func TestWork_TypeWithoutHandler(t *testing.T) {
 	require.NoError(t, err)
 	b.Exec(t, `UPDATE inbox_messages SET stored_at = stored_at - interval '400 days'`)
 	works(t, in)
-	require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the dead letter", deadline, func() bool { return len(b.Letters(t)) == 1 })
 	require.Equal(t, dlq.UnknownType, b.Letters(t)[0].Reason)
 	require.Zero(t, b.InboxRows(t))
 }
@@ -419,7 +420,7 @@ func TestWork_AnotherConsumer(t *testing.T) {
 		}
 	}
 	works(t, billing)
-	require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the first dead letter", deadline, func() bool { return len(b.Letters(t)) == 1 })
 	store := inbox.NewStore(b.Schema)
 	status := func() (waiting map[string]inbox.ConsumerStatus) {
 		st, err := store.Status(t.Context(), b.Pool)
@@ -434,9 +435,9 @@ func TestWork_AnotherConsumer(t *testing.T) {
 	require.EqualValues(t, []int64{1, 1}, []int64{status()["shipping"].Ready, status()["shipping"].Behind})
 
 	require.NoError(t, store.Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
-	require.Eventually(t, func() bool { return len(b.Letters(t)) == 2 }, deadline, tick)
+	testkit.AwaitWithin(t, "two dead letters", deadline, func() bool { return len(b.Letters(t)) == 2 })
 	require.EqualValues(t, []int64{1, 1}, []int64{status()["shipping"].Ready, status()["shipping"].Behind})
 	works(t, shipping)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.Effects(t, "evt_2") == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "both effects", deadline, func() bool { return b.Effects(t, "evt_1") == 1 && b.Effects(t, "evt_2") == 1 })
 	require.EqualValues(t, 1, status()["billing"].Parked)
 }

@@ -240,10 +240,10 @@ func TestReplay_DuringOutage(t *testing.T) {
 			proxy.Cut()
 			proxy.Resume()
 			r.Fixed.Store(true)
-			require.Eventually(t, func() bool {
+			testkit.AwaitWithin(t, "a processed replay", deadline, func() bool {
 				outcome, err := in.Replay(t.Context(), id)
 				return err == nil && outcome == handler.Processed
-			}, deadline, tick)
+			})
 		})
 	}
 }
@@ -334,7 +334,7 @@ func TestReplay_FailsAfterTheIDChanged(t *testing.T) {
 	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, id, "ann"))
 	works(t, in)
 
-	require.Eventually(t, func() bool { return b.Letters(t)[0].State == dlq.Resolved }, deadline, tick)
+	testkit.AwaitWithin(t, "a resolved letter", deadline, func() bool { return b.Letters(t)[0].State == dlq.Resolved })
 	require.Equal(t, 1, b.Effects(t, ""))
 }
 

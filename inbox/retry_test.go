@@ -53,7 +53,7 @@ func TestRetry_ShortDelays(t *testing.T) {
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of evt_1", deadline, func() bool { return b.Effects(t, "evt_1") == 1 })
 }
 
 // age simulates elapsed time by moving all timestamps in the inbox back.
@@ -104,14 +104,14 @@ func TestRetry_AfterLongerThanTheMaximum(t *testing.T) {
 			require.Equal(t, handler.Stored, outcome)
 
 			works(t, in)
-			require.Eventually(t, func() bool { return b.Count(t, `SELECT attempts FROM inbox_messages`) == 1 }, deadline, tick)
+			testkit.AwaitWithin(t, "a recorded failure", deadline, func() bool { return b.Count(t, `SELECT attempts FROM inbox_messages`) == 1 })
 			require.InDelta(t, asked, b.delay(t), float64(time.Minute))
 			_, err = in.Store(t.Context(), message("evt_2"))
 			require.NoError(t, err)
-			require.Eventually(t, func() bool { return b.Effects(t, "evt_2") == 1 }, deadline, tick, "other messages are handled")
+			testkit.AwaitWithin(t, "the effect of another message", deadline, func() bool { return b.Effects(t, "evt_2") == 1 })
 			require.EqualValues(t, 2, h.attempts.Load(), "evt_1 is not retried early")
 			b.age(t, asked)
-			require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "the effect of evt_1 and an empty inbox", deadline, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 })
 			require.EqualValues(t, 3, h.attempts.Load())
 			require.Empty(t, b.Letters(t))
 		})
@@ -134,7 +134,7 @@ func TestRetry_FirstAttemptLate(t *testing.T) {
 	b.age(t, 3*24*time.Hour)
 
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of evt_1 and an empty inbox", deadline, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 })
 	require.EqualValues(t, 5, h.attempts.Load())
 	require.Empty(t, b.Letters(t))
 }
@@ -161,11 +161,11 @@ func TestRetry_MaxAgeAppliesOnlyAfterFailure(t *testing.T) {
 
 			works(t, in)
 			if fixed {
-				require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
+				testkit.AwaitWithin(t, "the effect of evt_1 and an empty inbox", deadline, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 })
 				require.Empty(t, b.Letters(t))
 				return
 			}
-			require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 }, deadline, tick)
+			testkit.AwaitWithin(t, "the dead letter", deadline, func() bool { return len(b.Letters(t)) == 1 })
 			letter := b.Letters(t)[0]
 			require.Equal(t, dlq.Exhausted, letter.Reason)
 			require.Equal(t, 4, letter.Attempts)
@@ -291,14 +291,14 @@ func TestRetryOf(t *testing.T) {
 			require.NoError(t, err)
 			works(t, in)
 			for attempt := 1; attempt < tt.dead; attempt++ {
-				require.Eventually(t, func() bool {
+				testkit.AwaitWithin(t, fmt.Sprint("the failure of attempt ", attempt), deadline, func() bool {
 					return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE attempts = $1 AND lease_owner IS NULL`, attempt) == 1
-				}, deadline, tick)
+				})
 				require.Empty(t, b.Letters(t))
 				require.LessOrEqual(t, b.delay(t), tt.wantDelay+time.Second)
 				b.age(t, tt.age)
 			}
-			require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 }, deadline, tick)
+			testkit.AwaitWithin(t, "the dead letter", deadline, func() bool { return len(b.Letters(t)) == 1 })
 			require.Equal(t, tt.dead, b.Letters(t)[0].Attempts)
 		})
 	}
@@ -451,7 +451,7 @@ func TestRetry_BinaryErrorText(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, handler.Stored, outcome)
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of evt_1", deadline, func() bool { return b.Effects(t, "evt_1") == 1 })
 	require.Empty(t, b.Letters(t))
 }
 
@@ -482,13 +482,13 @@ func TestRetry_RecordedLate(t *testing.T) {
 		return b.Count(t, `SELECT coalesce(max(pid), 0) FROM pg_stat_activity WHERE application_name = $1 AND wait_event_type = 'Lock'`, b.Schema)
 	}
 	var first int
-	require.Eventually(t, func() bool { first = waits(); return first != 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "a statement that waits for the lock", deadline, func() bool { first = waits(); return first != 0 })
 	testkit.Await(t, "the timeout of the first statement", func() bool { return waits() != first })
 	require.NoError(t, tx.Rollback(t.Context()))
 
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "the recorded delay", deadline, func() bool {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE attempts = 1 AND lease_owner IS NULL AND ready_at > clock_timestamp() + interval '50 minutes'`) == 1
-	}, deadline, tick)
+	})
 	require.Len(t, b.Events.Kinds(inbox.Claimed), 1)
 }
 
@@ -518,7 +518,7 @@ func TestStrict_BehindWithRepeatableReadDefault(t *testing.T) {
 	_, err = tx.Exec(t.Context(), `DELETE FROM inbox_messages WHERE ready_at > clock_timestamp() + interval '30 minutes'`)
 	require.NoError(t, err)
 	require.NoError(t, tx.Commit(t.Context()))
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_2") == 1 && b.Effects(t, "evt_3") == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effects of evt_2 and evt_3", deadline, func() bool { return b.Effects(t, "evt_2") == 1 && b.Effects(t, "evt_3") == 1 })
 }
 
 // Slow quick attempts together outlast the lease. They all count, and no other
@@ -545,7 +545,7 @@ func TestRetry_QuickAttemptsOutlastTheLease(t *testing.T) {
 	require.NoError(t, err)
 	works(t, one)
 	works(t, two)
-	require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 }, 2*deadline, 50*tick)
+	testkit.AwaitEvery(t, "the dead letter", 2*deadline, 50*tick, func() bool { return len(b.Letters(t)) == 1 })
 	require.Equal(t, int32(4), attempts.Load())
 	require.Equal(t, 4, b.Letters(t)[0].Attempts)
 }
@@ -570,7 +570,7 @@ func TestProcess_StoredAfterQuickAttempts(t *testing.T) {
 	require.Equal(t, 3, b.Count(t, `SELECT attempts FROM inbox_messages`))
 
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of evt_1 and an empty inbox", deadline, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 })
 	require.EqualValues(t, 6, attempts.Load())
 	require.Empty(t, b.Letters(t))
 }

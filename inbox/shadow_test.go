@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -60,7 +61,7 @@ func TestShadow(t *testing.T) {
 			require.Equal(t, 3, strings.Count(logged.String(), "would_be=duplicate"))
 			require.Equal(t, []int64{3, 2}, []int64{in.Stats().ShadowDuplicates, in.Stats().ShadowRejected})
 			works(t, in)
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 			require.Equal(t, []int{4, 2, 1}, []int{b.Effects(t, "a"), b.Effects(t, "b"), b.Effects(t, "")})
 			require.Empty(t, b.Letters(t))
 			require.Equal(t, []handler.Outcome{handler.Duplicate}, processAll(t, b.Inbox(t, effect, inbox.Config{}), message("a")), "after the switch")
@@ -103,7 +104,7 @@ func TestShadow_RedeliveryAfterTheMode(t *testing.T) {
 					require.Contains(t, []handler.Outcome{handler.Processed, handler.Stored}, accept(t, b.Bundle, shadow, tt.msg), name)
 				}
 				stop := works(t, shadow)
-				require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+				testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 				stop()
 				require.GreaterOrEqual(t, runs.Load(), int64(2), "%s: shadow mode skips nothing", name)
 				require.EqualValues(t, 2, shadow.Stats().ShadowDuplicates+shadow.Stats().ShadowRejected, "%s: once for each delivery", name)
@@ -174,10 +175,10 @@ func TestShadow_StallingCopyBecomesADeadLetter(t *testing.T) {
 	}
 	inbox.StallAge(in, 0)
 
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a settled copy", deadline, func() bool {
 		_, err := in.Process(t.Context(), message("a"))
 		return err == nil
-	}, deadline, tick)
+	})
 
 	b.onlyLetter(t, "tablespace is full")
 }

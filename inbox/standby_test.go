@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
@@ -74,10 +75,10 @@ func (b *standbyBundle) cancelWaits(t *testing.T, done func() bool) {
 	conn, err := pgx.Connect(t.Context(), b.pair.Primary.LocalURL())
 	require.NoError(t, err)
 	defer func() { _ = conn.Close(t.Context()) }()
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a result of the cancelled waits", deadline, func() bool {
 		_, err := conn.Exec(t.Context(), `SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`)
 		return err == nil && done()
-	}, deadline, tick)
+	})
 }
 
 // acceptCancelled passes a message to the inbox, and cancels every wait for the standby meanwhile.
@@ -274,7 +275,7 @@ func (b *standbyBundle) testSource(t *testing.T) {
 			require.NoError(t, <-delivered)
 			require.Empty(t, source.Answer("evt_1"))
 			giveUp()
-			require.Eventually(t, func() bool { return source.Answer("evt_1") == "settled" && b.Effects(t, "evt_1") == 1 }, deadline, tick)
+			testkit.AwaitWithin(t, "a settled delivery and its effect", deadline, func() bool { return source.Answer("evt_1") == "settled" && b.Effects(t, "evt_1") == 1 })
 			if tt.recorded {
 				require.Zero(t, in.Stats().FailedAttempts)
 			}
@@ -328,7 +329,7 @@ func (b *standbyBundle) testStoreTx(t *testing.T) {
 
 			require.NoError(t, err)
 			require.Equal(t, handler.Duplicate, outcome)
-			require.Eventually(t, func() bool { return len(committed) > 0 || b.pair.Primary.Waiting(t) > 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "a commit that ends or waits for the standby", deadline, func() bool { return len(committed) > 0 || b.pair.Primary.Waiting(t) > 0 })
 			require.Empty(t, committed)
 			giveUp()
 			require.NoError(t, <-committed)

@@ -48,7 +48,7 @@ func TestStore(t *testing.T) {
 	require.Equal(t, handler.Dead, outcome)
 
 	works(t, in)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of evt_1 and an empty inbox", deadline, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 })
 	outcome, err = in.Store(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	require.Equal(t, handler.Duplicate, outcome)
@@ -90,7 +90,7 @@ func TestStore_CopyWhileItsHandlerRuns(t *testing.T) {
 			}
 			require.Zero(t, b.Effects(t, "evt_1"), "the handler still runs")
 			close(release)
-			require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 }, deadline, tick)
+			testkit.AwaitWithin(t, "the effect of evt_1", deadline, func() bool { return b.Effects(t, "evt_1") == 1 })
 		})
 	}
 }
@@ -117,7 +117,7 @@ func TestStoreAll(t *testing.T) {
 	}, outcomes)
 	require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at IS NOT NULL`))
 	works(t, in)
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	require.Equal(t, []string{"a1", "a2", "a3", "a5"}, slices.DeleteFunc(h.seen(t), func(id string) bool { return id == "b1" }))
 	require.Len(t, h.seen(t), 5)
 }
@@ -148,7 +148,7 @@ func TestStoreTx(t *testing.T) {
 	store(other, handler.Mismatch, nil)
 	store(message(""), handler.Dead, nil)
 	store(asRedelivery(message("")), handler.Duplicate, nil)
-	require.Eventually(t, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "the effect of evt_1 and an empty inbox", deadline, func() bool { return b.Effects(t, "evt_1") == 1 && b.InboxRows(t) == 0 })
 	require.Len(t, b.Letters(t), 2)
 }
 
@@ -318,7 +318,7 @@ func TestStore_CopiesDoNotWaitForTheWorker(t *testing.T) {
 			require.Equal(t, handler.Duplicate, outcome)
 
 			release()
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 			require.Equal(t, 1, b.Effects(t, "evt_1"))
 		})
 	}
@@ -386,14 +386,14 @@ func TestRoom_MaxStoredPerKey(t *testing.T) {
 	for _, id := range []string{"a4", "b1", "a5", "b2", "a6"} {
 		require.NoError(t, errors.Join(q.Publish(t.Context(), []*handler.Message{keyed(id, id[:1])})...))
 	}
-	require.Eventually(t, func() bool { return len(h.seen(t)) == 2 }, deadline, tick)
+	testkit.AwaitWithin(t, "two effects", deadline, func() bool { return len(h.seen(t)) == 2 })
 	require.Equal(t, []string{"b1", "b2"}, h.seen(t))
 	require.Equal(t, 3, b.InboxRows(t), "messages over the limit are not stored")
 
 	fixed.Store(true)
 	b.age(t, time.Hour)
 	want := []string{"b1", "b2", "a1", "a2", "a3", "a4", "a5", "a6"}
-	require.Eventually(t, func() bool { return len(h.seen(t)) == len(want) && b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "all effects and an empty inbox", deadline, func() bool { return len(h.seen(t)) == len(want) && b.InboxRows(t) == 0 })
 	require.Equal(t, want, h.seen(t))
 	require.NoError(t, q.Wait(t.Context()))
 	stop()
@@ -447,7 +447,7 @@ func TestRoom_MaxStored(t *testing.T) {
 
 			b.age(t, time.Hour)
 			require.NoError(t, q.Wait(t.Context()))
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 			stop()
 			b.requireEffectsOnce(t, n+most)
 			require.Empty(t, b.Letters(t))

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
@@ -124,7 +125,7 @@ func TestEnd_LeavesTheInbox(t *testing.T) {
 
 			works(t, in)
 
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 && in.Stats().Processed+in.Stats().Superseded == 3 }, deadline, tick)
+			testkit.AwaitWithin(t, "three outcomes and an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 && in.Stats().Processed+in.Stats().Superseded == 3 })
 			stats := in.Stats()
 			if ordering != inbox.PerKey { // PerKey may start with the last message
 				require.Equal(t, handler.Superseded, b.outcomeOf(t, "evt_1"))
@@ -217,7 +218,7 @@ func TestReplay_Superseded(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, done.Begun, 4)
 	works(t, in)
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	var outcomes []handler.Outcome
 	for _, l := range b.Letters(t) {
 		require.Equal(t, dlq.Resolved, l.State)
@@ -259,9 +260,9 @@ func TestReplayAll_Superseded(t *testing.T) {
 		bulk <- done
 	}()
 	for _, id := range ids[:4] {
-		require.Eventually(t, func() bool {
+		testkit.AwaitWithin(t, "a replaying letter", deadline, func() bool {
 			return b.Count(t, `SELECT count(*) FROM dead_letters WHERE id = $1 AND state = 'replaying'`, id) == 1
-		}, deadline, tick)
+		})
 		_, err := in.Replay(t.Context(), id)
 		require.NoError(t, err)
 	}
@@ -291,7 +292,7 @@ func TestVersionGuard_HeldUntilGapCloses(t *testing.T) {
 	outcome, err := in.Process(t.Context(), version("evt_1", "1", 1))
 	require.NoError(t, err)
 	require.Equal(t, handler.Processed, outcome)
-	require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM effects`))
 	require.Zero(t, in.Stats().Superseded)
 }
@@ -307,7 +308,7 @@ func TestVersionGuard_GapNeverCloses(t *testing.T) {
 	works(t, in)
 	_, err := in.Process(t.Context(), version("evt_2", "1", 2))
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 }, deadline, tick)
+	testkit.AwaitWithin(t, "the dead letter", deadline, func() bool { return len(b.Letters(t)) == 1 })
 	letter := b.Letters(t)[0]
 	require.Equal(t, dlq.Exhausted, letter.Reason)
 	require.Contains(t, letter.Errors[0], dedup.ErrGap.Error())

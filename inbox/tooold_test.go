@@ -149,9 +149,9 @@ func TestTooOld_PurgedWhileItWaits(t *testing.T) {
 				}
 				outcome <- o
 			}()
-			require.Eventually(t, func() bool {
+			testkit.AwaitWithin(t, "a claim that waits for the lock", deadline, func() bool {
 				return b.Count(t, `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1 AND wait_event_type = 'Lock'`, b.Schema) > 0
-			}, deadline, tick, "the claim waits")
+			})
 			require.NoError(t, purge.Commit(t.Context()))
 
 			require.Equal(t, handler.Dead, <-outcome)

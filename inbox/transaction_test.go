@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -162,7 +163,7 @@ func thenRuns(sql string) handler.Func {
 // onlyLetter waits for a dead letter and requires that its errors contain want.
 func (b *testBundle) onlyLetter(t *testing.T, want string) dlq.Letter {
 	t.Helper()
-	require.Eventually(t, func() bool { return b.Count(t, `SELECT count(*) FROM dead_letters`) > 0 }, 3*deadline, 10*tick)
+	testkit.AwaitWithin(t, "the dead letter", 3*deadline, func() bool { return b.Count(t, `SELECT count(*) FROM dead_letters`) > 0 })
 	letters := b.Letters(t)
 	require.Len(t, letters, 1)
 	require.Contains(t, strings.Join(letters[0].Errors, "\n"), want)
@@ -408,10 +409,10 @@ func TestTimebox_UnansweredCommit(t *testing.T) {
 	require.True(t, socket.lostWasLimited.Load(), "the COMMIT had no deadline")
 
 	proxy.Refuse(false)
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a successful repeat", deadline, func() bool {
 		_, err := in.Process(t.Context(), message("evt_1"))
 		return err == nil
-	}, deadline, tick)
+	})
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 	require.Zero(t, in.Stats().FailedAttempts)
 	require.Empty(t, b.Letters(t))

@@ -17,6 +17,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -190,7 +191,7 @@ func TestTrips_Worker(t *testing.T) {
 				require.NoError(t, err)
 			}
 			stop := works(t, in)
-			require.Eventually(t, func() bool { return b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
 			stop()
 
 			trips := make([]int64, n)
@@ -357,7 +358,7 @@ func TestStatements_NoneAboutTheJournal(t *testing.T) {
 			}
 			_, err = in.Process(t.Context(), message("failing"))
 			require.NoError(t, err)
-			require.Eventually(t, func() bool { return len(b.Letters(t)) == 1 && b.InboxRows(t) == 0 }, deadline, tick)
+			testkit.AwaitWithin(t, "a dead letter and an empty inbox", deadline, func() bool { return len(b.Letters(t)) == 1 && b.InboxRows(t) == 0 })
 			stop()
 			require.Equal(t, 20, b.Count(t, `SELECT count(*) FROM effects`))
 			require.Greater(t, sent.all.Load(), int64(60))

@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -45,10 +46,10 @@ func TestRelay_PlansWhileEmpty(t *testing.T) {
 			require.Eventually(t, sent(12+events), deadline, tick)
 			relay.stop()
 			pool.Close() // connections flush their statistics on exit
-			require.Eventually(t, func() bool {
+			testkit.Await(t, "the lookups of the events in the statistics", func() bool {
 				return query[int](t, b, `SELECT idx_tup_read::int FROM pg_stat_user_indexes
 					WHERE schemaname = $1 AND indexrelname = 'outbox_pkey'`, b.Schema) >= events
-			}, deadline, tick, "events were looked up")
+			})
 		})
 	}
 }

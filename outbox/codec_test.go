@@ -211,9 +211,9 @@ func TestRelay_KeyMissing(t *testing.T) {
 			b.relay(t, p, cfg)
 
 			b.awaitStates(t, "good", "published published")
-			require.Eventually(t, func() bool {
+			testkit.Await(t, "three attempts of the bad event", func() bool {
 				return query[int](t, b, `SELECT attempts FROM semel.outbox WHERE aggregateid = 'bad' AND version = 1`) >= 3
-			}, deadline, tick)
+			})
 			require.Equal(t, `decode payload stored under key id "k1": codec of stored payloads: unknown key "k1"`,
 				query[string](t, b, `SELECT last_error FROM semel.outbox WHERE aggregateid = 'bad' AND version = 1`))
 			require.Len(t, p.messages(), 2)
@@ -239,9 +239,9 @@ func TestRelay_NoCodec(t *testing.T) {
 	wrong := b.relay(t, p, quick())
 
 	b.awaitStates(t, "plain", "published")
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "two errors about the missing codec", func() bool {
 		return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE last_error LIKE '%under key id "k1"%no codec is configured%'`) == 2
-	}, deadline, tick)
+	})
 	require.Len(t, p.messages(), 1)
 	wrong.stop()
 
@@ -355,9 +355,9 @@ func TestRelay_KeysUnavailable(t *testing.T) {
 
 				ring.set(nil)
 				testkit.AwaitCount(t, "sent events", int64(2*n), func() int64 { return min(relay.Stats().Kinds["order"].Sent, int64(2*n)) })
-				require.Eventually(t, func() bool {
+				testkit.Await(t, "the publication of all events", func() bool {
 					return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE published_at IS NULL`) == 0
-				}, deadline, tick)
+				})
 				requireOrder(t, p.messages(), len(p.messages()))
 				require.Zero(t, query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE attempts > 0`))
 			})

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -55,12 +56,12 @@ func TestDebezium_ReadsTheTable(t *testing.T) {
 	b = b.inDatabase(t)
 	name := "semel_test_" + strings.ToLower(rand.Text()[:20])
 	b.exec(t, `CREATE PUBLICATION `+name+` FOR TABLE semel.outbox WITH (publish = 'insert')`)
-	require.Eventually(t, func() bool { // 16.9 and 17.5 request gigabytes during concurrent DDL
+	testkit.Await(t, "a new replication slot", func() bool { // 16.9 and 17.5 request gigabytes during concurrent DDL
 		_, err := b.Pool.Exec(t.Context(), `SELECT pg_create_logical_replication_slot($1, 'pgoutput')`, name)
 		var refused *pgconn.PgError
 		require.False(t, err != nil && (!errors.As(err, &refused) || refused.Code != "XX000"), "%v", err)
 		return err == nil
-	}, deadline, tick)
+	})
 	t.Cleanup(func() {
 		_, err := b.Pool.Exec(context.WithoutCancel(t.Context()), `SELECT pg_drop_replication_slot($1)`, name)
 		require.NoError(t, err)

@@ -44,7 +44,7 @@ func (b *testBundle) states(t *testing.T, aggregate string) string {
 
 func (b *testBundle) awaitStates(t *testing.T, aggregate, want string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return b.states(t, aggregate) == want }, deadline, 10*time.Millisecond, "aggregate %s: %s", aggregate, want)
+	testkit.Await(t, fmt.Sprintf("the states %q of aggregate %s", want, aggregate), func() bool { return b.states(t, aggregate) == want })
 }
 
 // A failing event blocks only its own aggregate. Each of the other 99 events in
@@ -70,9 +70,9 @@ func TestRelay_FailureHoldsItsAggregate(t *testing.T) {
 			b.relay(t, p, quick())
 
 			b.awaitPublished(t, 98)
-			require.Eventually(t, func() bool {
+			testkit.Await(t, "three attempts of the bad event", func() bool {
 				return query[int](t, b, `SELECT attempts FROM semel.outbox WHERE aggregateid = 'bad' AND version = 1`) >= 3
-			}, deadline, 10*time.Millisecond)
+			})
 			require.Zero(t, query[int](t, b, `SELECT attempts FROM semel.outbox WHERE aggregateid = 'bad' AND version = 2`), "it was never tried")
 			require.Equal(t, "no", query[string](t, b, `SELECT last_error FROM semel.outbox WHERE aggregateid = 'bad' AND version = 1`))
 
@@ -172,7 +172,7 @@ func TestRelay_MaxAge(t *testing.T) {
 	cfg.MaxAge = time.Hour
 	b.relay(t, p, cfg)
 
-	require.Eventually(t, func() bool { return query[int](t, b, `SELECT attempts FROM semel.outbox`) > 3 }, deadline, tick)
+	testkit.Await(t, "more than three attempts", func() bool { return query[int](t, b, `SELECT attempts FROM semel.outbox`) > 3 })
 	require.True(t, query[bool](t, b, `SELECT quarantined_at IS NULL FROM semel.outbox`), "the age counts from the first failure")
 
 	b.exec(t, `UPDATE semel.outbox SET first_failed_at = first_failed_at - interval '1 hour'`)

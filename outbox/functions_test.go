@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -171,9 +172,9 @@ func TestFunctions_WaitForTheAggregate(t *testing.T) {
 			pid := second.Conn().PgConn().PID()
 			entered := make(chan error, 1)
 			go func() { entered <- enter(second, tt.second, 2) }()
-			require.Eventually(t, func() bool {
+			testkit.Await(t, "a wait for the aggregate's lock", func() bool {
 				return query[bool](t, b, `SELECT EXISTS (SELECT FROM pg_locks WHERE pid = $1 AND locktype = 'advisory' AND NOT granted)`, pid)
-			}, deadline, tick)
+			})
 			_, err := other.Exec(t.Context(), schema.Qualify(`SELECT semel.outbox_write('order', 'b', 'OrderPaid', '{}')`, b.Schema))
 			require.NoError(t, err, "another aggregate is free")
 			require.NoError(t, other.Rollback(t.Context()))

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -197,9 +198,9 @@ func TestRelay_FailureThatCannotBeRecorded(t *testing.T) {
 	recorded := func() int {
 		return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE last_error IS NOT NULL`)
 	}
-	require.Eventually(t, func() bool { return recorded() == 5 }, deadline, tick)
+	testkit.Await(t, "five recorded failures", func() bool { return recorded() == 5 })
 	b.exec(t, `DROP TRIGGER refuse ON semel.outbox`)
-	require.Eventually(t, func() bool { return recorded() == 6 }, deadline, tick)
+	testkit.Await(t, "the record of the refused failure", func() bool { return recorded() == 6 })
 	relay.stop()
 	require.Equal(t, "quarantined", query[string](t, b, `SELECT state FROM semel.events WHERE aggregateid = 'early'`))
 }
@@ -235,9 +236,9 @@ func TestRelay_LeasesEditedManually(t *testing.T) {
 	cfg := quick()
 	cfg.Lease = 3 * time.Second
 	relay := b.relay(t, &recorder{ordered: true}, cfg)
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "a known owner for each lease", func() bool {
 		return query[int](t, b, `SELECT count(*)::int FROM semel.relay_leases WHERE owner IN (SELECT id FROM semel.relays)`) == 64
-	}, deadline, tick)
+	})
 
 	b.exec(t, `UPDATE semel.relay_leases SET epoch = 0`)
 	const events = 100
@@ -335,9 +336,9 @@ func TestRelay_LockedRowDuringHandover(t *testing.T) {
 
 		second := b.relay(t, &recorder{ordered: true}, quick())
 
-		require.Eventually(t, func() bool {
+		testkit.Await(t, "two relays that share the shards", func() bool {
 			return query[bool](t, b, `SELECT count(*) = 2 AND max(n) = 32 FROM (SELECT count(*) AS n FROM relay_leases GROUP BY owner) AS o`)
-		}, deadline, tick, "the relays share the shards")
+		})
 		require.EqualValues(t, 1, first.Stats().Stale)
 		require.NoError(t, idleTx.Rollback(t.Context()))
 		require.Eventually(t, func() bool { return second.Stats().Kinds["order"].Sent == 1 }, deadline, tick)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -130,11 +131,11 @@ func TestRelay_ComeAndGo(t *testing.T) {
 // awaitLeases waits until the relays have the given numbers of leases.
 func (b *testBundle) awaitLeases(t *testing.T, want ...int) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	testkit.Await(t, fmt.Sprint("the leases ", want), func() bool {
 		got := query[[]int](t, b, `SELECT coalesce(array_agg(n ORDER BY n), '{}') FROM (
 			SELECT count(*)::int AS n FROM semel.relay_leases WHERE owner IS NOT NULL GROUP BY owner) AS g`)
 		return fmt.Sprint(got) == fmt.Sprint(want)
-	}, deadline, 10*time.Millisecond, "leases %v", want)
+	})
 }
 
 // With Delete, published rows are deleted immediately.

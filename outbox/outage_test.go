@@ -78,8 +78,7 @@ func TestRelay_Outage(t *testing.T) {
 				case <-time.After(deadline):
 					require.FailNow(t, "the relay makes no further attempt")
 				}
-				require.Eventually(t, func() bool { return query[int](t, b, openTransactions, b.Schema) == 0 },
-					deadline, 10*time.Millisecond, "no transaction is open")
+				testkit.Await(t, "no open transaction", func() bool { return query[int](t, b, openTransactions, b.Schema) == 0 })
 				release()
 				unavailable.Store(false)
 

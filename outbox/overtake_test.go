@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -314,9 +315,9 @@ func TestRelay_LateFailureIsNotNoted(t *testing.T) {
 		taken()
 		return errNo
 	}}, quick())
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "a failure that waits for the lease", func() bool {
 		return query[bool](t, b, `SELECT EXISTS (SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query LIKE '%first_failed_at%' AND query LIKE '%' || $1 || '%')`, b.Schema)
-	}, deadline, tick, "the failure waits for the lease")
+	})
 
 	require.NoError(t, person.Commit(t.Context()))
 

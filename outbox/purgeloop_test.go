@@ -2,6 +2,7 @@ package outbox_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -120,7 +121,7 @@ func TestRelay_PurgesAgain(t *testing.T) {
 	b.purging(t, b.NewPool(t, 6), 100*time.Millisecond, outbox.RelayConfig{}, log)
 	for round := 1; round <= 3; round++ {
 		b.fill(t, 10)
-		require.Eventually(t, func() bool { return b.old(t) == 0 && len(log.Lines("purged old rows")) >= round }, deadline, tick)
+		testkit.Await(t, fmt.Sprint("purge ", round), func() bool { return b.old(t) == 0 && len(log.Lines("purged old rows")) >= round })
 	}
 }
 
@@ -134,7 +135,7 @@ func TestRelay_PurgesAfterAClockAhead(t *testing.T) {
 	b.exec(t, `UPDATE semel.relay_leases SET purging_at = clock_timestamp() + interval '1 year' WHERE lo = 0`)
 	b.purging(t, b.NewPool(t, 6), 6*time.Hour, outbox.RelayConfig{}, &testkit.Log{})
 
-	require.Eventually(t, func() bool { return b.old(t) == 0 }, deadline, tick)
+	testkit.Await(t, "the purge of the old events", func() bool { return b.old(t) == 0 })
 }
 
 // A missing DELETE right is logged once, and the relay continues.
@@ -153,7 +154,7 @@ func TestRelay_MayNotPurge(t *testing.T) {
 	require.Eventually(t, func() bool { return len(log.Lines("purge not permitted")) == 1 }, deadline, tick)
 	for range 3 { // retries are not logged
 		leased := b.leasedAt(t)
-		require.Eventually(t, func() bool { return b.leasedAt(t).After(leased) }, deadline, tick)
+		testkit.Await(t, "a renewed lease", func() bool { return b.leasedAt(t).After(leased) })
 	}
 	require.Len(t, log.Lines("not permitted"), 1)
 	b.fill(t, 10)
@@ -237,7 +238,7 @@ func TestRelay_Archives(t *testing.T) {
 	require.ErrorContains(t, relay.Stats().PurgeError, dir)
 	for range 3 { // retries are not logged
 		leased := b.leasedAt(t)
-		require.Eventually(t, func() bool { return b.leasedAt(t).After(leased) }, deadline, tick)
+		testkit.Await(t, "a renewed lease", func() bool { return b.leasedAt(t).After(leased) })
 	}
 	require.Len(t, log.Lines("purge failed: retrying later"), 1)
 	require.Equal(t, old, b.old(t))

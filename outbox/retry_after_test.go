@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -27,7 +28,7 @@ func TestRelay_RetryAfter(t *testing.T) {
 			cfg := quick()
 			cfg.RetryDelay, cfg.RetryMaxDelay, cfg.MaxAge = time.Hour, time.Hour, 24*time.Hour
 			b.relay(t, p, cfg)
-			require.Eventually(t, func() bool { return query[int](t, b, `SELECT attempts::int FROM semel.outbox`) == 1 }, deadline, tick)
+			testkit.Await(t, "a recorded failure", func() bool { return query[int](t, b, `SELECT attempts::int FROM semel.outbox`) == 1 })
 			require.True(t, query[bool](t, b, `SELECT quarantined_at IS NULL AND next_attempt_at < clock_timestamp() + interval '6 hours 1 minute' FROM semel.outbox`))
 			least := 100 * time.Millisecond // the backoff is random between zero and an hour
 			if asked > 0 {

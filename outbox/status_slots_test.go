@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -39,11 +40,11 @@ func TestSlots(t *testing.T) {
 
 	// A new slot has no unconfirmed event, although the event is still pending.
 	// Open transactions of other tests can hold its horizon back.
-	require.Eventually(t, func() bool {
+	testkit.AwaitEvery(t, "a new slot without lag", 3*deadline, time.Second, func() bool {
 		b.exec(t, `SELECT pg_drop_replication_slot($1)`, b.db.Name)
 		b.db.CreateSlot(t)
 		return slots()[0].Lag == 0
-	}, 3*deadline, time.Second)
+	})
 
 	b.db.Connect(t)
 	require.True(t, slots()[0].Active)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -86,18 +87,18 @@ func TestStore_Status_Relays(t *testing.T) {
 		require.NoError(t, err)
 		return st
 	}
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "two relays that share the shards", func() bool {
 		st := status()
 		return len(st.Relays) == 2 && st.Relays[0].Shards == 128 && st.Relays[1].Shards == 128
-	}, deadline, tick)
+	})
 	require.ElementsMatch(t, []string{"one", "two"}, []string{status().Relays[0].Name, status().Relays[1].Name})
 	require.WithinDuration(t, time.Now(), status().Relays[0].StartedAt, 10*time.Minute)
 
 	second.stop()
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "one relay with all shards", func() bool {
 		st := status()
 		return len(st.Relays) == 1 && st.Relays[0].Shards == 256 && st.UnownedShards == 0
-	}, deadline, tick)
+	})
 
 	tx := b.begin(t) // After a commit, the running relay could take the expired leases back.
 	_, err := tx.Exec(t.Context(), `UPDATE relay_leases SET expires_at = clock_timestamp() - interval '1 s', owner = gen_random_uuid() WHERE lo < 16`)

@@ -136,10 +136,10 @@ func TestRelay_OutageBeyondMaxAge(t *testing.T) {
 			b.relay(t, p, cfg)
 
 			for _, next := range []int64{10, 1000} {
-				require.Eventually(t, func() bool {
+				testkit.Await(t, "an outage that outlasts MaxAge", func() bool {
 					return accepts.Load() < -40 && query[bool](t, b,
 						`SELECT coalesce(max(published_at) < clock_timestamp() - $1::interval, false) FROM semel.outbox`, 5*cfg.MaxAge)
-				}, deadline, tick)
+				})
 				require.Zero(t, query[int](t, b, `SELECT sum(attempts)::int FROM semel.outbox`))
 				accepts.Store(next)
 			}

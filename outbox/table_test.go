@@ -63,9 +63,9 @@ func TestRelay_TableReplaced(t *testing.T) {
 				_, repair, _ := strings.Cut(err.Error(), " run ")
 				b.exec(t, repair)
 			}
-			require.Eventually(t, func() bool {
+			testkit.Await(t, "the publication of all events", func() bool {
 				return query[bool](t, b, `SELECT bool_and(published_at IS NOT NULL) FROM semel.outbox`)
-			}, deadline, tick)
+			})
 		})
 	}
 }

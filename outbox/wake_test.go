@@ -58,10 +58,10 @@ func TestRelay_Wake(t *testing.T) {
 		for i := range int64(20) {
 			b.write(t, order("1", i+1))
 			// A notification is lost if the relay does not listen yet, so the test repeats it.
-			require.Eventually(t, func() bool {
+			testkit.Await(t, "the publication after Wake", func() bool {
 				n.Wake()
 				return query[int64](t, b, `SELECT count(*) FROM outbox WHERE published_at IS NOT NULL`) == i+2
-			}, deadline, tick)
+			})
 		}
 		stop()
 		require.NoError(t, <-done)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -263,9 +264,9 @@ func TestLock(t *testing.T) {
 	go func() {
 		got <- inSQL(t.Context(), db, func(tx *sql.Tx) error { return outbox.LockSQL(t.Context(), tx, "order", "1") })
 	}()
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "a wait for the aggregate's lock", func() bool {
 		return query[int](t, b, `SELECT count(*)::int FROM pg_stat_activity WHERE application_name = $1 AND wait_event = 'advisory'`, b.Schema) > 0
-	}, deadline, 10*time.Millisecond)
+	})
 	require.NoError(t, first.Rollback(t.Context()))
 	require.NoError(t, <-got)
 }

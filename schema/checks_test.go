@@ -3,11 +3,11 @@ package schema_test
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
@@ -118,9 +118,9 @@ func TestUp_AddsChecksBesideAWorker(t *testing.T) {
 		_, err := schema.Up(t.Context(), b.pool, b.name, 10)
 		migrated <- err
 	}()
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "a wait for the lock on calls", func() bool {
 		return query[bool](t, b, `SELECT count(*) > 0 FROM pg_locks WHERE NOT granted AND relation = to_regclass(quote_ident($1) || '.calls')`, b.name)
-	}, time.Minute, 10*time.Millisecond)
+	})
 	_, err = worker.Exec(t.Context(), schema.Qualify(`DELETE FROM semel.inbox_messages`, b.name))
 	require.NoError(t, err)
 	require.NoError(t, worker.Commit(t.Context()))

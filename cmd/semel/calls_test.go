@@ -245,10 +245,10 @@ func TestCalls_FromUnknownToProcessed(t *testing.T) {
 			require.Equal(t, "call_unknown", string(letter.Reason))
 			require.Equal(t, 1, made)
 
-			require.Eventually(t, func() bool { // the call may be in progress for a moment
+			testkit.Await(t, "a resolved call", func() bool { // the call may be in progress for a moment
 				r := s.semel(t, "calls", "resolve", "-consumer", "billing", "evt_1", name, "-yes")
 				return r.code == 0 && strings.Contains(r.stdout, "semel dlq replay 1 -yes")
-			}, time.Minute, tick)
+			})
 			outcome, err = in.Replay(t.Context(), letter.ID)
 			require.NoError(t, err)
 			require.Equal(t, handler.Processed, outcome)

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -16,6 +15,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -67,10 +67,10 @@ func TestShow_Encoded(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- in.Work(ctx) }()
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "the second attempt in the dead letter", func() bool {
 		l, err := dlq.NewStore(db.Schema).WithCodec(ring).Load(t.Context(), db.Pool, letters[0].ID)
 		return err == nil && l.Attempts == 2 && string(l.Message.Payload) == `{"id":1}`
-	}, time.Minute, tick)
+	})
 	stop()
 	require.NoError(t, <-done)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -70,11 +71,11 @@ func TestSessionSettings(t *testing.T) {
 			done := make(chan error, 1)
 			go func() { done <- in.Work(ctx) }()
 			defer func() { cancel(); require.NoError(t, <-done) }()
-			require.Eventually(t, func() bool { return s.semel(t, "dlq", "show", "1").code == 0 }, deadline, 5*tick)
+			testkit.AwaitEvery(t, "the dead letter", deadline, 5*tick, func() bool { return s.semel(t, "dlq", "show", "1").code == 0 })
 			require.Equal(t, msg, s.letter(t, 1).Message)
 			s.repaired.Store(true)
 			mustRun(t, db, "dlq", "replay", "-consumer", "shipping", "-yes")
-			require.Eventually(t, func() bool { return len(s.effects(t)) == 1 }, deadline, tick)
+			testkit.Await(t, "the effect", func() bool { return len(s.effects(t)) == 1 })
 			var own string
 			require.NoError(t, db.NewPool(t, 1).QueryRow(t.Context(), `SELECT `+outputSettings).Scan(&own))
 			require.Equal(t, []string{own}, s.effects(t), "the handler sees the settings of its pool")
@@ -84,7 +85,7 @@ func TestSessionSettings(t *testing.T) {
 
 			e := newReceiver(t, signingSecret, nil)
 			relay := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, "-http", e.URL)
-			require.Eventually(t, func() bool { return waiting(t, db) == 0 }, deadline, tick, "%s", relay.stderr)
+			testkit.Await(t, "the publication of all events", func() bool { return waiting(t, db) == 0 })
 			relay.stop(t, syscall.SIGTERM)
 			require.Equal(t, msg.Payload, e.taken()[0].Payload)
 			requireSameOutput(t, s.db, db, "dlq show 1", "dlq list -state all", "calls show -consumer shipping evt_1", "outbox list")

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -35,7 +36,7 @@ func TestDLQ_TryAndResume(t *testing.T) {
 	s.exec(t, `UPDATE dead_letter_jobs SET try_wait = '1 hour'`)
 	s.startWorker(t)
 	require.Contains(t, mustRun(t, s.db, "dlq", "resume", "1", "-yes"), "\n3 of 3 queued for replay: ")
-	require.Eventually(t, func() bool { return strings.Contains(mustRun(t, s.db, "dlq", "jobs", "-json"), `"handled": 3,`) }, deadline, tick)
+	testkit.Await(t, "three handled letters in the job", func() bool { return strings.Contains(mustRun(t, s.db, "dlq", "jobs", "-json"), `"handled": 3,`) })
 }
 
 func TestDLQ_StopFromAnotherProcess(t *testing.T) {
@@ -46,7 +47,7 @@ func TestDLQ_StopFromAnotherProcess(t *testing.T) {
 	s.send(t, handler.Dead, "b", "b1")
 	ended := make(chan result, 1)
 	go func() { ended <- s.semel(t, "dlq", "replay", "-consumer", "shipping", "-rate", "0.001/m", "-yes") }()
-	require.Eventually(t, func() bool { return s.letter(t, 1).State == "replaying" }, deadline, tick)
+	testkit.Await(t, "a replaying letter", func() bool { return s.letter(t, 1).State == "replaying" })
 
 	require.Contains(t, s.semel(t, "dlq", "discard", "-consumer", "shipping", "-yes").stderr, "job 1 is running")
 	require.Contains(t, mustRun(t, s.db, "dlq", "stop", "1", "-by", "ben"), "stopped: operator")

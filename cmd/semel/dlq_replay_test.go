@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -61,8 +62,8 @@ func TestDLQ_Replay(t *testing.T) {
 
 	s.repaired.Store(true)
 	s.startWorker(t)
-	require.Eventually(t, func() bool { return s.letter(t, 1).State == dlq.Resolved }, deadline, tick)
-	require.Eventually(t, func() bool { return len(s.effects(t)) == 2 }, deadline, tick)
+	testkit.Await(t, "a resolved letter", func() bool { return s.letter(t, 1).State == dlq.Resolved })
+	testkit.Await(t, "both effects", func() bool { return len(s.effects(t)) == 2 })
 	require.Equal(t, []string{"p1", "p2"}, s.effects(t))
 	r = s.semel(t, "dlq", "discard", "1", "-yes")
 	require.Contains(t, r.stdout, "1 is resolved: it was already replayed, decided by ann\n")
@@ -70,7 +71,7 @@ func TestDLQ_Replay(t *testing.T) {
 	require.Contains(t, r.stdout, "1 is resolved: it was already replayed, decided by ann\n")
 
 	require.Contains(t, mustRun(t, s.db, "dlq", "replay", "-reopen", "2", "-yes"), "1 of 1 queued for replay as new messages\n")
-	require.Eventually(t, func() bool { return s.letter(t, 2).State == dlq.Resolved }, deadline, tick)
+	testkit.Await(t, "the second resolved letter", func() bool { return s.letter(t, 2).State == dlq.Resolved })
 	require.Equal(t, []string{"p1", "p2", "x1"}, s.effects(t))
 	require.Contains(t, s.letter(t, 2).DecidedBy, "@", "defaults to user@host")
 }
@@ -107,10 +108,10 @@ func TestDLQ_ReplayMany(t *testing.T) {
 	open, err := dlq.NewStore(s.db.Schema).Count(t.Context(), s.db.Pool, dlq.Filter{State: dlq.Open})
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, open, int64(3))
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "an open letter for each message", func() bool {
 		open, err := dlq.NewStore(s.db.Schema).Count(t.Context(), s.db.Pool, dlq.Filter{State: dlq.Open})
 		return err == nil && open == n
-	}, deadline, tick)
+	})
 	require.Equal(t, 1, s.letter(t, n).Attempts, "the last one was not tried again")
 	stop()
 
@@ -119,11 +120,11 @@ func TestDLQ_ReplayMany(t *testing.T) {
 	require.JSONEq(t, `{"job": 2, "chosen": 12, "begun": [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12], "refused": [], "handled": 0, "superseded": 0, "skipped": 0, "died_again": 0, "waiting": 12, "stopped": false}`,
 		mustRun(t, s.db, "dlq", "replay", "-owner", "ann", "-rate", "1000/s", "-yes", "-json"))
 	s.startWorker(t)
-	require.Eventually(t, func() bool { return len(s.effects(t)) == 12 }, deadline, tick)
+	testkit.Await(t, "twelve effects", func() bool { return len(s.effects(t)) == 12 })
 	out := mustRun(t, s.db, "dlq", "replay", "-consumer", "shipping", "-rate", "1000/s", "-yes")
 	require.Contains(t, out, " replay 18 dead letters, oldest first, 1000/s:\n")
 	require.Contains(t, out, "\n18 of 18 queued for replay: ")
-	require.Eventually(t, func() bool { return len(s.effects(t)) == n }, deadline, tick)
+	testkit.Await(t, "all effects", func() bool { return len(s.effects(t)) == n })
 	require.ElementsMatch(t, want, s.effects(t))
 }
 
@@ -144,7 +145,7 @@ func TestDLQ_ReplayAfterRowWasDeleted(t *testing.T) {
 
 	s.repaired.Store(true)
 	s.startWorker(t)
-	require.Eventually(t, func() bool { return s.letter(t, 1).State == dlq.Resolved }, deadline, tick)
+	testkit.Await(t, "a resolved letter", func() bool { return s.letter(t, 1).State == dlq.Resolved })
 	require.Equal(t, []string{"p1"}, s.effects(t))
 }
 
@@ -203,7 +204,7 @@ func TestDLQ_ReplayFromTwoTabsAndInABulk(t *testing.T) {
 	})
 	wg.Wait()
 
-	require.Eventually(t, func() bool { return mustRun(t, s.db, "inbox", "status") == "the inbox is empty\n" }, deadline, tick)
+	testkit.Await(t, "an empty inbox", func() bool { return mustRun(t, s.db, "inbox", "status") == "the inbox is empty\n" })
 	require.ElementsMatch(t, want, s.effects(t))
 	for id := int64(1); id <= int64(n); id++ {
 		require.Equal(t, dlq.Resolved, s.letter(t, id).State)
@@ -244,10 +245,10 @@ func TestDLQ_ReplaySuperseded(t *testing.T) {
 	go func() { ended <- s.semel(t, "dlq", "replay", "-consumer", "shipping", "-rate", "1000/s", "-yes") }()
 	letters := dlq.NewStore(s.db.Schema)
 	for _, id := range []int64{1, 2} {
-		require.Eventually(t, func() bool {
+		testkit.Await(t, "a replaying letter", func() bool {
 			l, err := letters.Load(t.Context(), s.db.Pool, id)
 			return err == nil && l.State == dlq.Replaying
-		}, deadline, tick)
+		})
 		_, err = in.Replay(t.Context(), id) // stands in for a worker
 		require.NoError(t, err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -179,10 +180,10 @@ func TestImport_BesideConsumer(t *testing.T) {
 		_, err := dedup.NewStore(db.Schema).Claim(t.Context(), tx, "shipping", eventID(2))
 		require.NoError(t, err)
 		require.NoError(t, cmd.Start())
-		require.Eventually(t, func() (waits bool) {
+		testkit.Await(t, "a session that waits for this transaction", func() (waits bool) {
 			const blocked = `SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid)))`
 			return tx.QueryRow(t.Context(), blocked).Scan(&waits) == nil && waits
-		}, deadline, tick)
+		})
 		_, err = dedup.NewStore(db.Schema).Claim(t.Context(), tx, "shipping", eventID(1))
 		return err
 	}))

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -53,7 +54,7 @@ func TestInbox_Remove(t *testing.T) {
 	mustRun(t, s.db, "dlq", "replay", "-reopen", "2", "-yes")
 	s.repaired.Store(true)
 	s.startWorker(t)
-	require.Eventually(t, func() bool { return len(s.stored(t)) == 0 }, deadline, tick)
+	testkit.Await(t, "an empty inbox", func() bool { return len(s.stored(t)) == 0 })
 	require.Equal(t, []string{"b", "d", "a"}, s.effects(t))
 }
 
@@ -64,7 +65,7 @@ func TestInbox_RemoveWithDeadLetters(t *testing.T) {
 	s.store(t, "sad", "a", "b")
 	stale := s.stored(t)
 	stop := s.startWorker(t)
-	require.Eventually(t, func() bool { return s.stored(t)[0].State == inbox.StateParked }, deadline, tick)
+	testkit.Await(t, "a parked message", func() bool { return s.stored(t)[0].State == inbox.StateParked })
 	stop()
 	letters, err := inbox.NewStore(s.db.Schema).Remove(t.Context(), s.db.Pool, stale[:1], "ann")
 	require.NoError(t, err)
@@ -96,7 +97,7 @@ func TestInbox_RemoveBesideAWorker(t *testing.T) {
 	s.store(t, "k", ids...)
 	records := s.stored(t)
 	stop := s.startWorker(t)
-	require.Eventually(t, func() bool { return len(s.effects(t)) > 0 }, deadline, tick/10)
+	testkit.AwaitEvery(t, "the first effect", deadline, tick/10, func() bool { return len(s.effects(t)) > 0 })
 
 	letters, err := inbox.NewStore(s.db.Schema).Remove(t.Context(), s.db.Pool, records, "ann")
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -75,7 +75,7 @@ func TestRelay_Kafka_Refused(t *testing.T) {
 		"narrow":  {"quarantined 1, pending 1, published 2", "MESSAGE_TOO_LARGE"},
 		"order":   {"published 1, quarantined 2, published 1, pending 2, published 3", "MESSAGE_TOO_LARGE"},
 	} {
-		require.Eventually(t, func() bool { return statesOf(t, db, kind) == want.states }, deadline, 10*time.Millisecond, "%s: %s\n%s", kind, want.states, p.stderr)
+		testkit.Await(t, fmt.Sprintf("the states %q of %s", want.states, kind), func() bool { return statesOf(t, db, kind) == want.states })
 		require.Contains(t, lastError(t, db, kind), want.err)
 	}
 	require.Contains(t, lastError(t, db, "order"), "max.message.bytes of the topic and -kafka-batch-bytes")
@@ -107,7 +107,7 @@ func TestRelay_RabbitMQ_ManualRows(t *testing.T) {
 	p := startRelay(t, db, []string{"AMQP_URL=" + url})
 
 	const want = "quarantined 1, pending 1, published 2, published "
-	require.Eventually(t, func() bool { return statesOf(t, db, "order") == want }, deadline, 10*time.Millisecond, p.stderr)
+	testkit.Await(t, "the states "+want, func() bool { return statesOf(t, db, "order") == want })
 	require.Contains(t, lastError(t, db, "order"), "routing key must have at most 255 bytes, has 300")
 	p.stop(t, syscall.SIGTERM)
 	queue, err := ch.QueueDeclarePassive(name, false, true, false, false, nil)

@@ -207,19 +207,19 @@ func TestRelay_HTTP_Failing(t *testing.T) {
 		"a": published(each), "b": published(each), "c": published(each), "html": published(3),
 		"redirects": "quarantined pending pending", "refused": "published quarantined pending",
 	} {
-		require.Eventually(t, func() bool { return stateOf(t, db, aggregate) == want }, deadline, 10*time.Millisecond, "%s\n%s", aggregate, p.stderr)
+		testkit.Await(t, fmt.Sprintf("the states %q of aggregate %s", want, aggregate), func() bool { return stateOf(t, db, aggregate) == want })
 	}
 	for aggregate, want := range map[string]string{
 		"fails": "/: status 500 Internal Server Error", "refused": "/: status 422",
 		"redirects": `the location is "` + elsewhere.URL + `/login", and redirects are not followed`,
 	} {
-		require.Eventually(t, func() bool { return strings.Contains(errorOf(t, db, aggregate), want) }, deadline, 10*time.Millisecond, "%s\n%s", want, p.stderr)
+		testkit.Await(t, fmt.Sprintf("the error %q of aggregate %s", want, aggregate), func() bool { return strings.Contains(errorOf(t, db, aggregate), want) })
 		require.NotContains(t, errorOf(t, db, aggregate), "hunter2")
 	}
 	require.Len(t, e.requests("fails"), 1, "later events must wait")
 
 	close(repaired)
-	require.Eventually(t, func() bool { return stateOf(t, db, "fails") == published(3) }, deadline, 10*time.Millisecond, p.stderr)
+	testkit.Await(t, "the publication of the failed events", func() bool { return stateOf(t, db, "fails") == published(3) })
 	p.stop(t, syscall.SIGTERM)
 	require.Equal(t, oneTo(3), e.versions("fails"))
 	for _, aggregate := range good {
@@ -258,16 +258,16 @@ func TestRelay_HTTP_Hangs(t *testing.T) {
 	})
 	writeEach(t, db, 3, "hangs")
 	p := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, "-http", e.URL, "-http-timeout", testkit.ShortTimeout.String())
-	require.Eventually(t, func() bool { return strings.Contains(errorOf(t, db, "hangs"), ": no complete response in ") }, deadline, 10*time.Millisecond, p.stderr)
+	testkit.Await(t, "a recorded timeout", func() bool { return strings.Contains(errorOf(t, db, "hangs"), ": no complete response in ") })
 
 	writeEach(t, db, 10, "a", "b")
 	for _, aggregate := range []string{"a", "b"} {
-		require.Eventually(t, func() bool { return stateOf(t, db, aggregate) == published(10) }, deadline, 10*time.Millisecond, p.stderr)
+		testkit.Await(t, "the publication of aggregate "+aggregate, func() bool { return stateOf(t, db, aggregate) == published(10) })
 	}
 	require.Len(t, e.requests("hangs"), 1, "later events must wait")
 
 	close(repaired)
-	require.Eventually(t, func() bool { return stateOf(t, db, "hangs") == published(3) }, deadline, 10*time.Millisecond, p.stderr)
+	testkit.Await(t, "the publication of the events that timed out", func() bool { return stateOf(t, db, "hangs") == published(3) })
 	p.stop(t, syscall.SIGTERM)
 }
 
@@ -291,14 +291,14 @@ func TestRelay_HTTP_Killed(t *testing.T) {
 	writeEach(t, db, 10, "a", "b")
 	env := []string{"WEBHOOK_SECRET=" + signingSecret}
 	first := startRelay(t, db, env, "-http", e.URL, "-lease", "10s")
-	require.Eventually(t, func() bool { return waiting(t, db) == 2 && len(e.requests("held")) == 2 }, deadline, time.Millisecond, first.stderr)
+	testkit.Await(t, "a held request, with the other aggregates published", func() bool { return waiting(t, db) == 2 && len(e.requests("held")) == 2 })
 	require.NoError(t, first.cmd.Process.Kill())
 	<-first.ended
 	before := [][]string{e.versions("a"), e.versions("b")}
 	close(killed)
 
 	second := startRelay(t, db, env, "-http", e.URL, "-http-timeout", "24s")
-	require.Eventually(t, func() bool { return waiting(t, db) == 0 }, deadline, 10*time.Millisecond, second.stderr)
+	testkit.Await(t, "the publication of all events", func() bool { return waiting(t, db) == 0 })
 	second.stop(t, syscall.SIGTERM)
 
 	require.Equal(t, before, [][]string{e.versions("a"), e.versions("b")}, "published events are not resent")
@@ -334,9 +334,9 @@ func TestRelay_HTTP_SecretChanged(t *testing.T) {
 	require.Zero(t, sent)
 
 	right := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, "-http", e.URL)
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "the publication of all events outside quarantine", func() bool {
 		_, sent := counts()
 		return sent == len(aggregates)-quarantined
-	}, deadline, 10*time.Millisecond, right.stderr)
+	})
 	right.stop(t, syscall.SIGTERM)
 }

@@ -67,12 +67,12 @@ func TestRelay_RabbitMQ_ExchangeByType(t *testing.T) {
 			FROM outbox`).Scan(&n[0], &n[1], &n[2], &n[3]))
 		return n
 	}
-	require.Eventually(t, func() bool { return counts() == [4]int{2 * each, each, each, 0} }, deadline, 10*time.Millisecond, p.stderr)
+	testkit.Await(t, "a result for each type", func() bool { return counts() == [4]int{2 * each, each, each, 0} })
 
 	declare("missing")
 	bind("missing")
 	bind("unbound")
-	require.Eventually(t, func() bool { return waiting(t, db) == 0 }, deadline, 10*time.Millisecond, p.stderr)
+	testkit.Await(t, "the publication of all events", func() bool { return waiting(t, db) == 0 })
 	p.stop(t, syscall.SIGTERM)
 	keys := map[string]int{}
 	deliveries, err := ch.Consume(name, "", true, true, false, false, nil)

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -38,7 +39,7 @@ func TestRelay_Replication(t *testing.T) {
 	require.Eventually(t, func() bool { return strings.Contains(relay.stderr.String(), "relay follows the log") }, deadline, 10*time.Millisecond, "%s", relay.stderr)
 	_, err = db.Pool.Exec(t.Context(), schema.Qualify(`SELECT semel.outbox_write('order', '1', 'OrderPaid', '{}')`, db.Schema))
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return waiting(t, db) == 0 }, deadline, 10*time.Millisecond, "%s", relay.stderr)
+	testkit.Await(t, "the publication of all events", func() bool { return waiting(t, db) == 0 })
 	relay.stop(t, syscall.SIGTERM)
 	require.NotContains(t, relay.stderr.String(), "cannot follow")
 }

@@ -33,6 +33,7 @@ type relayProcess struct {
 }
 
 // startRelay starts the program, with further variables in its environment.
+// A failed test prints the program's log.
 func startRelay(t *testing.T, db *pgtest.DB, env []string, args ...string) *relayProcess {
 	t.Helper()
 	p := &relayProcess{cmd: program(context.WithoutCancel(t.Context()), db.URL, append([]string{"relay", "-schema", db.Schema}, args...)...), stderr: &testkit.Log{}, ended: make(chan struct{})}
@@ -46,6 +47,9 @@ func startRelay(t *testing.T, db *pgtest.DB, env []string, args ...string) *rela
 	t.Cleanup(func() {
 		_ = p.cmd.Process.Kill()
 		<-p.ended
+		if t.Failed() {
+			t.Logf("the relay's log:\n%s", p.stderr)
+		}
 	})
 	return p
 }
@@ -106,7 +110,7 @@ func publishInTwoRuns(t *testing.T, db *pgtest.DB, env []string, args ...string)
 		write(n)
 	}
 	first := startRelay(t, db, env, args...)
-	require.Eventually(t, func() bool { return waiting(t, db) < relayedEvents/2 }, deadline, time.Millisecond, "it publishes: %s", first.stderr)
+	testkit.AwaitEvery(t, "the first published event", deadline, time.Millisecond, func() bool { return waiting(t, db) < relayedEvents/2 })
 	require.NoError(t, first.cmd.Process.Signal(syscall.SIGTERM))
 	for ; n < relayedEvents*3/4; n++ { // while it drains
 		write(n)
@@ -118,7 +122,7 @@ func publishInTwoRuns(t *testing.T, db *pgtest.DB, env []string, args ...string)
 	t.Logf("%d of %d events were left to the second run", waiting(t, db), relayedEvents)
 
 	second := startRelay(t, db, env, args...)
-	require.Eventually(t, func() bool { return waiting(t, db) == 0 }, deadline, 10*time.Millisecond, "it publishes the rest: %s", second.stderr)
+	testkit.Await(t, "the publication of the remaining events", func() bool { return waiting(t, db) == 0 })
 	second.stop(t, syscall.SIGINT)
 }
 
@@ -157,10 +161,10 @@ func TestRelay_Kafka(t *testing.T) {
 	publishInTwoRuns(t, db, nil, "-kafka", strings.Join(brokers, ","), "-topic-prefix", prefix, "-batch", "7", "-name", "mine", "-lease", "10s")
 
 	var ends kadm.ListedOffsets
-	require.Eventually(t, func() bool { // the client's metadata may be stale
+	testkit.Await(t, "the end offsets of all topics", func() bool { // the client's metadata may be stale
 		ends, err = admin.ListEndOffsets(t.Context(), topics...)
 		return err == nil && ends.Error() == nil
-	}, deadline, 10*time.Millisecond)
+	})
 	var written int64
 	ends.Each(func(o kadm.ListedOffset) { written += o.Offset })
 	require.Equal(t, int64(relayedEvents), written, "each once: both runs shut down cleanly")
@@ -225,11 +229,11 @@ func TestRelay_RabbitMQ_Unroutable(t *testing.T) {
 	}))
 	p := startRelay(t, db, []string{"AMQP_URL=" + url, "KAFKA_BROKERS=127.0.0.1:1"}, "-exchange", "amq.direct")
 
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "one failed event", func() bool {
 		st, err := outbox.NewStore(db.Schema).Status(t.Context(), db.Pool)
 		require.NoError(t, err)
 		return st.Total().Waiting+st.Total().Quarantined == 1
-	}, deadline, 10*time.Millisecond, p.stderr)
+	})
 	p.stop(t, syscall.SIGTERM)
 }
 
@@ -258,7 +262,7 @@ func TestRelay_KafkaLogin(t *testing.T) {
 	require.Equal(t, int64(1), waiting(t, db))
 
 	right := startRelay(t, db, []string{brokers, "KAFKA_USERNAME=relay", "KAFKA_PASSWORD=" + secret}, "-topic", "all", "-kafka-login", "scram-sha-256")
-	require.Eventually(t, func() bool { return waiting(t, db) == 0 }, deadline, 10*time.Millisecond, right.stderr)
+	testkit.Await(t, "the publication of all events", func() bool { return waiting(t, db) == 0 })
 	right.stop(t, syscall.SIGTERM)
 	require.NotContains(t, right.stderr.String(), secret)
 }
@@ -282,7 +286,7 @@ func TestRelay_PgBouncer(t *testing.T) {
 				return outbox.NewWriter(db.Schema).Write(t.Context(), tx, outbox.Event{AggregateType: "order", AggregateID: fmt.Sprint(n), Type: "t", Version: int64(run + 1)})
 			}))
 		}
-		require.Eventually(t, func() bool { return waiting(t, db) == 0 }, deadline, 10*time.Millisecond, p.stderr)
+		testkit.Await(t, "the publication of all events", func() bool { return waiting(t, db) == 0 })
 		p.stop(t, syscall.SIGTERM)
 		require.NotContains(t, p.stderr.String(), "prepared statement")
 	}

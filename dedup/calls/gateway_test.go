@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 )
 
 // reply is an answer of a gateway. The zero value closes the connection instead.
@@ -122,10 +123,10 @@ func (b *testBundle) workUntilDead(t *testing.T, call calls.Func, o calls.Option
 		require.NoError(t, <-done)
 	}()
 	var letters []dlq.Letter
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "a dead letter for the operator", func() bool {
 		letters, err = dlq.NewStore(b.Schema).List(t.Context(), b.Pool, dlq.Filter{})
 		return err != nil || len(letters) > 0
-	}, time.Minute, 20*time.Millisecond, "the message never reached an operator")
+	})
 	require.NoError(t, err)
 	return in, letters[0]
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/inbox/inboxtest/embedded"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -87,8 +88,8 @@ func TestCheckout_Downtime(t *testing.T) {
 	require.Equal(t, http.StatusServiceUnavailable, shop.post(t, testToken, "key-2", "good").Code)
 	require.Equal(t, http.StatusServiceUnavailable, shop.postWebhook(t, "evt_1", first))
 	shop.unreachable.Store(false)
-	require.Eventually(t, func() bool { return shop.post(t, testToken, "key-2", "good").Code == http.StatusCreated }, time.Minute, 20*time.Millisecond)
-	require.Eventually(t, func() bool { return shop.postWebhook(t, "evt_1", first) == http.StatusOK }, time.Minute, 20*time.Millisecond)
+	testkit.Await(t, "an accepted order", func() bool { return shop.post(t, testToken, "key-2", "good").Code == http.StatusCreated })
+	testkit.Await(t, "an accepted webhook", func() bool { return shop.postWebhook(t, "evt_1", first) == http.StatusOK })
 	require.Empty(t, shop.provider.charges())
 
 	resumeCharges()

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -45,10 +46,10 @@ func TestTransformer_StoreUnavailable(t *testing.T) {
 	require.Zero(t, b.Number(t, `SELECT count(*) FROM semel.dead_letters`))
 
 	require.NoError(t, os.Rename(dir+".away", dir))
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "a processed message", func() bool {
 		outcome, err := in.Process(t.Context(), msg)
 		return err == nil && outcome == handler.Processed
-	}, time.Minute, 20*time.Millisecond)
+	})
 	require.Equal(t, []string{"m1"}, b.Texts(t, `SELECT interchange FROM documents`))
 }
 

@@ -7,12 +7,12 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/provider"
 )
 
@@ -66,9 +66,9 @@ func TestSender_Faults(t *testing.T) {
 				ctx, stop := context.WithCancel(t.Context())
 				ended := make(chan error, 1)
 				go func() { ended <- in.Work(ctx) }()
-				require.Eventually(t, func() bool {
+				testkit.Await(t, "a sent invoice", func() bool {
 					return len(b.Texts(t, `SELECT number FROM invoice_requests WHERE status = 'SENT'`)) == 1
-				}, time.Minute, 20*time.Millisecond)
+				})
 				stop()
 				require.NoError(t, <-ended)
 				stopProvider() // late work counts too

@@ -24,6 +24,7 @@ import (
 	"github.com/semel-go/semel/examples/internal/example"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/internal/testkit/slottest"
 	"github.com/semel-go/semel/outbox"
@@ -67,7 +68,7 @@ func TestDebezium(t *testing.T) {
 	require.Contains(t, output, "has not confirmed")
 	kill = d.start(t)
 	receive(interchanges / 2)
-	d.await(t, func() bool { return d.written(t, d.Topic) > 0 })
+	d.await(t, "the first record", func() bool { return d.written(t, d.Topic) > 0 })
 	kill()
 	receive(interchanges * 3 / 4)
 	d.start(t)
@@ -86,7 +87,7 @@ func TestDebezium(t *testing.T) {
 	}
 	output, err = d.semel(t, "check", "-max-pending-age", "1us", "-published-by", d.db.Name)
 	require.NoError(t, err, output)
-	d.await(t, func() bool {
+	d.await(t, "the settlement of all orders", func() bool {
 		settled, err := d.Settled(t.Context())
 		return err == nil && settled
 	})
@@ -168,7 +169,7 @@ func (d *debezium) takeOver(t *testing.T) (kill func()) {
 		defer stop()
 		done := make(chan error, 1)
 		go func() { done <- relay.Run(ctx) }()
-		d.await(t, func() bool {
+		d.await(t, "the publication of the pending events", func() bool {
 			status, err := outbox.NewStore(d.Schema).Status(t.Context(), d.Pool)
 			return err == nil && len(status.Kinds) == 0
 		})
@@ -181,7 +182,7 @@ func (d *debezium) takeOver(t *testing.T) (kill func()) {
 	publishPending()
 	write("2") // the relay lags: only the slot keeps this event before the next one
 	kill = d.start(t)
-	d.await(t, func() bool { return d.written(t, heartbeatTopic+d.suffix) > 0 })
+	d.await(t, "a heartbeat", func() bool { return d.written(t, heartbeatTopic+d.suffix) > 0 })
 	write("3")
 	d.db.Exec(t, d.documented(t, "(SELECT pg_stat_reset[^;]*);"))
 
@@ -245,10 +246,10 @@ func (d *debezium) log() string {
 }
 
 // await waits for a state, unless the connector exits.
-func (d *debezium) await(t *testing.T, state func() bool) {
+func (d *debezium) await(t *testing.T, what string, state func() bool) {
 	t.Helper()
 	exited := func() bool { return strings.Contains(d.log(), "connector exited") }
-	require.Eventually(t, func() bool { return exited() || state() }, 5*time.Minute, 250*time.Millisecond)
+	testkit.AwaitEvery(t, what, 5*time.Minute, 250*time.Millisecond, func() bool { return exited() || state() })
 	require.False(t, exited())
 }
 
@@ -291,7 +292,7 @@ func (d *debezium) requireUnchanged(t *testing.T, events ...outbox.Event) {
 		require.NoError(t, <-done)
 		d.Kafka.DeleteGroup(t.Context(), topic)
 	}()
-	d.await(t, func() bool { return len(received) == len(events) })
+	d.await(t, "the arrival of all events", func() bool { return len(received) == len(events) })
 	for _, want := range events {
 		require.Equal(t, want, <-received)
 	}

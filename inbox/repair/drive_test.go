@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -331,11 +332,11 @@ func TestDrive_TypeIsStillUnknown(t *testing.T) {
 
 			require.Equal(t, repair.Stopped, job.State)
 			require.Equal(t, want, job.Cause)
-			require.Eventually(t, func() bool {
+			testkit.Await(t, "letters that are open again", func() bool {
 				b.exec(t, `UPDATE inbox_messages SET first_failed_at = now() - interval '1 min', ready_at = now() WHERE attempts > 0 AND ready_at > now() AND lease_owner IS NULL`)
 				job, err := b.store.Job(t.Context(), b.Pool, job.ID)
 				return err == nil && job.DiedAgain == job.Started
-			}, deadline, tick, "the letters are open again")
+			})
 		})
 	}
 }

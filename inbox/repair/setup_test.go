@@ -19,13 +19,11 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
-const (
-	deadline = time.Minute
-	tick     = 10 * time.Millisecond
-)
+const deadline = time.Minute
 
 var errRefused = handler.Permanent(errors.New("no such order"))
 
@@ -94,11 +92,11 @@ func (b *testBundle) work(t *testing.T) {
 // effects waits until the inbox holds only parked messages, and returns the effects in their order.
 func (b *testBundle) effects(t *testing.T) (effects []string) {
 	t.Helper()
-	require.Eventually(t, func() (idle bool) {
+	testkit.Await(t, "an inbox without ready messages", func() (idle bool) {
 		err := b.Pool.QueryRow(t.Context(), `SELECT NOT EXISTS (SELECT FROM inbox_messages WHERE ready_at IS NOT NULL),
 			ARRAY(SELECT effect FROM effects ORDER BY n)`).Scan(&idle, &effects)
 		return err == nil && idle
-	}, deadline, tick)
+	})
 	return effects
 }
 
@@ -139,8 +137,8 @@ func (b *testBundle) decisions(t *testing.T) (texts []string) {
 // awaitBlocked waits until another session waits for a lock of tx.
 func (b *testBundle) awaitBlocked(t *testing.T, tx pgx.Tx) {
 	t.Helper()
-	require.Eventually(t, func() (blocked bool) {
+	testkit.Await(t, "a session that waits for the transaction", func() (blocked bool) {
 		const sql = `SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND $1 = ANY (pg_blocking_pids(pid)))`
 		return b.Pool.QueryRow(t.Context(), sql, int32(tx.Conn().PgConn().PID())).Scan(&blocked) == nil && blocked
-	}, deadline, tick)
+	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/commitlog"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -273,9 +274,9 @@ func TestEngine_IdleBesideBusyTables(t *testing.T) {
 			_, err := other.Exec(t.Context(), fill)
 			require.NoError(t, err)
 		}
-		require.Eventually(t, func() bool {
+		testkit.AwaitEvery(t, "a slot that releases its WAL", deadline, 10*tick, func() bool {
 			b.exec(t, `CHECKPOINT`) // logs a point from which decoding can restart
 			return query[bool](t, b, `SELECT pg_current_wal_lsn() - restart_lsn < 1e6 FROM pg_replication_slots`)
-		}, deadline, 10*tick, "the slot retains WAL")
+		})
 	}
 }

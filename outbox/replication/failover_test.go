@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -101,13 +102,13 @@ func TestFailover_UnreplicatedEvent(t *testing.T) {
 		}
 		const waiters = ` FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND datname = current_database()`
 		isPublished := func() bool { return way.broker.position(ghost) > 0 }
-		require.Eventually(t, func() bool { return isPublished() || query[bool](t, way.testBundle, `SELECT count(*) > 0`+waiters) }, deadline, tick)
+		testkit.Await(t, "a publication or a wait for the standby", func() bool { return isPublished() || query[bool](t, way.testBundle, `SELECT count(*) > 0`+waiters) })
 
 		// A cancelled wait proves nothing either.
-		require.Eventually(t, func() bool {
+		testkit.Await(t, "a publication or a cancelled wait", func() bool {
 			way.exec(t, `SELECT pg_cancel_backend(pid)`+waiters)
 			return isPublished() || strings.Contains(way.running.logged(), "standby was cancelled")
-		}, deadline, tick)
+		})
 	}
 	pair.Failover(t)
 
@@ -129,11 +130,11 @@ func TestFailover_IdleWithAStandby(t *testing.T) {
 		const nextXID = `SELECT pg_snapshot_xmax(pg_current_snapshot())::text`
 		b.publish(t, "last")
 
-		require.Eventually(t, func() bool {
+		testkit.Await(t, "an idle relay that commits nothing", func() bool {
 			before := query[string](t, b, nextXID)
 			b.exec(t, `SELECT pg_sleep(1)`) // ten polls
 			return query[string](t, b, nextXID) == before
-		}, deadline, tick, "an idle relay keeps committing")
+		})
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/commitlog"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -88,11 +89,11 @@ func TestEngine_SlotLost(t *testing.T) {
 	b.during(t, relay, func() {
 		open := b.begin(t)
 		require.NoError(t, outbox.Write(t.Context(), open, order("open")))
-		require.Eventually(t, func() bool {
+		testkit.AwaitEvery(t, "the loss of the slot", deadline, 10*tick, func() bool {
 			b.exec(t, `SELECT pg_switch_wal()`)
 			b.exec(t, `CHECKPOINT`)
 			return query[bool](t, b, `SELECT count(*) = 0 FROM pg_replication_slots WHERE slot_name = $1::text`, slot)
-		}, deadline, 10*tick)
+		})
 		require.NoError(t, open.Commit(t.Context()))
 	})
 

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox/replication"
 )
@@ -71,7 +72,7 @@ func TestEngine_Frozen(t *testing.T) {
 
 			connection.at.Store(new(""))
 
-			require.Eventually(t, func() bool { return query[bool](t, b, noSlot) }, 2*deadline, 10*tick)
+			testkit.AwaitEvery(t, "the loss of the slot", 2*deadline, 10*tick, func() bool { return query[bool](t, b, noSlot) })
 		})
 	}
 

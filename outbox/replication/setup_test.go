@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -80,9 +81,9 @@ func query[T any](t *testing.T, b *testBundle, sql string, args ...any) (value T
 // await waits until a query returns true. The server may be unavailable meanwhile.
 func (b *testBundle) await(t *testing.T, sql string, args ...any) {
 	t.Helper()
-	require.Eventually(t, func() (ok bool) {
+	testkit.Await(t, sql, func() (ok bool) {
 		return b.pool.QueryRow(t.Context(), sql, args...).Scan(&ok) == nil && ok
-	}, deadline, tick, sql)
+	})
 }
 
 // begin starts a transaction that is rolled back unless the test ends it.

@@ -140,3 +140,11 @@ func trees(spans []sdktrace.ReadOnlySpan) string {
 	draw(trace.SpanID{}, "")
 	return out.String()
 }
+
+// await replaces testkit.Await, whose package would add goleak to this module's requirements.
+func await(t *testing.T, what string, reached func() bool) {
+	t.Helper()
+	for began := time.Now(); !reached(); time.Sleep(tick) {
+		require.Less(t, time.Since(began), deadline, "not reached: %s", what)
+	}
+}

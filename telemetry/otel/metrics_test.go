@@ -102,12 +102,12 @@ func TestMetrics_AreDocumented(t *testing.T) {
 	start(t, func(ctx context.Context) error {
 		return in.Run(ctx, counted{memory.NewSource(memory.NewQueue("orders"))})
 	})
-	require.Eventually(t, func() bool {
+	await(t, "the broker's lag in the metrics", func() bool {
 		return in.FlushActivity(t.Context()) == nil && b.total(t, "semel.backlog.broker_lag") == 740
-	}, deadline, tick)
-	require.Eventually(t, func() bool { return b.total(t, "semel.relay.published_events") == 1 }, deadline, tick)
+	})
+	await(t, "the published event in the metrics", func() bool { return b.total(t, "semel.relay.published_events") == 1 })
 	b.startAPI(t)
-	require.Eventually(t, func() bool { return b.total(t, "semel.api.requests") == 1 }, deadline, tick)
+	await(t, "the request in the metrics", func() bool { return b.total(t, "semel.api.requests") == 1 })
 
 	all := b.collect(t)
 

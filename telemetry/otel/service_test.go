@@ -46,7 +46,7 @@ func TestService_ReportsAllParts(t *testing.T) {
 	_, err = service.Inbox("payments").Process(t.Context(), &handler.Message{ID: "evt_1"})
 
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return b.total(t, "semel.relay.published_events") == 1 }, deadline, tick)
+	await(t, "the published event in the metrics", func() bool { return b.total(t, "semel.relay.published_events") == 1 })
 	all := b.collect(t)
 	for _, name := range []string{
 		"messaging.process.duration", "messaging.client.sent.messages", "semel.consumer.messages", "semel.timers.scheduled", "semel.breaker.rate_limited_calls",

@@ -169,10 +169,10 @@ func (b *testBundle) fetchCommitted(ctx context.Context, partition int32) (int64
 
 func (b *testBundle) awaitCommitted(t *testing.T, partition int32, want int64) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	testkit.Await(t, fmt.Sprintf("the committed offset %d of partition %d", want, partition), func() bool {
 		got, err := b.fetchCommitted(t.Context(), partition)
 		return err == nil && got == want
-	}, deadline, tick, "the committed offset of partition %d should become %d", partition, want)
+	})
 }
 
 func (b *testBundle) commit(t *testing.T, partition int32, offset int64) {
@@ -243,7 +243,7 @@ func (r *running) take(t *testing.T, n int) []*handler.Delivery {
 // awaitStats waits until the source's stats satisfy ok.
 func (r *running) awaitStats(t *testing.T, ok func(kafka.SourceStats) bool, what string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return ok(r.source.Stats()) }, deadline, tick, "%s: %+v", what, r.source.Stats())
+	testkit.Await(t, fmt.Sprintf("%s: %+v", what, r.source.Stats()), func() bool { return ok(r.source.Stats()) })
 }
 
 func settle(deliveries []*handler.Delivery) {

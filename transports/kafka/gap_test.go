@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -36,12 +37,12 @@ func TestSource_Transactions(t *testing.T) {
 		transaction(kgo.TryCommit, numbered(3, 5)...)
 		transaction(kgo.TryAbort, "aborted at the end")
 
-		const end = 1 + 3 + 10 + 2 + 1 + 5  // the records, and a marker for each transaction
-		require.Eventually(t, func() bool { // the markers are written some time after the answer
+		const end = 1 + 3 + 10 + 2 + 1 + 5                        // the records, and a marker for each transaction
+		testkit.Await(t, "the transaction markers", func() bool { // the markers are written some time after the answer
 			ends, err := b.admin.ListEndOffsets(t.Context(), b.topic)
 			last, _ := ends.Lookup(b.topic, 0)
 			return err == nil && last.Offset == end
-		}, deadline, tick)
+		})
 		r := start(t, b.source(), transporttest.SinkConfig{})
 		out := r.take(t, 5)
 		require.Equal(t, numbered(0, 5), payloads(out))

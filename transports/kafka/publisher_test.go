@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 )
@@ -166,7 +167,7 @@ func TestPublisher_TopicRecreated(t *testing.T) {
 		b.deleteTopic(t)
 		b.createTopic(t, b.topic, 1, nil)
 
-		require.Eventually(t, func() bool { return publish("two") == nil }, deadline, tick)
+		testkit.Await(t, "a publication to the new topic", func() bool { return publish("two") == nil })
 	})
 }
 
@@ -275,9 +276,9 @@ func TestPublisher_EndsWithContext(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.False(t, handler.IsPermanent(err))
 	}
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a successful retry", deadline, func() bool {
 		return p.Publish(t.Context(), []*handler.Message{{ID: "one"}})[0] == nil
-	}, deadline, tick, "a retry succeeds")
+	})
 }
 
 func TestPublisher_KeepsOrderOfKey(t *testing.T) {

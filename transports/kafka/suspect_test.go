@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -230,10 +231,10 @@ func TestSource_SuspectsOfNewGroup(t *testing.T) {
 		b.produce(t, 0, "old")
 		var link network
 		dead := start(t, b.source(atEnd, link.opt(), shortSession()), transporttest.SinkConfig{})
-		require.Eventually(t, func() bool { // the client does not signal that it has found the end
+		testkit.Await(t, "the first delivery", func() bool { // the client does not signal that it has found the end
 			b.produce(t, 0, "new")
 			return len(dead.sink.Arrived()) > 0
-		}, deadline, tick)
+		})
 		first := dead.sink.Arrived()[0].Origin.Offset
 		require.EqualValues(t, first, b.committed(t, 0))
 		link.cut()

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -24,7 +25,7 @@ func TestSource_Backlog(t *testing.T) {
 	r.source.Pause()
 	r.await(t, rabbitmq.Paused)
 	b.publish(t, text("1"), text("2"), text("3"))
-	require.Eventually(t, func() bool { return b.ready(t) == 3 }, waitTimeout, tick)
+	testkit.Await(t, "three ready messages", func() bool { return b.ready(t) == 3 })
 
 	for range 2 {
 		backlog, err := r.source.Backlog(t.Context())
@@ -54,7 +55,7 @@ func TestSource_BacklogWithoutABroker(t *testing.T) {
 		_, err := r.source.Backlog(t.Context())
 		return handler.IsBrokerDown(err)
 	}
-	require.Eventually(t, isDown, waitTimeout, tick)
+	testkit.AwaitWithin(t, "an error that the broker is down", waitTimeout, isDown)
 
 	isBack.Store(true)
 	r.await(t, rabbitmq.Consuming)

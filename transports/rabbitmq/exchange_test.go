@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
@@ -96,7 +97,7 @@ func TestPublisher_ExchangeMissing(t *testing.T) {
 	require.Zero(t, p.Stats().Failures, "the channel ended")
 
 	b.exchange(t, "missing", true)
-	require.Eventually(t, func() bool { return publishOne(t.Context(), p, to(missing, "b")) == nil }, waitTimeout, tick)
+	testkit.Await(t, "a publication to the new exchange", func() bool { return publishOne(t.Context(), p, to(missing, "b")) == nil })
 	require.Equal(t, 51, b.ready(t))
 }
 

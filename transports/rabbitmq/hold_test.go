@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -29,7 +30,7 @@ func TestSource_ShortPausesHold(t *testing.T) {
 		out := []*handler.Delivery{r.next(t, "running"), r.next(t, "waiting")}
 		r.sink.AwaitBlocked(t)
 		b.publish(t, text("later"))
-		require.Eventually(t, func() bool { return b.ready(t) == 1 }, waitTimeout, tick)
+		testkit.Await(t, "one ready message", func() bool { return b.ready(t) == 1 })
 		for range 5 {
 			r.source.Pause()
 			r.await(t, rabbitmq.Paused)

@@ -125,7 +125,7 @@ func TestPublisher_ConnectionLostBeforeTheConfirm(t *testing.T) {
 	l.each(func(w *testConn) { w.blockReads(true) })
 	result := make(chan error, 1)
 	go func() { result <- publishOne(context.WithoutCancel(t.Context()), p, &handler.Message{ID: "b"}) }()
-	require.Eventually(t, func() bool { return b.ready(t) == 2 }, waitTimeout, tick, "the broker did not receive the message")
+	testkit.Await(t, "the message at the broker", func() bool { return b.ready(t) == 2 })
 	l.cut(false)
 
 	err := <-result
@@ -189,7 +189,7 @@ func TestPublisher_Blocked(t *testing.T) {
 	// began.
 	l.each(func(w *testConn) { w.blockReads(true) })
 	go func() { result <- publishOne(context.WithoutCancel(t.Context()), p, &handler.Message{ID: "c"}) }()
-	require.Eventually(t, func() bool { return b.ready(t) == 3 }, waitTimeout, tick, "the broker did not receive the message")
+	testkit.Await(t, "the message at the broker", func() bool { return b.ready(t) == 3 })
 	l.each(func(w *testConn) { w.inject(10, 60, append([]byte{10}, "low on mem"...)) })
 	require.Eventually(t, func() bool { return p.Stats().State == rabbitmq.Blocked }, waitTimeout, tick)
 	select {
@@ -305,7 +305,7 @@ func TestPublisher_Window(t *testing.T) {
 	results := make(chan []error, 1)
 	go func() { results <- p.Publish(context.WithoutCancel(t.Context()), msgs) }()
 
-	require.Eventually(t, func() bool { return b.ready(t) == 1+window }, waitTimeout, tick)
+	testkit.Await(t, "a full window at the broker", func() bool { return b.ready(t) == 1+window })
 	testkit.Never(t, "more unconfirmed messages than the window", 100*time.Millisecond, func() bool { return b.ready(t) > 1+window })
 	l.each(func(w *testConn) { w.blockReads(false) })
 

@@ -125,7 +125,7 @@ func TestSource_PauseRequeuesUnstarted(t *testing.T) {
 	requireRevoked(t, waiting)
 	waiting.Returned(errGiveBack)
 	r.await(t, rabbitmq.Paused)
-	require.Eventually(t, func() bool { return b.ready(t) == 3 }, waitTimeout, tick, "unstarted messages were not requeued")
+	testkit.Await(t, "the unstarted messages back in the queue", func() bool { return b.ready(t) == 3 })
 	require.Equal(t, 1, r.source.Stats().InFlight)
 	started.Settled() // its channel is still open
 

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -66,10 +67,10 @@ func TestPublisher_Hangs(t *testing.T) {
 			t.Parallel()
 
 			p := sender(t, e.URL, webhook.PublisherConfig{RequestTimeout: attempt.request})
-			require.Eventually(t, func() bool { return publish(t, p, numbered(1)) == nil }, testTimeout, time.Millisecond, "the publisher never connected")
+			testkit.AwaitWithin(t, "a connected publisher", testTimeout, func() bool { return publish(t, p, numbered(1)) == nil })
 			sent := &handler.Message{ID: name, Payload: []byte(body)}
 			var err error
-			require.Eventually(t, func() bool { // repeat until the request reaches the endpoint
+			testkit.AwaitWithin(t, "a request that times out at the endpoint", testTimeout, func() bool { // repeat until the request reaches the endpoint
 				ctx, cancel := context.WithTimeout(t.Context(), attempt.attempt)
 				defer cancel()
 				err = p.Publish(ctx, []*handler.Message{sent})[0]
@@ -80,7 +81,7 @@ func TestPublisher_Hangs(t *testing.T) {
 					}
 				}
 				return false
-			}, testTimeout, time.Millisecond)
+			})
 
 			require.ErrorContains(t, err, "no complete response in ")
 			require.False(t, handler.IsPermanent(err))

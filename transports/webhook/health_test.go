@@ -17,6 +17,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -114,7 +115,7 @@ func TestPublisher_PauseEnds(t *testing.T) {
 	for n := range 3 {
 		require.Error(t, publish(t, p, numbered(n)))
 	}
-	require.Eventually(t, func() bool { return publish(t, p, numbered(1)) == nil }, testTimeout, 10*time.Millisecond)
+	testkit.AwaitWithin(t, "the end of the pause", testTimeout, func() bool { return publish(t, p, numbered(1)) == nil })
 	require.Len(t, e.seen(), 4, "nothing was sent during the pause")
 }
 

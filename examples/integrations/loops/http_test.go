@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/examples/integrations/loops/httphandler"
+	"github.com/semel-go/semel/internal/testkit"
 )
 
 func TestHTTP(t *testing.T) {
@@ -35,13 +36,13 @@ func TestHTTP(t *testing.T) {
 	s.failing.Store("b")
 	require.Equal(t, http.StatusServiceUnavailable, post("b", `{"id": "b"}`))
 	s.failing.Store("")
-	require.Eventually(t, func() bool { return post("b", `{"id": "b"}`) == http.StatusOK }, deadline, tick)
+	testkit.Await(t, "an accepted request", func() bool { return post("b", `{"id": "b"}`) == http.StatusOK })
 
 	s.downtime.Each(s.in.Load(), func(cause string, end func()) {
 		body := `{"id": "` + cause + `"}`
 		require.Equal(t, http.StatusServiceUnavailable, post(cause, body))
 		end()
-		require.Eventually(t, func() bool { return post(cause, body) == http.StatusOK }, deadline, tick)
+		testkit.Await(t, "an accepted request after the "+cause, func() bool { return post(cause, body) == http.StatusOK })
 	})
 
 	s.requireRows(`SELECT order_id FROM shipments`, "a", "b", "pause", "outage")

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/examples/integrations/loops"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/outbox"
@@ -113,7 +114,7 @@ func runScenario(t *testing.T, b broker, loop func(context.Context, *service) er
 		requireUnacknowledged("an unsettled message was acknowledged")
 	}
 	requireShipped := func(orders ...string) {
-		require.Eventually(t, func() bool { return b.unacknowledged() == 0 }, deadline, tick)
+		testkit.Await(t, "the acknowledgement of all messages", func() bool { return b.unacknowledged() == 0 })
 		s.requireRows(`SELECT order_id FROM shipments`, orders...)
 		s.requireRows(`SELECT aggregateid FROM outbox`, orders...)
 		s.requireRows(`SELECT message || ' ' || reason FROM dead`, "bad undecodable", "a mismatch")

@@ -2,6 +2,7 @@ package programtest
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,14 +10,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit"
 )
 
 // LeavesNothing waits until no process that the program started runs. It knows the
 // database's processes only if [Program.Processes] was called while the program ran.
 func (p *Program) LeavesNothing(t *testing.T) {
 	t.Helper()
-	require.Eventually(t, func() bool { return len(p.Processes(t)) == 0 }, time.Minute, 50*time.Millisecond,
-		"still running: %v", p.Processes(t))
+	testkit.AwaitEvery(t, fmt.Sprint("the end of the processes ", p.Processes(t)), time.Minute, 50*time.Millisecond, func() bool { return len(p.Processes(t)) == 0 })
 }
 
 // RunsDatabase requires a PostgreSQL server among the program's descendants.

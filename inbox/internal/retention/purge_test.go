@@ -132,9 +132,9 @@ func TestRun_CancelsPurge(t *testing.T) {
 	_, err = tx.Exec(t.Context(), `SELECT FROM processed_messages FOR UPDATE`)
 	require.NoError(t, err)
 	r := inboxkit.Start(t, purging(t, b, b.NewPool(t, 5), 6*time.Hour, &testkit.Log{}, inbox.Config{}), inboxkit.NewScripted())
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a purge that waits for the lock", inboxkit.Deadline, func() bool {
 		return b.Count(t, `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1 AND wait_event_type = 'Lock'`, b.Schema) > 0
-	}, inboxkit.Deadline, inboxkit.Tick, "the purge waits")
+	})
 
 	r.Stop()
 	require.NoError(t, r.Wait(t))

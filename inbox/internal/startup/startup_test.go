@@ -226,9 +226,9 @@ func TestRun_StoppedWhileStarting(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- in.Run(ctx, inboxkit.NewScripted()) }()
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a start that waits for the lock", inboxkit.Deadline, func() bool {
 		return b.Count(t, `SELECT count(*) FROM pg_stat_activity WHERE application_name = '`+b.Schema+`' AND wait_event_type = 'Lock'`) > 0
-	}, inboxkit.Deadline, inboxkit.Tick)
+	})
 
 	stop()
 

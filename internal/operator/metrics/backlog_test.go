@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/operator/metrics"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -155,10 +156,10 @@ func TestBacklog_LockedTable(t *testing.T) {
 
 	readBacklog(t.Context(), b)
 	var got map[string]float64
-	require.Eventually(t, func() bool {
+	testkit.AwaitWithin(t, "a read of the later tables", deadline, func() bool {
 		got = readBacklog(t.Context(), b)
 		return got["backlog.up outbox"] == 1
-	}, deadline, tick, "the later tables are read")
+	})
 
 	require.Subset(t, got, map[string]float64{"backlog.up calls": 0, "backlog.events pending": 3})
 	require.NotContains(t, got, "backlog.unknown_calls shipping")

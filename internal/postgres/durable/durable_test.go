@@ -2,6 +2,7 @@ package durable_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -11,14 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-const (
-	deadline = time.Minute
-	tick     = 5 * time.Millisecond
-)
+const deadline = time.Minute
 
 // testBundle is a private server whose standby never comes.
 type testBundle struct {
@@ -60,11 +59,11 @@ func (b *testBundle) read(t *testing.T) (server durable.Server) {
 
 func (b *testBundle) awaitWaiting(t *testing.T, want int) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	testkit.Await(t, fmt.Sprintf("%d commits that wait for the standby", want), func() bool {
 		var waiting int
 		err := b.pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`).Scan(&waiting)
 		return err == nil && waiting == want
-	}, deadline, tick)
+	})
 }
 
 // beginWait calls Wait in the background, and returns once its commit waits for the standby.
@@ -114,7 +113,7 @@ func TestBarrier(t *testing.T) {
 	b.exec(t, `ALTER SYSTEM SET synchronous_standby_names = ''`)
 	b.exec(t, `SELECT pg_reload_conf()`)
 	require.NoError(t, <-result)
-	require.Eventually(t, func() bool { return !b.read(t).Standby }, deadline, tick)
+	testkit.Await(t, "a server without a standby", func() bool { return !b.read(t).Standby })
 	require.NoError(t, durable.NewBarrier(nil, deadline).Wait(t.Context(), b.read(t)))
 
 	// A reader of the log has received none of those commits' messages.

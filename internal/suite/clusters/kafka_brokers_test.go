@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 )
 
@@ -33,10 +34,10 @@ func startOnKafkaCluster(t *testing.T, minInSync string) *kafkaRig {
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	k := &kafkaRig{cluster: cluster, admin: kadm.NewClient(client), topic: "changes"}
-	require.Eventually(t, func() bool {
+	testkit.AwaitEvery(t, "a cluster that all brokers have joined", deadline, tick, func() bool {
 		brokers, err := k.admin.ListBrokers(t.Context())
 		return err == nil && len(brokers) == len(cluster.Addresses)
-	}, deadline, tick, "the brokers did not join")
+	})
 	require.NoError(t, brokertest.CreateTopic(t.Context(), k.admin, k.topic, partitions, map[string]*string{"min.insync.replicas": &minInSync}))
 	address := brokertest.TopicAddress{Brokers: cluster.Addresses, Name: k.topic, Group: k.topic}
 	k.rig = start(t, setup{transport: &kafkaTopic{TopicAddress: address}})

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -48,10 +48,10 @@ func TestReadme_Program(t *testing.T) {
 
 	// The records share a key, so order 43 is updated last.
 	var updates string
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "the update of order 43", func() bool {
 		err := b.pool.QueryRow(t.Context(), `SELECT string_agg(id || ' ' || status, ', ' ORDER BY id) FROM updates`).Scan(&updates)
 		return err == nil && strings.Contains(updates, "43")
-	}, time.Minute, 20*time.Millisecond)
+	})
 	require.Equal(t, "42 PAID, 43 PAID", updates)
 
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 )
 
@@ -156,14 +157,14 @@ func (b *cutBundle) whyDead(t *testing.T, id string) (why string) {
 func (b *cutBundle) requireNothingLeaked(t *testing.T, when string) {
 	t.Helper()
 	var acquired, total, sessions, open int32
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "no leaked connection: "+when, func() bool {
 		stat := b.pool.Stat()
 		acquired, total = stat.AcquiredConns(), stat.TotalConns()
 		err := b.Pool.QueryRow(t.Context(), `
 			SELECT count(*), count(*) FILTER (WHERE state <> 'idle')
 			FROM pg_stat_activity WHERE application_name = $1`, b.app).Scan(&sessions, &open)
 		return err == nil && acquired == 0 && open == 0 && sessions == total
-	}, time.Minute, tick, "%s: connections leaked", when)
+	})
 }
 
 // notified returns the number of DeadLettered events for a message.

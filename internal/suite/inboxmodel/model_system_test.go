@@ -16,6 +16,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 )
 
 const modelConsumer = "modelled"
@@ -106,11 +107,13 @@ func (w *system) start(t *rapid.T) *process {
 func (p *process) stop(t *rapid.T) {
 	p.end()
 	p.pool.Close()
-	require.Eventually(t, func() bool {
+	waitCtx, stopWaiting := context.WithTimeout(t.Context(), testkit.Timeout)
+	defer stopWaiting()
+	require.NoError(t, testkit.Poll(waitCtx, "the end of the process's sessions", func() bool {
 		var sessions int
 		err := p.w.Pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1`, p.name).Scan(&sessions)
 		return err == nil && sessions == 0
-	}, time.Minute, tick, "sessions remain after the process ended")
+	}))
 }
 
 // dies schedules a crash at a point of the named message.
@@ -214,11 +217,6 @@ func (w *system) attempt(name string, batched bool) (s failureMode, way string) 
 	return retryable, f.way
 }
 
-// lazyText is a string that is read only when an assertion fails.
-type lazyText struct{ text *string }
-
-func (s *lazyText) String() string { return *s.text }
-
 // work expires the leases of crashed processes. It then runs Work until no
 // message is ready or the process crashes.
 func (p *process) work(t *rapid.T, meanwhile func()) {
@@ -228,12 +226,15 @@ func (p *process) work(t *rapid.T, meanwhile func()) {
 	go func() { done <- p.Work(ctx) }()
 	meanwhile()
 	var waiting string
-	require.Eventually(t, func() bool {
+	waitCtx, stopWaiting := context.WithTimeout(t.Context(), testkit.Timeout)
+	defer stopWaiting()
+	err := testkit.Poll(waitCtx, "an inbox without ready messages", func() bool {
 		err := p.w.Pool.QueryRow(t.Context(), `SELECT coalesce(string_agg(message || ' ' || state || ' ' || ready_at || coalesce(errors::text, ''), ', '), '')
 			FROM stored WHERE ready_at IS NOT NULL`).Scan(&waiting)
 		return p.died() || err == nil && waiting == ""
-	}, time.Minute, tick, "the inbox still has ready messages: %s", &lazyText{&waiting})
+	})
+	require.NoError(t, err, "still ready: %s", waiting)
 	cancel()
-	err := <-done
+	err = <-done
 	require.True(t, err == nil || p.died(), err)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
@@ -59,7 +60,7 @@ func TestFailover_ResentWebhook(t *testing.T) {
 	}
 	resent := make(chan int, 1)
 	go func() { resent <- send() }()
-	require.Eventually(t, func() bool { return len(resent) > 0 || pair.Primary.Waiting(t) > 0 }, time.Minute, 10*time.Millisecond)
+	testkit.Await(t, "a resent webhook that ends or waits for the standby", func() bool { return len(resent) > 0 || pair.Primary.Waiting(t) > 0 })
 	pair.Failover(t)
 	status := <-resent
 	for range 10 { // the first requests may meet connections to the former primary

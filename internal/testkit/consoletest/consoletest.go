@@ -21,12 +21,13 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/outbox"
 )
 
 // Deadline bounds each wait of a test.
-const Deadline = time.Minute
+const Deadline = testkit.Timeout
 
 // Service is the consumer "shipping" in a schema of its own. Its handler writes
 // each message to the table effects.
@@ -168,10 +169,10 @@ func (s *Service) Count(t *testing.T, sql string, args ...any) (n int64) {
 // Await waits until a query selects want.
 func (s *Service) Await(t *testing.T, want int64, sql string) {
 	t.Helper()
-	require.Eventually(t, func() bool {
+	testkit.Await(t, fmt.Sprintf("the result %d of %s", want, sql), func() bool {
 		var n int64
 		return s.Pool.QueryRow(t.Context(), sql).Scan(&n) == nil && n == want
-	}, Deadline, 20*time.Millisecond, "%s is not %d", sql, want)
+	})
 }
 
 // Authorize takes the operator from the first segment of the path. "guest" has

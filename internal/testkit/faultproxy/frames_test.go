@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -59,7 +60,7 @@ func TestAmbush(t *testing.T) {
 			require.Equal(t, 2, ambush.Count(), "two does not match, and four is after the cut")
 			require.Equal(t, tt.client, readFrames(t, strings.NewReader(string(got))))
 			if tt.side == faultproxy.FromClient {
-				require.Eventually(t, func() bool { return readFrames(t, strings.NewReader(server.lines())) == tt.server }, waitTimeout, time.Millisecond)
+				testkit.Await(t, "the expected frames at the server", func() bool { return readFrames(t, strings.NewReader(server.lines())) == tt.server })
 			}
 			_, err = other.Write(frames("other", "thirteen")) // the cut affects one connection, once
 			require.NoError(t, err)

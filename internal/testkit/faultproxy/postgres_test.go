@@ -6,11 +6,11 @@ import (
 	"net"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -40,8 +40,8 @@ func TestProxy_CutReply_Commit(t *testing.T) {
 
 	require.Error(t, tx.Commit(t.Context()))
 	<-cut
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "the COMMIT at the server", func() bool {
 		var n int
 		return db.Pool.QueryRow(t.Context(), `SELECT count(*) FROM effects`).Scan(&n) == nil && n == 1
-	}, waitTimeout, time.Millisecond, "the server did not get the COMMIT")
+	})
 }

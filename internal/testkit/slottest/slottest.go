@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
@@ -111,10 +112,10 @@ func (db *DB) SetStart(tb testing.TB) {
 	var before string
 	require.NoError(tb, db.Pool.QueryRow(tb.Context(), `SELECT clock_timestamp()::text`).Scan(&before))
 	db.Exec(tb, `SELECT pg_stat_reset_replication_slot($1)`, db.Name)
-	require.Eventually(tb, func() (set bool) {
+	testkit.AwaitWithin(tb, "the slot's start time", deadline, func() (set bool) {
 		err := db.Pool.QueryRow(tb.Context(), `SELECT stats_reset >= $2::text::timestamptz FROM pg_stat_replication_slots WHERE slot_name = $1`, db.Name, before).Scan(&set)
 		return err == nil && set
-	}, deadline, tick)
+	})
 }
 
 // Confirm writes a heartbeat and moves the slot past it, as its reader would.
@@ -184,10 +185,10 @@ func (db *DB) ConfirmAhead(tb testing.TB) {
 // AwaitSlot waits until the slot's row in pg_replication_slots meets an SQL condition.
 func (db *DB) AwaitSlot(tb testing.TB, condition string) {
 	tb.Helper()
-	require.Eventually(tb, func() (ok bool) {
+	testkit.AwaitWithin(tb, "a slot with "+condition, deadline, func() (ok bool) {
 		err := db.Pool.QueryRow(tb.Context(), `SELECT `+condition+` FROM pg_replication_slots WHERE slot_name = $1`, db.Name).Scan(&ok)
 		return err == nil && ok
-	}, deadline, tick, condition)
+	})
 }
 
 // retry repeats do while it fails with one of the SQLSTATE codes.

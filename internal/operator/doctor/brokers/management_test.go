@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/operator/doctor/brokers"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -89,10 +90,10 @@ func TestManagement(t *testing.T) {
 	for _, tt := range tests {
 		tt.want.Name = tt.name
 		var got brokers.Queue
-		require.Eventually(t, func() bool {
+		testkit.Await(t, "the effective policy of "+tt.name, func() bool {
 			got, err = management.Queue(t.Context(), "shop/eu", tt.name)
 			return err == nil || !strings.Contains(err.Error(), "the response lacks the effective policy")
-		}, deadline, tick, tt.name)
+		})
 		require.NoError(t, err)
 		require.Equal(t, tt.want, got)
 	}
@@ -105,10 +106,10 @@ func TestManagement(t *testing.T) {
 	for name, exclusive := range map[string]bool{"plain": true, "capped": false} {
 		_, err := ch.Consume(name, "", false, exclusive, false, false, nil)
 		require.NoError(t, err)
-		require.Eventually(t, func() bool {
+		testkit.Await(t, "the exclusive or shared use of "+name, func() bool {
 			q, err := management.Queue(t.Context(), "shop/eu", name)
 			return err == nil && q.Exclusive == exclusive && q.Shared != exclusive
-		}, deadline, tick, name)
+		})
 	}
 
 	_, err = management.Queue(t.Context(), "shop/eu", "missing")

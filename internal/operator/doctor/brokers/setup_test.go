@@ -7,13 +7,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/doctor"
 )
 
-const (
-	day = 24 * time.Hour
-
-	// deadline is how long a test waits for a state.
-	deadline = time.Minute
-	tick     = 10 * time.Millisecond
-)
+const day = 24 * time.Hour
 
 // shipping returns a consumer with recorded settings.
 func shipping() doctor.Consumer {
