@@ -35,7 +35,10 @@ func serveUntilKilled(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	config.ConnConfig.Tracer = &commitHook{before: func() { reach("BeforeCommit") }, after: func() { reach("AfterCommit") }}
+	config.ConnConfig.Tracer = pgtest.Tracer{
+		BeforeQuery: onCommit(func() { reach("BeforeCommit") }),
+		AfterQuery:  onCommit(func() { reach("AfterCommit") }),
+	}
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return err

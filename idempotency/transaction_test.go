@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/idempotency"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -109,15 +110,15 @@ func TestSerializable_OtherKeysDoNotCollide(t *testing.T) {
 	b := setup(t)
 	var runs atomic.Int32
 	b.exec(t, `ANALYZE responses`) // a read of this small table would now scan all of it
-	hook := &commitHook{}
+	tracer := &pgtest.Tracer{}
 	pool := openPool(t, b.URL, func(c *pgxpool.Config) {
-		c.ConnConfig.RuntimeParams["default_transaction_isolation"], c.ConnConfig.Tracer = "serializable", hook
+		c.ConnConfig.RuntimeParams["default_transaction_isolation"], c.ConnConfig.Tracer = "serializable", tracer
 	})
 	var committing atomic.Int32
-	hook.before = func() {
+	tracer.BeforeQuery = onCommit(func() {
 		committing.Add(1)
 		_ = testkit.Poll(t.Context(), "both commits", func() bool { return committing.Load() >= 2 || b.log.Has("ERROR") })
-	}
+	})
 	h := b.keysOn(t, pool, idempotency.Config{}).Handler(func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error {
 		runs.Add(1)
 		if err := testkit.Poll(r.Context(), "both claims", func() bool { return runs.Load() >= 2 }); err != nil {
@@ -183,7 +184,7 @@ func TestCommit_AnswerLost(t *testing.T) {
 	ctx, disconnect := context.WithCancel(t.Context())
 	var proxy *faultproxy.Proxy
 	pool := openPool(t, b.URL, func(c *pgxpool.Config) {
-		c.ConnConfig.Tracer = &commitHook{before: disconnect}
+		c.ConnConfig.Tracer = pgtest.Tracer{BeforeQuery: onCommit(disconnect)}
 		proxy = faultproxy.New(t, net.JoinHostPort(c.ConnConfig.Host, fmt.Sprint(c.ConnConfig.Port)))
 		c.ConnConfig.TLSConfig, c.ConnConfig.Fallbacks = nil, nil
 		c.ConnConfig.DialFunc = func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -207,7 +208,7 @@ func TestCommit_OutlivesTheClient(t *testing.T) {
 
 	b := setup(t)
 	ctx, disconnect := context.WithCancel(t.Context())
-	pool := openPool(t, b.URL, func(c *pgxpool.Config) { c.ConnConfig.Tracer = &commitHook{before: disconnect} })
+	pool := openPool(t, b.URL, func(c *pgxpool.Config) { c.ConnConfig.Tracer = pgtest.Tracer{BeforeQuery: onCommit(disconnect)} })
 	h := b.keysOn(t, pool, idempotency.Config{}).Handler(placeOrder)
 
 	first := serve(h, newRequest("k", "a book").WithContext(ctx))
@@ -276,20 +277,11 @@ func TestPgBouncer(t *testing.T) {
 	}
 }
 
-// commitHook is a tracer that calls its functions around each COMMIT.
-type commitHook struct{ before, after func() }
-
-type isCommit struct{}
-
-func (h *commitHook) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	if data.SQL == "commit" && h.before != nil {
-		h.before()
-	}
-	return context.WithValue(ctx, isCommit{}, data.SQL == "commit")
-}
-
-func (h *commitHook) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryEndData) {
-	if ctx.Value(isCommit{}) == true && h.after != nil {
-		h.after()
+// onCommit returns a hook for a tracer that calls do for each COMMIT.
+func onCommit(do func()) func(pgtest.Statement) {
+	return func(s pgtest.Statement) {
+		if s.SQL == "commit" {
+			do()
+		}
 	}
 }

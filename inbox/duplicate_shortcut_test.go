@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -228,18 +229,22 @@ type backlogBundle struct {
 	in      *inbox.Inbox
 	source  *inboxkit.Scripted
 	run     *inboxkit.Started
-	reads   *recordReads
+	reads   atomic.Int64 // reads counts the shared reads of records.
 	release func()
 }
 
 // setupBacklog handles the messages, and then blocks the key "k" of a run that expects duplicates.
 func setupBacklog(t *testing.T, handled ...*handler.Message) *backlogBundle {
 	t.Helper()
-	b := &backlogBundle{testBundle: setup(t), source: newScripted(), reads: &recordReads{}}
+	b := &backlogBundle{testBundle: setup(t), source: newScripted()}
 	processAll(t, b.Inbox(t, effect, inbox.Config{}), handled...)
 	config, err := pgxpool.ParseConfig(b.URL)
 	require.NoError(t, err)
-	config.ConnConfig.Tracer = b.reads
+	config.ConnConfig.Tracer = pgtest.Tracer{AfterBatchQuery: func(s pgtest.Statement) {
+		if strings.Contains(s.SQL, "WITH ORDINALITY") && strings.Contains(s.SQL, "transaction_read_only") {
+			b.reads.Add(1)
+		}
+	}}
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
@@ -264,18 +269,6 @@ func (b *backlogBundle) awaitSettled(t *testing.T, id string) {
 	testkit.Await(t, "the acknowledgement of "+id, func() bool { return b.source.Answer(id) == "settled" })
 }
 
-// recordReads is a tracer that counts the shared reads.
-type recordReads struct {
-	journalStatements // has the other methods
-	count             atomic.Int64
-}
-
-func (r *recordReads) TraceBatchQuery(_ context.Context, _ *pgx.Conn, data pgx.TraceBatchQueryData) {
-	if strings.Contains(data.SQL, "WITH ORDINALITY") && strings.Contains(data.SQL, "transaction_read_only") {
-		r.count.Add(1)
-	}
-}
-
 // One read serves a source's backlog. The new message in it takes the claim, and so does
 // its copy, which had no record at the time of the read.
 func TestShortcut_Backlog(t *testing.T) {
@@ -283,13 +276,13 @@ func TestShortcut_Backlog(t *testing.T) {
 
 	handled := []*handler.Message{keyed("evt_1", "k"), keyed("evt_2", "k"), keyed("evt_3", "k")}
 	b := setupBacklog(t, handled...)
-	b.reads.count.Store(0)
+	b.reads.Store(0)
 	b.deliver(t, handled[0], keyed("new", "k"), handled[1], keyed("new", "k"), asRedelivery(handled[2]))
 
 	b.release()
 
 	b.awaitSettled(t, "evt_3")
-	require.EqualValues(t, 1, b.reads.count.Load())
+	require.EqualValues(t, 1, b.reads.Load())
 	require.Equal(t, 3, shortcuts(b.in))
 	require.EqualValues(t, 4, b.in.Stats().Duplicates)
 	require.Equal(t, 3+2, b.Count(t, `SELECT count(*) FROM effects`))

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -120,33 +121,24 @@ func TestOrdering_ChangedToPerKeyKeepsTheStoredOrder(t *testing.T) {
 func TestWork_PollsDuringTheDateCheck(t *testing.T) {
 	t.Parallel()
 
-	b, check := setup(t), &heldDateCheck{release: make(chan struct{})}
+	b, release := setup(t), make(chan struct{})
+	var began atomic.Bool
 	config, err := pgxpool.ParseConfig(b.URL)
 	require.NoError(t, err)
-	config.MaxConns, config.ConnConfig.Tracer = 6, check
+	config.MaxConns = 6
+	config.ConnConfig.Tracer = pgtest.Tracer{BeforeQuery: func(s pgtest.Statement) {
+		if strings.Contains(s.SQL, "WITH misdated") {
+			began.Store(true)
+			<-release
+		}
+	}}
 	in := b.InboxOn(t, openPool(t, config), "shipping", effect, inbox.Config{})
 	works(t, in)
-	defer close(check.release)
-	testkit.Await(t, "the date check", check.began.Load)
+	defer close(release)
+	testkit.Await(t, "the date check", began.Load)
 
 	_, err = in.Store(t.Context(), message("due"))
 
 	require.NoError(t, err)
 	testkit.Await(t, "the due message", func() bool { return in.Stats().Processed == 1 })
 }
-
-// heldDateCheck is a tracer that delays the statement of the date check until release is closed.
-type heldDateCheck struct {
-	began   atomic.Bool
-	release chan struct{}
-}
-
-func (h *heldDateCheck) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	if strings.Contains(data.SQL, "WITH misdated") {
-		h.began.Store(true)
-		<-h.release
-	}
-	return ctx
-}
-
-func (*heldDateCheck) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}

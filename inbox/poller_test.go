@@ -22,6 +22,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -175,46 +176,29 @@ func TestWork_ManyWaitForTheirNextAttempt(t *testing.T) {
 	require.Less(t, peaks["Ready"], peaks["Alone"]+more)
 }
 
-// timestampTracer finds statements with a timestamp argument. Retries must send
+// timestampFinder finds statements with a timestamp argument. Retries must send
 // only durations, which do not depend on the host's clock.
-type timestampTracer struct {
+type timestampFinder struct {
 	mu         sync.Mutex // guards the fields below
 	found      []string
 	statements int
 }
 
-func (n *timestampTracer) see(sql string, args []any) {
+func (n *timestampFinder) see(s pgtest.Statement) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.statements++
-	for _, arg := range args {
+	for _, arg := range s.Args {
 		switch arg := arg.(type) {
 		case time.Time:
-			n.found = append(n.found, sql)
+			n.found = append(n.found, s.SQL)
 		case pgtype.Timestamptz:
 			if arg.Valid && arg.InfinityModifier == pgtype.Finite { // a poll begins at -infinity
-				n.found = append(n.found, sql)
+				n.found = append(n.found, s.SQL)
 			}
 		}
 	}
 }
-
-func (n *timestampTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	n.see(data.SQL, data.Args)
-	return ctx
-}
-
-func (n *timestampTracer) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
-
-func (n *timestampTracer) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
-	return ctx
-}
-
-func (n *timestampTracer) TraceBatchQuery(_ context.Context, _ *pgx.Conn, data pgx.TraceBatchQueryData) {
-	n.see(data.SQL, data.Args)
-}
-
-func (n *timestampTracer) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
 
 // The workers' clocks are an hour ahead of or behind the database's. Workers
 // send only durations, so retry delays and leases still end on time.
@@ -232,11 +216,11 @@ func TestWork_ClockSkew(t *testing.T) {
 				AS $$ SELECT pg_catalog.clock_timestamp() + interval '`+skew+`' $$`)
 			b.Exec(t, `CREATE FUNCTION now() RETURNS timestamptz LANGUAGE sql STABLE
 				AS $$ SELECT pg_catalog.now() + interval '`+skew+`' $$`)
-			sent := &timestampTracer{}
+			sent := &timestampFinder{}
 			config, err := pgxpool.ParseConfig(b.URL)
 			require.NoError(t, err)
 			config.ConnConfig.RuntimeParams["search_path"] = b.Schema + ", pg_catalog" // shadows the built-in clock functions
-			config.ConnConfig.Tracer = sent
+			config.ConnConfig.Tracer = pgtest.Tracer{BeforeQuery: sent.see, AfterBatchQuery: sent.see}
 			config.MaxConns = 6
 			pool, err := pgxpool.NewWithConfig(t.Context(), config)
 			require.NoError(t, err)

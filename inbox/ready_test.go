@@ -1,17 +1,16 @@
 package inbox_test
 
 import (
-	"context"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
 )
@@ -42,42 +41,25 @@ func TestReady_FollowsAnOutageOfWrites(t *testing.T) {
 	require.NoError(t, in.Ready(t.Context()))
 }
 
-// batchCounter counts batches. Of the statements of Ready, only the probe is one.
-type batchCounter struct {
-	batches atomic.Int64
-}
-
-func (*batchCounter) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
-	return ctx
-}
-
-func (c *batchCounter) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
-	c.batches.Add(1)
-	return ctx
-}
-
-func (*batchCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData)     {}
-func (*batchCounter) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
-func (*batchCounter) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData)     {}
-
 func TestReady_RarelyWrites(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	b, counter := setup(t), &batchCounter{}
+	b := setup(t)
+	var batches atomic.Int64 // of the statements of Ready, only the probe is a batch
 	config := b.Pool.Config()
-	config.ConnConfig.Tracer = counter
+	config.ConnConfig.Tracer = pgtest.Tracer{BeforeBatch: func([]pgtest.Statement) { batches.Add(1) }}
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	in := b.InboxOn(t, pool, "orders", handler.Skip, inbox.Config{Activity: inbox.ActivityOff})
 	began := time.Now()
 	require.NoError(t, in.Ready(t.Context()))
-	counter.batches.Store(0)
+	batches.Store(0)
 
 	for range 30 {
 		require.NoError(t, in.Ready(t.Context()))
 	}
 
-	require.LessOrEqual(t, counter.batches.Load(), int64(time.Since(began)/(10*time.Second)), "probes")
+	require.LessOrEqual(t, batches.Load(), int64(time.Since(began)/(10*time.Second)), "probes")
 }

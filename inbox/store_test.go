@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
 )
@@ -231,22 +232,8 @@ func TestStoreAll_MismatchesInOneList(t *testing.T) {
 // lockTimeouts counts the statements that failed with a lock timeout.
 type lockTimeouts struct{ atomic.Int64 }
 
-func (*lockTimeouts) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
-	return ctx
-}
-
-func (*lockTimeouts) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
-	return ctx
-}
-
-func (*lockTimeouts) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
-
-func (l *lockTimeouts) TraceBatchEnd(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchEndData) {
-	l.TraceQueryEnd(ctx, conn, pgx.TraceQueryEndData{Err: data.Err})
-}
-
-func (l *lockTimeouts) TraceQueryEnd(_ context.Context, _ *pgx.Conn, data pgx.TraceQueryEndData) {
-	if data.Err != nil && strings.Contains(data.Err.Error(), "55P03") {
+func (l *lockTimeouts) see(err error) {
+	if err != nil && strings.Contains(err.Error(), "55P03") {
 		l.Add(1)
 	}
 }
@@ -254,7 +241,8 @@ func (l *lockTimeouts) TraceQueryEnd(_ context.Context, _ *pgx.Conn, data pgx.Tr
 func (b *testBundle) tracedPoolOfFour(t *testing.T) (*pgxpool.Pool, *lockTimeouts) {
 	t.Helper()
 	cfg, timeouts := b.Pool.Config(), &lockTimeouts{}
-	cfg.MaxConns, cfg.ConnConfig.Tracer = 4, timeouts
+	cfg.MaxConns = 4
+	cfg.ConnConfig.Tracer = pgtest.Tracer{AfterQuery: func(s pgtest.Statement) { timeouts.see(s.Err) }, AfterBatch: timeouts.see}
 	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)

@@ -338,7 +338,7 @@ func TestStatements_NoneAboutTheJournal(t *testing.T) {
 			config, err := pgxpool.ParseConfig(b.URL)
 			require.NoError(t, err)
 			sent := &journalStatements{}
-			config.ConnConfig.Tracer = sent
+			config.ConnConfig.Tracer = pgtest.Tracer{BeforeQuery: sent.see, AfterBatchQuery: sent.see}
 			pool, err := pgxpool.NewWithConfig(t.Context(), config)
 			require.NoError(t, err)
 			t.Cleanup(pool.Close)
@@ -378,26 +378,9 @@ func TestStatements_NoneAboutTheJournal(t *testing.T) {
 // journalStatements counts statements, and those about the journal.
 type journalStatements struct{ all, journal atomic.Int64 }
 
-func (j *journalStatements) see(sql string) {
+func (j *journalStatements) see(s pgtest.Statement) {
 	j.all.Add(1)
-	if strings.Contains(sql, "attempt_journal") {
+	if strings.Contains(s.SQL, "attempt_journal") {
 		j.journal.Add(1)
 	}
 }
-
-func (j *journalStatements) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	j.see(data.SQL)
-	return ctx
-}
-
-func (j *journalStatements) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
-
-func (j *journalStatements) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
-	return ctx
-}
-
-func (j *journalStatements) TraceBatchQuery(_ context.Context, _ *pgx.Conn, data pgx.TraceBatchQueryData) {
-	j.see(data.SQL)
-}
-
-func (j *journalStatements) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}

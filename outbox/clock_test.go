@@ -49,7 +49,7 @@ func (b *testBundle) skewed(t *testing.T, times *noTimes) (*faultproxy.Proxy, *p
 	require.NoError(t, err)
 	cfg.ConnConfig.Host, cfg.ConnConfig.Port, cfg.ConnConfig.Fallbacks = host, uint16(n), nil
 	cfg.ConnConfig.RuntimeParams["search_path"] = b.Schema + ", pg_catalog" // its functions come first
-	cfg.ConnConfig.Tracer = statementHooks{before: times.check}
+	cfg.ConnConfig.Tracer = beforeEach(times.check)
 	cfg.MaxConns = 6
 	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
 	require.NoError(t, err)

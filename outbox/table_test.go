@@ -151,14 +151,14 @@ func TestRelay_SeqReusedAfterSetval(t *testing.T) {
 		return nil
 	}}
 	var horizons, readsOfBoth atomic.Int64
-	pool := b.hookedPool(t, statementHooks{after: func(sql string, rows int64) {
+	pool := b.hookedPool(t, afterEach(func(sql string, rows int64) {
 		switch {
 		case strings.Contains(sql, "pg_locks"):
 			horizons.Add(1)
 		case isRead(sql) && rows == 2:
 			readsOfBoth.Add(1)
 		}
-	}})
+	}))
 	cfg := quick()
 	cfg.AttemptTimeout, cfg.Lease = deadline, 3*deadline
 	b.write(t, order("old", 1))

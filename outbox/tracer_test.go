@@ -1,78 +1,57 @@
 package outbox_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
-// statementHooks is a tracer that calls its functions around each statement, whether it is
-// sent alone or in a batch. Both may be nil.
-type statementHooks struct {
-	before func(sql string, args []any)
-	after  func(sql string, rows int64)
-}
-
-type tracedSQL struct{}
-
-func (h statementHooks) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	if h.before != nil {
-		h.before(data.SQL, data.Args)
-	}
-	return context.WithValue(ctx, tracedSQL{}, data.SQL)
-}
-
-func (h statementHooks) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryEndData) {
-	if sql, ok := ctx.Value(tracedSQL{}).(string); ok && h.after != nil {
-		h.after(sql, data.CommandTag.RowsAffected())
+// beforeEach returns hooks that call do before each statement, whether it is sent alone or in a batch.
+func beforeEach(do func(sql string, args []any)) pgtest.Tracer {
+	return pgtest.Tracer{
+		BeforeQuery: func(s pgtest.Statement) { do(s.SQL, s.Args) },
+		BeforeBatch: func(batch []pgtest.Statement) {
+			for _, s := range batch {
+				do(s.SQL, s.Args)
+			}
+		},
 	}
 }
 
-func (h statementHooks) TraceBatchStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
-	for _, q := range data.Batch.QueuedQueries {
-		if h.before != nil {
-			h.before(q.SQL, q.Arguments)
-		}
-	}
-	return ctx
+// afterEach returns hooks that call do after each statement, whether it is sent alone or in a batch.
+func afterEach(do func(sql string, rows int64)) pgtest.Tracer {
+	hook := func(s pgtest.Statement) { do(s.SQL, s.Rows) }
+	return pgtest.Tracer{AfterQuery: hook, AfterBatchQuery: hook}
 }
-
-func (h statementHooks) TraceBatchQuery(_ context.Context, _ *pgx.Conn, data pgx.TraceBatchQueryData) {
-	if h.after != nil {
-		h.after(data.SQL, data.CommandTag.RowsAffected())
-	}
-}
-
-func (statementHooks) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
 
 // isRead reports whether a statement reads events from a position. That position is its
 // first argument.
 func isRead(sql string) bool { return strings.Contains(sql, "WHERE o.seq > $1") }
 
 // beforeRead returns hooks that call do before each read from a position.
-func beforeRead(do func(after int64)) statementHooks {
-	return statementHooks{before: func(sql string, args []any) {
+func beforeRead(do func(after int64)) pgtest.Tracer {
+	return beforeEach(func(sql string, args []any) {
 		if isRead(sql) {
 			do(args[0].(int64))
 		}
-	}}
+	})
 }
 
 // afterRead returns hooks that call do after each read that has found events.
-func afterRead(do func(rows int64)) statementHooks {
-	return statementHooks{after: func(sql string, rows int64) {
+func afterRead(do func(rows int64)) pgtest.Tracer {
+	return afterEach(func(sql string, rows int64) {
 		if isRead(sql) && rows > 0 {
 			do(rows)
 		}
-	}}
+	})
 }
 
 // hookedPool returns a pool for a relay whose statements pass the hooks.
-func (b *testBundle) hookedPool(t *testing.T, hooks statementHooks) *pgxpool.Pool {
+func (b *testBundle) hookedPool(t *testing.T, hooks pgtest.Tracer) *pgxpool.Pool {
 	t.Helper()
 	cfg, err := pgxpool.ParseConfig(b.URL)
 	require.NoError(t, err)

@@ -5,13 +5,13 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -58,24 +58,15 @@ func TestDo_NilAndEmpty(t *testing.T) {
 	}
 }
 
-// countingTracer counts the statements of a pool.
-type countingTracer struct{ n atomic.Int64 }
-
-func (c *countingTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
-	c.n.Add(1)
-	return ctx
-}
-func (*countingTracer) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
-
 // A new call costs two statements, each a round trip. A done call costs one.
 func TestDo_Statements(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	tracer := &countingTracer{}
+	var statements atomic.Int64
 	config, err := pgxpool.ParseConfig(b.URL)
 	require.NoError(t, err)
-	config.ConnConfig.Tracer = tracer
+	config.ConnConfig.Tracer = pgtest.Tracer{BeforeQuery: func(pgtest.Statement) { statements.Add(1) }}
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	defer pool.Close()
@@ -84,11 +75,11 @@ func TestDo_Statements(t *testing.T) {
 
 	_, err = b.do(t, calls.Options{})
 	require.NoError(t, err)
-	require.Equal(t, int64(2), tracer.n.Swap(0))
+	require.Equal(t, int64(2), statements.Swap(0))
 
 	_, err = b.do(t, calls.Options{})
 	require.NoError(t, err)
-	require.Equal(t, int64(1), tracer.n.Load())
+	require.Equal(t, int64(1), statements.Load())
 }
 
 // The intent is committed before the provider is called.

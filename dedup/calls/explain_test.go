@@ -1,7 +1,6 @@
 package calls_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"sync"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -22,15 +22,13 @@ type recorder struct {
 	sent map[string][]any
 }
 
-func (r *recorder) TraceQueryStart(ctx context.Context, _ *pgx.Conn, d pgx.TraceQueryStartData) context.Context {
+func (r *recorder) see(s pgtest.Statement) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if strings.Contains(d.SQL, "calls AS c") {
-		r.sent[d.SQL] = d.Args
+	if strings.Contains(s.SQL, "calls AS c") {
+		r.sent[s.SQL] = s.Args
 	}
-	return ctx
 }
-func (*recorder) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
 // No statement scans the table, with a custom or a generic plan.
 func TestPlans(t *testing.T) {
@@ -46,7 +44,7 @@ func TestPlans(t *testing.T) {
 	r := &recorder{sent: map[string][]any{}}
 	config, err := pgxpool.ParseConfig(b.URL)
 	require.NoError(t, err)
-	config.ConnConfig.Tracer = r
+	config.ConnConfig.Tracer = pgtest.Tracer{BeforeQuery: r.see}
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	defer pool.Close()

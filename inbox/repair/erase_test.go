@@ -22,6 +22,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/release"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -195,7 +196,11 @@ func TestErase_DuringAnArchiveBatch(t *testing.T) {
 	b := setupErase(t)
 	b.addEvents(t, 1, "'cus_1'")
 	config := b.Pool.Config()
-	config.ConnConfig.Tracer = &beforeQuery{part: "SET event_ids = $2", do: func() { require.True(t, b.erase(t).Complete) }}
+	config.ConnConfig.Tracer = pgtest.Tracer{BeforeQuery: func(s pgtest.Statement) {
+		if strings.Contains(s.SQL, "SET event_ids = $2") {
+			require.True(t, b.erase(t).Complete)
+		}
+	}}
 	pool := must(pgxpool.NewWithConfig(t.Context(), config))
 	defer pool.Close()
 	archive := outbox.DirectoryArchive(t.TempDir())
@@ -207,21 +212,6 @@ func TestErase_DuringAnArchiveBatch(t *testing.T) {
 	object := must(outbox.ReadArchived(t.Context(), archive, b.text(t, `SELECT object FROM archive_batches`)))
 	require.Equal(t, []byte{}, object.Records()[0].Payload, "empty, and no tombstone")
 }
-
-// beforeQuery calls do before each statement that contains part.
-type beforeQuery struct {
-	part string
-	do   func()
-}
-
-func (q *beforeQuery) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	if strings.Contains(data.SQL, q.part) {
-		q.do()
-	}
-	return ctx
-}
-
-func (*beforeQuery) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
 // SQL cannot search encrypted payloads. Without the codec, the erasure must not call itself complete.
 func TestErase_WithACodec(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
@@ -14,28 +13,28 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // pauseDeadlines is a tracer for one goroutine. It notes the deadlines of the last read of the pause.
-type pauseDeadlines struct{ acquire, wait, read time.Time }
+type pauseDeadlines struct {
+	pgtest.Tracer
+	acquire, wait, read time.Time
+}
+
+func (d *pauseDeadlines) see(s pgtest.Statement) {
+	if strings.Contains(s.SQL, "paused_by") {
+		d.wait, d.read = d.acquire, s.Deadline
+	}
+}
 
 func (d *pauseDeadlines) TraceAcquireStart(ctx context.Context, _ *pgxpool.Pool, _ pgxpool.TraceAcquireStartData) context.Context {
 	d.acquire, _ = ctx.Deadline()
 	return ctx
 }
 
-func (d *pauseDeadlines) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	if strings.Contains(data.SQL, "paused_by") {
-		d.wait = d.acquire
-		d.read, _ = ctx.Deadline()
-	}
-	return ctx
-}
-
 func (*pauseDeadlines) TraceAcquireEnd(context.Context, *pgxpool.Pool, pgxpool.TraceAcquireEndData) {}
-
-func (*pauseDeadlines) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
 // Hundreds of consumers queue at one pool. A read of the pause had spent its time in
 // that queue, so it was cancelled at once, and pgx closed the connection.
@@ -45,6 +44,7 @@ func TestPause_ReadHasItsOwnTimeout(t *testing.T) {
 
 	b := inboxkit.SetupQuiet(t)
 	var deadlines pauseDeadlines
+	deadlines.BeforeQuery = deadlines.see
 	config := b.Pool.Config()
 	config.ConnConfig.Tracer = &deadlines
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
@@ -55,5 +55,5 @@ func TestPause_ReadHasItsOwnTimeout(t *testing.T) {
 
 	inboxkit.RequireOutcome(t, in, &handler.Message{ID: "evt_1"}, handler.Processed)
 
-	require.True(t, deadlines.read.After(deadlines.wait), "%+v", deadlines)
+	require.True(t, deadlines.read.After(deadlines.wait), "read until %s, wait until %s", deadlines.read, deadlines.wait)
 }

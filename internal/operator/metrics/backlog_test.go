@@ -2,7 +2,6 @@ package metrics_test
 
 import (
 	"bytes"
-	"context"
 	"log/slog"
 	"maps"
 	"regexp"
@@ -212,21 +211,6 @@ func TestBacklog_PgBouncer(t *testing.T) {
 	}
 }
 
-// limited records the statements that have the limit among their arguments.
-type limited struct {
-	limit int64
-	sent  []pgx.TraceQueryStartData
-}
-
-func (l *limited) TraceQueryStart(ctx context.Context, _ *pgx.Conn, query pgx.TraceQueryStartData) context.Context {
-	if slices.ContainsFunc(query.Args, func(arg any) bool { return arg == l.limit }) {
-		l.sent = append(l.sent, query)
-	}
-	return ctx
-}
-
-func (*limited) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
-
 // No step of a count may read much more than the limit, whatever the size of the table.
 func TestBacklog_ReadsBoundedRows(t *testing.T) {
 	t.Parallel()
@@ -239,19 +223,25 @@ func TestBacklog_ReadsBoundedRows(t *testing.T) {
 		SELECT consumer_id('shipping'), gen_random_uuid(), -n / 2, CASE WHEN n % 2 = 0 THEN now() + interval '1 h' END, 'acct_7', now()
 		FROM generate_series(2, 4000) AS n`)
 	exec(t, db, `UPDATE dead_letter_backlog SET below = 1000; ANALYZE consumers, dead_letters, calls, inbox_messages, timers, outbox`)
-	counting, config := &limited{limit: 77}, db.Pool.Config()
-	config.ConnConfig.Tracer = counting
+	const limit int64 = 77
+	var limited []pgtest.Statement
+	config := db.Pool.Config()
+	config.ConnConfig.Tracer = pgtest.Tracer{BeforeQuery: func(s pgtest.Statement) {
+		if slices.Contains(s.Args, any(limit)) {
+			limited = append(limited, s)
+		}
+	}}
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	defer pool.Close()
 	b := metrics.OperatorBacklog(pool, db.Schema, 4*deadline, quiet())
-	b.SetLimit(counting.limit)
+	b.SetLimit(limit)
 	counts := regexp.MustCompile(`(?:actual rows=|Rows Removed by Filter: )(\d+)`)
 
 	readBacklog(t.Context(), b)
 
-	require.Len(t, counting.sent, 7, "two for events, three for stored messages, and one each for calls and dead letters")
-	for _, query := range counting.sent {
+	require.Len(t, limited, 7, "two for events, three for stored messages, and one each for calls and dead letters")
+	for _, query := range limited {
 		rows, _ := db.Pool.Query(t.Context(), `EXPLAIN (ANALYZE, TIMING OFF) `+query.SQL, query.Args...)
 		lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		require.NoError(t, err)

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/outbox/replication"
 )
@@ -59,7 +59,7 @@ func startProcess(t *testing.T, url string, config outbox.RelayConfig, b *broker
 	p := &process{t: t, config: config, network: &network{broker: b}, thaw: func() {}}
 	poolConfig, err := pgxpool.ParseConfig(url + "&pool_max_conns=4")
 	require.NoError(t, err)
-	poolConfig.ConnConfig.Tracer = p.network
+	poolConfig.ConnConfig.Tracer = p.network.tracer()
 	p.pool, err = pgxpool.NewWithConfig(t.Context(), poolConfig)
 	require.NoError(t, err)
 	t.Cleanup(p.pool.Close)
@@ -91,7 +91,7 @@ func (p *process) freeze() {
 	p.t.Cleanup(p.thaw)
 }
 
-// network delays the traffic of one relay. It is both its publisher and the tracer of its pool.
+// network delays the traffic of one relay. It is its publisher, and provides the tracer of its pool.
 // It is safe for concurrent use.
 type network struct {
 	*broker
@@ -111,18 +111,11 @@ func (n *network) Publish(ctx context.Context, msgs []*handler.Message) []error 
 	return n.broker.Publish(ctx, msgs)
 }
 
-func (n *network) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
-	n.travel()
-	return ctx
+func (n *network) tracer() pgtest.Tracer {
+	return pgtest.Tracer{
+		BeforeQuery: func(pgtest.Statement) { n.travel() },
+		AfterQuery:  func(pgtest.Statement) { n.travel() },
+		BeforeBatch: func([]pgtest.Statement) { n.travel() },
+		AfterBatch:  func(error) { n.travel() },
+	}
 }
-
-func (n *network) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) { n.travel() }
-
-func (n *network) TraceBatchStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
-	n.travel()
-	return ctx
-}
-
-func (n *network) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
-
-func (n *network) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) { n.travel() }

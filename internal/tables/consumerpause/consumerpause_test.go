@@ -1,7 +1,6 @@
 package consumerpause_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -72,15 +71,6 @@ func TestStore_PauseAndResume(t *testing.T) {
 	require.Equal(t, []string{"resume|shipping|ben|", "pause|shipping|ann|bad deploy"}, b.decisions(t))
 }
 
-// afterStatement is a tracer that calls its function after each statement.
-type afterStatement func()
-
-func (afterStatement) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
-	return ctx
-}
-
-func (f afterStatement) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) { f() }
-
 // A consumer started for the first time between the update of a pause and its read.
 // Pause then reported that the consumer was paused already, and the consumer kept running.
 func TestStore_PauseDuringTheFirstStart(t *testing.T) {
@@ -91,12 +81,12 @@ func TestStore_PauseDuringTheFirstStart(t *testing.T) {
 	var untilStart int
 	config, err := pgx.ParseConfig(b.URL)
 	require.NoError(t, err)
-	config.Tracer = afterStatement(func() {
+	config.Tracer = pgtest.Tracer{AfterQuery: func(pgtest.Statement) {
 		untilStart--
 		if untilStart == 0 {
 			require.NoError(t, dedup.NewStore(b.Schema).Register(t.Context(), b.Pool, name))
 		}
-	})
+	}}
 	conn, err := pgx.ConnectConfig(t.Context(), config)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, conn.Close(t.Context())) }()

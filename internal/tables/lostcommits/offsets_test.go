@@ -1,12 +1,10 @@
 package lostcommits_test
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
@@ -67,21 +65,6 @@ func TestOffsets_FormerOwnerWritesLate(t *testing.T) {
 	require.Empty(t, current.open)
 }
 
-// afterWrite is a tracer that calls its function after each write of offsets.
-type afterWrite func()
-
-type writeKey struct{}
-
-func (afterWrite) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	return context.WithValue(ctx, writeKey{}, strings.Contains(data.SQL, "INSERT INTO"))
-}
-
-func (f afterWrite) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryEndData) {
-	if ctx.Value(writeKey{}) == true {
-		f()
-	}
-}
-
 // A process froze between the write of its offsets and the commit. Its locks then kept the
 // partition's next owner from starting.
 func TestOffsets_FormerOwnerFreezes(t *testing.T) {
@@ -91,10 +74,12 @@ func TestOffsets_FormerOwnerFreezes(t *testing.T) {
 	db := pgtest.New(t)
 	current, froze := newOwner(newOffsets(db.Pool, db.Schema), 0), false
 	cfg := db.Pool.Config()
-	cfg.ConnConfig.Tracer = afterWrite(func() {
-		froze = true
-		require.Equal(t, lostcommits.Continue, current.sync(t, 0))
-	})
+	cfg.ConnConfig.Tracer = pgtest.Tracer{AfterQuery: func(s pgtest.Statement) {
+		if strings.Contains(s.SQL, "INSERT INTO") {
+			froze = true
+			require.Equal(t, lostcommits.Continue, current.sync(t, 0))
+		}
+	}}
 	pool, err := pgxpool.NewWithConfig(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
