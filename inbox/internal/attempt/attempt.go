@@ -79,7 +79,7 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 		return result.Result{}
 	}
 	r := tx.runner
-	if res := r.auditEarlier(ctx, p.Item); res.Stops() {
+	if res := r.checkEarlierClaim(ctx, p.Item); res.Stops() {
 		return res
 	}
 	if res := r.claimNewID(ctx, p.Item); res.Stops() || r.cfg.Prepare == nil {
@@ -215,7 +215,7 @@ func (tx *transaction) resultOf(ctx context.Context, p *part, res result.Result)
 		}
 		return tx.runner.confirmGone(ctx, p.Item)
 	}
-	return tx.runner.audited(ctx, p.Item, res)
+	return tx.runner.resolveClaim(ctx, p.Item, res)
 }
 
 func (p *part) committed() result.Result {

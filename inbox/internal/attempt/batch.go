@@ -119,10 +119,10 @@ func (r *Runner) runBatch(items []*Item, results []result.Result) {
 
 	cause, res := tx.handle(&tx.parts[0].ctx)
 	tx.end(ctx)
-	// The handler that ended the batch may have executed COMMIT itself, which audited finds out. That
+	// The handler that ended the batch may have executed COMMIT itself, which resolveClaim finds out. That
 	// would have committed all claims, so it is enough to check one.
 	if cause != nil {
-		res = r.audited(cause.Context, cause.Item, res)
+		res = r.resolveClaim(cause.Context, cause.Item, res)
 	}
 	for i := range tx.parts {
 		results[i] = tx.parts[i].resultInBatch(cause, res)

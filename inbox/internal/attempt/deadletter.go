@@ -20,7 +20,7 @@ const reducedPayload = 1 << 20
 
 // deadLetter claims the message as dead and writes its dead letter.
 func (r *Runner) deadLetter(ctx context.Context, it *Item) result.Result {
-	if res := r.auditEarlier(ctx, it); res.Stops() {
+	if res := r.checkEarlierClaim(ctx, it); res.Stops() {
 		return res
 	}
 	tx := r.newTransaction(it)

@@ -136,31 +136,31 @@ func (tx *transaction) diagnose(p *part, state *txState, res result.Result) resu
 	return res
 }
 
-// audited settles the doubt about the claim of res. If the audit fails, the claim stays.
-func (r *Runner) audited(ctx context.Context, it *Item, res result.Result) result.Result {
+// resolveClaim settles the doubt about the claim of res. If the audit fails, the claim stays.
+func (r *Runner) resolveClaim(ctx context.Context, it *Item, res result.Result) result.Result {
 	if res.Claim == nil {
 		return res
 	}
-	switch audit := r.audit(ctx, it, res.Claim); audit.Kind {
+	switch found := r.findHandlerCommit(ctx, it, res.Claim); found.Kind {
 	case result.HandlerCommitted:
-		return audit
+		return found
 	case 0:
 		res.Claim = nil
 	}
 	return res
 }
 
-// auditEarlier makes the audit that an earlier attempt could not make.
-func (r *Runner) auditEarlier(ctx context.Context, it *Item) result.Result {
+// checkEarlierClaim makes the audit that an earlier attempt could not make.
+func (r *Runner) checkEarlierClaim(ctx context.Context, it *Item) result.Result {
 	if it.Plan.Claim == nil || it.Plan.ClaimCommitted {
 		return result.Result{}
 	}
-	return r.audit(ctx, it, it.Plan.Claim)
+	return r.findHandlerCommit(ctx, it, it.Plan.Claim)
 }
 
-// audit returns the zero result if the handler did not commit the claim. If it did, a
+// findHandlerCommit returns the zero result if the handler did not commit the claim. If it did, a
 // retry would be a duplicate with a part of its work missing.
-func (r *Runner) audit(ctx context.Context, it *Item, claim *result.Claim) result.Result {
+func (r *Runner) findHandlerCommit(ctx context.Context, it *Item, claim *result.Claim) result.Result {
 	limit := r.cfg.StatementTimeout
 	if ctx.Err() != nil { // a shutdown or a caller waits
 		limit = min(limit, time.Second)

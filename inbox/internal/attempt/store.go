@@ -19,7 +19,7 @@ const roomCheckEvery = 5 * time.Second
 
 // store claims the message as stored and inserts its row, or delays the row that it has.
 func (r *Runner) store(ctx context.Context, it *Item) result.Result {
-	if res := r.auditEarlier(ctx, it); res.Stops() {
+	if res := r.checkEarlierClaim(ctx, it); res.Stops() {
 		return res
 	}
 	if res := r.checkPlace(ctx, it); res.Stops() {

@@ -11,8 +11,8 @@ const (
 	slowShare                     = 10
 
 	// The size grows after growAfter successful transactions. While even pairs fail, the next
-	// pair waits for twice as many single messages each time, up to longestRest.
-	growAfter, longestRest = 10, 12_800
+	// pair waits for twice as many single messages each time, up to maxSingles.
+	growAfter, maxSingles = 10, 12_800
 
 	// Each step of growth adds one message, and one more for every stepsToHurry steps without a halving.
 	stepsToHurry = 8
@@ -65,8 +65,8 @@ type BatchSize struct {
 	// successes counts the transactions since the last change.
 	successes int
 
-	// rest is the number of single messages before the next pair, or 0 if pairs have worked.
-	rest int
+	// singles is the number of single messages before the next pair, or 0 if pairs have worked.
+	singles int
 
 	// steps counts the steps of growth since the last halving.
 	steps int
@@ -120,9 +120,9 @@ func (b BatchSize) sizeAfterFailure(t *Transaction) int {
 }
 
 func (b BatchSize) shrink(size int, now time.Time) BatchSize {
-	next := BatchSize{Size: max(size, 1), Max: b.Max, halved: now, usual: b.usual / 2, rest: b.rest}
+	next := BatchSize{Size: max(size, 1), Max: b.Max, halved: now, usual: b.usual / 2, singles: b.singles}
 	if next.Size == 1 {
-		next.rest = min(2*max(b.rest, growAfter), longestRest)
+		next.singles = min(2*max(b.singles, growAfter), maxSingles)
 	}
 	return next
 }
@@ -133,11 +133,11 @@ func (b BatchSize) grow(t *Transaction) BatchSize {
 		return b
 	}
 	b.successes++
-	if b.successes < growAfter || b.Size == 1 && b.successes < b.rest {
+	if b.successes < growAfter || b.Size == 1 && b.successes < b.singles {
 		return b
 	}
 	if b.Size > 1 {
-		b.rest = 0
+		b.singles = 0
 	}
 	b.Size, b.successes, b.steps = larger, 0, b.steps+1
 	return b

@@ -215,7 +215,7 @@ func (d *decider) mayLeaveToOthers() bool {
 // claimedElsewhere waits without a bound for the session that holds the claim, because
 // only that session can decide the outcome. It is named once it exceeds a handler's time.
 func (d *decider) claimedElsewhere(cause error) Action {
-	overdue := !d.nameHolder.IsZero() && d.s.Now.After(d.nameHolder)
+	overdue := !d.reportHolderAt.IsZero() && d.s.Now.After(d.reportHolderAt)
 	switch {
 	case d.s.Caller == Store && d.waits >= MaxReruns:
 		return Action{Kind: GiveBack, Err: result.Outage(fmt.Errorf("after %d tries: %w", d.waits+1, cause), nil)}
@@ -225,9 +225,9 @@ func (d *decider) claimedElsewhere(cause error) Action {
 	case d.s.Available != Yes: // the lock may be on a whole table
 		return d.probeOrWait(cause)
 	case overdue:
-		d.nameHolder = d.s.Now.Add(d.c.StallAge)
-	case d.nameHolder.IsZero():
-		d.nameHolder = d.s.Now.Add(min(d.c.HandlerTimeout, d.c.StallAge))
+		d.reportHolderAt = d.s.Now.Add(d.c.StallAge)
+	case d.reportHolderAt.IsZero():
+		d.reportHolderAt = d.s.Now.Add(min(d.c.HandlerTimeout, d.c.StallAge))
 	}
 	return d.waitForOther(cause)
 }

@@ -187,7 +187,7 @@ func TestDecide(t *testing.T) {
 		{name: "ManyStall/MakesRoom", h: History{Stalls: Stalls{count: 19, common: true}}, r: ofEngine(plain), want: verdict{kind: Write, work: result.Store, note: CommonFault, stalled: true}},
 		{name: "ManyStall/Paused", h: History{Stalls: Stalls{count: 19, common: true}}, r: ofEngine(plain), s: Situation{InterruptedByStall: true}, want: stalled},
 		{name: "Held/Row", h: overdue, r: ofEngine(plain), s: Situation{Held: Yes}, want: stalled},
-		{name: "Held/Claim", h: History{waits: 999, nameHolder: now.Add(-1), Stalls: overdue.Stalls}, r: locked, s: Situation{Held: Yes}, want: retried},
+		{name: "Held/Claim", h: History{waits: 999, reportHolderAt: now.Add(-1), Stalls: overdue.Stalls}, r: locked, s: Situation{Held: Yes}, want: retried},
 		{name: "Held/Table", r: locked, s: down, want: waits},
 		{name: "Held/Store", h: History{waits: 20}, r: locked, s: Situation{Caller: Store}, want: givenBack, wantErr: result.ErrOutage},
 		{name: "Unrecordable/DeadLetter", h: History{Plan: result.Plan{Work: result.DeadLetter}, Stalls: overdue.Stalls}, r: ofEngine(plain), want: verdict{kind: RetryHere, work: result.DeadLetter, note: Unrecordable, stalled: true}},
