@@ -16,9 +16,9 @@ import (
 
 // afterHandler runs the engine's statements that follow a successful handler.
 //
-// The handler's settings, such as SET LOCAL ROLE, can make these statements fail.
-// After the first such failure this consumer runs them under the pool's settings.
-// That costs two round trips, which other consumers do not pay.
+// The handler's settings, such as SET LOCAL ROLE, can make these statements fail. After the first such
+// failure, the runner always swaps those settings for the pool's while the statements run. That costs
+// two round trips, so it is not the default.
 func (tx *transaction) afterHandler(ctx context.Context, p *part) result.Result {
 	if !tx.runner.hadNoEffect(p) && !p.leavesLate() {
 		return result.Result{}
@@ -49,7 +49,8 @@ func mayBeDueToSettings(err error) bool {
 	return sqlstate.Of(err) != "" && !sqlstate.IsCollision(err) && !sqlstate.IsOutage(err)
 }
 
-// leavesLate reports whether a row or a dead letter changes after this part's handler.
+// leavesLate reports whether work on the message's stored form must follow its handler: the removal of
+// an ordered row from the inbox, or the resolution of a replayed dead letter.
 func (p *part) leavesLate() bool {
 	return p.Row != nil && (p.Ordered || p.Replay != nil) && !p.leavesWithBatch
 }
@@ -86,8 +87,9 @@ func (tx *transaction) recordOutcome(ctx context.Context, p *part) error {
 	return nil
 }
 
-// hadNoEffect reports whether the message was superseded or skipped. Middleware may also
-// return nil without calling a [handler.Prepared], whose step has run in this attempt or an earlier one.
+// hadNoEffect reports whether the message was superseded or skipped. It is also true if middleware
+// returned nil without calling a [handler.Prepared] whose step may have run, in this attempt or an
+// earlier one. The result of that step is then unused.
 func (r *Runner) hadNoEffect(p *part) bool {
 	if p.cause.Outcome() != handler.Processed {
 		return true
@@ -100,8 +102,9 @@ func (r *Runner) hadNoEffect(p *part) bool {
 	return isRepeat && !callsWithoutStep && r.MayAskForStep(p.Message.Type)
 }
 
-// endWithoutEffect records the outcome. The same statement reports the message's done calls
-// to an operator, because the provider has done work that no effect records.
+// endWithoutEffect records the outcome of a message that had no effect. If the message has completed
+// calls, the provider has done work that the application has not recorded. So the same statement marks
+// those calls for an operator.
 func (tx *transaction) endWithoutEffect(ctx context.Context, p *part) error {
 	r, outcome := tx.runner, p.cause.Outcome()
 	if !r.mayChangeCalls {
@@ -132,7 +135,9 @@ func (tx *transaction) recordOutcomeSwapped(ctx context.Context, p *part) error 
 }
 
 // ReadSettings reads the pool's settings. It must succeed before the first attempt.
-// The runner keeps the ended transaction, which refuses statements without a connection.
+//
+// The runner keeps the ended transaction as closedTx. That value refuses every statement and holds no
+// connection, so [handlerTx.LargeObjects] uses it after a handler has returned.
 func (r *Runner) ReadSettings(ctx context.Context, db schema.DB) error {
 	return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) (err error) {
 		r.closedTx = tx

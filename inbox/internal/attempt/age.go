@@ -10,8 +10,11 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// checkAge stops a message whose record may be purged. purgedBefore must be read after
-// the record was found missing, so that it includes the purge that has deleted it.
+// checkAge stops a message that is so old that a purge may have deleted its record. The claim cannot
+// tell whether such a message is a duplicate.
+//
+// The caller must read purgedBefore after it has found the record missing. An earlier read could miss
+// the purge that deleted the record.
 func checkAge(sentAt, purgedBefore time.Time) result.Result {
 	if !sentAt.Before(purgedBefore) {
 		return result.Result{}
@@ -20,7 +23,7 @@ func checkAge(sentAt, purgedBefore time.Time) result.Result {
 		result.ErrTooOld, sentAt.UTC().Format(time.RFC3339), purgedBefore.UTC().Format(time.RFC3339))}
 }
 
-// checkAgeIn is checkAge with its own read. It sends nothing if sentAt is zero.
+// checkAgeIn reads purgedBefore in tx and calls checkAge. It sends nothing if sentAt is zero.
 func (r *Runner) checkAgeIn(ctx context.Context, tx pgx.Tx, sentAt time.Time) result.Result {
 	if sentAt.IsZero() {
 		return result.Result{}

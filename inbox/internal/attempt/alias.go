@@ -16,12 +16,17 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// The previous release claims a message with two ids under its AliasID. So the
-// engine checks that id for a record, and writes a record for it with the claim:
-// an alias. The previous release takes an alias for a duplicate. This release
-// replaces an alias when the message that owns the id arrives.
+// This file keeps a message with two ids from taking effect once under each.
+//
+// A RabbitMQ message can have one id in its property message_id, and another in a header. This release
+// claims it under the property. Release schema7 claims it under the header, which is Message.AliasID
+// today. During a rolling deploy, the two claims would not conflict.
+//
+// So the engine also looks for a record under the second id, and writes one there together with the
+// claim. That record is an alias. When release schema7 meets it, it treats the message as a duplicate.
+// If a message later arrives whose own id is the alias, this release replaces the alias.
 
-// aliasRecord is one id under which the previous release may handle a message.
+// aliasRecord is another id under which a message may be on record, for example from release schema7.
 type aliasRecord struct {
 	id dedup.ID
 
@@ -54,7 +59,7 @@ func FindReusedID(name string, claimed dedup.ID, fingerprint pgtype.Int8) *dedup
 	return new(arrived)
 }
 
-// HasAliases reports whether the claim needs more than one statement.
+// HasAliases reports whether the claim involves further ids, and so needs more than one statement.
 func (it *Item) HasAliases() bool {
 	return it.Alias != "" || it.FormerID != dedup.ID{} || it.ByPosition != nil || it.Plan.ReplaceAlias || it.ReusedID != nil
 }
@@ -69,7 +74,7 @@ func (it *Item) aliasRecords() (records []*aliasRecord) {
 		records = append(records, &aliasRecord{id: dedup.MessageID(it.Alias), name: it.Alias})
 		addReplay(dedup.MessageID(it.Alias), it.Alias)
 	}
-	if it.Plan.ReplaceAlias { // the previous release saw a mismatch with the alias
+	if it.Plan.ReplaceAlias { // release schema7 may have met the alias, and replayed the message as a mismatch
 		addReplay(it.ID, it.Message.ID)
 	}
 	if it.FormerID != (dedup.ID{}) {
@@ -90,7 +95,7 @@ func (tx *transaction) claimAliases(ctx context.Context, p *part) result.Result 
 	return tx.runner.writeAliases(ctx, tx, p.Item, tx.runner.limits.Lock())
 }
 
-// writeAliases records the other ids of a claimed message. After a result the caller
+// writeAliases records the other ids of a claimed message. If the result stops the attempt, the caller
 // must roll the claim back. A nil lockTimeout keeps the limit of tx.
 func (r *Runner) writeAliases(ctx context.Context, tx pgx.Tx, it *Item, lockTimeout any) result.Result {
 	if it.ByPosition != nil {
@@ -203,14 +208,15 @@ func (it *Item) findCopy(records []*aliasRecord) result.Result {
 	return result.Result{}
 }
 
-// displaces reports whether seen is an alias that must give way to the message.
-// The alias that a replayed mismatch finds proves that its content was handled.
+// displaces reports whether seen is an alias that the message's own claim must replace. A replayed
+// mismatch is the exception: an alias under its id proves that its content was handled.
 func (it *Item) displaces(seen dedup.Seen) bool {
 	return seen.AliasOf != "" && (it.Replay == nil || it.Replay.Reason != dlq.Mismatch)
 }
 
-// mayCopy returns an error if an undecided message may have the content of the
-// record of other. An unknown fingerprint cannot rule that out.
+// mayCopy returns an error if the message may be a copy of the one with the id other, whose record is
+// seen. Only two known, different fingerprints rule that out. The check is skipped if the message is
+// already stored, is about to become a dead letter, or runs in shadow mode.
 func (it *Item) mayCopy(other string, seen dedup.Seen) error {
 	decided := it.Plan.Work == result.DeadLetter || it.Row != nil || it.IgnoresLinks
 	if decided || !seen.Found || seen.Differs(it.Fingerprint) {

@@ -15,8 +15,9 @@ import (
 
 // Run makes one attempt and sets results[i] for items[i].
 //
-// Several items are a batch. They must all have the work Handle and a Context, differ in id
-// and key, and all or none must have a row. If one fails, all get [result.Undone].
+// Several items are a batch, see batch.go. Each of them must have a Context and the plan
+// [result.Handle]. They must differ in id and key, and either all or none must be stored. If one fails,
+// all get [result.Undone].
 func (r *Runner) Run(ctx context.Context, items []*Item, results []result.Result) {
 	for _, it := range items {
 		it.server, it.handlerTime, it.handlersStarted = durable.Server{}, 0, 0
@@ -108,8 +109,8 @@ func (*transaction) check(_ context.Context, p *part) result.Result {
 	return res
 }
 
-// workAll runs the handlers. Those of a batch share one goroutine, because a switch for each
-// would cost more than the batch's claim.
+// workAll runs the handlers. The handlers of a batch share one goroutine, because switching to another
+// goroutine for each would cost more than the batch's claim.
 func (tx *transaction) workAll(ctx context.Context) (*part, result.Result) {
 	began := time.Now()
 	defer func() { tx.parts[0].handlerTime = time.Since(began) }()

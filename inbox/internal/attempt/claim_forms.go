@@ -7,12 +7,13 @@ import (
 	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
-// claimForm says which further work a handler's claim does, so that this work needs no statement of its own.
+// claimForm selects a version of the statement that claims a message for its handler. Each field adds
+// work to that statement, which would otherwise need a statement of its own.
 type claimForm struct {
-	// hasRow takes the record of a stored message over.
+	// hasRow is set for a stored message. It has a record already, which the claim updates.
 	hasRow bool
 
-	// removesRow prepares the removal of that row, which follows in the same round trip.
+	// removesRow prepares the removal of the message's inbox row, which follows in the same round trip.
 	removesRow bool
 
 	// checksLine adds the check of line.go as the last column. [receiptReader] reads it.

@@ -12,6 +12,13 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
+// [handler.Batch] and [handler.Queued] do the work of many messages at once. In a batch, each message
+// first passes through the middleware alone, and is then only added to a collection. After the last
+// handler, one postponed function does the work of the whole collection.
+//
+// Until then, no statement can see that work. If that could change a result, the work is not postponed,
+// or the batch is undone.
+
 var (
 	errUsedAfterBatch = errors.New("middleware used the transaction after handler.Batch or handler.Queued")
 	errOvertakesKey   = errors.New("the entity of a version guard is the key of a postponed message")
@@ -26,14 +33,15 @@ type collection struct {
 	causes []*handler.Cause
 	called bool
 
-	// state is that of the call of run.
+	// state tracks how run uses the transaction.
 	state txState
 }
 
-// Collect is called by [handler.Batch] and [handler.Queued]. In a batch it postpones run until all handlers have returned.
+// Collect is called by [handler.Batch] and [handler.Queued]. In a batch it postpones run until all
+// handlers have returned.
 //
-// It refuses if middleware has used the transaction. That middleware may have decided on
-// the basis of a row, and must find this message's work there when it reads for the next one.
+// It refuses if middleware has used the transaction. Such middleware may base a decision on a row. When
+// it reads that row again for the next message, this message's writes must be there.
 func (tx *handlerTx) Collect(run *batchFunc, msg *handler.Message, cause *handler.Cause) (postponed bool) {
 	tx.update(func() {
 		postponed = tx.collections != nil && tx.collection == nil && !tx.used
@@ -55,8 +63,9 @@ func (tx *handlerTx) collectionOf(run *batchFunc) *collection {
 	return (*tx.collections)[i]
 }
 
-// ForKey is called by a version guard. It returns the transaction for statements that concern
-// only key. No neighbour has the message's own key, so these do not make Collect refuse.
+// ForKey is called by a version guard. It returns the transaction for statements that concern only key.
+// If that is the message's own key, no other message of the batch has it, so these statements do not
+// make Collect refuse.
 //
 // A guard that admits its message sends one statement, which does not count for [TxUse].
 func (tx *handlerTx) ForKey(key []byte) pgx.Tx {
@@ -111,7 +120,7 @@ func Collected(tx pgx.Tx) []*handler.Cause {
 	return nil
 }
 
-// sharedCall reports whether the last call of user code for other was also for p.
+// sharedCall reports whether p is other, or whether one postponed function has run for both.
 func (p *part) sharedCall(other *part) bool {
 	c := other.state.collection
 	sameBatchFunc := c != nil && c.called && c == p.state.collection

@@ -40,9 +40,11 @@ func (r *Runner) deadLetter(ctx context.Context, it *Item) result.Result {
 	return res
 }
 
-// writeDead writes the dead letter and sets its ID. It parks the row of an ordered
-// message and removes any other row. It reports false if the row has another owner.
-// A handler that committed may have removed the row itself.
+// writeDead writes the dead letter and sets its ID. It parks the row of an ordered message and removes
+// any other row.
+//
+// It reports false if the row has another owner, or if an operator has settled the replayed letter.
+// After a handler's own COMMIT a missing row is expected, because that COMMIT may have removed it.
 func (r *Runner) writeDead(ctx context.Context, tx pgx.Tx, it *Item, letter *dlq.Letter) (ours bool, err error) {
 	if it.Row != nil {
 		b := &pgx.Batch{}

@@ -12,7 +12,8 @@ import (
 	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
-// followUp finishes a message without a claim, in a transaction of its own.
+// followUp finishes a message that an earlier attempt could not claim or run. For example, it writes the
+// dead letter of a mismatch. It uses a transaction of its own, and makes no claim.
 func (r *Runner) followUp(ctx context.Context, it *Item) (res result.Result) {
 	timed, cancel := context.WithTimeout(ctx, 3*r.cfg.StatementTimeout)
 	defer cancel()
@@ -84,7 +85,8 @@ func (r *Runner) removeSettled(ctx context.Context, tx pgx.Tx, it *Item) (readie
 	return readied, err
 }
 
-// mismatchText warns of the header "id", which producers also use for other purposes.
+// mismatchText returns the error text for the dead letter of a mismatch. If the id equals the header
+// "id", it adds advice, because producers also use that header for other purposes.
 func mismatchText(it *Item) string {
 	text := fmt.Sprintf("message id was seen before with another payload (fingerprint %d)", it.Fingerprint.Int64)
 	id, _ := it.Message.Headers.First("id")

@@ -7,6 +7,9 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
+// These types wrap the results that [handlerTx] returns. A statement occupies the connection until its
+// results are closed, so each wrapper reports that moment to [txState].
+
 // openResult keeps the connection taken until the handler has read a statement's results.
 type openResult struct {
 	state  *txState
@@ -24,7 +27,8 @@ func (r *openResult) close(err error) {
 // refusal returns the results of statements that were refused with err.
 func refusal(err error) pgx.BatchResults { return pgx.FailedBatchResults(&pgx.Batch{}, err) }
 
-// handlerRows follows pgx, which closes rows after the last one and after any error.
+// handlerRows releases the connection whenever pgx closes the rows: at Close, after the last row, and
+// after any error.
 type handlerRows struct {
 	pgx.Rows
 	openResult
@@ -119,8 +123,8 @@ func (b *handlerBatch) Close() error {
 	return err
 }
 
-// noteEscape looks for a batch that has ended the transaction. The server commits the
-// statements after a ROLLBACK by itself, and pgx does not tell whether there were any.
+// noteEscape sets txState.escaped if the pgx batch has ended the transaction. Even a ROLLBACK counts:
+// the server commits the statements after it by itself, and pgx does not tell whether there were any.
 func (b *handlerBatch) noteEscape() {
 	b.state.update(func() { b.state.escaped = b.state.escaped || b.pg.TxStatus() == 'I' })
 }

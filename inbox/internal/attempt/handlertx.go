@@ -30,16 +30,16 @@ type handlerTx struct {
 	key    []byte
 	forKey bool
 
-	// collected reports that this is the view of a postponed function.
+	// collected reports that a postponed function uses this transaction. See collect.go.
 	collected bool
 }
 
-// Commit refuses.
+// Commit returns an error, because only the engine may end the transaction.
 func (*handlerTx) Commit(context.Context) error {
 	return errors.New("the engine commits this transaction when the handler returns nil: do not call Commit")
 }
 
-// Rollback refuses.
+// Rollback returns an error, because only the engine may end the transaction.
 func (*handlerTx) Rollback(context.Context) error {
 	return errors.New("the engine rolls this transaction back when the handler returns an error: do not call Rollback")
 }
@@ -154,8 +154,9 @@ func (tx *handlerTx) LargeObjects() pgx.LargeObjects {
 
 func (tx *handlerTx) pg() *pgconn.PgConn { return tx.Tx.Conn().PgConn() }
 
-// beginStatement takes the connection, and returns the context for the next statement. It records the
-// reasons for which pgx will not send it, because a query reports them only when its rows are read.
+// beginStatement takes the connection, and returns the context for the next statement. If pgx will not
+// send that statement, beginStatement records the reason now, because a query reports it only when the
+// handler reads the rows.
 func (tx *handlerTx) beginStatement(ctx context.Context) (context.Context, error) {
 	if err := tx.take(); err != nil {
 		return ctx, tx.record(err)
@@ -173,7 +174,7 @@ func (tx *handlerTx) beginStatement(ctx context.Context) (context.Context, error
 	return ctx, nil
 }
 
-// endStatement ends an admitted statement, and returns its error.
+// endStatement releases the connection that beginStatement took. It records err and returns it.
 func (tx *handlerTx) endStatement(err error) error {
 	defer tx.release(err)
 	return tx.record(err)
@@ -216,7 +217,8 @@ func (tx *savepointTx) end(ctx context.Context, send func(context.Context) error
 	return err
 }
 
-// remember copies the causes, because that is the only access to their callbacks.
+// remember saves the state that a rollback restores. It copies each whole [handler.Cause], because this
+// package has no other access to the AfterCommit callbacks in it.
 func (tx *savepointTx) remember() {
 	tx.unsentBefore, tx.causesBefore = tx.unsent, make([]handler.Cause, len(tx.causes))
 	for i, cause := range tx.causes {
@@ -226,8 +228,8 @@ func (tx *savepointTx) remember() {
 	}
 }
 
-// restore drops the callbacks since the savepoint. A cause's other values describe no
-// write, so they stay.
+// restore drops the failures and callbacks that were added since the savepoint. The trace, kept value
+// and outcome of a cause stay, because they do not describe a write that was rolled back.
 func (tx *savepointTx) restore() {
 	tx.unsent = tx.unsentBefore
 	for i, cause := range tx.causes {

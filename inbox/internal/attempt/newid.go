@@ -27,8 +27,10 @@ type NewID struct {
 	Shadow bool
 }
 
-// claimNewID stops the attempt if a replay must not run because another message has its new id.
-// The records commit before Prepare. Otherwise a copy could repeat the calls of a failed replay.
+// claimNewID records the new id of a replay. It stops the attempt if the replay must not run because
+// another message has that id.
+//
+// The records commit before Prepare runs. Otherwise a copy could repeat the calls of a failed replay.
 func (r *Runner) claimNewID(ctx context.Context, it *Item) result.Result {
 	if it.NewID == nil {
 		return result.Result{}
@@ -44,7 +46,9 @@ func (r *Runner) claimNewID(ctx context.Context, it *Item) result.Result {
 	return res
 }
 
-// shareNewID stops the attempt if a replay must not run beside other, which is the record of its new id.
+// shareNewID decides about a replay whose new id already has the record other. With the same content,
+// the replay is a duplicate. With other content, or an alias, it runs only if the operator knew of the
+// conflict: the letter's reason must be ambiguous_id or mismatch.
 func (r *Runner) shareNewID(ctx context.Context, it *Item, other dedup.Seen) result.Result {
 	duplicate := result.Result{Kind: result.Recorded, Outcome: handler.Processed}
 	differs := other.Differs(it.NewID.Fingerprint) && other.Differs(it.Fingerprint) // an edit changes only the first

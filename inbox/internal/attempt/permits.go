@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// permits limits the transactions of handlers. Each semaphore may be nil.
+// permits limits how many handlers have a transaction at the same time. A nil semaphore sets no limit.
 type permits struct {
 	// own is set if the consumer has more workers than connections. Its workers wait here first.
 	// Otherwise each transaction of another consumer would queue behind all of them.

@@ -14,10 +14,10 @@ import (
 // This file keeps a Kafka record from taking effect twice during a rolling deploy or after a rollback.
 //
 // If a CloudEvent has its id only in a "ce-" header, this release claims it under that id. Earlier
-// releases do not read the header, and claim the event under its position: its topic, partition and
-// offset. If one release handled the event and Kafka redelivered it to the other, the two claims would
-// not conflict. So this release also looks up the position in processed_messages, and records it
-// there.
+// releases, up to schema18, do not read the header, and claim the event under its position: its topic,
+// partition and offset. If one release handled the event and Kafka redelivered it to the other, the two
+// claims would not conflict. So this release also looks up the position in processed_messages, and
+// records it there.
 
 const (
 	// positionVariant marks the record of a position whose message is claimed under its own id.

@@ -13,17 +13,22 @@ import (
 	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
-// A message that reaches a [handler.Prepared] has two transactions in one attempt. The first
-// lets the claim and the middleware decide, and is rolled back. Then the handler's step runs,
-// without a connection. The second is an ordinary transaction, which trusts nothing of the first.
+// A [handler.Prepared] has a step, such as a call to a provider, that must run outside the transaction.
+// The engine learns of the step only when a message reaches that handler. So the attempt has two
+// transactions, called passes.
+//
+// In the first pass, the claim and the middleware decide whether the message runs, and the handler asks
+// for its step. The engine rolls back, and runs the step without a connection. The second pass is an
+// ordinary transaction, which repeats the claim and all checks.
 
 // errShadowed is permanent. Otherwise all copies would wait in the inbox, and make
 // their calls as soon as shadow mode ends.
 var errShadowed = handler.Permanent(errors.New("a Prepared handler cannot run with Shadow, because each duplicate would repeat its calls: " +
 	"turn Shadow off, and replay only one dead letter of each message"))
 
-// allowingSteps makes a first pass succeed. The pass decides and not the error, because
-// middleware may wrap, replace or drop [handler.ErrNotPrepared].
+// allowingSteps wraps h so that a request for a step does not count as a failure. It reads the request
+// from the pass and not from the error, because middleware may wrap, replace or drop
+// [handler.ErrNotPrepared].
 func allowingSteps(h handler.Func, shadow bool) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		pass := &tx.(*handlerTx).pass
@@ -122,7 +127,7 @@ func withValuesOf(ctx, other context.Context) context.Context {
 	return &borrowedValues{Context: ctx, values: context.WithoutCancel(other)}
 }
 
-// Value falls back to the own context, because package context finds the cause of a cancellation that way.
+// Value falls back to the embedded context, because [context.Cause] finds a cancellation through Value.
 func (c *borrowedValues) Value(key any) any {
 	if value := c.values.Value(key); value != nil {
 		return value
@@ -133,8 +138,8 @@ func (c *borrowedValues) Value(key any) any {
 // maxPreparedTypes bounds the memory, because producers choose the types.
 const maxPreparedTypes = 1000
 
-// preparedTypes holds the message types that have asked for a step. Such a message would
-// roll back its batch. Correctness does not depend on this set.
+// preparedTypes holds the message types that have asked for a step. The engine keeps them out of
+// batches, because each would roll its batch back. Correctness does not depend on this set.
 type preparedTypes struct {
 	seed maphash.Seed
 

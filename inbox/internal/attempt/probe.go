@@ -13,10 +13,12 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// Probe claims a random id, writes to the engine's other tables and
-// commits. A savepoint undoes the claim, because the role may lack the right to
-// delete it. The COMMIT still waits for the disk. An absent synchronous standby fails the probe.
-// Probe returns the server that has answered.
+// Probe is the outage check: it tests whether the database accepts this consumer's writes, and returns
+// the server that has answered.
+//
+// It claims a random id, tests the engine's other tables and commits. A savepoint undoes the claim,
+// because the role may lack the right to delete it. The COMMIT still waits for the disk. If a
+// synchronous standby is unavailable, the probe fails.
 func (r *Runner) Probe(ctx context.Context) (durable.Server, error) {
 	ctx, cancel := r.timed(ctx)
 	defer cancel()
@@ -55,8 +57,8 @@ func (r *Runner) probePrimary(ctx context.Context, server *durable.Server) error
 		closeIfMisconfigured(ctx, conn, err)
 		return err
 	}
-	// A missing table of dead letters holds up only dead messages. A locked one
-	// would hold up their workers too.
+	// If the table of dead letters is missing, only the messages that need a letter wait, so the probe
+	// succeeds. If it is locked, those messages would also block their workers, so the probe fails.
 	if _, err := conn.Exec(ctx, r.sql("probe_letters")); !sqlstate.IsMisinstalled(err) {
 		return err
 	}

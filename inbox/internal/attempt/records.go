@@ -13,15 +13,16 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// Records are the final records of some ids on a writable server. Its synchronous standby
-// has them too. The zero value has none.
+// Records lets the engine recognize many duplicates with one read, instead of a claim for each. It holds
+// only records whose outcome is final, and which both the primary and its synchronous standby have. The
+// zero value has none.
 type Records struct {
 	byIndex []dedup.Seen
 	server  durable.Server
 }
 
-// ReadRecords reads the records of ids in one round trip, without a transaction. Then it
-// waits for the barrier, once for all of them. StatementTimeout bounds each of the two steps.
+// ReadRecords reads the records of ids in one round trip, without a transaction. Then it waits once
+// until the standby has them all, see standby.go. StatementTimeout bounds each of the two steps.
 func (r *Runner) ReadRecords(ctx context.Context, ids []pgtype.UUID) (Records, error) {
 	records := Records{byIndex: make([]dedup.Seen, len(ids))}
 	b := &pgx.Batch{}

@@ -12,10 +12,14 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// A stream processor may copy the headers of its input, and append those of its output. The first
-// value is the id, so different outputs share it. The record therefore keeps a hash of all values
-// as its variant, which earlier releases ignore. Only an equal variant proves a copy.
-// Any other message moves to an id of its own, and becomes a dead letter there.
+// This file handles a message whose id header occurs several times, with different values.
+//
+// A stream processor may copy the headers of its input, and append those of its output. The engine takes
+// the first value as the id, so different outputs share one id. To tell them apart, the record keeps a
+// hash of all values in its column variant, which releases up to schema18 ignore.
+//
+// A later message with that id is a copy only if its variant is equal. Otherwise it gets an id of its
+// own, and becomes a dead letter under that id.
 
 // repeatedPrefix begins such a variant. The header's name, a space and the hash follow. It is stored.
 const repeatedPrefix = "repeated "

@@ -1,5 +1,9 @@
-// Package attempt runs one transaction: the claim, the work, COMMIT. It returns the
-// result as a value. It decides nothing, repeats nothing and logs nothing.
+// Package attempt runs one transaction: the claim, the work, COMMIT. It returns the result as a value.
+// It decides nothing, repeats nothing and logs nothing. Start reading at [transaction.handle].
+//
+// A message's record is its entry in processed_messages, which the claim writes. Its row is its entry in
+// inbox_messages, which only a stored message has. An [Item] is one message in an attempt, and a part is
+// the state of an item in one transaction. docs/reference/glossary.md has the other terms.
 package attempt
 
 import (
@@ -28,7 +32,8 @@ import (
 //go:embed queries
 var queries embed.FS
 
-// readCommitted lets a statement after a key's lock see the work of its last holder.
+// readCommitted is the isolation level of the engine's own transactions. After such a transaction has
+// waited for a key's lock, its next statement must see the writes of the previous holder.
 var readCommitted = pgx.TxOptions{IsoLevel: pgx.ReadCommitted}
 
 // Config is the part of inbox.Config that attempts need, with its defaults applied.
@@ -84,7 +89,8 @@ type Runner struct {
 	// batchLockTimeout is in milliseconds. See [Runner.SetBatchLockTimeout].
 	batchLockTimeout atomic.Int64
 
-	// storeLimits are short, because a worker may hold the record of a stored copy.
+	// storeLimits apply when a message is stored. Their lock timeout is short, because a worker that
+	// handles a stored copy locks the record until its handler ends.
 	storeLimits dedup.Limits
 
 	// [Runner.ReadSettings] sets these fields before the first attempt.
@@ -149,7 +155,8 @@ type Item struct {
 	// the commits of earlier messages, so the message must not run or be stored there.
 	OnlyOn durable.Server
 
-	// ReadFirst makes a store read the record first, because a claim would wait for a running handler.
+	// ReadFirst makes the runner look for a record before it stores the message, because a claim would
+	// wait for a handler that is running for a copy.
 	ReadFirst bool
 
 	// CallersTx, if set, is the transaction in which the attempt runs. It then commits nothing.
@@ -201,15 +208,16 @@ type Identity struct {
 	// IgnoresLinks makes the message run even if a header links it to a possible copy. Shadow mode sets it.
 	IgnoresLinks bool
 
-	// FormerID, if set, is another id under which this very message may have become a dead letter.
-	// That happens in the previous release, and for a repeated header (see repeated.go).
+	// FormerID, if set, is another id under which this very message may have become a dead letter. That
+	// happens in release schema7, and for a repeated header (see repeated.go).
 	FormerID dedup.ID
 
-	// ByPosition, if set, is the identity under which earlier releases handle this very delivery. See position.go.
+	// ByPosition, if set, is the identity under which releases up to schema18 handle this very delivery.
+	// See position.go.
 	ByPosition *Identity
 
-	// ReusedID is set for a message that has left its id to another one, such as a mismatch that runs
-	// under its [MismatchID]. It is the id under which it arrived.
+	// ReusedID is the id under which the message arrived, if another message owns that id. For example,
+	// it is set for a mismatch that runs under its [MismatchID].
 	ReusedID *dedup.ID
 
 	// NewID is set for a replay whose message would get another id today.
@@ -234,7 +242,7 @@ type Hooks interface {
 	Guard(ctx context.Context, steps func(Caller)) result.Result
 	// AfterCommit runs the functions that the handler registered.
 	AfterCommit(ctx context.Context, cause *handler.Cause)
-	// Reached tells the observer.
+	// Reached tells the consumer's observer that the attempt has reached p.
 	Reached(ctx context.Context, p Point, attempt int)
 }
 

@@ -12,11 +12,15 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// A handler can end its transaction with SQL and begin another one. This file
-// ensures that the engine commits only the transaction that claimed.
+// A handler can end its transaction with SQL and begin another one. This file ensures that the engine
+// commits only the transaction that made the claim.
+//
+// After a handler succeeds, verify checks that the transaction is still the same. After a handler fails,
+// findHandlerCommit checks whether it has committed the claim itself.
 
-// markerSetting is "on" from the claim until its transaction ends or fails. The
-// server reports every change, so reading it costs no round trip.
+// markerSetting is the PostgreSQL setting that marks the claim's transaction. The claim turns it on
+// until that transaction ends or fails. The server reports every change, so reading this marker costs no
+// round trip.
 const markerSetting = "default_transaction_read_only"
 
 // receipt identifies one claim.
@@ -136,7 +140,8 @@ func (tx *transaction) diagnose(p *part, state *txState, res result.Result) resu
 	return res
 }
 
-// resolveClaim settles the doubt about the claim of res. If the audit fails, the claim stays.
+// resolveClaim finds out whether a failed handler has committed res.Claim. If the database does not
+// answer, res.Claim stays set, so that the next attempt checks again.
 func (r *Runner) resolveClaim(ctx context.Context, it *Item, res result.Result) result.Result {
 	if res.Claim == nil {
 		return res
@@ -150,7 +155,7 @@ func (r *Runner) resolveClaim(ctx context.Context, it *Item, res result.Result) 
 	return res
 }
 
-// checkEarlierClaim makes the audit that an earlier attempt could not make.
+// checkEarlierClaim repeats the check of resolveClaim, if an earlier attempt could not complete it.
 func (r *Runner) checkEarlierClaim(ctx context.Context, it *Item) result.Result {
 	if it.Plan.Claim == nil || it.Plan.ClaimCommitted {
 		return result.Result{}
@@ -158,8 +163,8 @@ func (r *Runner) checkEarlierClaim(ctx context.Context, it *Item) result.Result 
 	return r.findHandlerCommit(ctx, it, it.Plan.Claim)
 }
 
-// findHandlerCommit returns the zero result if the handler did not commit the claim. If it did, a
-// retry would be a duplicate with a part of its work missing.
+// findHandlerCommit returns the zero result if the handler did not commit the claim. If it did, a retry
+// would be skipped as a duplicate, although a part of the handler's work is missing.
 func (r *Runner) findHandlerCommit(ctx context.Context, it *Item, claim *result.Claim) result.Result {
 	limit := r.cfg.StatementTimeout
 	if ctx.Err() != nil { // a shutdown or a caller waits

@@ -11,20 +11,21 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// serialLock keeps the stored messages of a serial consumer from running beside any of its other handlers.
-// A broker gives a partition or a queue to one process, but every process takes replays and timers. So a
-// stored message takes this lock exclusively. Deliveries share it, because they ran on several processes
-// in the user's old loop too.
+// serialLock keeps the stored messages of a serial consumer from running beside any of its other
+// handlers. A broker gives a partition or a queue to one process, but every process takes replays and
+// timers. So a stored message takes this advisory lock exclusively. Deliveries share it, because a plain
+// consumer loop without Semel also runs them on several processes at once.
 //
-// It is the transaction's first lock, so a message that waits for it holds nothing that a handler could need.
+// It is the transaction's first lock, so a message that waits for it holds nothing that a handler could
+// need.
 type serialLock struct {
 	sql string
 
 	// number must not change, because processes of two releases run side by side.
 	number int64
 
-	// wait outlasts a handler. A shorter one would give up its place in PostgreSQL's queue
-	// again and again, and slow deliveries of several processes could starve a replay.
+	// wait is the lock timeout, and is longer than a handler may run. With a shorter one, a replay would
+	// lose its place in PostgreSQL's lock queue again and again, and slow deliveries could starve it.
 	wait time.Duration
 }
 

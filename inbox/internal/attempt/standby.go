@@ -9,12 +9,13 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// A visible row may be missing on the synchronous standby, see package durable. So the
-// result of an attempt stands only after one of these:
+// A row can be visible on the primary before the synchronous standby has it, and a failover would then
+// lose it. The barrier of package durable waits until the standby has caught up. The engine trusts the
+// result of an attempt only after one of these:
 //
-//   - A transaction that claims has listened to its own COMMIT: [transaction.sendCommit].
+//   - A transaction that claims has seen the standby confirm its COMMIT: [transaction.sendCommit].
 //   - Any other write was followed by the barrier: [Runner.transact] and [Runner.storeAtOnce].
-//   - A result that rests on the rows of another transaction has passed [Runner.Confirm].
+//   - A result that depends on the rows of another transaction has passed [Runner.Confirm].
 //
 // Without a standby, none of them adds a round trip.
 
@@ -24,7 +25,7 @@ func (it *Item) Unconfirmed(res result.Result) bool {
 	return restsOnOthers && res.Server.Standby && it.CallersTx == nil // a caller's own COMMIT waits
 }
 
-// Confirm returns res once the standby has the rows that res rests on. It holds no connection
+// Confirm returns res once the standby has the rows that res depends on. It holds no connection
 // meanwhile. After a failure the next attempt reads again, because those rows may be gone.
 func (r *Runner) Confirm(ctx context.Context, it *Item, res result.Result) result.Result {
 	if !it.Unconfirmed(res) {

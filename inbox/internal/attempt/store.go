@@ -107,8 +107,11 @@ func (tx *transaction) putAfterAliases(ctx context.Context, p *part) result.Resu
 	return result.Result{}
 }
 
-// checkPlace asks the ledger whether a held message must pass the backlog of its line. Its error cannot
-// tell of a call that an earlier run has begun. And the reason for passing another line may have ended.
+// checkPlace updates NeedsRepeat for a message that is about to join a line. A message with an
+// unfinished call passes the line's backlog, because the provider's idempotency key expires.
+//
+// Only the ledger knows the answer in two cases. If the message has run before, its latest error does
+// not show the calls of those runs. If it comes from another line, its call may have ended since.
 func (r *Runner) checkPlace(ctx context.Context, it *Item) result.Result {
 	place := it.Plan.Place
 	if place == nil || place.Breaker == nil || place.Tried && place.NeedsRepeat {
@@ -155,7 +158,8 @@ func storedAndReady() result.Result {
 	return result.Result{Kind: result.Committed, Outcome: handler.Stored, Readied: true}
 }
 
-// newRow checks the room and encodes the payload. That may be slow, so it comes before any lock.
+// newRow checks that the inbox is not full, and encodes the payload. Both may be slow, so the caller
+// must do this before it takes a lock.
 func (r *Runner) newRow(ctx context.Context, it *Item) (*stored.NewRow, result.Result) {
 	if res := r.checkRoom(ctx, it); res.Stops() {
 		return nil, res

@@ -87,8 +87,8 @@ func (r *Runner) claimAll(ctx context.Context, tx pgx.Tx, rows []*stored.NewRow)
 	return claimed, outcomes, nil
 }
 
-// claimUnseen claims entries and returns the records of the unclaimed ones. It reads first,
-// because a claim would wait for a worker that handles the message. It overwrites entries.
+// claimUnseen claims the entries that have no record yet, and returns the records of the others. It
+// reads first, because a claim would wait for a worker that handles the message. It overwrites entries.
 func (r *Runner) claimUnseen(ctx context.Context, tx pgx.Tx, entries []dedup.Entry) (won map[dedup.ID]struct{}, seen map[dedup.ID]dedup.Seen, err error) {
 	ids := make([]dedup.ID, len(entries))
 	for i, e := range entries {

@@ -13,9 +13,11 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// runIn follows a plan other than Handle in the caller's transaction, and changes none
-// of its settings. Committed means that the work commits with tx. After Recorded, Alias,
-// TooOld and Rejected, tx has changed no row. After any other result it must be rolled back.
+// runIn stores a message, or writes its dead letter or follow-up, in the caller's transaction. It runs
+// no handler, and changes no setting of tx.
+//
+// Committed means that the work commits with tx. After Recorded, Alias, TooOld and Rejected, runIn has
+// changed no row. After any other result, the caller must roll tx back.
 func (r *Runner) runIn(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
 	res := r.followPlanIn(ctx, tx, it)
 	if res.Kind != result.Recorded || !it.server.Standby {
@@ -98,7 +100,7 @@ func (r *Runner) claimIn(ctx context.Context, tx pgx.Tx, it *Item, outcome handl
 	return r.writeAliases(ctx, tx, it, nil)
 }
 
-// readIn reads the message's record. The item learns its server even if there is none.
+// readIn reads the message's record. It sets it.server even if there is no record.
 func (r *Runner) readIn(ctx context.Context, tx pgx.Tx, it *Item) (seen dedup.Seen, res result.Result) {
 	b := &pgx.Batch{}
 	r.claims.QueueSeen(b, r.consumer, it.ID, &seen)

@@ -15,10 +15,13 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// A message without a usable id becomes a dead letter under a surrogate id. Without a position,
-// that id is a hash of its body, which different messages can share. The first of them takes
-// the hash, as in earlier releases. Each later one takes a sibling: an id that begins alike.
-// One range of the index thus finds all letters of a body, even if a codec has encoded it.
+// A message without a usable id becomes a dead letter under a surrogate id, which the engine derives
+// from its position at the broker. Without a position, that id is a hash of its body, which different
+// messages can share.
+//
+// The first such message takes the hash itself, as in earlier releases. Each later one takes a sibling:
+// a random id with the same first bytes. One range of the index thus finds all letters with that body,
+// even if a codec has encoded it.
 
 // siblingPrefix is the number of bytes that siblings share. They are stored, so it must not change.
 const siblingPrefix = 10
@@ -29,8 +32,9 @@ func SiblingID(surrogate dedup.ID) dedup.ID {
 	return surrogate
 }
 
-// findLetter decides about a message whose surrogate id is taken. After a COMMIT without an answer,
-// the record cannot show who wrote it, but the letter can.
+// findLetter decides whether a surrogate id is taken by this very delivery, by a copy, or by another
+// message. The first can happen after a COMMIT without an answer. The record looks the same in all three
+// cases, so findLetter compares the dead letter.
 func (r *Runner) findLetter(ctx context.Context, tx pgx.Tx, it *Item) (result.Result, error) {
 	if letter := it.Plan.LetterInDoubt; letter != nil {
 		var isWritten bool
@@ -48,8 +52,9 @@ func (r *Runner) findLetter(ctx context.Context, tx pgx.Tx, it *Item) (result.Re
 	return result.Result{Kind: result.Committed, Outcome: handler.Duplicate}, nil
 }
 
-// countCopy reports whether a message whose surrogate id is taken is a copy, and counts it in its letter.
-// A copy is acknowledged and stored nowhere. So any difference makes it another message, which costs only a letter.
+// countCopy reports whether a message whose surrogate id is taken is a copy, and counts it in its
+// letter. A copy is acknowledged and not stored, so a wrong match would lose a message. Any difference
+// therefore means that it is no copy, which costs at most one more dead letter.
 func (r *Runner) countCopy(ctx context.Context, tx pgx.Tx, it *Item) (isCopy bool, err error) {
 	msg := msgrow.AsReceived(it.Message)
 	if msg.Origin.Position != "" {

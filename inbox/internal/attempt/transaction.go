@@ -18,7 +18,8 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// transaction is used once: an abandoned handler may keep references into it.
+// transaction is one database transaction, for a single message or a batch. It is never reused, because
+// an abandoned handler may keep references into it.
 type transaction struct {
 	pgx.Tx
 	runner *Runner
@@ -77,7 +78,7 @@ type part struct {
 	forHandler handlerTx
 	state      txState
 
-	// causes backs the field of state with that name, which saves an allocation.
+	// causes is the array behind state.causes, which saves an allocation.
 	causes [1]*handler.Cause
 
 	// txEnd is the context of the handler, and of a function that it has postponed.
@@ -120,7 +121,8 @@ func (tx *transaction) claimed(ctx context.Context) iter.Seq2[context.Context, *
 	}
 }
 
-// each runs one step after another for all claimed parts, up to the first result.
+// each runs the first step for all claimed parts, then the next step, and so on. If a result stops the
+// attempt, each returns it together with its part.
 func (tx *transaction) each(ctx context.Context, steps ...func(*transaction, context.Context, *part) result.Result) (*part, result.Result) {
 	for _, step := range steps {
 		for ctx, p := range tx.claimed(ctx) {
@@ -132,8 +134,8 @@ func (tx *transaction) each(ctx context.Context, steps ...func(*transaction, con
 	return nil, result.Result{}
 }
 
-// connect gives the transaction its connection. The wait for a permit has no limit, because
-// it is the wait for another handler, and no outage.
+// connect gives the transaction its connection. The wait for a permit has no timeout, because it only
+// means that other handlers are busy, and not that the database is unavailable.
 func (tx *transaction) connect(ctx context.Context) result.Result {
 	r := tx.runner
 	pool := r.cfg.Pool
@@ -153,7 +155,8 @@ func (tx *transaction) connect(ctx context.Context) result.Result {
 	return result.Result{}
 }
 
-// disconnect follows the release of the connection.
+// disconnect forgets the connection and returns the permit. The caller must release the connection
+// first.
 func (tx *transaction) disconnect() {
 	tx.conn = nil
 	if tx.hasPermit {

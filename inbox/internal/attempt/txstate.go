@@ -42,7 +42,7 @@ type txState struct {
 	// inUse reports that a statement is running, or that its results are still open.
 	inUse bool
 
-	// used reports that the handler may have read or written rows that its neighbours need.
+	// used reports that the handler may have read or written rows that other messages of its batch need.
 	used bool
 
 	// usedByHandler reports any use of the transaction but that of a version guard.
@@ -58,7 +58,8 @@ type txState struct {
 	// savepoint reports that this handler has executed SAVEPOINT.
 	savepoint bool
 
-	// escaped reports that a statement of the handler ended with a commit, or that a pgx batch may have.
+	// escaped reports that writes may have committed outside the engine's control: a statement of the
+	// handler ended with a commit, or a pgx batch ended the transaction.
 	escaped bool
 
 	// mustRunAlone is the reason why the batch may have changed the handler's effect.
@@ -72,8 +73,9 @@ type txState struct {
 	collection *collection
 }
 
-// sealing runs h as a pass, and seals the transaction at the moment when h returns. The end
-// of its context comes later, and would hide a running statement by interrupting it.
+// sealing runs h as a pass (see prepared.go), and seals the transaction as soon as h returns. The
+// handler's context ends later. That would be too late to seal, because the cancellation interrupts a
+// statement that is still running, and the engine would not notice that statement.
 func sealing(h handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		view := tx.(*handlerTx)

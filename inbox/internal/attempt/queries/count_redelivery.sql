@@ -1,6 +1,6 @@
 -- Counts a redelivery in an open letter with type $4, received key $5, routing key $6 and correlation id $7.
 -- Its id is between $2 and $3: those ids were made from the same body. An edit or a redaction
--- has changed that body.
+-- changes the body, so such a letter does not match.
 -- Its headers have the names $8 and the values $9, in any order. Those named in $10 do not count, nor do
 -- those that an inbox has added. A Kafka record without a position still has its partition $11 and offset $12.
 -- No row: there is no such letter.

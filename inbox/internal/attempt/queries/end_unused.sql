@@ -1,4 +1,4 @@
--- Records the outcome $3 of a message that had no effect, and reports its done calls.
+-- Records the outcome $3 of a message that had no effect, and marks its completed calls for an operator.
 -- Locks: the record, which the claim holds, and those calls.
 -- Index: processed_messages_pkey, calls_pkey.
 WITH unused AS (

@@ -1,4 +1,4 @@
--- Takes the locks and needs the rights of a write to the inbox and the journal.
+-- Tests whether a write to the inbox and the journal would get its locks and privileges.
 -- It inserts no row, so it draws no sequence value and fires no row trigger.
 -- Locks: both tables, ROW EXCLUSIVE.
 WITH stored AS (

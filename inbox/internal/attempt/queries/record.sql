@@ -1,5 +1,5 @@
 -- Returns the record of message $2 as dedup's seen.sql does, followed by durable.Columns.
--- A statement of their own would make every duplicate slower.
+-- A separate statement for those columns would make every duplicate slower.
 -- Locks: nothing. Index: processed_messages_pkey.
 SELECT
     outcome,
