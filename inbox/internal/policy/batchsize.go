@@ -2,16 +2,22 @@ package policy
 
 import "time"
 
+// The messages of a batch share one commit, so a larger batch is cheaper for each. But one failure
+// undoes the whole batch, and its messages then run again alone. This file finds a size between those
+// two costs, from the transactions that have ended.
+
 const (
-	// Handlers are slow if together they take longer than slowHandlers, and slowShare times as long as
-	// the rest of their transaction. A shared commit then saves little, and they hold their neighbours'
-	// locks. A busy machine also slows the claim and the commit, so its batches may take longestHandlers.
-	// That is half of the time after which a batch is undone.
+	// A batch's handlers are slow if together they take longer than slowHandlers, and slowShare times as
+	// long as the rest of their transaction. A shared commit then saves little, and locks are held
+	// longer.
+	//
+	// On a busy machine the claim and the commit are slow too, so that ratio is not reached. Handlers
+	// are then slow above longestHandlers, which is half of the time after which a batch is undone.
 	slowHandlers, longestHandlers = 250 * time.Millisecond, 500 * time.Millisecond
 	slowShare                     = 10
 
-	// The size grows after growAfter successful transactions. While even pairs fail, the next
-	// pair waits for twice as many single messages each time, up to maxSingles.
+	// The size grows after growAfter successful transactions. If even a batch of two fails, messages run
+	// alone for a while. Their number doubles with each such failure, up to maxSingles.
 	growAfter, maxSingles = 10, 12_800
 
 	// Each step of growth adds one message, and one more for every stepsToHurry steps without a halving.
@@ -35,7 +41,7 @@ type Transaction struct {
 	Undone bool
 }
 
-// isSlowWith reports whether the handlers of so many messages would be slow.
+// isSlowWith estimates from t whether the handlers would be slow in a batch of the given size.
 func (t *Transaction) isSlowWith(messages int) bool {
 	handlers := t.Handlers * time.Duration(messages) / time.Duration(t.Messages)
 	engine := t.Ended.Sub(t.Began) - t.Handlers
@@ -49,14 +55,15 @@ func (t *Transaction) isSlowWith(messages int) bool {
 type BatchSize struct {
 	Size, Max int
 
-	// halved is the time of the last halving. It has answered all batches that began earlier.
+	// halved is the time of the last halving. Batches that began earlier had the old size, so they are
+	// ignored.
 	halved time.Time
 
 	// proven reports that a batch of more than half of Size has committed since the last halving.
 	proven bool
 
-	// slow is the end of a slow batch, until a later one confirms or refutes it. One pause of the
-	// machine delays all running batches, so it proves nothing about the handlers.
+	// slow is the time at which a slow batch ended. The size shrinks only if a batch that began later is
+	// slow too, because a single pause of the machine delays all running batches.
 	slow time.Time
 
 	// usual is the moving average of the time of committed batches.
@@ -65,7 +72,8 @@ type BatchSize struct {
 	// successes counts the transactions since the last change.
 	successes int
 
-	// singles is the number of single messages before the next pair, or 0 if pairs have worked.
+	// singles is the number of messages that must run alone before the next batch of two. It is 0 if
+	// such batches have worked.
 	singles int
 
 	// steps counts the steps of growth since the last halving.
@@ -83,7 +91,7 @@ func (b BatchSize) After(t Transaction) BatchSize {
 	switch {
 	case t.Began.Before(b.halved):
 		return b
-	case t.Messages == 1 && b.Size > 1: // the repeats of an undone batch must not make up for it
+	case t.Messages == 1 && b.Size > 1: // the single runs after an undone batch must not count as successes
 		return b
 	case t.Messages == 1:
 		return b.grow(&t)

@@ -13,23 +13,28 @@ import (
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
-// These are the bounds of the repeats that cost no attempt. A stall is such a repeat
-// while the database is available.
+// Some failures are not the message's fault, so the engine repeats the message without using one of its
+// attempts. These constants bound such free repeats, in case the message is the cause after all.
+//
+// A rerun is the repeat after a collision: a deadlock or a serialization failure. A stall is the repeat
+// after an error that looks like an outage, although the probe finds the database available. A wait for
+// another process's call counts as a stall too.
 const (
 	// MaxReruns is the number of collisions in a row that are free. One more is a failed attempt.
 	MaxReruns = 20
 
-	// MaxStalls stalls of one message, over at least MinStallAge, are a failed attempt.
+	// When a message has stalled MaxStalls times, over at least MinStallAge, it uses one attempt.
 	MaxStalls   = 20
 	MinStallAge = 2 * time.Minute
 
-	// ManyStalled is the number of stalling messages that shows a common cause, if none is handled.
+	// If ManyStalled different messages stall and none is handled, the policy assumes a common cause.
 	ManyStalled = 10
 
 	// maxFreeTimeouts is the number of a message's timeouts that an outage can explain.
 	maxFreeTimeouts = 20
 
-	// MaxTooOld is the number of dead letters too_old in a row. One more halts the source.
+	// MaxTooOld is how many messages in a row may become dead letters with the reason too_old. One more
+	// halts the source.
 	MaxTooOld = 100
 
 	// MaxCrashes is the number of processes that may die while a message is in progress.
@@ -83,7 +88,8 @@ type Relapses struct {
 	lastFailure time.Time
 }
 
-// Exceeded reports whether the message is taken for the cause. Its failures are then not refunded.
+// Exceeded reports whether the policy now blames the message. Its failed attempts then count even if the
+// breaker opens later.
 func (r Relapses) Exceeded() bool { return r.count > maxRelapses }
 
 // countRelapse notes a failed call through b. It reports whether the failure uses an attempt
@@ -109,7 +115,8 @@ func (d *decider) probeOrWait(cause error) Action {
 	return Action{Kind: WaitFor, Probed: d.s.Now, Err: errors.Join(d.s.ProbeErr, cause)}
 }
 
-// repeat decides about an error that is not the message's: an outage, or else a stall.
+// repeat decides about an error that is not the message's fault. If the database is unavailable, that is
+// an outage. Otherwise it is a stall.
 func (d *decider) repeat(cause error) Action {
 	if d.s.Available != Yes {
 		return d.probeOrWait(cause)
@@ -138,7 +145,8 @@ func (d *decider) timedOut(cause error) Action {
 	return d.repeat(cause)
 }
 
-// stall counts a stall. If the bound has a consequence, it returns that action and true.
+// stall counts a stall. If the message has stalled too often and needs another action than a repeat,
+// stall returns that action and true.
 func (d *decider) stall(cause error, minAge time.Duration) (Action, bool) {
 	s := &d.Stalls
 	d.stalled = true
@@ -157,7 +165,8 @@ func (d *decider) stall(cause error, minAge time.Duration) (Action, bool) {
 	switch {
 	case s.common && d.s.InterruptedByStall: // another message has begun this interruption
 	case s.common:
-		// Stalled messages may fill the source's window. One makes room in each interruption.
+		// Stalled messages may fill the source's limit of messages in flight. So each time intake
+		// pauses, one of them is stored, which makes room for a new message.
 		d.note = CommonFault
 		if d.s.Caller == Source && d.handling() {
 			return d.store(0, cause), true
@@ -212,8 +221,9 @@ func (d *decider) mayLeaveToOthers() bool {
 	return d.s.Stored && d.s.StoredFor <= d.c.Retry.MaxAge
 }
 
-// claimedElsewhere waits without a bound for the session that holds the claim, because
-// only that session can decide the outcome. It is named once it exceeds a handler's time.
+// claimedElsewhere waits without a bound for the session that holds the claim, because only that session
+// can decide the outcome. If it holds the claim longer than a handler may run, the engine looks the
+// session up and reports it.
 func (d *decider) claimedElsewhere(cause error) Action {
 	overdue := !d.reportHolderAt.IsZero() && d.s.Now.After(d.reportHolderAt)
 	switch {
@@ -264,9 +274,9 @@ func (d *decider) waitForDependency(b *breaker.Breaker, cause error) Action {
 	return Action{Kind: RetryHere, After: delay, Err: cause}
 }
 
-// rateLimited waits as long as a provider asks. Only refused requests count towards the bound,
-// so a backlog uses no attempts. The transport bounds the holds of unsent ones: it opens the
-// breaker of a host that refuses everything.
+// rateLimited waits as long as a provider asks. Only requests that the provider has refused count
+// towards maxLimitWait, so a message that merely waits in a backlog uses no attempts. That wait is
+// bounded too: if a host refuses every request, the HTTP transport opens its breaker.
 func (d *decider) rateLimited(cause error) Action {
 	d.limits++
 	asked, _ := handler.RetryDelay(cause)
@@ -313,7 +323,8 @@ func (d *decider) full(cause error) Action {
 	return wait
 }
 
-// tooOld stops after many in a row: the group was reset, or the producer's clock is wrong.
+// tooOld makes an expired message a dead letter. After many in a row it halts the source instead,
+// because the consumer group was probably reset, or the producer's clock is wrong.
 func (d *decider) tooOld(cause error) Action {
 	if d.s.TooOldInARow <= MaxTooOld {
 		d.note = TooOld

@@ -17,7 +17,9 @@ import (
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
-// This file is the error table of docs/contributing/design.md: one function for each column.
+// This file decides what follows an error of the handler, of the engine's statements, or of COMMIT. Each
+// has one function here, and one column in the error table of docs/contributing/design.md. bounds.go has
+// the repeats that use no attempt.
 
 func (d *decider) handlerFailed(err error) Action {
 	if d.r.Expired { // after its deadline, the handler's error is only a consequence
@@ -87,7 +89,8 @@ func (d *decider) commitFailed(err error) Action {
 	case result.RolledBack(err):
 		return d.fail(err) // for example a deferred constraint
 	}
-	// The next claim waits for this transaction and then knows. A SELECT would prove nothing.
+	// The COMMIT may have succeeded, or may still be running. A SELECT could miss it, but the next claim
+	// waits for that transaction, and so learns its result.
 	return d.repeat(err)
 }
 
@@ -97,7 +100,7 @@ func (d *decider) permanent(err error) Action {
 	case d.Plan.Work == result.DeadLetter:
 		return d.reduceLetter(err)
 	case errors.Is(err, handler.ErrUnknownType) && d.mayLeaveToOthers():
-		if d.s.Replay { // its job must see the failure
+		if d.s.Replay { // a bulk replay must see the failure
 			d.spend()
 		}
 		d.note = LeftToOthers
@@ -126,7 +129,8 @@ func (d *decider) reduceLetter(err error) Action {
 	return Action{Kind: Write, Err: err}
 }
 
-// fail spends an attempt.
+// fail counts a failed attempt. It chooses between a retry in memory, a retry from the inbox, and a dead
+// letter.
 func (d *decider) fail(err error) Action {
 	if !d.handling() {
 		return d.repeat(err)
@@ -139,7 +143,8 @@ func (d *decider) fail(err error) Action {
 	}
 	d.note = AttemptFailed
 	asked, isAsked := handler.RetryDelay(err)
-	// Quick attempts let the breaker see an outage. Once open, it obeys Retry-After itself.
+	// A breaker needs several failures to detect an outage, so the quick attempts continue despite a
+	// long Retry-After. Once the breaker is open, it obeys Retry-After itself.
 	mayOpenBreaker := breaker.Of(err) != nil && handler.IsUnavailable(err)
 	tooLongForMemory := asked > d.c.QuickMaxDelay && !mayOpenBreaker
 	switch {
@@ -167,7 +172,8 @@ func (d *decider) spend() {
 	d.Failures.Last, d.failed = d.s.Now, true
 }
 
-// refund takes back the attempts that failed on a breaker that has opened since.
+// refund takes back the attempts that failed through a breaker that has opened since, because the
+// dependency's outage explains them. It returns their number.
 func (d *decider) refund() (n int) {
 	if len(d.FailedCalls) == 0 || !d.handling() {
 		return 0

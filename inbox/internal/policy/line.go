@@ -9,6 +9,10 @@ import (
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
+// A line is the stored messages that wait for one breaker, or for its rate limit. They wait in the inbox
+// and not in memory, so that one unavailable provider does not delay the messages for others. This file
+// decides when a message joins a line.
+
 func (d *decider) mayJoin(b *breaker.Breaker) bool {
 	return d.s.MayJoinLine && d.s.Breakers[b].HasLine && d.handling()
 }
@@ -40,8 +44,9 @@ func (d *decider) storeWaiting(delay time.Duration, cause error) Action {
 	return d.store(delay, cause)
 }
 
-// behindLine decides about an unordered message whose key has an earlier one in a line.
-// It waits whatever the setting says, so that a rolling deploy may change that setting.
+// behindLine decides about an unordered message whose key has an earlier one in a line. The message
+// waits even if this process is configured without lines, because processes with both configurations run
+// side by side in a rolling deploy.
 func (d *decider) behindLine() Action {
 	switch {
 	case d.s.Stored, d.s.MayJoinLine:
@@ -54,8 +59,8 @@ func (d *decider) behindLine() Action {
 	return Action{Kind: WaitForRoom, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.waits)}
 }
 
-// withoutRoom lets a message wait in memory instead of its line. It then runs again, because its
-// provider may recover long before the inbox has room.
+// withoutRoom lets a message wait in memory if the inbox is too full for it to join its line. After the
+// wait its handler runs again, because the provider may recover long before the inbox has room.
 func (d *decider) withoutRoom(wait Action) Action {
 	if place := d.Plan.Place; place.Breaker != nil {
 		wait.Kind, wait.After, wait.Prefer = WaitForLimit, max(wait.After, place.RetryIn, d.Plan.Delay), place.NeedsRepeat

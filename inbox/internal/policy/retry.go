@@ -10,6 +10,10 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
+// Config.RetryOf can give each error its own limits and delays: a rule. One message may fail with
+// several errors, so its attempts are counted for each rule separately. Such a count is a tally, see
+// tallies.go.
+
 // Retry has the fields of inbox.Retry.
 type Retry struct {
 	Attempts                int
@@ -21,12 +25,15 @@ type retryRule struct {
 	Retry
 	quick int
 
-	// The default attempts must last an hour, so a short Retry-After does not replace the backoff.
+	// defaultAttempts keeps a short Retry-After from replacing the backoff, because the default attempts
+	// must last an hour.
 	defaultAttempts bool
 }
 
-// retryRuleOf completes a result of RetryOf. Few attempts have short delays. With at least the default
-// number they have the default delays, so that more attempts never give up sooner.
+// retryRuleOf fills the zero fields of own, a result of RetryOf, from the consumer's configuration.
+//
+// A consumer with few attempts has a short MaxDelay by default. If the rule has at least the default
+// number of attempts, it gets the default delays too, so that more attempts never give up sooner.
 func (c Config) retryRuleOf(own Retry) retryRule {
 	rule := retryRule{c.Retry, c.QuickAttempts, c.DefaultAttempts}
 	rule.Attempts = cmp.Or(own.Attempts, rule.Attempts)
@@ -63,9 +70,9 @@ type allowance struct {
 	ageLeft      time.Duration
 }
 
-// allowance judges an error by the attempts and the age of its own rule. The
-// largest limits in the history bound the totals. An attempt without a tally counts
-// for every rule.
+// allowance returns the attempts and the time that the message has left under this rule. Failures under
+// other rules do not count against it, but the totals must stay within the largest limits of all rules
+// that the message has met. An attempt without a tally counts for every rule.
 func (rule retryRule) allowance(f result.Failures, counted tallies, now time.Time) allowance {
 	age := now.Sub(f.First)
 	used, ownAge := f.Attempts, age
@@ -92,9 +99,9 @@ func (rule retryRule) ceiling(failed int) time.Duration {
 	return doubled(rule.Delay, rule.MaxDelay, failed-rule.quick)
 }
 
-// Window bounds the sum of the delays of a message that always fails. Shortest lies
-// six standard deviations below the mean: fewer than one rule in ten million is
-// shorter. Both exclude the handler's run time and Retry-After.
+// Window bounds the sum of the delays of a message that always fails. The delays are random, so shortest
+// lies six standard deviations below the mean: fewer than one message in ten million waits less. Both
+// bounds exclude the handler's run time and Retry-After.
 func (c Config) Window() (shortest, longest time.Duration) {
 	rule := c.retryRuleOf(Retry{})
 	var sum, squares float64

@@ -7,12 +7,15 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// maxOverruled is the most obstacles that one delivery can meet: an ambiguous id, its age,
-// a mismatch, and the record of that mismatch. After the last one it has a random id.
+// In shadow mode, the handler also runs for a message that deduplication would stop, such as a
+// duplicate. The policy overrules that outcome with [RunAnyway], and the engine reports it.
+
+// maxOverruled is how often one delivery can be overruled: for an ambiguous id, its age, a mismatch, and
+// the record of that mismatch. After that it has a random id, which meets no record.
 const maxOverruled = 4
 
-// shadowed returns the outcome that shadow mode overrules, or 0. It never does so
-// for a record that the delivery itself may have written.
+// shadowed returns the outcome that shadow mode overrules, or 0. If the delivery itself may have written
+// the record, it returns 0, so that one delivery does not take effect twice.
 func (d *decider) shadowed() handler.Outcome {
 	mayBeOwnRecord := d.s.Stored || d.inDoubt && !d.r.Differs || d.Plan.Work == result.DeadLetter
 	if !d.c.Shadow || d.overruled >= maxOverruled || mayBeOwnRecord {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// tally counts the failed attempts of one rule.
+// tally counts the failed attempts of a message under one [retryRule]. See retry.go.
 type tally struct {
 	retry    Retry
 	attempts int

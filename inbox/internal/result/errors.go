@@ -33,7 +33,8 @@ var (
 // ErrUnprepared is the error of [Unprepared], and of the messages whose batch it has undone.
 var ErrUnprepared = errors.New("a message must be prepared outside the transaction")
 
-// ErrMetLine is the error of the messages whose batch was undone before its first handler, by a key in a line.
+// ErrMetLine is the error of all messages of a batch if one of their keys has a message in a line. Such
+// a batch is undone before its first handler runs.
 var ErrMetLine = errors.New("a message must wait behind a line")
 
 // EventError says that a dead letter could be written, but not its event.
@@ -51,8 +52,8 @@ func RolledBack(err error) bool {
 	return refusedByServer || errors.Is(err, pgx.ErrTxCommitRollback)
 }
 
-// Outage returns the error for a caller whose message must come again. Probe is nil
-// if the database is available.
+// Outage returns the error that tells a caller to deliver its message again. The argument probe is the
+// error of the outage check, or nil if the database is available.
 func Outage(cause, probe error) error {
 	if probe == nil && errors.Is(cause, handler.ErrCodec) {
 		return &codecError{cause}

@@ -118,7 +118,8 @@ const (
 
 // Plan says what the next attempt does. The zero value runs the handler.
 type Plan struct {
-	// Work is Handle, Store or DeadLetter. It stands until it is committed.
+	// Work is Handle, Store or DeadLetter. It also applies to later attempts, until the policy changes
+	// it.
 	Work Work
 
 	// FollowUp, if set, replaces Work for one attempt.
@@ -148,7 +149,8 @@ type Plan struct {
 	// Claim, if set, makes the attempt check first whether an earlier handler committed it.
 	Claim *Claim
 
-	// ClaimCommitted reports that the handler did. The dead letter then takes that claim over.
+	// ClaimCommitted reports that a handler has committed Claim itself. The attempt that writes the dead
+	// letter then updates that record, instead of making a new claim.
 	ClaimCommitted bool
 }
 
@@ -164,14 +166,16 @@ type Place struct {
 	// Full is set if the breaker's cap on concurrent requests has held the message.
 	Full ratelimit.Cap
 
-	// Tried reports that the attempt was not held back. NeedsRepeat reports that the time for a
-	// repeat is limited. With either, the message passes the line's backlog after its delay.
+	// Tried reports that the breaker did not hold the attempt back. NeedsRepeat reports that a call must
+	// be repeated before its idempotency key expires. With either, the message passes the line's backlog
+	// after its delay.
 	Tried, NeedsRepeat bool
 
 	// RefusedFor is the sum of the waits that a rate limit has asked of the message.
 	RefusedFor time.Duration
 
-	// Suspect reports that the message may have crashed a process. A held run does not disprove that.
+	// Suspect reports that the message may have crashed a process. A run that a breaker has cut short
+	// does not disprove that.
 	Suspect bool
 }
 
@@ -179,5 +183,5 @@ type Place struct {
 type Failures struct {
 	Attempts    int
 	First, Last time.Time
-	Tallies     string // Tallies has the attempts of each retry schedule, in their stored form.
+	Tallies     string // Tallies has the attempts of each retry rule, in their stored form.
 }
