@@ -38,7 +38,7 @@ type Config struct {
 	// Owner is the new owner for [Assign]. Empty removes the assignment.
 	Owner string
 
-	// Rate is the number of letters started per second, by all drivers together.
+	// Rate is the number of letters started per second, by all calls of [Store.Drive] together.
 	// Negative means no limit. Defaults to 50 for [Replay], otherwise to no limit.
 	Rate float64
 

@@ -90,7 +90,8 @@ func (d *driver) run(ctx context.Context, progress func(Job)) error {
 	}
 }
 
-// check counts the results so far, and ends the job or its try if they say so.
+// check counts the results so far, and decides from them whether the job or its try ends. The try is the
+// first few replays, which must succeed before the others start: see [Config.Try].
 func (d *driver) check(ctx context.Context) error {
 	var st status
 	err := inTx(ctx, d.db, func(tx pgx.Tx) (err error) {
@@ -181,7 +182,8 @@ func (s Store) lock(ctx context.Context, tx pgx.Tx, id int64) (p position, err e
 	return p, err
 }
 
-// step starts the next letters, or returns how long to wait. Ended asks for a check at once.
+// step starts the next letters, or returns how long to wait. If ended is true, the job has nothing more to
+// start, and the caller checks its state at once.
 func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err error) {
 	err = inTx(ctx, d.db, func(tx pgx.Tx) error {
 		p, err := d.store.lock(ctx, tx, d.id)

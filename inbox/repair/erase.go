@@ -11,9 +11,9 @@ import (
 // Erasure names the person whose data [Store.Erase] removes. It needs a key or a text.
 type Erasure struct {
 	// Keys are compared with the keys of messages, timers and versions, the aggregate ids of events,
-	// and the scopes of responses. A key such as cus_1 is also searched as a text. That needs four
-	// letters or digits, with a letter and with a digit, "_" or "@". A plain word or number
-	// is only reported in [Erased.Similar], because it can occur in any person's data.
+	// and the scopes of responses. A key such as cus_1 is also searched as a text. For that it needs at least
+	// four letters or digits, and must contain both a letter and a digit, "_" or "@". A plain word or number is
+	// only reported in [Erased.Similar], because it can occur in any person's data.
 	// A key also finds the calls of the messages that handlers got with it. Other calls must match as texts.
 	Keys []string
 
@@ -28,7 +28,7 @@ type Erasure struct {
 	// Accents must have the same Unicode form. Compressed and Base64 content cannot match.
 	Texts []string
 
-	// Only leaves out the rows of other consumers, aggregate types and APIs than these. Empty means all.
+	// Only limits the erasure to these consumers, aggregate types and APIs. Empty means all.
 	// It is required if a key is a number, because customer 42 and order 42 have the same key.
 	// The same holds for a text that is a number of under 7 characters.
 	// A name without any row may be misspelled, so it is an error if [Erased.Excluded] has rows.

@@ -21,7 +21,8 @@ import (
 const (
 	defaultJobs = 20
 
-	// maxUnsettled is the number of results that a read of an ended job may count again each time.
+	// maxUnsettled is the number of replays of an ended job that may be missing from its stored counters. Each
+	// read must count those again, so above this number [Store.settleEnded] stores their results.
 	maxUnsettled = 100
 )
 
@@ -49,7 +50,7 @@ const (
 	TryFailed Cause = "try_failed"
 	// TryTimeout: a replay of the try had no result within [Config.TryWait].
 	TryTimeout Cause = "try_timeout"
-	// NoConsumer: no worker took any replay of the try within [Config.TryWait].
+	// NoConsumer: no process took any replay of the try within [Config.TryWait].
 	NoConsumer Cause = "no_consumer"
 )
 
@@ -82,8 +83,8 @@ type Job struct {
 	// Failing is the part of Waiting that has failed again and waits for a retry.
 	Failing int64
 
-	// DrivenAt is the last sign of a driver, and EndedAt is when the job stopped
-	// running. Both may be zero.
+	// DrivenAt is when [Store.Drive] last worked on the job, and EndedAt is when the job stopped running. Both
+	// may be zero.
 	CreatedAt, DrivenAt, EndedAt time.Time
 }
 
@@ -94,7 +95,7 @@ func (j Job) Left() int64 { return j.Total - j.Started - j.Refused }
 type status struct {
 	Job
 
-	// ready counts the waiting replays that no worker has taken.
+	// ready counts the waiting replays that no poller has taken.
 	ready int64
 
 	// accepted counts the failures before the job was resumed. They no longer stop it.

@@ -20,8 +20,8 @@ import (
 // maxToken bounds the input of [ParseSelection], in bytes.
 const maxToken = 64 << 10
 
-// Selection is the open dead letters that matched a filter at one time. It holds
-// their bounds, so it is small enough for a form.
+// Selection describes the open dead letters that matched a filter at one time. It holds their bounds and not
+// their ids, so it is small enough for an HTML form.
 type Selection struct {
 	Filter dlq.Filter
 

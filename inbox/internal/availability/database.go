@@ -10,10 +10,13 @@ import (
 	"github.com/semel-go/semel/internal/postgres/primary"
 )
 
-// readyProbeEvery is how long a probe counts for [Database.CheckWritable]. Each probe writes to the server's log.
+// readyProbeEvery is how long [Database.CheckWritable] relies on a successful probe. It does not probe each
+// time, because each probe writes to the server's write-ahead log.
 const readyProbeEvery = 10 * time.Second
 
-// Database probes the database, and remembers the result. Unlike a [Monitor], it needs no source.
+// Database tests whether the database accepts writes, and remembers the result. One such test is a probe.
+// Unlike a [Monitor], it also works in a process without a source.
+//
 // Set its exported fields before the first use. It is safe for concurrent use.
 type Database struct {
 	Pool    *primary.Pool

@@ -32,7 +32,7 @@ type Config struct {
 	// HasLine reports whether stored messages wait for a breaker. They make its trials themselves.
 	HasLine func(*breaker.Breaker) bool
 
-	// Report is called when an outage begins, and its result when the wait ends.
+	// Report is called when an outage begins. The monitor calls the returned function when the wait ends.
 	Report func(context.Context, Outage) (ended func(recovered bool))
 
 	// ReportPause is Report for [Monitor.Pause].
@@ -109,7 +109,8 @@ func (m *Monitor) Add(ctx context.Context, s *Source) {
 	})
 }
 
-// Remove resumes a source, so that it can run again. Its entries must have left.
+// Remove takes a source out of the monitor, and resumes it so that it can run again. The source's entries
+// must have left the dispatcher.
 func (m *Monitor) Remove(s *Source) {
 	m.membership.Lock()
 	defer m.membership.Unlock()

@@ -110,8 +110,10 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 	return o.Breaker.State() == breaker.Closed
 }
 
-// nextTrial starts a trial, or returns nil. A gate prefers another message than the
-// last one, which may be the cause of the failures, and resumes the sources to get it.
+// nextTrial lets one waiting message test the dependency. It returns nil if it has started none.
+//
+// The message of the last trial may itself be the cause of the failures. So for a gate, nextTrial waits up
+// to RetrialDelay for a different message, and resumes the sources to get one.
 func (m *Monitor) nextTrial(ctx context.Context, o *outage, changed <-chan struct{}) <-chan bool {
 	retrial := time.After(m.cfg.RetrialDelay)
 	for again := !o.AffectsAll; ; {

@@ -77,7 +77,7 @@ type Replay struct {
 	From []dlq.State
 
 	// Lease reserves the rows for a caller that handles the messages itself.
-	// With the zero value any worker may take them.
+	// With the zero value any poller may take them.
 	Lease stored.Lease
 
 	// Row may be set for a replay of one letter, and receives the place of its row.
@@ -217,7 +217,8 @@ type Waiting struct {
 // into a new, discarded letter and returns the id of that letter. It returns
 // [pgx.ErrNoRows] if the message was handled or died meanwhile.
 func (s Store) Remove(ctx context.Context, tx pgx.Tx, w Waiting, by string, limits dedup.Limits) (int64, error) {
-	// A timer leaves through the inbox. Its lock comes before the claim, as for its writers.
+	// If the message is a timer, it first moves into the inbox. That locks the timer before the claim, in the
+	// same order as the other writers of timers.
 	err := pgscan.Each(ctx, tx, []any{&w.Seq}, func() {}, s.sql("admit"), w.Claim.ConsumerID, w.Claim.MessageID, w.Seq)
 	if err != nil {
 		return 0, err
@@ -276,7 +277,8 @@ func (s Store) queueKeepReused(b *pgx.Batch, letters []Letter) {
 	}
 }
 
-// changeCalls runs a statement on the calls of each letter's message, if the role may.
+// changeCalls runs a statement on the calls of each letter's message. It does nothing if the database role
+// may not change the ledger.
 func (s Store) changeCalls(ctx context.Context, tx pgx.Tx, sql string, letters ...Letter) error {
 	if may, err := stored.MayChangeCalls(ctx, tx, s.schema); !may || len(letters) == 0 {
 		return err

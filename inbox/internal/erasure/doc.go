@@ -1,4 +1,8 @@
-// Package erasure blanks one person's data in Semel's tables (ADR 35). Package repair is its public face.
+// Package erasure blanks one person's data in Semel's tables (ADR 35). Users call it through package repair.
+//
+// To blank a row is to remove its content and keep the row, so that duplicates are still detected. A row is
+// finished when no consumer, relay or operator still needs its content. It is free if it is finished and no
+// other transaction has locked it. An erasure blanks only free rows, and reports the others.
 //
 //   - person.go searches a value, in each reading that escapes.go gives it.
 //   - word.go decides whether an occurrence names the person, and hit.go reads and quotes its neighbours.

@@ -21,7 +21,8 @@ import (
 )
 
 const (
-	// pageRows is the number of rows that one statement reads. No snapshot lasts longer, because it would slow the workers.
+	// pageRows is the number of rows that one statement reads. Pages keep each snapshot short, because an old
+	// snapshot would slow the running consumers.
 	pageRows = 2000
 
 	// batchRows is the number of matches that share a transaction.

@@ -11,6 +11,10 @@ import (
 	"unicode/utf8"
 )
 
+// A payload may hold a person's data in escaped form: in a URL, ann@example.com is ann%40example.com. The
+// format of a value is unknown, so the erasure decodes it in several ways and searches each result. Such a
+// result is called a reading.
+
 // maxLayers bounds how often a value is decoded. An address in a URL in a form has two layers.
 const maxLayers = 3
 
@@ -114,7 +118,8 @@ func appendEscaped(out, text []byte, short string) (_, rest []byte) {
 	return append(out, '\\'), text
 }
 
-// hexAfter reads a text that begins with mark and so many hexadecimal digits.
+// hexAfter parses a hexadecimal number with the given count of digits, if text begins with mark and that
+// number.
 func hexAfter(text []byte, mark byte, digits int) (rune, bool) {
 	if len(text) <= digits || text[0] != mark {
 		return 0, false

@@ -12,14 +12,16 @@ import (
 // maxContext bounds the bytes that a hit has on each side of the search text.
 const maxContext = 40
 
-// hit is an occurrence of a search text, with its neighbours.
+// hit is one occurrence of a search text in a value. Its neighbours are the bytes before and after it. They
+// show whether the text stands alone, or is part of a longer id or name.
 type hit struct{ before, text, after []byte }
 
 func hitIn(value []byte, from, to int) hit {
 	return hit{value[max(from-maxContext, 0):from], value[from:to], value[to:min(to+maxContext, len(value))]}
 }
 
-// withDecodedNeighbours reveals that cus_1%2D2 is cus_1-2, and that a%20cus_1 has a space.
+// withDecodedNeighbours resolves the escapes around the text. For example, cus_1%2D2 turns out to be the
+// longer id cus_1-2, while in a%20cus_1 a space precedes cus_1.
 func (h hit) withDecodedNeighbours() hit { return hit{decodeAll(h.before), h.text, decodeAll(h.after)} }
 
 // isInsideAWord reports whether h is plainly part of another word, as cus_1 is of cus_10.

@@ -133,7 +133,8 @@ func (p *person) findIn(r reading) (best match) {
 	return best
 }
 
-// appendLower skips the few letters whose lower case has another length, so that each byte keeps its position.
+// appendLower appends text in lower case. It leaves the few letters unchanged whose lower case has another
+// length, so that each byte keeps its position.
 func appendLower(dst, text []byte) []byte {
 	dst = append(dst, text...)
 	for i, c := range dst {

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// table describes one table to an erasure. In its SQL, t is the row.
+// table tells an erasure how to search and blank one table. Most fields are fragments of SQL, in which t is
+// the row. [newStatements] builds the statements from them.
 type table struct {
 	name string
 
@@ -100,7 +101,8 @@ func (c column) encodedBy(sql string) column { c.keyID = sql; return c }
 func (c column) becomes(sql string) column   { c.blank = sql; return c }
 func (c column) kept() column                { return c.becomes("") }
 
-// replacedBy is becomes for a text column whose blank form is not empty.
+// replacedBy is like [column.becomes], for a text column that gets a placeholder such as 'erased'. The
+// search reads that placeholder as NULL.
 func (c column) replacedBy(literal string) column {
 	return c.reading(utf8Of("nullif(t." + c.name + "::text, " + literal + ")")).becomes(literal)
 }
@@ -204,7 +206,8 @@ func edits() table {
 	}
 }
 
-// records keeps every record, and the meaning of its text. An alias stays one, and "replay of" has only a UUID.
+// records describes processed_messages. The text of a record can also mark it as an alias or a replay, and
+// that meaning must survive. So an alias keeps its prefix, and a replay's text stays: it has only a UUID.
 func records() table {
 	const (
 		isAlias  = "t.outcome = 2 AND starts_with(t.message_text, 'alias of ')"
@@ -255,7 +258,8 @@ func activityOfMessages() table {
 	}
 }
 
-// unknownKey stands for the key of a call that an older release has made, while it has a provider's answer.
+// unknownKey replaces the key's hash for a call that holds a provider's answer but no key_hash. Releases
+// before schema29 did not record that hash.
 const unknownKey = "?"
 
 func calls() table {

@@ -9,6 +9,10 @@ import (
 	"unicode/utf8"
 )
 
+// A search text can also occur inside another person's id or name: cus_1 in cus_10, or "Ann Lee" in "Mary
+// Ann Lee". An erasure cannot be undone, so this file rates each occurrence with a [strength]. The rating
+// depends on the [kind] of the text, and on the characters around it.
+
 // joiners connect the parts of one word, as in cus_1-2 or jo.ann+shop@example.com.
 const joiners = "_-.+@'"
 
@@ -34,7 +38,8 @@ var (
 	// namePattern matches a name of several words.
 	namePattern = regexp.MustCompile(`^[\pL\pM.,'’-]+( [\pL\pM.,'’-]+)+$`)
 
-	// These surround the id in that of a timer named renew_cus_1. In renew_admin_cus_1, it may be another's.
+	// timerStart and timerEnd match the text before and after cus_1 in the id of a timer named renew_cus_1. They
+	// do not match renew_admin_cus_1, because admin_cus_1 may be another person.
 	timerStart, timerEnd = regexp.MustCompile(`(^|[\s"])[[:alnum:]]+_$`), regexp.MustCompile(`^#[[:xdigit:]]{16}`)
 
 	// These capture the first letter of the previous word or initial, and of the next word. In a form, + is a space.
@@ -51,7 +56,7 @@ const (
 	// similar is probably another word, as cus_1-2 is for cus_1. It is only reported.
 	similar
 
-	// doubtful can as well be the person as another, as "Mary Ann Lee" for "Ann Lee". An operator must decide.
+	// doubtful may be this person or another one, as "Mary Ann Lee" is for "Ann Lee". An operator must decide.
 	doubtful
 
 	certain
@@ -88,7 +93,8 @@ const (
 	// otherText is, for example, an address: jo_ann@example.com is not ann@example.com.
 	otherText kind = iota
 
-	// shortID can end another id, as user_12 does admin_user_12. But renew_user_12 looks the same.
+	// shortID can be the end of another person's id, as user_12 is in admin_user_12. The search cannot tell that
+	// from renew_user_12, which is about the same person.
 	shortID
 
 	// randomID occurs in no other person's id.
@@ -126,7 +132,8 @@ type word struct {
 	// anyCase is not set for an id, because ids that differ in case belong to different people.
 	anyCase bool
 
-	// isExact is set for a name's upper case, whose other cases are another name: KIR stands for Kır, but Kir does not.
+	// isExact is set for the upper-case spelling of a name, which must match byte for byte. For example, KIR can
+	// stand for Kır, but Kir is another name.
 	isExact bool
 
 	// mayBeRandom is set for a long id whose form does not prove that it is random.

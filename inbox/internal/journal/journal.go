@@ -38,7 +38,8 @@ type Journal struct {
 	ended []dedup.ID
 }
 
-// counts exist while a message has marks of this process, or a read is in progress.
+// counts tracks the marks that this process has added and removed for one message, so that [Journal.Crashes]
+// does not mistake them for crashes. It is kept while such a mark exists or a read is in progress.
 type counts struct{ added, removed, readers int }
 
 // New returns the journal of a consumer. Timeout bounds each statement except Purge.

@@ -1,18 +1,21 @@
 package lanes
 
-// busy limits the running entries that need a connection. Its zero value sets no limit.
+// busy limits the running entries that need a database connection. A running entry that needs none for a
+// while is "away", and does not count. The zero value sets no limit.
 //
 // Further entries wait in the dispatcher, where a hold or a shutdown reaches them. In the
 // pool's queue they would count as running, and start long after a pause has begun.
 type busy struct{ limit, away int }
 
-// LimitBusy lets an entry get a slot only while fewer than n run without being away. Call it before the first entry.
+// LimitBusy lets an entry get a slot only while fewer than n running entries need a connection. Call it
+// before the first entry.
 func (d *Dispatcher) LimitBusy(n int) { d.busy.limit = n }
 
 // StepAway notes that a running entry needs no connection until [Dispatcher.StepBack].
 func (d *Dispatcher) StepAway() { d.addAway(1) }
 
-// StepBack never waits, so more entries than the limit can be busy after it.
+// StepBack notes that the entry needs a connection again. It never waits, so the number of busy entries can
+// then exceed the limit.
 func (d *Dispatcher) StepBack() { d.addAway(-1) }
 
 func (d *Dispatcher) addAway(n int) {

@@ -1,8 +1,11 @@
 // Package lanes decides which entry runs next. It knows keys, slots and order,
 // and nothing of messages, brokers or databases.
 //
-// A lane is the queue of one key. A slot is the right to run. An entry runs when it
-// is first in its lane, no [Hold] applies to it, and a slot is free.
+// An [Entry] is one piece of work; the engine has one for each message in flight. A lane is the queue of one
+// key's entries. A slot is the right to run, and stands for one worker. An [Intake] groups the entries of
+// one source.
+//
+// An entry runs when it is first in its lane, no [Hold] applies to it, and a slot is free.
 package lanes
 
 import "sync"
@@ -99,15 +102,15 @@ func (d *Dispatcher) Enter(e *Entry) bool {
 	return e.state == running
 }
 
-// Append is Enter for an entry of an intake that others follow at once, so that they can share
-// a slot. It may get no slot before [Dispatcher.Dispatch].
+// Append is like [Dispatcher.Enter], but hands out no slot. An intake uses it for entries that arrive
+// together, so that they can share a slot. The caller must then call [Dispatcher.Dispatch].
 func (d *Dispatcher) Append(e *Entry) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.enqueue(e)
 }
 
-// Dispatch follows the last [Dispatcher.Append].
+// Dispatch hands out the free slots. Call it after the last [Dispatcher.Append].
 func (d *Dispatcher) Dispatch() {
 	d.mu.Lock()
 	d.unlock()
@@ -202,7 +205,7 @@ func (d *Dispatcher) joinBefore(e, next *Entry) {
 }
 
 // Prefer puts e in front of the entries that wait for a slot, whenever it becomes ready again.
-// Those still get one slot after each maxPreferred, so a steady supply of preferred entries cannot stop them.
+// Every fourth free slot still goes to an ordinary entry, so that none starves. See maxPreferred.
 func (d *Dispatcher) Prefer(e *Entry) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -373,7 +376,7 @@ func (d *Dispatcher) joinLane(e, before *Entry, as state) {
 	}
 }
 
-// leaveLane returns the first entry that remains.
+// leaveLane removes e from its lane, and returns the first entry that remains there.
 func (d *Dispatcher) leaveLane(e *Entry) *Entry {
 	if e.Key == 0 {
 		return nil

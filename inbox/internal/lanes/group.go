@@ -3,7 +3,8 @@ package lanes
 // maxPassedOver bounds the search for the members of a group, which holds the dispatcher's lock.
 const maxPassedOver = 1000
 
-// group is the entries that share one slot. The slot is free when the last one frees it.
+// group is a set of entries that share one slot, so that the engine can handle their messages as one batch.
+// The slot is free when the last member frees it.
 type group struct {
 	members []*Entry
 	running int // running counts the members that still use the slot. Dispatcher.mu guards it.
@@ -42,9 +43,11 @@ func (d *Dispatcher) groupFrom(head *Entry) *group {
 	return g
 }
 
-// eachMember visits the entries that can share the slot of head. They start in the order of their
-// intake. But they pass over other intakes and over entries that have run before, which lose no
-// slot by that. Otherwise the rows and the deliveries of a line would cut each other's groups.
+// eachMember visits the entries that can share the slot of head, in the order of their intake.
+//
+// It skips the entries of other intakes and those that have run before. That does not delay them, because
+// the group uses only the slot of head. If it stopped at them, a mix of stored messages and deliveries would
+// form only small groups.
 func (d *Dispatcher) eachMember(head *Entry, visit func(*Entry)) {
 	members, passed := 0, 0
 	for e := head; e != nil && members < d.groupSize && passed <= maxPassedOver; e = e.links[byState].next {

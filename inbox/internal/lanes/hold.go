@@ -10,7 +10,8 @@ const (
 	All                       // All entries.
 )
 
-// Hold keeps entries from running, from [Dispatcher.Hold] to [Dispatcher.Release].
+// Hold keeps entries from running, from [Dispatcher.Hold] to [Dispatcher.Release]. The engine uses one for
+// each outage, and for an operator's pause.
 type Hold struct {
 	scope Scope
 	last  *Entry // last is the entry of the last trial.
@@ -53,8 +54,8 @@ func (d *Dispatcher) WaitAt(e *Entry, h *Hold) {
 	d.setAside(e, held)
 }
 
-// Try lets the entry through that has waited longest at h. It chooses the entry of
-// the last trial only if again is set.
+// Try starts a trial: the entry that has waited longest at h may run once. Try chooses the entry of the last
+// trial only if again is set.
 //
 // When the entry frees its slot, ended receives whether it has left the dispatcher.
 // If there is no entry, ended is nil, and arrival is closed when the next one is held.

@@ -29,9 +29,11 @@ func (d *Dispatcher) Halt(in *Intake) {
 	in.halted = true
 }
 
-// Freeze begins a shutdown and withdraws the late entries: those that entered after
-// the last started one, or after Halt all that never started. The others still run,
-// so that a source that acknowledges a prefix has no gap in it.
+// Freeze begins the shutdown of an intake, and withdraws its late entries. An entry is late if it entered
+// after the last one that has started. After [Dispatcher.Halt], every unstarted entry is late.
+//
+// The earlier entries still run. A source such as Kafka acknowledges all messages up to an offset, so it
+// could not acknowledge the messages after a gap.
 func (d *Dispatcher) Freeze(in *Intake) (withdrawn []*Entry) {
 	d.mu.Lock()
 	defer d.unlock()

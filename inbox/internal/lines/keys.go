@@ -9,14 +9,15 @@ import (
 )
 
 const (
-	// The poller reads the first rows of the known keys every readEvery, and readPerKey later for each key.
+	// The poller regularly reads the first row of each known key. The time between two reads is readEvery, plus
+	// readPerKey for each key.
 	readEvery, readPerKey = 100 * time.Millisecond, 100 * time.Microsecond
 
 	// advanceLasts is how long a line counts as advancing after a message has left it.
 	advanceLasts = time.Second
 
-	// After [Keys.Passed], deliveries get storingShare times the time of the row. They get at most
-	// maxStoring, because a trial may have hung for much longer.
+	// After a stored message has delayed the deliveries of its key, they get storingShare times that delay to be
+	// stored; see [Keys.Passed]. They get at most maxStoring, because a trial may have hung for much longer.
 	storingShare, maxStoring = 3, time.Second
 
 	// catchUp is how long a key that has left its line does not count as healthy.
@@ -26,6 +27,9 @@ const (
 // Keys is this process's view of the message keys that wait in lines. It tells the engine which messages
 // would undo a batch, and whether a line advances. The view comes from the table, so it includes the
 // work of other processes. It may be incomplete or stale, because only a claim decides about the order.
+//
+// A line advances while messages leave it. A key is healthy if its messages are handled without a wait in a
+// line.
 //
 // Keys are given as their stored hashes. It is safe for concurrent use.
 type Keys struct {
@@ -61,7 +65,7 @@ type key struct {
 	// isTaken reports that the poller of this process holds a row of the key.
 	isTaken bool
 
-	// storeUntil is set by [Keys.Passed].
+	// storeUntil is the time until which no row may pass the key's deliveries. See [Keys.Passed].
 	storeUntil time.Time
 }
 
@@ -122,7 +126,8 @@ func (ks *Keys) State(hash int64) (_ KeyState, waits bool) {
 	return KeyState{Line: k.line, Advances: ks.isRecent(ks.advanced[k.line]), HasRowToPass: k.isTaken && !time.Now().Before(k.storeUntil)}, true
 }
 
-// isRecent allows for the time until the next read can show a further advance.
+// isRecent reports whether a line that advanced at this time still counts as advancing. It adds the time
+// between two reads, because only the next read can show a further advance.
 func (ks *Keys) isRecent(advance time.Time) bool {
 	return time.Since(advance) < advanceLasts+ks.ReadDelay()
 }
@@ -136,9 +141,10 @@ func (ks *Keys) SetTaken(hash int64, isTaken bool) {
 	}
 }
 
-// Passed notes that a row has passed the deliveries of its key, and has delayed them by took. The next row
-// leaves them some time to be stored. Otherwise slow rows would let only a few deliveries through between
-// them, and the others would fill their source's window.
+// Passed notes that a stored message has run ahead of the deliveries of its key, and has delayed them by
+// took. The deliveries then get some time to be stored before the next row may pass them. Otherwise a series
+// of slow rows would let only a few deliveries through, and the rest would stay unacknowledged until their
+// source stops.
 func (ks *Keys) Passed(hash int64, took time.Duration) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
@@ -156,7 +162,7 @@ func (ks *Keys) NoteHandled(hash int64) {
 	}
 }
 
-// HasHealthy reports whether the consumer has had traffic that the present lines do not concern.
+// HasHealthy reports whether the consumer has handled a key that the present lines do not affect.
 func (ks *Keys) HasHealthy() bool {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()

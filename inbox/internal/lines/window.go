@@ -7,18 +7,22 @@ import (
 )
 
 const (
-	// period is the time over which a [Window] watches a partition. It needs two to find it stopped.
+	// period is the time over which a [Window] watches a partition. The window compares two periods to decide
+	// that the partition has stopped.
 	period = time.Second
 
-	// A stopped partition's deliveries are stored for longRelief if healthy keys are known. Otherwise
-	// storing may only slow the line. But such keys could be further on, so the time doubles from
-	// shortRelief with each stop.
+	// When a partition has stopped, its deliveries are stored and do not wait. That time is called a relief. It
+	// lasts longRelief if healthy keys are known. If none is known, storing may only slow the line down. But
+	// healthy keys could come later in the partition, so the relief begins at shortRelief and doubles with each
+	// stop.
 	longRelief, shortRelief = 20 * time.Second, time.Second
 )
 
 // Window decides whether the deliveries of one source may wait in memory for a line that advances.
 //
-// A source stops when it has too many unacknowledged messages, and the healthy keys then stop too.
+// A source stops when it has too many unacknowledged messages. That also stops the healthy keys, which wait
+// for no line.
+//
 // The engine does not know that limit: RabbitMQ counts messages, and Kafka the offsets and bytes of
 // each partition. So the window watches for the symptoms. A full source delivers nothing, or one
 // message for each that is acknowledged. A quiet source looks the same, but has little to store.

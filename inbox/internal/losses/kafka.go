@@ -27,7 +27,8 @@ type Tracker struct {
 
 	warnedOfPrivilege sync.Once
 
-	// Each of these is an alarm: Sync fails, Kafka keeps no checkpoints, or one had no row.
+	// These alarms are raised when Sync fails (unsynced), when Kafka keeps no checkpoints (unmarked), and when a
+	// checkpoint has no row in the database (unproven).
 	unsynced, unmarked, unproven blindSpot
 
 	// open holds the losses of the last Sync.
@@ -68,7 +69,8 @@ func (k *Tracker) Sync(ctx context.Context, partitions []lostcommits.Progress) (
 	return verdicts, nil
 }
 
-// passUnwatched keeps a consumer running whose role has only the grants of an earlier release.
+// passUnwatched lets a consumer run without the check for lost commits. After an upgrade from release
+// schema13 or earlier, its role may lack the grants for that check.
 func (k *Tracker) passUnwatched(ctx context.Context, partitions []lostcommits.Progress, cause error) []lostcommits.Verdict {
 	k.warnedOfPrivilege.Do(func() {
 		k.cfg.Logger.WarnContext(ctx, "lost commits will go unnoticed: the database role lacks a privilege",

@@ -1,6 +1,6 @@
-// Package losses notices that a failover or a restore has removed the commits of acknowledged
-// messages. A Kafka source can go back, and has a [Tracker] of its offsets. For all other sources,
-// the [Watch] finds the span of time that must be sent again.
+// Package losses notices that a failover or a restore has removed the commits of acknowledged messages. A
+// Kafka source can read them again, and has a [Tracker] of its offsets. Other sources cannot. For those, the
+// [Watch] finds the span of time whose messages the sender must send again.
 package losses
 
 import (
@@ -30,25 +30,26 @@ type Config struct {
 	Activity         *activity.Recorder
 	Logger           *slog.Logger
 
-	// Timeout limits one statement, and Explain adds a pooler's part to its error.
+	// Timeout limits one statement. Explain adds a hint to an error that a connection pooler may have caused.
 	Timeout time.Duration
 	Explain func(error) error
 
-	// ReportPause is called when a Kafka group begins to wait for a decision, and its result when the wait ends.
+	// ReportPause is called when a Kafka group begins to wait for a decision. The tracker calls the returned
+	// function when the wait ends.
 	ReportPause func(ctx context.Context, cause lostcommits.Loss) (end func(decided bool))
 }
 
-// Watch finds the spans of time that must be sent again, and reports them until an operator
-// closes them. It checks by the clock, so a pause or a full worker does not stop it. It also checks
-// when a message meets another server, and at shutdown. It is safe for concurrent use.
+// Watch finds the spans of time whose messages must be sent again, and reports them until an operator closes
+// them. It checks at a fixed interval, so neither a pause nor busy workers stop it. It also checks when a
+// message reaches another database server, and at shutdown. It is safe for concurrent use.
 type Watch struct {
 	cfg       Config
 	known     knownLosses
 	witnesses *witness.Book
 	logged    pace.Throttle
 
-	// againAt is when a message must check again, because a span is open or the last check has
-	// failed. Otherwise it is nil. A process without Run or Work has no other clock.
+	// againAt is the time after which [Watch.Meet] checks again, because a span is open or the last check has
+	// failed. Otherwise it is nil. A process without Run or Work makes no periodic checks, and relies on this.
 	againAt atomic.Pointer[time.Time]
 
 	// checking has capacity 1. It guards the fields below.

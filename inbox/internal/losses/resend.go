@@ -18,8 +18,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// This file reports the lost commits of sources that cannot go back. Their messages must be
-// sent again, so pausing the source would gain nothing. Kafka's losses are in kafka.go.
+// This file reports the lost commits of sources that cannot read acknowledged messages again, such as
+// RabbitMQ and webhooks. The sender must repeat those messages, so pausing the source would gain nothing.
+// Package witness explains how a loss is detected. Kafka's losses are in kafka.go.
 
 const (
 	// checkEvery is the time between two checks of the database.
@@ -47,8 +48,9 @@ func (w *Watch) Run(ctx context.Context, drained <-chan struct{}) {
 	w.LastCheck(context.WithoutCancel(ctx))
 }
 
-// Meet runs a check if a message has met a server that was not searched for the witnesses. Otherwise it
-// costs no round trip. The caller must hold no connection of the pool.
+// Meet tells the watch which database server has answered for a message. It runs a check if the watch has
+// not yet looked for its witnesses there, or if againAt has passed. Otherwise it costs no round trip. The
+// caller must hold no connection of the pool.
 func (w *Watch) Meet(ctx context.Context, server durable.Server) {
 	if server.Started.IsZero() { // no server has answered
 		return

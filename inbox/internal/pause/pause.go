@@ -1,6 +1,6 @@
-// Package pause makes a process obey an operator's pause. The process reads the pause by the
-// clock, and never for each message. [Config.Hold] then stops the messages of sources, as in an
-// outage. It holds no caller, so callers ask [Watcher.Check].
+// Package pause makes a process obey an operator's pause. The process reads the pause from the database at
+// intervals, and never for each message. [Config.Hold] then stops the messages of sources, as in an outage.
+// That hold does not stop direct calls such as Inbox.Process, so these callers ask [Watcher.Check].
 package pause
 
 import (
@@ -20,15 +20,15 @@ import (
 )
 
 const (
-	// watchEvery is the time between two reads of a run.
+	// watchEvery is the time between two reads of [Watcher.Run].
 	watchEvery = time.Second
 
-	// trustFor is how long callers rely on a read. It outlasts the interval of the
-	// runs, so a caller reads only in a process without a run.
+	// trustFor is how long callers rely on the last read. It is longer than watchEvery, so a caller needs a read
+	// of its own only in a process without [Watcher.Run].
 	trustFor = 3 * time.Second
 
-	// showFor is how long the stats rely on a read. An idle process without a run
-	// reads nothing, and must not report for ever a pause that has ended.
+	// showFor is how long the stats rely on the last read. An idle process without [Watcher.Run] reads nothing,
+	// and must not keep reporting a pause that has ended.
 	showFor = time.Minute
 
 	// readTimeout is short, because callers wait for the read.
@@ -56,7 +56,7 @@ type Config struct {
 	Consumer  string
 	Logger    *slog.Logger
 
-	// Timeout limits one statement, and Explain adds a pooler's part to its error.
+	// Timeout limits one statement. Explain adds a hint to an error that a connection pooler may have caused.
 	Timeout time.Duration
 	Explain func(error) error
 
@@ -134,8 +134,9 @@ func (w *Watcher) Run(ctx context.Context, stop <-chan struct{}) {
 	w.Leave(context.WithoutCancel(ctx))
 }
 
-// Leave makes sure that the next process finds the pause that this one knows. It tries
-// once for each connection of the pool, because after a restore all of them may be broken.
+// Leave reads a known pause once more at shutdown. If a restore has removed it, that read writes it back for
+// the next process. Leave tries once for each connection of the pool, because after a restore all of them
+// may be broken.
 func (w *Watcher) Leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()

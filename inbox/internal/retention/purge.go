@@ -88,8 +88,8 @@ func (k *Keeper) purgeRecords(ctx context.Context, progress func(int64, float64)
 	return purged, k.cfg.Journal.Purge(ctx, retention)
 }
 
-// hasOpenGap reports whether a Kafka source of the consumer may still go back. A purge must
-// wait for it, because the messages of the gap would otherwise become too old.
+// hasOpenGap reports whether the database has lost the commits of Kafka offsets that the consumer may still
+// read again. A purge must wait, because those messages would otherwise count as too old.
 func (k *Keeper) hasOpenGap(ctx context.Context) (bool, error) {
 	open, err := lostcommits.NewStore(k.cfg.Schema).List(ctx, k.cfg.Pool, lostcommits.Filter{Consumer: k.cfg.Consumer})
 	if sqlstate.Is(err, sqlstate.Forbidden) {
@@ -98,9 +98,9 @@ func (k *Keeper) hasOpenGap(ctx context.Context) (bool, error) {
 	return slices.ContainsFunc(open, func(l lostcommits.Loss) bool { return l.Gap != nil }), err
 }
 
-// requestPurge leaves the consumer's records to the next scan of any consumer, because each
-// scan reads the whole table. It returns false if the caller must scan. That includes the purge
-// after a request that was not served, so no consumer depends on another.
+// requestPurge asks the next consumer that scans the table to purge this consumer's records too. Each scan
+// reads the whole table, so consumers share it. It returns false if the caller must scan. That also happens
+// if its last request is still open, so no consumer depends on another.
 //
 // The request holds the cutoff of this moment. So a scan deletes only records that this process
 // would have deleted. The recorded settings would not be safe: any process that starts overwrites them.

@@ -1,7 +1,8 @@
 // Package retention decides how long a consumer keeps its records, and purges the expired ones.
 //
-// A webhook provider may send copies for longer than the default retention. The database holds
-// that time too, because the process that purges may have no webhook handler.
+// A webhook provider may send copies for longer than the default retention. The longest such time is the
+// providers' retention. It is stored in the database, because the process that purges may have no webhook
+// handler.
 package retention
 
 import (
@@ -88,7 +89,7 @@ func New(cfg Config) *Keeper {
 	return &Keeper{rhythm: purgeloop.Usual(), cfg: cfg, sql: sqlfiles.Load(queries, cfg.Schema)}
 }
 
-// Ask raises the time that this process needs.
+// Ask notes that a webhook handler of this process needs a retention of at least d. It does no I/O.
 func (k *Keeper) Ask(d time.Duration) {
 	d = min(d, maxProviderRetention)
 	for known := k.asked(); known < d; known = k.asked() {
@@ -105,7 +106,8 @@ func (k *Keeper) Record(ctx context.Context, db dedup.DB) {
 	k.warnOfSettings(ctx, k.noteSettings(ctx, db))
 }
 
-// StoreAsked stores a time that the start has not stored. Otherwise it does no I/O.
+// StoreAsked writes the retention of [Keeper.Ask] to the database. If that is already stored, it does no
+// I/O.
 func (k *Keeper) StoreAsked(ctx context.Context) error {
 	if k.isStored() {
 		return nil
@@ -118,9 +120,9 @@ func (k *Keeper) StoreAsked(ctx context.Context) error {
 	return nil
 }
 
-// warnOfSettings logs an error of [Keeper.noteSettings] that must not stop the consumer.
-// An operator's pause locks the consumer's row for as long as its COMMIT waits for a standby.
-// [Keeper.StoreAsked] still stores the providers' time before any message of theirs.
+// warnOfSettings logs an error of [Keeper.noteSettings] that must not stop the consumer. For example, an
+// operator's pause locks the consumer's row while its COMMIT waits for a standby. Going on is safe, because
+// [Keeper.StoreAsked] stores the providers' retention before any of their messages.
 func (k *Keeper) warnOfSettings(ctx context.Context, err error) {
 	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
 		k.cfg.Logger.WarnContext(ctx, "settings not recorded", slog.Any("error", k.cfg.Startup.Explain(err)))
@@ -186,7 +188,8 @@ func (k *Keeper) agreeOnRetention(ctx context.Context, db dedup.DB, asked time.D
 	return k.cfg.Retention, nil
 }
 
-// raiseProviderRetention only warns if the role lacks the privilege, which older releases did not need.
+// raiseProviderRetention stores asked, unless a longer time is stored. If the role lacks the privilege, it
+// only warns, because release schema13 and earlier ones did not need that grant.
 func (k *Keeper) raiseProviderRetention(ctx context.Context, db dedup.DB, asked time.Duration) (err error) {
 	for range maxRaiseTries {
 		_, err = db.Exec(ctx, k.sql("raise_provider_retention"), dedup.ConsumerID(k.cfg.Consumer), asked)

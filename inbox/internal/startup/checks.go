@@ -74,7 +74,7 @@ func (c *Checks) check(ctx context.Context) error {
 	return c.cfg.Join(ctx, conn)
 }
 
-// checkSession refuses settings under which the database cannot keep the promise.
+// checkSession refuses a session that could lose commits, does not store UTF-8, or cannot write.
 func (c *Checks) checkSession(ctx context.Context, conn *pgxpool.Conn) error {
 	var commit, encoding, readOnly string
 	sql := sqlfiles.Load(queries, c.cfg.Schema)

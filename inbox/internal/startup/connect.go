@@ -28,8 +28,8 @@ func outsideOf(pool *pgxpool.Pool) *outsidePool {
 	return outsidePools.Of(pool, func() *outsidePool { return &outsidePool{permits: make(chan struct{}, 2)} })
 }
 
-// connect opens a temporary connection if the pool has none to spare. Callers of
-// StoreTx may hold the whole pool while they wait for the checks.
+// connect returns a connection for the checks. If the pool has none to spare, it opens a temporary one,
+// because callers of StoreTx may hold the whole pool while they wait for the checks.
 func (c *Checks) connect(ctx context.Context) (conn *pgxpool.Conn, release func(), err error) {
 	permits := c.outside.permits
 	for {

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// A read from the start that passes at most cheapRead index entries is made by every poll.
+	// If a read from the start of the index passes at most cheapRead entries, every poll begins there.
 	cheapRead = 1000
 
 	// Otherwise each entry delays the next such read by pausePerEntry, about 50 times its cost.
@@ -17,27 +17,31 @@ const (
 	pausePerEntry = 4 * time.Microsecond
 	longestPause  = time.Minute
 
-	// The old lease of each handled row lies in the future. So a poll from the floor looks only this
-	// far for the next due row: busyAhead if the last poll took rows, and otherwise idleAhead.
+	// A handled row leaves a dead index entry at the end of its lease, which lies in the future. To avoid those
+	// entries, a poll from the floor looks only a short time ahead for the next due row: busyAhead if the last
+	// poll took rows, and otherwise idleAhead.
 	busyAhead, idleAhead = 20 * time.Millisecond, time.Second
 )
 
 // cursor decides where a poll begins in an index of due times. It does no I/O.
 //
-// While any snapshot is open, as in pg_dump, the index keeps the entries of all rows that have
-// left since. A poll from the start would pass them all. So when such a read has become expensive,
-// polls begin at a floor.
+// While an old snapshot is open, as during pg_dump, the index keeps the entries of all rows that were
+// deleted since. A poll from the start of the index would read them all. So when such a read has become
+// expensive, polls begin at the floor: a due time before which no row is expected.
 //
-// The floor passes no row that a poll has seen and left, and none that commits late. A writer has
-// its transaction id before it reads the clock, and the floor waits for all earlier ids.
-// A row that this process dates back lowers the floor. Another session may date a row back at
-// any time, so the reads from the start continue, with a fixed share of the time.
+// The floor must not move past a row that a poll has seen and not taken, or past one that has yet to commit.
+// Each writer gets its transaction id before it reads the clock. So the floor moves to a time only after all
+// transactions that had an id at that time have ended.
+//
+// If this process makes a row ready in the past, it lowers the floor. Another session can do the same
+// unnoticed, so a poll still reads from the start now and then.
 type cursor struct {
 	// floor is zero if it is unknown. It is valid only on server.
 	floor  time.Time
 	server durable.Server
 
-	// settled is a time whose writers have all ended. It moves to mark when the writers of that have.
+	// settled is a time at which only transactions were writing that have since ended. mark is the next
+	// candidate: its time becomes settled when its transactions have ended too.
 	settled time.Time
 	mark    writers
 

@@ -6,10 +6,12 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// A session keeps the plan that it made while the inbox was small, and would scan a later backlog.
-// A read can ask for the order of an index, as behind.sql does. A DELETE or UPDATE cannot: on an empty
-// table, a scan is cheaper even than a lookup by ctid. So they run with enable_seqscan off, and the
-// handlers that share the transaction get their own setting back.
+// PostgreSQL caches the plans of a session. A plan that was made while the inbox was small scans the whole
+// table, which is slow once a backlog has grown.
+//
+// A SELECT can avoid that plan by asking for the order of an index, as behind.sql does. A DELETE or UPDATE
+// cannot: on an empty table, a scan is cheaper even than a lookup by ctid. So these run with enable_seqscan
+// off. The setting is restored afterwards, because handlers share the transaction.
 const (
 	// CASE fixes the order of its two calls.
 	scansOff = `CASE WHEN set_config('semel_saved.enable_seqscan', current_setting('enable_seqscan'), true) IS NOT NULL

@@ -72,7 +72,7 @@ type Search struct{ reached pgtype.Int8 }
 // AtStart reports whether the next step begins a new walk.
 func (s Search) AtStart() bool { return !s.reached.Valid }
 
-// keysPerStep bounds a step of a [Search], because the poller's poll waits for it.
+// keysPerStep bounds a step of a [Search], because the poller takes no rows during that step.
 const keysPerStep = 1000
 
 // ResumeFirst takes one step of s. It makes the first row of each key in that step ready,
@@ -112,7 +112,8 @@ func (t *Table) resumeInBatches(ctx context.Context, db DB, sql string) (total i
 	return total, err
 }
 
-// noteReadied follows a statement that has made n rows ready in the past.
+// noteReadied makes the next poll read from the start if a statement has readied rows. Their ready times may
+// lie before the floor of the [cursor].
 func (t *Table) noteReadied(n int64) {
 	if n > 0 {
 		t.cursors.datedBack.Store(true)

@@ -74,8 +74,8 @@ func (t *Table) MoveDueTimers(ctx context.Context, db DB, n int, ordered bool) (
 // IsIdle reports whether no row and no timer is due within ahead, and no row waits behind its key or in a line.
 // It asks with one small read, the idle check, which costs a fraction of the polls that it replaces.
 //
-// An idle check reads from the start, and moves no cursor. So IsIdle returns false without one while
-// polls need a floor. It must not overlap with a poll.
+// The idle check reads each index from its start, and moves no [cursor]. While such reads are expensive,
+// IsIdle returns false without asking the database. It must not overlap with a poll.
 func (t *Table) IsIdle(ctx context.Context, db DB, ahead time.Duration) (bool, error) {
 	if t.cursors.rows.pause > 0 || t.cursors.timers.pause > 0 {
 		return false, nil
@@ -93,7 +93,7 @@ func (t *Table) IsIdle(ctx context.Context, db DB, ahead time.Duration) (bool, e
 // poll runs the statement that take queues, and then next, which finds the next due row.
 // Both read index. It takes one round trip, and moves the cursor.
 func (t *Table) poll(ctx context.Context, db DB, c *cursor, p *poll, index, next string, take func(*pgx.Batch)) (due time.Duration, err error) {
-	// If it were cancelled, rows could stay leased and later count as abandoned.
+	// The batch ignores a cancellation, which could leave rows leased. They would later count as abandoned.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout)
 	defer cancel()
 	index = pgx.Identifier{t.schema, index}.Sanitize()

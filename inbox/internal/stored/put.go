@@ -108,7 +108,8 @@ func (t *Table) PutAll(ctx context.Context, tx pgx.Tx, rows []*NewRow) (refused 
 	}
 	columns := append([]string{"consumer_id", "key_hash", "message_id", "fingerprint", "stored_at", "ready_at", "place"}, msgrow.Columns()...)
 	copied, err := tx.CopyFrom(ctx, pgx.Identifier{t.schema, "inbox_messages"}, columns, pgx.CopyFromSlice(len(rows), func(i int) ([]any, error) {
-		// Workers take rows by their time, so each needs its own. A row takes longer than this to copy.
+		// Pollers take rows in the order of their times, so each row gets one microsecond more. Copying a row takes
+		// longer than that, so no time lies in the future.
 		storedAt := pgtype.Timestamptz{Time: now.Time.Add(time.Duration(i) * time.Microsecond), Valid: true}
 		r, ready, place := rows[i], storedAt, pgtype.Int8{}
 		key := KeyHash(r.Message.Key)

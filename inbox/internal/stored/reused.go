@@ -6,8 +6,11 @@ import (
 	"github.com/semel-go/semel/dedup"
 )
 
-// QueueKeepReused keeps the record of a reused id as long as that of the mismatch, which claim is.
-// A copy of the mismatch arrives under the reused id. Without that record it would run as a new message.
+// QueueKeepReused restarts the retention of an id that a second, different message has reused. That message
+// is a mismatch, and claim is its own record.
+//
+// A copy of the mismatch arrives under the reused id. If the record of that id were purged first, the copy
+// would run as a new message.
 func (t *Table) QueueKeepReused(b *pgx.Batch, reused dedup.ID, claim dedup.Entry) {
 	b.Queue(t.sql("keep_reused"), t.consumer, reused, claim.Fingerprint, claim.Text)
 }

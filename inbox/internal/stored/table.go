@@ -1,5 +1,13 @@
 // Package stored has the engine's statements on the table inbox_messages.
 //
+// Each row is one stored message, and its seq gives its order within its key. A row is ready when its
+// ready_at has passed. A poller then takes it: it becomes the owner of a lease, and moves ready_at to the
+// end of that lease. A row has no ready_at while it waits behind an earlier row of its key, or is parked for
+// its dead letter.
+//
+// A method whose name begins with Queue only adds statements to a batch. It sets its results when the caller
+// sends the batch.
+//
 // A transaction takes locks in this order: the claim, the key, the row, the dead letter.
 package stored
 

@@ -21,7 +21,7 @@ import (
 //go:embed queries
 var queries embed.FS
 
-// margin widens a span for the messages that other processes had in progress at its start.
+// margin moves the start of a loss back, to cover the messages that other processes had in progress then.
 const margin = time.Minute
 
 var errStandby = errors.New("the server is a standby, which may only be late")
@@ -94,7 +94,8 @@ func (b *Book) Check(ctx context.Context, db DB) (since time.Time, lost bool, er
 	return since, lost, nil
 }
 
-// read uses one batch, so that all answers come from one server.
+// read asks the database for its evidence on the witnesses. It uses one batch, so that all answers come from
+// one server.
 func (b *Book) read(ctx context.Context, db DB, witnesses []Witness) (server durable.Server, e evidence, err error) {
 	ids := make([]pgtype.UUID, len(witnesses))
 	for i, w := range witnesses {

@@ -1,10 +1,11 @@
 // Package witness notices that a database has lost messages which this process has
-// acknowledged. It serves the sources that cannot go back, such as RabbitMQ and webhooks.
+// acknowledged. It serves the sources that cannot read such messages again, such as RabbitMQ and webhooks.
 //
-// A witness is one such message, which the process remembers. When another server answers,
-// the process looks for the records of its witnesses. The log is in order, so a surviving
-// record proves every commit that ended before its transaction began. A few witnesses
-// therefore stand for all messages: the last ones reveal a loss, and older ones date it.
+// A witness is an acknowledged message that the process remembers. When another server answers, as after a
+// failover, the process looks there for the records of its witnesses. A server loses only the end of its
+// write-ahead log. So if a record has survived, so has every commit that ended before its transaction began.
+// A few witnesses therefore stand for all messages: the last ones reveal a loss, and older ones show when it
+// began.
 package witness
 
 import (
@@ -31,7 +32,7 @@ type Witness struct {
 }
 
 const (
-	// spare is the number of witnesses that a list takes between two thinnings, at least.
+	// spare is the least number of witnesses that are added between two calls of [list.thin].
 	spare = 256
 
 	// density bounds the gap between two witnesses to this fraction of their age. A day of

@@ -7,8 +7,8 @@ import (
 	"github.com/semel-go/semel/dedup"
 )
 
-// clockSlack is how much the clocks of process and database may differ. A purge leaves
-// at least twice that.
+// clockSlack is how much the clocks of process and database may differ. A purge keeps each record for at
+// least twice that time.
 const clockSlack = dedup.MinRetention / 2
 
 // evidence holds the facts that a server has about the witnesses.
@@ -54,7 +54,8 @@ func judge(witnesses []Witness, e evidence) verdict {
 	return v
 }
 
-// provenBy returns the time before which the surviving records prove all commits.
+// provenBy returns the time before which all commits have survived, or zero if no record proves that. The
+// package comment explains the proof.
 //
 // A record that is newer than the last witness proves nothing. A redelivery may have
 // written it on the new server, after the first one was lost.

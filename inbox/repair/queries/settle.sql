@@ -1,5 +1,6 @@
 -- Adds the ended replays of a job to its counters, each one once.
--- The limit lets a caller with a deadline make progress on millions. The ctid keeps the update from reading the whole list.
+-- With millions of results, the limit lets a caller make progress before its deadline. The ctid keeps the
+-- update from reading the whole list.
 -- The caller holds the job's lock. Index: dead_letter_job_items_job_id_idx, dead_letter_job_items_pkey.
 WITH results AS MATERIALIZED (
     SELECT letter_id, result

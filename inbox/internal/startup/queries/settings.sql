@@ -1,4 +1,4 @@
--- The settings of a session that the promise depends on.
+-- Returns the settings of the session that exactly-once handling depends on.
 -- Locks: nothing.
 SELECT current_setting('synchronous_commit'),
        current_setting('server_encoding'),

@@ -1,5 +1,5 @@
--- Whether a message must wait: its key has one that was stored before $3.
--- A statement of its own behind the claim: its snapshot must follow the claim's wait.
+-- Returns a row if a message must wait, because its key has a stored message before seq $3. This is a
+-- separate statement after the claim, so that it sees the commits that the claim has waited for.
 --
 -- A session keeps the plan that it made while the inbox was empty, when a scan cost nothing. The join
 -- prevents that plan: it would have to sort 1,000 rows, while the index has the order. LIMIT ends

@@ -1,7 +1,7 @@
 -- Queues the messages of dead letters, each in its parked place or else at the end of its
 -- key. No key occurs twice. If $6 is set, that owner holds a lease for $7.
 -- A replay in progress keeps its stored_at, by which its poller recognises the row.
--- The transaction gets its id before it reads the clock, so that the floor of polls waits for it.
+-- The transaction gets its id before it reads the clock, so that no poll skips the row: see cursor.go.
 -- The caller holds the keys' locks. Locks: the rows.
 -- Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx.
 INSERT INTO semel.inbox_messages AS i (consumer_id, message_id, key_hash, key, dead_letter_id, lease_owner, ready_at, place)

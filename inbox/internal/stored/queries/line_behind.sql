@@ -1,4 +1,5 @@
--- Is behind.sql for an unordered message, which waits only for messages in a line. Returns that line.
+-- Returns the line in which an earlier message of the key waits, if there is one. It replaces behind.sql for
+-- an unordered message, which waits only for messages in a line.
 -- Unless a query names a system column, PostgreSQL prepares all columns for the join. That costs a third more.
 -- Locks: nothing. Index: inbox_messages_line_key_idx.
 SELECT CASE WHEN i.ctid IS NOT NULL THEN waits_for END

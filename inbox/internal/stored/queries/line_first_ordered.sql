@@ -1,4 +1,5 @@
--- Is line_first.sql for ordered messages, which wait behind a line without being in it.
+-- Returns the seq of the first stored message of each key. It replaces line_first.sql for ordered messages,
+-- which wait behind a line without being in it.
 -- A key that waits for an operator is left out.
 -- Locks: nothing. Index: inbox_messages_consumer_id_key_hash_seq_idx.
 SELECT k.hash, first.seq

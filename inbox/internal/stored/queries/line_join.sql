@@ -1,10 +1,12 @@
 -- Puts a message into line $8, behind any earlier one of its key that is in a line.
--- One that needs a repeat ($11) has already overtaken those, and stays ahead of the backlog too.
--- That mark stays for as long as the message is in the same line.
--- If it was tried ($10), it gets no turn for $4. After a further $9 it is ready without a turn.
--- $3 is NULL for a row that this transaction has inserted. If that is behind its key, it stays so.
--- A leased row without failures could only lose its place, so its commit does not wait for the disk.
--- The transaction gets its id before it reads the clock, so that the floor of polls waits for it.
+-- A message whose call must be repeated in time ($11) has already overtaken those, and stays ahead of the
+-- backlog too. It keeps that mark while it is in the same line. If the message was tried ($10), it gets no
+-- turn for $4. After a further $9 it is ready without a turn.
+--
+-- The lease's owner $3 is NULL for a row that this transaction has inserted. If such a row waits behind its
+-- key, it is not changed. For a leased row without failures, the commit does not wait for the disk, because
+-- a crash would only cost the row its place in the line.
+-- The transaction gets its id before it reads the clock, so that no poll skips the row: see cursor.go.
 -- Locks: the row. Index: inbox_messages_pkey, inbox_messages_line_key_idx.
 UPDATE semel.inbox_messages AS i
 SET ready_at = CASE

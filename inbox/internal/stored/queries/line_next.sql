@@ -1,5 +1,6 @@
--- Is ready_next.sql among the messages in a line. It follows the commit of their predecessor,
--- so it needs no lock of the key. After a crash, resume_stuck.sql does its job.
+-- Readies the first of a key's messages that are in a line. It runs after the predecessor has committed, so
+-- unlike ready_next.sql it needs no lock of the key. If the process crashes in between, resume_stuck.sql
+-- readies the message.
 -- The update finds its row by ctid, for the reason given in take.sql.
 -- Locks: the row, unless another session holds it. Index: inbox_messages_line_key_idx.
 WITH next AS MATERIALIZED (

@@ -1,6 +1,6 @@
 -- Returns a message that was taken before its turn. It becomes ready when its
 -- predecessors are gone.
--- The transaction gets its id before it reads the clock, so that the floor of polls waits for it.
+-- The transaction gets its id before it reads the clock, so that no poll skips the row: see cursor.go.
 -- The caller holds the key's lock. Locks: the row.
 -- Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx.
 UPDATE semel.inbox_messages AS i

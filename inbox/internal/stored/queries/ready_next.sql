@@ -1,6 +1,6 @@
 -- Makes the first message of a key ready, unless it is parked. An earlier statement has
 -- removed its predecessor.
--- The transaction gets its id before it reads the clock, so that the floor of polls waits for it.
+-- The transaction gets its id before it reads the clock, so that no poll skips the row: see cursor.go.
 -- The caller holds the key's lock. Locks: the row.
 -- Index: inbox_messages_consumer_id_key_hash_seq_idx, inbox_messages_pkey.
 UPDATE semel.inbox_messages AS i

@@ -1,5 +1,5 @@
--- Takes a message out of the inbox, in the transaction that settles it. With $3
--- only if it is still this poller's.
+-- Takes a message out of the inbox, in the transaction that settles it. If $3 is set, that poller must still
+-- hold the lease.
 -- Locks: the row. Index: inbox_messages_pkey.
 DELETE FROM semel.inbox_messages
 WHERE consumer_id = $1

@@ -1,9 +1,10 @@
--- Claims a message that no other of its key waits for, and stores it, in a
--- transaction of its own. No row: it was claimed before, and nothing is written.
--- Nor is anything written on another server than that of start $36 and table $37, unless $36 is NULL.
--- The columns are durable.Columns. 55P03: in flight elsewhere.
--- NOT EXISTS spares a copy the wait of ON CONFLICT for a worker that handles the message.
--- A claim without its row would lose the message. The last cast raises an error then.
+-- Claims and stores an unordered message, in a transaction of its own. Returns durable.Columns. It writes
+-- nothing and returns no row if the id is already claimed. The same holds if $36 is set, and the server's
+-- start time and table identity are not $36 and $37. A lock timeout (55P03) means that another transaction
+-- is claiming the id.
+--
+-- Without NOT EXISTS, a duplicate would wait in ON CONFLICT for the worker that handles the original. If a
+-- trigger drops the row, the claim alone would lose the message. The last cast then raises an error.
 -- Locks: the key of the claim. Index: processed_messages_pkey, inbox_messages_pkey.
 WITH claimed AS (
     INSERT INTO semel.processed_messages (consumer_id, message_id, fingerprint, message_text, variant, outcome)
