@@ -165,7 +165,7 @@ func (d *Dispatcher) enqueue(e *Entry) {
 func (d *Dispatcher) Rest(e *Entry) {
 	d.mu.Lock()
 	defer d.unlock()
-	d.setAside(e, resting)
+	d.freeSlot(e, resting)
 }
 
 // Yield is Rest, but one entry with Passes may go first. When that one has left, e
@@ -173,7 +173,7 @@ func (d *Dispatcher) Rest(e *Entry) {
 func (d *Dispatcher) Yield(e *Entry) {
 	d.mu.Lock()
 	defer d.unlock()
-	d.setAside(e, yielding)
+	d.freeSlot(e, yielding)
 	if next := d.lanes[e.Key].first(func(other *Entry) bool { return other != e && other.Passes }); next != nil {
 		d.leaveLane(next)
 		d.move(e, behind)
@@ -186,7 +186,7 @@ func (d *Dispatcher) Yield(e *Entry) {
 func (d *Dispatcher) StepAside(e *Entry) {
 	d.mu.Lock()
 	defer d.unlock()
-	d.setAside(e, aside)
+	d.freeSlot(e, aside)
 	for _, other := range d.lanes[e.Key].filter((*Entry).passesAside) {
 		d.leaveLane(other)
 		d.joinBefore(other, e)
@@ -343,7 +343,7 @@ func (d *Dispatcher) move(e *Entry, to state) {
 	}
 }
 
-func (d *Dispatcher) setAside(e *Entry, to state) {
+func (d *Dispatcher) freeSlot(e *Entry, to state) {
 	if e.granted == nil {
 		e.granted = make(chan struct{}, 1)
 	}

@@ -51,7 +51,7 @@ func (d *Dispatcher) WaitAt(e *Entry, h *Hold) {
 	if h.scope == Waiters {
 		e.waitsAt = h
 	}
-	d.setAside(e, held)
+	d.freeSlot(e, held)
 }
 
 // Try starts a trial: the entry that has waited longest at h may run once. Try chooses the entry of the last

@@ -29,7 +29,7 @@ type Tracker struct {
 
 	// These alarms are raised when Sync fails (unsynced), when Kafka keeps no checkpoints (unmarked), and when a
 	// checkpoint has no row in the database (unproven).
-	unsynced, unmarked, unproven blindSpot
+	unsynced, unmarked, unproven unwatchedAlarm
 
 	// open holds the losses of the last Sync.
 	open []lostcommits.Loss

@@ -55,7 +55,7 @@ type Watch struct {
 	// checking has capacity 1. It guards the fields below.
 	checking chan struct{}
 	open     []lostcommits.Loss
-	blind    blindSpot
+	alarm    unwatchedAlarm
 }
 
 // New returns a watch without witnesses. It does no I/O.
@@ -66,29 +66,29 @@ func New(cfg Config) *Watch {
 // Open returns the open losses of the watch and of its trackers. A loss repeats if two trackers know it.
 func (w *Watch) Open() []lostcommits.Loss { return w.known.all() }
 
-// blindSpot shows operators one reason why lost commits would go unnoticed. The zero value
+// unwatchedAlarm shows operators one reason why lost commits would go unnoticed. The zero value
 // shows none. It is not safe for concurrent use.
-type blindSpot struct{ endAlarm func() }
+type unwatchedAlarm struct{ endAlarm func() }
 
 // set raises the alarm, or ends it if cause is nil. An outage of the database has its own report.
-func (b *blindSpot) set(cfg *Config, subject string, cause error) {
+func (a *unwatchedAlarm) set(cfg *Config, subject string, cause error) {
 	if cause == nil || cfg.Monitor.DatabaseIsDown() {
-		b.clear()
+		a.clear()
 		return
 	}
-	b.raise(cfg, subject, cause)
+	a.raise(cfg, subject, cause)
 }
 
-func (b *blindSpot) raise(cfg *Config, subject string, cause error) {
-	if b.endAlarm == nil {
-		b.endAlarm = cfg.Activity.Alarm(activity.Unwatched, subject, cause)
+func (a *unwatchedAlarm) raise(cfg *Config, subject string, cause error) {
+	if a.endAlarm == nil {
+		a.endAlarm = cfg.Activity.Alarm(activity.Unwatched, subject, cause)
 	}
 }
 
-func (b *blindSpot) clear() {
-	if b.endAlarm != nil {
-		b.endAlarm()
-		b.endAlarm = nil
+func (a *unwatchedAlarm) clear() {
+	if a.endAlarm != nil {
+		a.endAlarm()
+		a.endAlarm = nil
 	}
 }
 

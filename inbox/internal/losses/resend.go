@@ -39,7 +39,7 @@ func (w *Watch) Witness(of witness.Witness) { w.witnesses.Add(of) }
 // Run checks until ctx ends, and once more when drained is closed.
 func (w *Watch) Run(ctx context.Context, drained <-chan struct{}) {
 	w.checking <- struct{}{}
-	w.blind.clear() // an alarm of an earlier run has ended with it
+	w.alarm.clear() // an alarm of an earlier run has ended with it
 	<-w.checking
 	for pace.Sleep(checkEvery, ctx.Done()) {
 		w.warn(ctx, w.check(ctx))
@@ -101,7 +101,7 @@ func (w *Watch) check(ctx context.Context) error {
 // conclude notes the result of a check.
 func (w *Watch) conclude(ctx context.Context, err error) {
 	if err == nil || ctx.Err() == nil {
-		w.blind.set(&w.cfg, "", err)
+		w.alarm.set(&w.cfg, "", err)
 	}
 	var again *time.Time
 	if err != nil || len(w.open) > 0 {

@@ -56,7 +56,7 @@ func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row) {
 // QueueRemoveTaken queues the removal of a row that is still as it was taken, even if
 // another poller holds its lease.
 func (t *Table) QueueRemoveTaken(b *pgx.Batch, r *Row, removed *bool) {
-	hit(b.Queue(t.sql("remove_place"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
+	setFound(b.Queue(t.sql("remove_place"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
 }
 
 // QueueRemoveAllTaken is [Table.QueueRemoveTaken] for rows that replay no dead letter. It calls
@@ -78,7 +78,7 @@ func (t *Table) QueueRemoveAllTaken(b *pgx.Batch, rows []*Row, removed func()) {
 
 // QueueRemove queues the removal of a row. If owner is not NULL, it must hold the lease.
 func (t *Table) QueueRemove(b *pgx.Batch, id dedup.ID, owner pgtype.UUID, removed *bool) {
-	hit(b.Queue(t.sql("remove"), t.consumer, id, owner), removed)
+	setFound(b.Queue(t.sql("remove"), t.consumer, id, owner), removed)
 }
 
 // QueueLockRow queues the lock of a message's row.

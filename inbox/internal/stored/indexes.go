@@ -37,5 +37,5 @@ func ClaimWithIndexes(claim string) string {
 // QueueRemoveClaimed is [Table.QueueRemoveTaken] after a claim of [ClaimWithIndexes]. It restores
 // the setting only if it removes the row. Otherwise the caller must roll back.
 func (t *Table) QueueRemoveClaimed(b *pgx.Batch, r *Row, removed *bool) {
-	hit(b.Queue(t.removeClaimed, t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
+	setFound(b.Queue(t.removeClaimed, t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
 }

@@ -45,7 +45,7 @@ func (t *Table) QueueLockAll(b *pgx.Batch, keys []pgtype.Int8) {
 
 // QueueBehind queues the check whether the key has a row before seq.
 func (t *Table) QueueBehind(b *pgx.Batch, key pgtype.Int8, seq int64, behind *bool) {
-	hit(b.Queue(t.sql("behind"), t.consumer, key, seq), behind)
+	setFound(b.Queue(t.sql("behind"), t.consumer, key, seq), behind)
 }
 
 // HasKey reports whether the key has a row.
@@ -57,7 +57,7 @@ func (t *Table) HasKey(ctx context.Context, db DB, key []byte) (bool, error) {
 // QueueNext queues the statement that makes the first row of a locked key ready.
 func (t *Table) QueueNext(b *pgx.Batch, key pgtype.Int8, readied *bool) {
 	if key.Valid {
-		hit(b.Queue(t.sql("ready_next"), t.consumer, key), readied)
+		setFound(b.Queue(t.sql("ready_next"), t.consumer, key), readied)
 	}
 }
 

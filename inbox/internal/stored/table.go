@@ -95,8 +95,8 @@ func (t *Table) exec(ctx context.Context, db DB, sql string, args ...any) (int64
 	return tag.RowsAffected(), err
 }
 
-// hit sets found, if it is not nil, to whether the statement had a row.
-func hit(q *pgx.QueuedQuery, found *bool) {
+// setFound sets found, if it is not nil, to whether the statement had a row.
+func setFound(q *pgx.QueuedQuery, found *bool) {
 	if found != nil {
 		q.Exec(func(tag pgconn.CommandTag) error {
 			*found = tag.RowsAffected() > 0
