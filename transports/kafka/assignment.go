@@ -248,7 +248,9 @@ func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) 
 	return expected, lost, true
 }
 
-// proveHalfWindow asks for an early commit if that frees half of the window. The caller holds mu.
+// proveHalfWindow asks for an early write and commit of the offset, if settled records fill half of
+// the partition's window. Otherwise a fast partition would wait for the next interval. The caller
+// holds mu.
 func (a *assignment) proveHalfWindow() {
 	u, limit := a.tracker.uncommitted(), a.member.share()
 	if 2*u.records >= limit.records || 2*u.bytes >= limit.bytes {
@@ -292,8 +294,9 @@ func (a *assignment) close() {
 	}
 }
 
-// position returns the point to commit. If the broker already has that point, ok
-// is false unless all is true.
+// position returns the point to commit. If the sink keeps offsets, that is the last point that the
+// prover has allowed, which may be behind the tracker's. If the broker already has that point, ok is
+// false unless all is true.
 func (a *assignment) position(all bool) (point commitPoint, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -95,7 +95,8 @@ func (f *filter) findForeign(records []*kgo.Record, id topicID) (foreign []bool,
 	return f.foreign, nil
 }
 
-// bucketOf never guesses. The function may fail in only one process, and the databases would then disagree.
+// bucketOf calls [Buckets.Of], and returns an error if that fails. It chooses no default bucket: the
+// function may fail in only one process, and the databases would then disagree on the record's owner.
 func (f *filter) bucketOf(r *kgo.Record, id topicID) (bucket int, err error) {
 	defer func() {
 		switch value := recover().(type) {

@@ -24,7 +24,8 @@ const (
 	recommitDelay = 30 * time.Second
 )
 
-// committer commits settled offsets periodically and on demand. It uses one
+// committer commits settled offsets to Kafka, periodically and on demand. If the sink keeps offsets,
+// the prover must have written them first: see [assignment.position]. The committer uses one
 // goroutine, so commits stay in order.
 type committer struct {
 	member *member

@@ -12,8 +12,9 @@ func isOneTopic(topics []string) bool {
 	return !slices.ContainsFunc(topics, func(topic string) bool { return topic != topics[0] })
 }
 
-// publishApart publishes each key that changes its topic on its own. Such a key needs several rounds,
-// and in shared ones it would wait for the unavailable topic of another key.
+// publishApart publishes messages that have several topics. If the messages of one key go to different
+// topics, each change of topic must wait for a confirmation. Each such key gets its own goroutine, so
+// that it does not also wait for the unavailable topic of another key.
 func (p *Publisher) publishApart(ctx context.Context, msgs []*handler.Message, topics []string) []error {
 	errs := make([]error, len(msgs))
 	var groups sync.WaitGroup

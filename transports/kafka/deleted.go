@@ -22,7 +22,8 @@ func (d *deletions) add(from, to int64) {
 	*d = append(*d, lostcommits.Range{From: from, To: to})
 }
 
-// reached returns a copy of the ranges that follow no unsettled record. Offset is the first unsettled one.
+// reached returns a copy of the ranges that begin at or before offset, which is the first unsettled
+// one.
 func (d *deletions) reached(offset int64) []lostcommits.Range {
 	return slices.DeleteFunc(slices.Clone(*d), func(r lostcommits.Range) bool { return r.From > offset })
 }

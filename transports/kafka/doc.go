@@ -9,8 +9,8 @@
 //
 // # Guarantees of the source
 //
-// For each partition, the source commits the lowest offset in flight. If no
-// record is in flight, it commits the highest offset plus one. A commit
+// For each partition, the source commits the lowest unsettled offset. If all
+// fetched records are settled, it commits the highest offset plus one. A commit
 // therefore never passes an unsettled record, and offset gaps from compaction
 // or transactions cause no delay.
 //
@@ -59,9 +59,9 @@
 // A copy of a topic looks recreated if it keeps the cluster's id and the commits' metadata, but not
 // the records' times and offsets. Its records without an id would take effect again, so set the group's offsets with Kafka's tools.
 //
-// That check needs topic ids and the table partition_offsets, but not the group of marks. Without
-// them, as in shadow mode or without an inbox, the source skips the new records before that
-// offset. To prevent this, stop the group before you delete its topic.
+// That check needs topic ids and the table partition_offsets, but not the second group that Lost
+// commits describes. Without them, as in shadow mode or without an inbox, the source skips the new
+// records before that offset. To prevent this, stop the group before you delete its topic.
 //
 // The source does not report the unread records of a deleted topic.
 //
@@ -187,7 +187,7 @@
 // # Azure Event Hubs
 //
 // Event Hubs throttles offset commits at 4 a second for a partition, or 2 by one report. A busy
-// source makes 4, half of them for its marks, and no setting lowers that. It makes more if half of
+// source makes 4, half of them to its second group, and no setting lowers that. It makes more if half of
 // its window fills within 500 ms, so raise WindowRecords and WindowBytes then. We have not run
 // Semel on Event Hubs.
 //

@@ -30,7 +30,8 @@ func (k *knownTopics) add(topic string) (isNew bool) {
 	return !wasKnown
 }
 
-// warnOfHistory follows the first fetch of a partition without a commit.
+// warnOfHistory warns if a new group starts at old records. The poll loop calls it after the first
+// fetch of a partition without a commit.
 func (m *member) warnOfHistory(ctx context.Context, p partition, f *kgo.FetchPartition) {
 	first := f.Records[0]
 	isOld := hasPlausibleTime(first) && time.Since(first.Timestamp) > historyAge

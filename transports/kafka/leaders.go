@@ -13,9 +13,10 @@ import (
 // leadersFor is how long the leaders of a topic count as known, and how long the request for them may take.
 const leadersFor = time.Second
 
-// leaders refuses the records of a partition without a leader. The client would keep each until its
-// timeout, and with it the whole call of Publish. Leaders are read only after an outage of their topic.
-// It is safe for concurrent use.
+// leaders lets the publisher fail a record at once if its partition has no leader. The client would
+// keep such a record until its timeout, and so delay the whole call of Publish. The publisher reads
+// the leaders only for a topic in doubt, which is one whose records have met an outage. It is safe for
+// concurrent use.
 type leaders struct {
 	client *kgo.Client
 

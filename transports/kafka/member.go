@@ -12,6 +12,11 @@ import (
 	"github.com/semel-go/semel/internal/control"
 )
 
+// This file runs one member of a consumer group. A record passes four of its goroutines. The poll loop
+// fetches it (poll.go), and the assignment of its partition delivers it (assignment.go). Once the sink
+// has settled the record, the prover writes its offset to the database (prover.go). The committer then
+// commits that offset to Kafka (commit.go).
+
 // shutdownTimeout bounds the last proof, the last commit and leaving the group, each
 // separately. An unavailable broker or database must not block shutdown.
 const shutdownTimeout = 5 * time.Second
@@ -61,7 +66,8 @@ type member struct {
 	polls        pollSync
 	filter       filter
 
-	// handover keeps the restart of an assignment apart from the loss of its partition.
+	// handover is held while assignments restart, and while a rebalance ends them. Otherwise a restart
+	// could create an assignment for a partition that the member has just given up.
 	handover sync.Mutex
 
 	// shares is the number of assignments. Writers hold mu, but readers do not.

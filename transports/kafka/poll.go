@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// pollRecords bounds one poll, and with it how far a window overshoots.
+// pollRecords is the most records of one poll. The source checks the window only after it has queued a
+// fetch, so this also limits how far it can exceed [SourceConfig.WindowRecords].
 const pollRecords = 1000
 
 // poll passes fetched records to the assignments until ctx ends. A blocked sink

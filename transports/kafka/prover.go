@@ -16,16 +16,21 @@ import (
 
 // This file notices commits that the sink's database has lost (ADR 20).
 //
-// An offset is written to the database, then to its checkpoint (checkpoints.go), and only then committed.
-// An assignment delivers only after the database has been compared with that checkpoint, and only
-// to the server that answered. If the server changes, a new assignment replaces it. That one
-// starts at the last written offset, or at the gap after an operator's decision.
+// The prover writes each settled offset to the partition's row in the table partition_offsets. That
+// write "proves" the offset: if the row survives a failover, so do the effects of all earlier records.
+// The prover then copies the offset to a checkpoint in Kafka (checkpoints.go), and only then lets the
+// committer commit it. So a row that is below its checkpoint reveals a loss.
+//
+// An assignment delivers only after its row has been compared with that checkpoint, and only to the
+// database server that answered. If the server changes, the prover replaces the assignment. The new
+// one starts at the last written offset, or at the first lost record after a decision to go back.
 
 // idleProofInterval is the longest time between two checks of the database.
 const idleProofInterval = 2 * time.Second
 
-// prover writes settled offsets to the sink's database, and follows its verdicts. It has
-// its own goroutine, so an unavailable database delays no commit of earlier offsets.
+// prover writes settled offsets to the sink's database. Each write returns a [lostcommits.Verdict] for
+// each partition, such as to continue or to restart. The prover has its own goroutine, so an
+// unavailable database delays no commit of earlier offsets.
 type prover struct {
 	member      *member
 	offsets     lostcommits.Tracker
@@ -52,7 +57,8 @@ type proof struct {
 	// inheritedID is the topicID of the interrupted assignment whose offset this one has taken over.
 	inheritedID string
 
-	// resumes is set if the assignment has started at the commit of a source.
+	// resumes is set if the assignment has started at an offset that a Semel source committed, and not an
+	// operator or another client.
 	resumes bool
 
 	// known is the latest content of the partition's row.
@@ -106,7 +112,10 @@ func newProver(ctx context.Context, m *member) *prover {
 // isOff reports whether the sink keeps no offsets. That never changes during a run.
 func (p *prover) isOff() bool { return p.offsets == nil }
 
-// deliver passes a delivery to the sink, for the server that its assignment has checked.
+// deliver passes a delivery to the sink. The context tells the sink which database server the
+// assignment has checked. If the sink meets another one, it returns the delivery with
+// [lostcommits.ErrUnchecked]. Unlike the rounds of the prover, deliver runs in the assignment's
+// goroutine.
 func (p *prover) deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error {
 	if !p.isOff() {
 		ctx = p.offsets.Bind(ctx, server)
@@ -114,7 +123,8 @@ func (p *prover) deliver(ctx context.Context, d *handler.Delivery, server durabl
 	return p.member.sink.Deliver(ctx, d)
 }
 
-// run proves until ctx ends. It starts assignments only while consuming lasts.
+// run makes a round at each interval and on request, until ctx ends. A round loads missing checkpoints
+// and writes the settled offsets. Once consuming has ended, run restarts no interrupted assignment.
 func (p *prover) run(ctx, consuming context.Context) {
 	defer close(p.done)
 	if p.isOff() {
@@ -279,7 +289,8 @@ func (a *assignment) progress() (p lostcommits.Progress, position commitPoint, o
 		Server:    a.proof.server,
 		Offset:    a.proof.offset,
 	}
-	// Skipped records must not advance the row before a commit has replaced a misplaced one.
+	// In a recreated topic, the group's commit may belong to the former topic. Skipped records settle
+	// without a delivery, but must not advance the row until the source has replaced that commit.
 	hasBegun := a.proof.admits() && a.ownerState != ""
 	if settled, moved := a.tracker.position(); moved && hasBegun {
 		p.Offset, position = settled.offset.Offset, settled

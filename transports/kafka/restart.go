@@ -18,8 +18,9 @@ func (a *assignment) interrupt() {
 	a.member.proofs.proveSoon()
 }
 
-// restartInterrupted replaces each interrupted assignment that has no delivery in flight.
-// Such a delivery could still commit on the former server, and pass its copy as a duplicate.
+// restartInterrupted replaces each interrupted assignment that has no delivery in flight. A delivery
+// in flight could still commit on the former server. The new assignment's copy of that record could
+// then be acknowledged as a duplicate, although the new server lacks its effect.
 func (m *member) restartInterrupted(ctx context.Context) {
 	m.handover.Lock()
 	defer m.handover.Unlock()

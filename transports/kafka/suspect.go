@@ -6,6 +6,10 @@ import (
 	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 )
 
+// This file finds the suspects of a partition: the records that its previous owner may have been
+// handling when it crashed. One of them may have caused the crash. Kafka does not flag redeliveries,
+// so the source sets Origin.Redelivered on all suspects.
+
 // Owner states, stored in the metadata of a commit.
 //
 // Only ownerRunning makes records suspect. Missing or unknown metadata is no

@@ -2,8 +2,8 @@ package kafka
 
 import "github.com/twmb/franz-go/pkg/kgo"
 
-// tracker computes the offset to commit for one partition. That is the lowest
-// offset in flight, or the highest offset plus one if no record is in flight.
+// tracker computes how far one partition is settled. That is the lowest unsettled offset, whether its
+// record is queued or in flight. If all records are settled, it is the highest offset plus one.
 //
 // It does not assume consecutive offsets, because compaction and transactions
 // leave gaps. It is not safe for concurrent use.
@@ -23,8 +23,8 @@ type tracker struct {
 	skipped    int64
 	takenEpoch int32
 
-	// taken counts all records, passed those before the lowest in flight, and
-	// committed those before the committed offset.
+	// taken counts all records, passed those before the lowest unsettled one, and committed those before
+	// the committed offset.
 	taken     amount
 	passed    amount
 	committed amount

@@ -39,8 +39,8 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	return map[string]int64{s.config.Queue: int64(q.Messages)}, nil
 }
 
-// count avoids [connection.do], because a slow answer must not close the consumer's
-// connection. A nil counter returns errNoCount.
+// count asks the broker for the queue's numbers. It avoids [connection.do], because a slow answer must
+// not close the consumer's connection. A nil counter returns errNoCount.
 func (c *counter) count(ctx context.Context, queue string) (amqp.Queue, error) {
 	acquired := c != nil && !c.busy.Swap(true)
 	if !acquired {

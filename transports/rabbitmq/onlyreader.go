@@ -23,9 +23,10 @@ const (
 	arrivalInterval = 10 * time.Millisecond
 )
 
-// resumesOnNewChannel reports whether new deliveries could overtake unanswered ones of the last
-// subscription. Waiting for those could take for ever: a closed gate keeps them, and may need
-// another message for its trial.
+// resumesOnNewChannel reports whether the source must replace its channel after a pause, because new
+// deliveries could overtake unanswered ones of the last subscription. It cannot wait for those
+// instead. The engine keeps them while a gate is unavailable, and may need a new message to test that
+// gate.
 func (c *consumer) resumesOnNewChannel(resp *responder) bool {
 	if c.queue.kind != typeClassic || !resp.hasUnanswered() {
 		return false
@@ -34,9 +35,9 @@ func (c *consumer) resumesOnNewChannel(resp *responder) bool {
 	return c.counts(resp.ch.conn).Consumers == 0
 }
 
-// returnsByClosing reports whether a subscription ends without nacks. From RabbitMQ 4.3, a closed
-// channel counts against the delivery limit and a nack does not. The message then matters
-// more than its order.
+// returnsByClosing reports whether the source returns its messages by closing the channel, instead of
+// with nacks. From RabbitMQ 4.3, a closed channel counts against the delivery limit and a nack does
+// not. The source uses nacks there, because a dropped message is worse than a changed order.
 func (c *consumer) returnsByClosing(conn *connection) bool {
 	return c.cancelsToHold() && conn.isAtLeast(3, 0) && !conn.isAtLeast(4, 3)
 }

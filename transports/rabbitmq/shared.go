@@ -11,6 +11,9 @@ import (
 	"github.com/semel-go/semel/internal/control"
 )
 
+// A source that keeps order must be the only active consumer of its queue. This file refuses a shared
+// queue, which is one that allows several active consumers.
+
 // competitionInterval is the time between two counts of an unverified queue's consumers.
 const competitionInterval = 10 * time.Second
 

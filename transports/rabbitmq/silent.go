@@ -13,9 +13,14 @@ import (
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
-// A quorum queue without a majority confirms nothing. Its first message can block a new channel, and
-// some hundreds make the broker stop reading their connection. So once a route has cost the publisher
-// its connection, it gets one trial message at a time on a separate channel. An answer ends that.
+// This file keeps one queue that confirms nothing, such as a quorum queue without a majority, from
+// blocking the publisher. One message to that queue can block a new channel, and some hundreds make
+// the broker stop reading the connection.
+//
+// A route is an exchange with a routing key. When the publisher closes a connection because confirms
+// are overdue, it marks the routes of the unconfirmed messages as silent. A silent route gets one
+// message at a time, the trial, on a separate channel. The mark ends when the broker confirms or
+// returns a trial, or closes the channel because of it.
 
 const (
 	// maxSilent bounds the memory of routes, because a routing key may hold an id.
@@ -59,7 +64,7 @@ func (s *silentRoutes) admit(out *outgoing) (otherTrial time.Time, changed <-cha
 	return time.Time{}, nil
 }
 
-// noteSent moves the start of a trial that has waited for a connection.
+// noteSent sets the start of a trial to now, because the trial may have waited for a connection.
 func (s *silentRoutes) noteSent(out *outgoing) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,7 +94,8 @@ func (s *silentRoutes) announce() {
 	}
 }
 
-// noteSilentRoutes precedes the end of a connection whose confirms are overdue.
+// noteSilentRoutes marks the route of each unconfirmed message as silent. The publisher calls it
+// before it closes a connection whose confirms are overdue.
 func (w *window) noteSilentRoutes() {
 	for _, s := range w.pending {
 		if !s.confirm.Acked() {
