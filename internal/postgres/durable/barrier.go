@@ -21,8 +21,8 @@ var ErrUnconfirmed = errors.New("wait for the synchronous standby")
 // that was read, or if that server has become read-only.
 var ErrOtherServer = errors.New("the primary has changed since the read")
 
-// Barrier makes the commits that prove earlier ones. Callers that wait at the same time
-// share one. It is safe for concurrent use.
+// Barrier waits until the synchronous standby has all earlier commits. It does so with a commit of its
+// own, which callers that wait at the same time share. It is safe for concurrent use.
 type Barrier struct {
 	pool    *primary.Pool
 	timeout time.Duration

@@ -44,8 +44,8 @@ type Server struct {
 	// Started tells servers apart. It also changes with a restart.
 	Started time.Time
 
-	// Table tells tables of records apart, also those in two databases of one server. It also
-	// changes with TRUNCATE and VACUUM FULL. It is 0 unless the read has states/server.sql of
+	// Table identifies the file of processed_messages, and so differs between two databases of one server.
+	// It also changes with TRUNCATE and VACUUM FULL. It is 0 unless the query uses states/server.sql of
 	// package sqlfiles in place of the first of [Columns].
 	Table int64
 

@@ -77,8 +77,8 @@ func (l Layout) CheckClaims() error {
 		"restore its primary key, and partition it by hash of message_id, never by time", ErrUnsupported)
 }
 
-// ReportMissingSetup logs an error if Citus lacks the set-up. The caller still starts,
-// because earlier releases did, and its transactions may touch no worker.
+// ReportMissingSetup logs an error if Citus lacks the set-up. The caller still starts, because earlier
+// releases did, and because its transactions might never reach a Citus worker node.
 func (l Layout) ReportMissingSetup(ctx context.Context, log *slog.Logger) {
 	if l.NeedsSetup {
 		log.ErrorContext(ctx, "a crash of the Citus coordinator can double effects and lose events: apply the output of `semel migrate citus`")

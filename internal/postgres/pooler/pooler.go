@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// ErrLoses marks an error that such a pooler caused.
+// ErrLoses marks an error that a pooler has caused by losing a prepared statement.
 var ErrLoses = errors.New("a pooler in transaction mode loses prepared statements")
 
 // Remedy tells an operator what to set.
@@ -26,8 +26,10 @@ func IsBetween(ctx context.Context, conn *pgx.Conn) (bool, error) {
 	return err == nil && pid != conn.PgConn().PID(), err
 }
 
-// Try prepares one name on both connections, while second occupies the session that
-// first may have used. After an error the caller must close both.
+// Try tests whether a pooler keeps prepared statements. It prepares one name on both connections,
+// while second occupies the server session that first may have used. If the pooler does not track
+// statements, the name then exists already or is missing: see [Lost]. After an error the caller must
+// close both connections.
 func Try(ctx context.Context, first, second *pgx.Conn) error {
 	const sql = `SELECT 1`
 	name := "semel_check_" + rand.Text()

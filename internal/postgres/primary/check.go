@@ -75,8 +75,8 @@ func (p *Pool) overdue() (addresses []string) {
 	return addresses
 }
 
-// pingIdle tests all idle connections at once. pgx would ping them one after another, and
-// block the place of each that fails.
+// pingIdle tests all idle connections at once. pgx would ping them one after another, and each one
+// that fails would keep its place in the pool while pgx closes it.
 func (p *Pool) pingIdle() {
 	ctx, cancel := context.WithTimeout(context.Background(), p.silentAfter())
 	defer cancel()
@@ -120,8 +120,9 @@ func (p *Pool) markSilent(address string) (sockets []net.Conn) {
 	return sockets
 }
 
-// isSilent reports whether a new connection to address times out. A refusal is an answer.
-// So is a login, because a busy pooler answers it but queues each query.
+// isSilent reports whether a new connection to address times out. A server that refuses the connection
+// is not silent. Nor is one that completes the login, because a busy pooler accepts logins but queues
+// each query.
 func (p *Pool) isSilent(address string) bool {
 	config := p.Config()
 	poolconfig.Pin(config, address)

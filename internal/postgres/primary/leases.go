@@ -19,9 +19,10 @@ const (
 	stuckAfter = time.Minute
 )
 
-// ForLeases returns p for the renewals of leases, because a healthy process must not lose them
-// behind its own slow statements. Its Acquire, Exec and QueryRow may use one connection beyond the
-// share. If the pool is busy, they use a temporary connection, which all parts on the pool share.
+// ForLeases returns a view of p for renewing leases. A healthy process must not lose its leases
+// because its own slow statements hold all connections. So the view's Acquire, Exec and QueryRow may
+// use one connection beyond the schema's share. If the pool is busy, they use a temporary connection,
+// which all consumers and relays on the pool share.
 func (p *Pool) ForLeases() *Pool {
 	return &Pool{Pool: p.Pool, common: p.common, share: p.share, forLeases: true}
 }

@@ -14,7 +14,8 @@ import (
 // schemas on a pool has a share: half of the connections, and fewer while its statements are slow.
 
 const (
-	// minShare lets one statement pass another that waits. A service leaves as many connections free.
+	// minShare is the smallest share. With two connections, one statement can run while another waits for
+	// a lock. A service keeps the same number of connections free from handlers.
 	minShare = 2
 
 	// Each use of a connection that lasts for slowAfter shrinks the share by one.
@@ -115,7 +116,8 @@ func (s *share) enter(ctx context.Context, forLeases bool) (<-chan struct{}, err
 	}
 }
 
-// leave ends the use of a place whose connection was held for that long.
+// leave ends the use of a place. Held is how long the caller had the connection, which may shrink or
+// restore the share.
 func (s *share) leave(place <-chan struct{}, held time.Duration) {
 	if place == s.reserve {
 		<-place

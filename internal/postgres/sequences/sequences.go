@@ -84,7 +84,8 @@ type Sequence struct {
 // Behind reports whether the sequence is known to be behind its table.
 func (s Sequence) Behind() bool { return s.Drawn.Valid && s.Drawn.Int64 < s.Highest }
 
-// Reorders reports whether a later row can get a lower value, from the cache of another session, where that matters.
+// Reorders reports whether the sequence decides an order, but lets sessions cache its values. A later
+// row can then get a lower value from the cache of another session.
 func (s Sequence) Reorders() bool { return s.orders && s.Cache > 1 }
 
 // Uncache returns the statement that ends the caching of a sequence, whose name must be quoted.

@@ -36,7 +36,8 @@ const (
 )
 
 const (
-	// Beyond maxConditions, a process no longer tells types apart. A type may contain an id.
+	// maxConditions bounds the memory of conditions, because a message's type may contain an id. Beyond
+	// that number, a process no longer tells types apart.
 	maxConditions = 500
 
 	maxTypeBytes = 200

@@ -42,8 +42,8 @@ func connectionsOf(pool *pgxpool.Pool) *connections {
 	})
 }
 
-// use waits for a permit, and then is [connections.withConnection]. Each of the two may
-// take writeTimeout. With one limit, a long queue would cut off every write.
+// use waits for a permit, and then calls [connections.withConnection]. The wait and the call may each
+// take writeTimeout. If they shared one timeout, a long queue would leave no time for any write.
 func (c *connections) use(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
 	waiting, stopWaiting := context.WithTimeout(ctx, writeTimeout)
 	defer stopWaiting()

@@ -35,9 +35,10 @@ type scheduledWrite struct {
 	done   chan struct{}
 }
 
-// Attend records a start, and keeps writing while the recorder is idle. The last call of
-// leave writes the rest and records the shutdown. No write is in progress afterwards.
-// The source may be nil.
+// Attend records the start of a run, such as that of a consumer or a relay. Until the caller calls
+// leave, the recorder writes at each interval, even without messages. When the last run leaves, the
+// recorder writes the rest and records the shutdown. No write is in progress afterwards. The source
+// may be nil.
 func (r *Recorder) Attend(source handler.Source) (leave func()) {
 	if r.cfg.Off {
 		return func() {}
@@ -110,8 +111,9 @@ func (r *Recorder) schedule(delay time.Duration) {
 
 // writeScheduled writes, and plans the next write if there will be something to write.
 //
-// Without a run, the next message logs a failure. The program may have finished with the
-// recorder, and a logger that writes to a finished test would panic.
+// If no run is in progress, writeScheduled does not log a failure, but leaves that to the call that
+// records the next message. The program may have finished with the recorder, and a logger that writes
+// to a finished test would panic.
 func (r *Recorder) writeScheduled(ctx context.Context, w *scheduledWrite) {
 	defer close(w.done)
 	defer w.cancel()

@@ -23,10 +23,12 @@ const (
 
 	writeTimeout = 10 * time.Second
 
-	// A report loses its steps after so many failed transactions, so that they cannot hold up the counts.
+	// maxRefusals is the number of failed transactions after which a report drops its steps. Otherwise one
+	// step that the database refuses would keep the counts from being written.
 	maxRefusals = 3
 
-	// A purge deletes so many rows of each table, and twice the steps of its write.
+	// purgedAtOnce limits the rows that one purge deletes from each table. The limit rises by two for each
+	// step that was just written, so that the purge keeps up.
 	purgedAtOnce = 1000
 )
 
@@ -166,9 +168,12 @@ func (w *writer) send(ctx context.Context, conn *pgx.Conn) error {
 	return err
 }
 
-// skewOf returns the microseconds by which the database's clock is ahead. It was read between asked and answered.
-// If the clocks may agree, it returns 0, because a slow answer would otherwise move a step before its cause.
-// Any other corrected time is never later than the true one, so a failed attempt stays before its dead letter.
+// skewOf returns the microseconds by which the database's clock is ahead of this process's. The
+// database read its clock between the times asked and answered.
+//
+// If the reading lies in that span, skewOf returns 0, because a correction for a slow answer could
+// date a step before its cause. Otherwise it returns the lowest possible skew. A corrected time is
+// then never too late, so a failed attempt stays before its dead letter.
 func skewOf(clock int64, asked, answered time.Time) int64 {
 	if asked.UnixMicro() <= clock && clock <= answered.UnixMicro() {
 		return 0

@@ -2,8 +2,8 @@ package buckets
 
 import "github.com/semel-go/semel/handler"
 
-// Declaration tells an inbox the range of a source before that runs. The source embeds it under an
-// unexported alias, which adds nothing to its API.
+// Declaration lets an inbox read the range of a source before it runs that source. The source embeds
+// it under an unexported alias, which adds nothing to the source's API.
 type Declaration struct {
 	owned   Range
 	invalid error

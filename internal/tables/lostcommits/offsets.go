@@ -109,7 +109,8 @@ func (o *Offsets) sync(ctx context.Context, conn *primary.Conn, partitions []Pro
 		_, err := conn.Exec(ctx, `ROLLBACK`) // keeps the connection, because the caller tries again soon
 		return nil, nil, cmp.Or(err, ErrNoPrivilege)
 	}
-	// The losses come before the rows, because a loss that closes in between raises its row.
+	// The losses are read before the rows. If a loss closes between the two reads, its row has risen too,
+	// so the same loss is not noted again.
 	if err := o.readLosses(ctx, conn, &s); err != nil {
 		return nil, nil, err
 	}
@@ -140,7 +141,8 @@ func (o *Offsets) sync(ctx context.Context, conn *primary.Conn, partitions []Pro
 	if err := o.write(ctx, conn, writes, s.now); err != nil {
 		return nil, nil, err
 	}
-	// A split locks the table that was just written. So it either sees this write, or is seen here.
+	// The command semel consumer split locks partition_offsets, which this transaction has just written.
+	// So either the command sees this write, or the check below sees the command's new range.
 	if err := o.Store.ranges.Admit(ctx, conn, o.Consumer, o.Group.Buckets); err != nil {
 		return nil, nil, err
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// ErrUnchecked returns a message whose attempt met another server than the one that it was
-// read for. That server may lack the commits of earlier messages.
+// ErrUnchecked is the cause with which a sink returns a message, if its attempt met a database server
+// that the source has not checked. That server may lack the commits of earlier messages.
 var ErrUnchecked = errors.New("the database server has changed, and is not checked for lost commits yet")
 
 // Sink is a sink whose database keeps the offsets of a Kafka source.

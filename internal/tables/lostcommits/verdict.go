@@ -7,6 +7,13 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
+// This file decides whether the owner of a Kafka partition may continue. The owner reports its
+// [Progress], which includes the last known content of the partition's row in partition_offsets. If
+// the row is now below that checkpoint, the database has lost commits. The answer is a [Verdict].
+//
+// An owner is unchecked until its first verdict [Continue]. docs/contributing/design.md has a table of
+// the cases, under "Lost commits".
+
 // Checkpoint is the content that a partition's row once had. The zero value proves nothing.
 type Checkpoint struct {
 	// First is the offset at which the row began. A gap begins there if the row is gone.
@@ -128,8 +135,9 @@ type row struct {
 	cluster string
 }
 
-// inherit lets each foreign checkpoint count for the row of its partition, if there is one.
-// A move has copied that row, so a lower offset means that the copy ended too early.
+// inherit handles a consumer that was moved to another database. Its checkpoints still name the former
+// table: see [Progress.Foreign]. If a partition has a row here, the move has copied it, so the
+// checkpoint applies to that row. A lower offset in the row then means that the copy ended too early.
 func (s *state) inherit(partitions []Progress) []Progress {
 	partitions = slices.Clone(partitions)
 	for i, p := range partitions {
@@ -165,7 +173,8 @@ func (s *state) judge(p Progress) Verdict {
 	}
 }
 
-// rowOf returns the row of p. It replaces a missing row with the one that was written first.
+// rowOf returns the row of p. If that is missing, it returns a row at the partition's first known
+// offset, so that all progress since then counts as lost.
 func (s *state) rowOf(p Progress) row {
 	if r, ok := s.rows[p.Partition]; ok {
 		return r
