@@ -19,6 +19,12 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
+// With [Config.MaxBatch], the dispatcher gives one slot to several waiting messages of different keys.
+// They are the members of a batch, and make their first attempt in one transaction. If that is rolled
+// back ("undone"), each member continues alone.
+//
+// This file also has [Inbox.ProcessBatch], which queues many messages at once, with or without batches.
+
 const (
 	// maxBatch is the highest allowed [Config.MaxBatch].
 	maxBatch = 1000
@@ -81,7 +87,7 @@ func (in *Inbox) processChunk(ctx context.Context, msgs []*handler.Message, resu
 	return err
 }
 
-// submission is the messages of one call that the dispatcher starts in other goroutines.
+// submission tracks the messages of one call that the dispatcher starts in other goroutines.
 type submission struct {
 	// unsettled maps a lane key to the first error among its messages.
 	unsettled sync.Map
@@ -152,7 +158,7 @@ type batchSize struct {
 }
 
 // mayShare reports whether the message's first attempt may be part of a batch. Its plan and its
-// history can change after it is made, so [inflight.joinBatch] asks again.
+// history can change after its arrival, so [inflight.joinBatch] asks again.
 func (m *inflight) mayShare() bool {
 	usesBatches := m.in.cfg.MaxBatch > 1 && m.in.cfg.Prepare == nil
 	if !usesBatches || len(m.Message.Payload) > maxBatchedPayload || m.in.runner.MayAskForStep(m.Message.Type) {
@@ -163,8 +169,8 @@ func (m *inflight) mayShare() bool {
 	return m.Plan.Work == result.Handle && neverFailed && !isNamedTimer(m.Message)
 }
 
-// awaitsItsPoll reports whether the message waits for the other rows of the poller's poll, so that they
-// form a batch. With a codec it does not, because each of them may call a key service.
+// awaitsItsPoll reports whether a stored message waits for the other rows of the same poll, so that they
+// form a batch. With a codec it does not, because decoding each row may call a key service.
 func (m *inflight) awaitsItsPoll() bool {
 	return m.Row != nil && m.entry.Shares && m.in.cfg.Codec == nil
 }
@@ -194,7 +200,8 @@ func (in *Inbox) settleAndAnswerBatch(group []*lanes.Entry) {
 	}
 }
 
-// joinBatch begins a message and admits it without a wait for another message. If it returns false, the message goes on alone.
+// joinBatch admits a message to a batch, and never waits for another message. If it returns false, the
+// message is answered already, or continues alone.
 func (m *inflight) joinBatch() bool {
 	if err := m.owner.checkBeforeStart(m); err != nil {
 		m.owner.answerAndLeave(m, 0, err)
@@ -239,7 +246,8 @@ func (m *inflight) resumeAndAnswer(ctx context.Context, action policy.Action) {
 
 // leaveSharedSlot waits for a slot of the message's own, if it shares one.
 func (m *inflight) leaveSharedSlot(ctx context.Context) error {
-	// If a handler of the batch has committed, no cancellation may prevent the letter.
+	// If a handler has committed the batch's transaction itself, the dead letter must be written. A wait for
+	// a slot could be cancelled.
 	writesLetterAtOnce := m.batched && m.Plan.Work == result.DeadLetter
 	if m.entry.Group() == nil || writesLetterAtOnce {
 		return nil

@@ -26,8 +26,8 @@ const (
 	childEnv       = "SEMEL_INBOX_TEST_CHILD" // holds the mode
 	childURLEnv    = "SEMEL_INBOX_TEST_URL"
 	childSchemaEnv = "SEMEL_INBOX_TEST_SCHEMA"
-	childStrictEnv = "SEMEL_INBOX_TEST_STRICT" // selects strict ordering for a worker
-	childSingleEnv = "SEMEL_INBOX_TEST_SINGLE" // gives a worker only one connection
+	childStrictEnv = "SEMEL_INBOX_TEST_STRICT" // selects strict ordering for a process
+	childSingleEnv = "SEMEL_INBOX_TEST_SINGLE" // gives a process only one connection
 )
 
 // Modes of the child process.
@@ -38,8 +38,8 @@ const (
 	childVersions = "versions" // handles the odd versions of one entity
 )
 
-// typeBlock is a message type that blocks a worker's handler until the process
-// is killed. A type that [child.Crash] knows crashes the worker instead.
+// typeBlock is a message type that blocks a process's handler until the process
+// is killed. A type that [child.Crash] knows crashes the process instead.
 const typeBlock = "block"
 
 // worker starts a process that runs Work. After SIGTERM it prints its peak memory.

@@ -161,7 +161,7 @@ func TestCodec(t *testing.T) {
 			require.Equal(t, 6, b.Count(t, `SELECT count(*) FROM dead_letters`+encoded))
 			require.Equal(t, 6+4, b.Count(t, `SELECT count(*) FROM outbox`+encoded))
 
-			// After a key rotation, the worker, replays and a relay decode all payloads.
+			// After a key rotation, the poller, replays and a relay decode all payloads.
 			ring.Add("k2")
 			s.fixed.Store(true)
 			for _, letter := range b.Letters(t) {
@@ -370,7 +370,7 @@ func TestCodec_CannotEncode(t *testing.T) {
 }
 
 // Replay leaves a dead letter unchanged if it cannot decode the payload. An
-// operator without the key can request a replay, which a worker with the key
+// operator without the key can request a replay, which a process with the key
 // runs.
 func TestReplay_KeyMissing(t *testing.T) {
 	t.Parallel()

@@ -113,7 +113,7 @@ func TestNew_Attempts(t *testing.T) {
 	}
 }
 
-// If the lease expired during an attempt, another worker could take the
+// If the lease expired during an attempt, another process could take the
 // message.
 func TestNew_LeaseOutlastsAnAttempt(t *testing.T) {
 	t.Parallel()

@@ -12,6 +12,9 @@ import (
 	"github.com/semel-go/semel/internal/pace"
 )
 
+// A semel.Service needs operations that are no part of the public API of [Inbox]. This file offers them
+// through the internal package control.
+
 // flushPoll is the delay between two reads of [Inbox.flush].
 const flushPoll = 20 * time.Millisecond
 
@@ -44,8 +47,8 @@ func (in *Inbox) newHandle() controlled {
 	})
 }
 
-// limitTransactions is [control.Inbox.LimitTransactions]. The schedule holds back new messages,
-// and the permits those that return from a prepare step.
+// limitTransactions is [control.Inbox.LimitTransactions]. The dispatcher holds back new messages, and
+// the runner holds back those that return from a prepare step.
 func (in *Inbox) limitTransactions(n int) {
 	in.dispatcher.LimitBusy(n)
 	in.runner.LimitTransactions(n)

@@ -13,13 +13,18 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
+// Copies are deliveries with the same id. If two ran at once, the second would wait for the claim of the
+// first, and occupy a worker and a connection meanwhile. So within a process, copies wait for a lock in
+// memory. Correctness does not depend on that lock: the claim ensures one effect.
+
 // copies coordinates the copies of a message within this process. The zero value is ready to use.
 type copies struct {
 	// handling and storing let one copy of a message run at a time. Store has its own
 	// locks, so that it waits for no handler.
 	handling, storing idLocks
 
-	// alone lets one suspect with a crash in the journal run at a time. It uses only the zero id.
+	// alone lets the messages with a recorded crash run one at a time: see crash.go. It uses only the zero
+	// id.
 	alone idLocks
 
 	histories histories
@@ -45,7 +50,7 @@ type unlocking struct {
 	variant     pgtype.Text
 }
 
-// take gives t the lock and returns nil. If another message holds it, take returns its unlocking.
+// take gives m the lock and returns nil. If another message holds it, take returns its unlocking.
 func (ls *idLocks) take(id dedup.ID, m *inflight) *unlocking {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -103,7 +108,7 @@ func (m *inflight) awaitCopies(ctx context.Context) result.Result {
 	return result.Result{}
 }
 
-// duplicates reports whether the copy that has released the lock proves that t is a duplicate.
+// duplicates reports whether the copy that has released the lock proves that m is a duplicate.
 // The message then needs no transaction of its own.
 func (m *inflight) duplicates(end *unlocking) bool {
 	// A row must still be removed, a message without an id may be no copy, and shadow
@@ -146,7 +151,7 @@ type histories struct {
 }
 
 type keptHistory struct {
-	// stalls and claim are kept for a message that went back unsettled.
+	// stalls and claim are kept for a message that was returned unsettled to its source or caller.
 	stalls policy.Stalls
 	claim  *result.Claim
 
@@ -219,14 +224,16 @@ func (hs *histories) recall(m *inflight) {
 	}
 }
 
-// stalledSet holds the messages that stalled since the last handled one, up to [policy.ManyStalled].
+// stalledSet holds the messages that stalled since the last handled one, up to [policy.ManyStalled]. A
+// message stalls if it fails without using an attempt, although the database is available.
 type stalledSet struct {
 	mu      sync.Mutex // guards the fields below
 	handled int64
 	ids     []dedup.ID
 }
 
-// count adds ids and returns the size. Handled is the number of handled messages.
+// count adds ids and returns the size of the set. Handled is the consumer's total of handled messages.
+// If that has changed, count empties the set first.
 func (s *stalledSet) count(handled int64, ids ...dedup.ID) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,9 +10,14 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// A suspect is a message that may have been in progress when a process died. At first
-// suspects run concurrently, each with a crash mark in the journal: a Kafka consumer can
-// leave thousands. After a second death one with a crash mark runs alone. After a third it is dead.
+// A message that crashes its process comes back, and would crash every new process too. This file finds
+// such a message, and makes it a dead letter.
+//
+// A suspect is a message that may have been in progress when a process died. While user code runs for a
+// suspect, it has a crash mark in the journal, which is a table. A mark that remains counts as a crash.
+//
+// After the first crash, suspects run concurrently, because a Kafka consumer can leave thousands. After
+// the second, those with a crash mark run one at a time. After the third, the message is dead.
 
 // suspicion is the state of a suspect.
 type suspicion struct {
@@ -81,8 +86,8 @@ func (m *inflight) readJournal(ctx context.Context) (*suspicion, result.Result) 
 	return &suspicion{id: id, crashes: crashes}, result.Result{}
 }
 
-// isolated runs f. If f runs user code for a suspect that the journal knows, it first
-// waits until no other such suspect runs in this process.
+// isolated runs f. If f runs user code for a suspect with a recorded crash, it first waits until no
+// other such suspect runs in this process.
 func (m *inflight) isolated(ctx context.Context, userCode bool, f func() result.Result) result.Result {
 	if m.suspect == nil || !userCode {
 		return f()
@@ -96,7 +101,7 @@ func (m *inflight) isolated(ctx context.Context, userCode bool, f func() result.
 		}
 		defer alone.leave(dedup.ID{}, 0)
 	}
-	// With one connection, the crash mark must come before the claim takes it.
+	// If the pool has only one connection, the crash mark must be written before the transaction takes it.
 	return m.underCrashMark(ctx, m.in.pool.Config().MaxConns < 2, f)
 }
 
@@ -118,8 +123,8 @@ func (m *inflight) underCrashMark(ctx context.Context, needed bool, f func() res
 	return res
 }
 
-// endSuspicion removes the crash marks of earlier deaths from a message that was admitted,
-// and so had its chance. In a line it keeps them, unless its row has another id.
+// endSuspicion removes the marks of earlier crashes once a message was admitted and the process has
+// survived. A message that joins a line keeps its marks, unless its row has another id.
 func (m *inflight) endSuspicion(ctx context.Context) {
 	if m.suspect == nil || m.Plan.Place != nil && m.suspect.id == m.ID {
 		return

@@ -104,7 +104,7 @@ func TestWork_DamagedRows(t *testing.T) {
 	require.Equal(t, len(tests)+1+len(tests)-stays, b.Count(t, `SELECT count(*) FROM effects`))
 	require.Empty(t, log.Lines("inbox poll failed"))
 
-	// Repaired rows are handled. They get a time at once, or a worker could find them stuck and run them first.
+	// Repaired rows are handled. They get a time at once, or a poller could find them stuck and run them first.
 	b.Exec(t, `
 		UPDATE inbox_messages SET header_names = ARRAY['a', 'b'], header_values = ARRAY['v'::bytea, 'w'],
 			dead_letter_id = NULL, parked_at = NULL, ready_at = coalesce(ready_at, '9999-01-01Z')`)
@@ -327,7 +327,7 @@ func TestRunNow_ClearedReadyAt(t *testing.T) {
 		_, err := in.Store(t.Context(), msg)
 		require.NoError(t, err)
 	}
-	b.Exec(t, `UPDATE inbox_messages SET ready_at = NULL, lease_owner = CASE message_text WHEN 'stopped' THEN gen_random_uuid() END`) // the lease of a dead worker
+	b.Exec(t, `UPDATE inbox_messages SET ready_at = NULL, lease_owner = CASE message_text WHEN 'stopped' THEN gen_random_uuid() END`) // the lease of a dead poller
 	b.Exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, message_text) SELECT consumer_id, message_id('inserted'), 'inserted' FROM inbox_messages LIMIT 1`)
 	store := inbox.NewStore(b.Schema)
 

@@ -215,7 +215,7 @@ func TestDependency_Suspect(t *testing.T) {
 	require.NoError(t, r.Wait(t))
 }
 
-// A waiting stored message keeps its lease, so other workers do not treat it as
+// A waiting stored message keeps its lease, so other pollers do not treat it as
 // abandoned.
 func TestDependency_LeaseIsKept(t *testing.T) {
 	t.Parallel()

@@ -59,7 +59,7 @@
 //
 // # Stored messages
 //
-// One worker at a time holds a lease on a stored message. The row stays until the
+// One process at a time holds a lease on a stored message. The row stays until the
 // outcome commits, so it survives a crash. With [Strict] and [ViaInbox], only the first
 // message of a key is taken. A dead one is parked: it keeps its place and blocks its key
 // until an operator replays or discards it.

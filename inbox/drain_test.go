@@ -237,7 +237,7 @@ func TestRun_RevokedWhileDraining(t *testing.T) {
 }
 
 // A client closed while finishing work panicked or lost the result
-// (river#400). The test repeatedly stops a worker at random times. Each message
+// (river#400). The test repeatedly stops a process at random times. Each message
 // takes effect once, and a drain leaves no lease.
 func TestWork_DrainsAtAnyMoment(t *testing.T) {
 	t.Parallel()
@@ -272,7 +272,7 @@ func TestWork_DrainsAtAnyMoment(t *testing.T) {
 	}
 }
 
-// The pool is closed while a worker runs. The worker stops on
+// The pool is closed while a process runs. The process stops on
 // cancellation without a panic. Its messages are handled once after their
 // leases expire.
 func TestWork_PoolIsClosed(t *testing.T) {

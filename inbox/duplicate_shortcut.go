@@ -30,7 +30,7 @@ const (
 	// pause, and a restore may remove its record meanwhile. A busy machine must not reach this bound.
 	trustReadFor = 2 * time.Second
 
-	// allDuplicates is the highest value of shortcut.share, which averages about shareWindow messages.
+	// allDuplicates is the highest value of duplicateShortcut.share, which averages about shareWindow messages.
 	allDuplicates, shareWindow = 1 << 16, 32
 
 	// joinFrom is the share below which no message joins a read.
@@ -88,7 +88,8 @@ func (m *inflight) joinRead() {
 	}
 }
 
-// findDuplicate stops the attempt if a read proves that the item, which is the message's item, is a duplicate.
+// findDuplicate stops the attempt if a read proves that the message is a duplicate. The item is m.Item,
+// or a copy of it that has the message's identity.
 func (m *inflight) findDuplicate(ctx context.Context, it *attempt.Item) result.Result {
 	s, p := &m.in.shortcut, &m.place
 	if !m.mayTakeShortcut() || it.Rejection != nil {
@@ -116,8 +117,8 @@ func (m *inflight) findDuplicate(ctx context.Context, it *attempt.Item) result.R
 	return res
 }
 
-// noteDuplicate follows each action of the policy. A duplicate that its read has missed does not count:
-// if each copy follows its original at once, reads find nothing.
+// noteDuplicate updates the recent share of duplicates. A duplicate that its read has missed does not
+// count: if each copy follows its original at once, reads find nothing.
 func (m *inflight) noteDuplicate(res result.Result, a policy.Action) {
 	if a.Kind != policy.Acknowledge || m.Row != nil || m.caller == policy.Store {
 		return

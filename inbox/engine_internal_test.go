@@ -70,7 +70,7 @@ func TestCheckGates_AllocatesNothing(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// An operator has delayed a message beyond the longest duration. The worker polls as for an empty inbox.
+// An operator has delayed a message beyond the longest duration. The poller polls as for an empty inbox.
 func TestPoll_DueInThousandsOfYears(t *testing.T) {
 	t.Parallel()
 

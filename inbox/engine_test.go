@@ -411,7 +411,7 @@ func TestNoRecord_ClaimIsDropped(t *testing.T) {
 }
 
 // A trigger dropped the claim of a stored message, which then waited silently
-// for lease after lease. The worker pauses with an error until the trigger is gone.
+// for lease after lease. The poller pauses with an error until the trigger is gone.
 func TestNoRecord_ClaimOfAStoredMessageIsDropped(t *testing.T) {
 	t.Parallel()
 

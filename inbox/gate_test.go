@@ -53,7 +53,7 @@ func TestGate(t *testing.T) {
 	p.GoesDown()
 	require.Eventually(t, func() bool { return in.Stats().Paused }, deadline, tick)
 	require.Equal(t, []string{"invoices"}, in.Stats().GatesClosed)
-	for i := range 100 { // for both the source and the worker
+	for i := range 100 { // for both the source and the poller
 		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message(fmt.Sprint("evt_", i)), nil)))
 		_, err := in.Store(t.Context(), message(fmt.Sprint("stored_", i)))
 		require.NoError(t, err, "Store needs no dependency")
@@ -115,7 +115,7 @@ func TestGate_Poison(t *testing.T) {
 	require.Equal(t, 30, b.Count(t, `SELECT count(*) FROM effects`)+len(b.Letters(t)), "evt_0 may have exhausted its attempts while others succeeded")
 }
 
-// While a gate is closed, a worker without a source leases messages only for
+// While a gate is closed, a process without a source leases messages only for
 // trials.
 func TestGate_Work(t *testing.T) {
 	t.Parallel()

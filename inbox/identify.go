@@ -18,6 +18,12 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
+// This file finds a message's identity: the id under which it is claimed, and the fingerprint of its
+// content. Both come from the message, or from [Config.ID] and [Config.Fingerprint].
+//
+// An alias is a second id of the same message. A surrogate replaces an unusable id, so that the message
+// can still be recorded. A position is the message's place in its broker, such as a Kafka offset.
+
 // names is a message's id and fingerprint before they are checked and hashed.
 type names struct {
 	id, alias   string
@@ -277,7 +283,7 @@ func (c *Config) formOf(msg *handler.Message) *handler.Message {
 	return asDashedEvent(msg)
 }
 
-// formerID is the id of the dead letter that the previous release writes for a structured
+// formerID is the id of the dead letter that release schema7 writes for a structured
 // CloudEvent. It is zero for other messages.
 func formerID(msg *handler.Message) dedup.ID {
 	if msg.Envelope == nil || isDashedEvent(msg) {
@@ -286,7 +292,8 @@ func formerID(msg *handler.Message) dedup.ID {
 	return surrogateID(&handler.Message{Origin: msg.Origin, Payload: msg.Envelope.Payload})
 }
 
-// unwrapped returns the message of such a dead letter as a source would deliver it.
+// unwrapped returns the message of a dead letter as a source would deliver it. That changes only a
+// structured CloudEvent that is still in its envelope, as in the letters of release schema7.
 func unwrapped(msg *handler.Message) *handler.Message {
 	event := *msg
 	event.ReadHeaders()

@@ -9,6 +9,9 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// Two kinds of headers need care when a message is identified (identify.go): an id header that occurs
+// several times with different values, and CloudEvents headers with "ce-" instead of "ce_".
+
 // repeatedID finds the header that gave a message its id although it has differing values.
 // It also returns the values of all headers that form that id. For other messages the name is empty.
 func repeatedID(msg *handler.Message) (header string, values [][]byte) {

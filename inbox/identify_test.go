@@ -590,7 +590,7 @@ func TestEnvelope_KeepsRecordedIdentity(t *testing.T) {
 	}
 }
 
-// cloudRecord returns a Kafka record with a structured CloudEvent. The previous release does not unwrap it.
+// cloudRecord returns a Kafka record with a structured CloudEvent. Release schema7 does not unwrap it.
 func cloudRecord(unwrap bool) *handler.Message {
 	msg := &handler.Message{
 		ContentType: "application/cloudevents+json", Origin: handler.Origin{Transport: "kafka", Position: "t/0/1"},
@@ -602,7 +602,7 @@ func cloudRecord(unwrap bool) *handler.Message {
 	return msg
 }
 
-// The previous release dead-letters a structured CloudEvent under a surrogate id.
+// Release schema7 dead-letters a structured CloudEvent under a surrogate id.
 // Whichever release gets the record first, it has one effect, with the event's data.
 func TestEnvelope_BesideThePreviousRelease(t *testing.T) {
 	t.Parallel()

@@ -27,7 +27,8 @@ const unpurgedAge = dedup.MinRetention / 2
 
 var laneSeed = maphash.MakeSeed()
 
-// inflight is one message in the engine. Only the goroutine that runs it writes to it.
+// inflight is one message on its way through the engine, which engine.go outlines. Only the goroutine
+// that runs the message writes to it.
 type inflight struct {
 	attempt.Item
 	in      *Inbox
@@ -61,7 +62,7 @@ type inflight struct {
 	// lockedID is the id under which those copies wait. Shadow mode replaces ID, but not lockedID.
 	lockedID dedup.ID
 
-	// overruled reports that shadow mode has counted the message.
+	// overruled reports that the message runs only because of shadow mode, and is counted as such.
 	overruled bool
 
 	// suspect is set if the message may have crashed a process.
@@ -73,11 +74,12 @@ type inflight struct {
 	// place is set if a shared read may find the message's record. See duplicate_shortcut.go.
 	place readPlace
 
-	// earlierOutage is the result of [availability.Database.Outage] when the message was made.
+	// earlierOutage is the result of [availability.Database.Outage] when the message arrived.
 	earlierOutage *error
 }
 
-// owner is the run or the call that waits for a message without a goroutine of its own.
+// owner receives the result of a message that the dispatcher starts in another goroutine. It is the
+// [run] of a source, or a waiting call of Process or ProcessBatch.
 type owner interface {
 	// checkBeforeStart returns an error if the message must not start any more.
 	checkBeforeStart(m *inflight) error
@@ -97,7 +99,7 @@ type span struct {
 	endHandle func(handler.Outcome, error)
 }
 
-// newInflight is the message of a message that has just arrived.
+// newInflight prepares a message that has just arrived. It applies [Config.Key].
 func (in *Inbox) newInflight(msg *handler.Message, caller policy.Caller) *inflight {
 	msg, err := in.cfg.withKey(in.cfg.formOf(msg))
 	m := in.keyedInflight(msg, caller)
@@ -105,7 +107,7 @@ func (in *Inbox) newInflight(msg *handler.Message, caller policy.Caller) *inflig
 	return m
 }
 
-// keyedInflight is the message of a message whose key is final.
+// keyedInflight prepares a message whose key is final.
 func (in *Inbox) keyedInflight(msg *handler.Message, caller policy.Caller) *inflight {
 	m := &inflight{in: in, caller: caller, earlierOutage: in.intake.database.Outage()}
 	m.Item = attempt.Item{
@@ -138,7 +140,7 @@ func mayBePurged(brokerTime time.Time) bool {
 	return producers.PlausibleTime(brokerTime) && time.Since(brokerTime) > unpurgedAge
 }
 
-// storedInflight is the message of a leased row. Letter is nil unless the row replays it.
+// storedInflight prepares the message of a leased row. Letter is nil unless the row is a replay.
 func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *dlq.Letter, caller policy.Caller) *inflight {
 	if letter != nil {
 		msg = unwrapped(msg)
@@ -154,8 +156,9 @@ func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *d
 		m.history.Failures = result.Failures{Attempts: row.Attempts, First: first, Last: first, Tallies: row.Tallies}
 	}
 	m.entry.Shares = m.mayShare() && !m.lineForbidsBatch()
-	// In its turn the message has waited already, and its provider's limit must not go unused.
-	// But a trial will probably fail, and may hang. And a batch needs the time in the queue to fill.
+	// A message that leaves a line has waited already, and its provider's rate limit must not go unused. So
+	// it gets a slot before others, with two exceptions. A trial will probably fail, and may hang. A batch
+	// needs the time in the queue to fill.
 	if row.InTurn && !row.IsTrial && !m.entry.Shares {
 		in.dispatcher.Prefer(&m.entry)
 	}

@@ -57,8 +57,8 @@ type intake struct {
 	interruptions, outages atomic.Int64
 }
 
-// checkOpen returns the reason why a caller must start no handler now, or nil. An outage of the database
-// is none, because without a source only a new call detects the recovery.
+// checkOpen returns the reason why a caller must start no handler now, or nil. It ignores an outage of
+// the database, because without a source only a new call detects the recovery.
 func (i *intake) checkOpen(ctx context.Context) error {
 	return cmp.Or(i.pause.Check(ctx), i.checkGates())
 }

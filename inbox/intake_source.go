@@ -12,6 +12,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
+// Two faults pause only the source that meets them: many messages in a row fail although the database is
+// available ("stall"), or many in a row are too old. [intake] lists all causes of a pause.
+
 // interruptions is the state of the interruptions that concern one source only.
 type interruptions struct {
 	// tooOld counts the expired messages that the source has delivered in a row.

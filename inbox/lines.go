@@ -16,7 +16,8 @@ import (
 )
 
 // A message that a breaker or a rate limit holds waits in the inbox, in that breaker's line (ADR 32).
-// This file joins the parts:
+// In a turn, some messages of the line may run: to test the dependency, or because it accepts calls
+// again. This file joins the parts:
 //
 //  1. The policy plans a place in the line (internal/policy/line.go), and an attempt stores the message there.
 //  2. Package lines decides when the line has a turn.
@@ -39,7 +40,8 @@ func (m *inflight) lineOf(ctx context.Context, b *breaker.Breaker) string {
 	return line
 }
 
-// hasLine reports whether b is no gate. Behind a gate all messages wait, so a line would help none.
+// hasLine reports whether messages wait for b in a line. A gate has no line, because it stops all
+// messages, so storing one would let no other run.
 func (in *Inbox) hasLine(b ratelimit.Breaker) bool {
 	return !slices.ContainsFunc(in.cfg.Gates, func(gate *breaker.Breaker) bool { return gate == b })
 }
@@ -56,7 +58,8 @@ func (in *Inbox) withLines(ctx context.Context) context.Context {
 	return ratelimit.WithLines(ctx, in.hasLine)
 }
 
-// asSender returns the context of a message that has entered a run.
+// asSender returns the context of a message in a run. It tells the handler's outbound requests about the
+// message's line, and whether a rate limit has refused the message before.
 func (m *inflight) asSender(run context.Context) context.Context {
 	s := &m.sender
 	s.Context, s.WasRefused = run, m.Row != nil && m.Row.RefusedFor > 0

@@ -28,7 +28,8 @@ func (m *inflight) noteBehind(res result.Result) (stepsAside bool) {
 		return false
 	}
 	key, _ := m.keyInLine()
-	// A hanging trial holds its key. The deliveries must be stored first, or they would stop their source meanwhile.
+	// A trial of the dependency may hang, and blocks its key meanwhile. So the deliveries of that key are
+	// stored first. In memory they would pile up and stop their source.
 	rowPasses := key.HasRowToPass && !m.in.lines.MayHang(key.Line)
 	return rowPasses || m.mayAwaitLine()
 }
@@ -90,7 +91,7 @@ func (r *run) noteArrival(m *inflight) {
 }
 
 // watchHeldKeys reads the first row of each key that waits in a line, until ctx ends. It ignores errors,
-// because the poller's poll reports them. Without a read no line advances, so no delivery waits.
+// because the next poll reports them. Without a read no line advances, so no delivery waits.
 func (in *Inbox) watchHeldKeys(ctx context.Context) {
 	keys := in.heldKeys
 	for pace.Sleep(keys.ReadDelay(), ctx.Done()) {

@@ -6,31 +6,31 @@ import "context"
 //
 // The one poller of a process has these. [Inbox.runPoller] starts them:
 //
-//	poller.pollUntilEnd  takes ready rows and timers    every second, and when this process readies one
-//	poller.renewAll      renews their leases            three times in a first lease
-//	poller.checkDates    readies rows dated too late    every minute, or less often
-//	Inbox.watchHeldKeys  sees lines advance             ten times a second, while keys wait in lines
-//	retention.Purge      deletes expired rows           every 6 hours, in one of the processes
-//	retention.CatchUp    records the settings           every StatementTimeout, if a write has failed
-//	scheduler.keepClockSet        repairs a schedule's timer     every minute
-//	losses.Run           checks for lost commits        every second
+//	poller.pollUntilEnd     takes ready rows and timers    every second, and when this process readies one
+//	poller.renewAll         renews their leases            three times in a first lease
+//	poller.checkDates       readies rows dated too late    every minute, or less often
+//	Inbox.watchHeldKeys     sees lines advance             ten times a second, while keys wait in lines
+//	retention.Purge         deletes expired rows           every 6 hours, in one of the processes
+//	retention.CatchUp       records the settings           every StatementTimeout, if a write has failed
+//	scheduler.keepClockSet  repairs a schedule's timer     every minute
+//	losses.Run              checks for lost commits        every second
 //
 // The loop of polls also runs these, when they are due:
 //
-//	Inbox.checkBlocked   reports blocked keys           every 10 seconds
-//	stuckRows.resume     readies rows of stuck keys     every 2 seconds, or less often
-//	lineSearch.step      finds other processes' lines   every 2 seconds
-//	poller.takeTurns     takes the rows of lines        when their breakers allow it
+//	Inbox.checkBlocked      reports blocked keys           every 10 seconds
+//	stuckRows.resume        readies rows of stuck keys     every 2 seconds, or less often
+//	lineSearch.step         finds other processes' lines   every 2 seconds
+//	poller.takeTurns        takes the rows of lines        when their breakers allow it
 //
 // Each source has these, and so has the poller. [run.startLoops] starts them:
 //
-//	pause.Run            reads the operator's pause     every second
-//	run.limitDrain       cancels handlers at shutdown   once, after DrainTimeout
+//	pause.Run               reads the operator's pause     every second
+//	run.limitDrain          cancels handlers at shutdown   once, after DrainTimeout
 //
 // Two parts start their own, for as long as they have a source or a poller:
 //
-//	availability.Monitor probes during an outage        with a backoff, up to OutageMaxDelay
-//	activity.Recorder    writes counts and alarms       every 10 seconds
+//	availability.Monitor    probes during an outage        with a backoff, up to OutageMaxDelay
+//	activity.Recorder       writes counts and alarms       every 10 seconds
 
 // runPoller handles stored messages, purges, and watches for lost commits.
 // One call in a process does so at a time.

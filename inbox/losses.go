@@ -19,6 +19,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
+// A failover or a restore can remove commits whose messages are acknowledged already. This file connects
+// the engine to internal/losses, which detects that. For Kafka it compares offsets. For other sources it
+// remembers some acknowledged messages, the witnesses, and checks that their records still exist.
+
 // Loss describes acknowledged messages whose commits a failover or a restore has removed.
 //
 // For a source that cannot go back, the span is wider than the loss. It refers to a message's
@@ -55,8 +59,8 @@ func publicLosses(open []lostcommits.Loss) []Loss {
 	return slices.Compact(all)
 }
 
-// watchForLosses follows each action of the policy. It runs before the acknowledgement, so a new server
-// is searched with its first message.
+// watchForLosses runs before a message is acknowledged. So the first message that reaches a new database
+// server starts the search for lost commits there.
 func (m *inflight) watchForLosses(ctx context.Context, res result.Result, a policy.Action) {
 	// The caller of StoreTx may still roll back, and may hold the whole pool.
 	if a.Kind != policy.Acknowledge || m.CallersTx != nil {
@@ -120,7 +124,8 @@ type boundTracker struct {
 	run *run
 }
 
-// serverKey names its run, because a wrapper may also pass a delivery to the inbox of another database.
+// serverKey is the context key of a delivery's checked server. It includes the run, because a wrapper of
+// the source may also pass the delivery to the inbox of another database.
 type serverKey struct{ run *run }
 
 // Bind implements [lostcommits.Tracker].

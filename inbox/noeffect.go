@@ -54,7 +54,8 @@ func (m *inflight) noteNoEffect(ctx context.Context, outcome handler.Outcome) {
 	}
 }
 
-// logSkippedType names each type that a fallback skips. After a rollback it may be one that the consumer needs.
+// logSkippedType logs each type that the fallback of a Mux skips. After a deploy is rolled back, it may
+// be a type that the consumer needs.
 func (m *inflight) logSkippedType(ctx context.Context) {
 	routing := m.Routing()
 	if !routing.ToFallback || routing.Type == "" {
@@ -80,9 +81,9 @@ func (m *inflight) whySkipped() activity.Condition {
 	return c
 }
 
-// reusesID reports whether a duplicate has the id of the one before it, but another key or
-// payload. That reveals a constant id where the fingerprint does not. A rewind has changing
-// ids, so it pays for no hash.
+// reusesID reports whether a duplicate has the id of the one before it, but another key or payload. That
+// reveals a producer that sends a constant id, even if the fingerprints are equal. Only a repeated id is
+// hashed, so the duplicates after a rewind stay cheap.
 func (w *noEffectWatch) reusesID(id dedup.ID, msg *handler.Message) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -73,7 +73,7 @@ const (
 	Stuck
 	// Storing: the message is in the inbox, not committed.
 	Storing
-	// Taken: a worker took messages from the inbox.
+	// Taken: this process took messages from the inbox.
 	Taken
 	// Leaving: the message is out of the inbox and the next of its key may run,
 	// not committed.

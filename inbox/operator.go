@@ -84,14 +84,14 @@ type State string
 
 // The states of a message in the inbox.
 const (
-	// StateReady: a worker may take it. A slow first run can have this state too; see [Config.Lease].
+	// StateReady: a process may take it. A slow first run can have this state too; see [Config.Lease].
 	StateReady State = "ready"
 
 	// StateDelayed: an attempt failed, and the next one is due later. Or it waits for a
 	// breaker: see [Record.WaitsFor].
 	StateDelayed State = "delayed"
 
-	// StateTaken: a worker has it.
+	// StateTaken: a process has it.
 	StateTaken State = "taken"
 
 	// StateBehind: it waits behind others of its key.
@@ -114,7 +114,7 @@ type Record struct {
 	Message *handler.Message
 
 	// Seq is its place: messages of a key are handled in this order. A timer has a
-	// number above 10^15, and gets another when a worker takes it.
+	// number above 10^15, and gets another when a process takes it.
 	Seq int64
 
 	// Consumer is the name of the consumer, "" where it is not registered.
@@ -130,7 +130,7 @@ type Record struct {
 	// State says why it waits.
 	State State
 
-	// ReadyAt is the time from which a worker may take it. For a taken message, that is the
+	// ReadyAt is the time from which a process may take it. For a taken message, that is the
 	// end of the lease. It is zero for [StateBehind] and [StateParked].
 	ReadyAt time.Time
 
@@ -155,7 +155,7 @@ type Record struct {
 	// DeadLetterID is the dead letter that holds the message. 0: it has none.
 	DeadLetterID int64
 
-	// Damage describes inconsistencies from manual changes. A worker postpones a message
+	// Damage describes inconsistencies from manual changes. A process postpones a message
 	// that it cannot read.
 	Damage []string
 

@@ -31,7 +31,7 @@ var decisionLimits = dedup.NewLimits(5*time.Second, time.Minute)
 // undecided lists the states in which a letter can be replayed or discarded.
 var undecided = []dlq.State{dlq.Open, dlq.Replaying}
 
-// Replay queues the message of a dead letter for any worker of its consumer. A parked
+// Replay queues the message of a dead letter for any process of its consumer. A parked
 // message keeps its place; any other goes to the end of its key. By names the operator.
 // If the message is queued already, Replay does nothing.
 //
@@ -162,11 +162,11 @@ func (s Store) enqueue(ctx context.Context, db DB, letter *dlq.Letter, by string
 //
 // Remove returns the ids of the dead letters by [Record.Seq], also with an error.
 // It leaves out a message that was handled or died after its record was read.
-// The same holds for a timer that was cancelled or taken by a worker.
-// It is safe beside running workers. It waits up to 5 seconds for a running handler,
+// The same holds for a timer that was cancelled or taken by a process.
+// It is safe beside running consumers. It waits up to 5 seconds for a running handler,
 // and then returns an error.
 func (s Store) Remove(ctx context.Context, db DB, records []Record, by string) (map[int64]int64, error) {
-	// Newest first: removing the head of a key lets a worker take the next message.
+	// Newest first: removing the head of a key lets a poller take the next message.
 	records = slices.SortedFunc(slices.Values(records), func(a, b Record) int { return cmp.Compare(b.Seq, a.Seq) })
 	letters := make(map[int64]int64, len(records))
 	for i := range records {

@@ -130,7 +130,7 @@ func (s *sequence) ofKeys(t *testing.T) map[string][]string {
 }
 
 // A dead letter replayed concurrently from two tabs and in bulk has
-// one effect (ServiceControl#4797). Two workers run, and another operator calls
+// one effect (ServiceControl#4797). Two pollers run, and another operator calls
 // Inbox.Replay.
 func TestReplay_FromTwoTabs(t *testing.T) {
 	t.Parallel()
@@ -330,8 +330,8 @@ func (b *testBundle) awaitKeyLockWaiter(t *testing.T) {
 	})
 }
 
-// A worker waited so long with a replay that another took it over, and failed. The first
-// worker then resolved the open letter, or applied the payload from before an edit.
+// A process waited so long with a replay that another took it over, and failed. The first
+// process then resolved the open letter, or applied the payload from before an edit.
 func TestReplay_OutlivedByItsWorker(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -376,7 +376,7 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 				h = inboxkit.PreparedForAnyPayload(call, h)
 			}
 
-			// The late worker takes the replay, but has no free slot.
+			// The late process takes the replay, but has no free slot.
 			slow := &inboxkit.Blocking{Release: make(chan struct{})}
 			late := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 				if msg.ID == "slow" {
@@ -416,8 +416,8 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 	}
 }
 
-// A worker finds that its message was discarded. An operator reopens it before
-// the worker removes the row. The worker must not remove the new row.
+// A process finds that its message was discarded. An operator reopens it before
+// the process removes the row. The process must not remove the new row.
 func TestReopen_WhileWorkerRemovesDiscardedRow(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -441,7 +441,7 @@ func TestReopen_WhileWorkerRemovesDiscardedRow(t *testing.T) {
 	letter := b.Letters(t)[0].ID
 	store := inbox.NewStore(b.Schema)
 
-	// The worker leases the message but has no free slot.
+	// The process leases the message but has no free slot.
 	_, err = in.Store(t.Context(), keyed("slow", "other"))
 	require.NoError(t, err)
 	works(t, in)
@@ -452,7 +452,7 @@ func TestReopen_WhileWorkerRemovesDiscardedRow(t *testing.T) {
 	})
 	require.NoError(t, store.Discard(t.Context(), b.Pool, letter, "ann"))
 
-	// The worker finds the message discarded and waits for the key's lock.
+	// The process finds the message discarded and waits for the key's lock.
 	tx, err := b.Pool.BeginTx(t.Context(), pgx.TxOptions{IsoLevel: pgx.ReadCommitted})
 	require.NoError(t, err)
 	defer func() { _ = tx.Rollback(context.Background()) }()

@@ -78,8 +78,8 @@ type search struct {
 	seq           int64
 }
 
-// search fills the rest of the page with timers, whose seq is above that of all other messages.
-// It looks for an id in the other order, and so finds a timer that enters the inbox meanwhile.
+// search lists messages, and fills the rest of the page with timers, whose seq is higher. For a single
+// id it reads the timers first, so that it cannot miss a timer that moves into the inbox meanwhile.
 func (s Store) search(ctx context.Context, q Querier, w search) ([]Record, error) {
 	first, second := s.searchMessages, s.searchTimers
 	if w.id.Valid {

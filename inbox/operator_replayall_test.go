@@ -29,7 +29,7 @@ func TestReplayAll(t *testing.T) {
 	require.NoError(t, store.Discard(t.Context(), b.Pool, ids[1], "bob"))
 	b.Exec(t, `UPDATE dead_letters SET redacted_at = clock_timestamp() WHERE id = $1`, ids[3])
 
-	// No worker is running.
+	// No poller is running.
 	reports := 0
 	done, err := store.ReplayAll(t.Context(), b.Pool, append(ids, 99), inbox.ReplayAllConfig{By: "ann", Rate: -1, Progress: func(inbox.Replayed) { reports++ }})
 	require.NoError(t, err)

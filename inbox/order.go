@@ -33,7 +33,7 @@ func (c *Config) withKey(msg *handler.Message) (*handler.Message, error) {
 }
 
 // withEntityCheck warns once if a version guard takes an SQS group for its entity, although Config.Key
-// gives another key. EventBridge sends all events to one group, so one order would supersede another.
+// gives another key. EventBridge sends all events to one group, so unrelated entities would supersede each other.
 func (m *inflight) withEntityCheck(ctx context.Context) context.Context {
 	if m.Message.Origin.Transport != "sqs" || msgrow.KeyHeaders(m.Message) == nil {
 		return ctx

@@ -24,7 +24,7 @@ func (b *testBundle) ofOneKey(n int) (msgs []*handler.Message, ids []string) {
 	return msgs, ids
 }
 
-// A worker with PerKey stopped and released the messages that it had prefetched.
+// A process with PerKey stopped and released the messages that it had prefetched.
 // After the restart they ran behind the other messages of their key, and shuffled.
 func TestPerKey_StoredOrderSurvivesRestarts(t *testing.T) {
 	t.Parallel()
@@ -77,7 +77,7 @@ func TestPerKey_StoredOrderSurvivesRestarts(t *testing.T) {
 	}
 }
 
-// A worker stopped while it passed prefetched messages to the engine.
+// A poller stopped while it passed prefetched messages to the engine.
 // The engine refused some at random, and ran later ones of their key.
 func TestPerKey_StoredOrderSurvivesAStopInAPoll(t *testing.T) {
 	t.Parallel()
@@ -107,7 +107,7 @@ func TestPerKey_StoredOrderSurvivesAStopInAPoll(t *testing.T) {
 	require.Equal(t, want, s.seen(t))
 }
 
-// StoreAll gave all its messages the same time, so workers took them in the order
+// StoreAll gave all its messages the same time, so pollers took them in the order
 // of their places on disk. After a vacuum, that is not the order stored.
 func TestPerKey_StoredOrderIgnoresThePlaceOnDisk(t *testing.T) {
 	t.Parallel()

@@ -104,7 +104,7 @@ func TestStrict_PoisonAtTheHead(t *testing.T) {
 	}
 }
 
-// Two workers handle a long backlog of one key in order. SEMEL_TEST_BEHIND sets
+// Two pollers handle a long backlog of one key in order. SEMEL_TEST_BEHIND sets
 // its length (make soak: 10,000).
 func TestStrict_ManyBehind(t *testing.T) {
 	t.Parallel()

@@ -489,7 +489,7 @@ func TestStalled_DeadLetterIsRefused(t *testing.T) {
 	b.onlyLetter(t, "too large")
 }
 
-// Stalling messages filled a worker's window and looked like a common fault.
+// Stalling messages filled a poller's window and looked like a common fault.
 // The healthy message behind them is handled.
 func TestStalled_HealthyMessageBehindMany(t *testing.T) {
 	t.Parallel()

@@ -26,6 +26,13 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
+// The poller takes the stored messages of a consumer from the inbox. Each poll leases some ready rows,
+// and queues them for the workers, as a source queues its deliveries. The poller holds a row, and renews
+// its lease (poller_lease.go), until the engine has settled or returned the message.
+//
+// An idle poller replaces most polls with a cheaper read, the idle check. loops.go lists its other
+// duties.
+
 const (
 	// pollAtRest is the delay after a poll that finds no row due sooner.
 	pollAtRest = time.Second
@@ -183,7 +190,7 @@ func (p *poller) pollUntilEnd(ctx context.Context, r *run) {
 	}
 }
 
-// isStillIdle reports whether a poller at rest may skip a poll and the search for stuck keys.
+// isStillIdle reports whether an idle poller may skip a poll and the search for stuck keys.
 // A process may have hundreds of idle pollers. After an error the poll follows, and reports it.
 func (p *poller) isStillIdle(ctx context.Context) bool {
 	if time.Now().After(p.restUntil) {
@@ -323,7 +330,7 @@ func (p *poller) hold(taken []*stored.Row) []*stored.Row {
 	return taken
 }
 
-// deliver hands a row to the engine and reports whether it could be read.
+// deliver passes a row to the engine and reports whether it could be read.
 func (p *poller) deliver(ctx context.Context, r *run, row *stored.Row, letter *dlq.Letter) bool {
 	msg, letter, err := p.in.read(ctx, row, letter)
 	if err != nil && ctx.Err() == nil {
@@ -348,7 +355,8 @@ func (p *poller) deliver(ctx context.Context, r *run, row *stored.Row, letter *d
 	return true
 }
 
-// end stops holding a row. After a short delay the same message may be held again already.
+// end stops holding a row. If a retry had a short delay, a later poll may have taken the same message
+// already, and that newer row stays held.
 func (p *poller) end(row *stored.Row, returned error) {
 	defer p.noteEnd(row)
 	p.mu.Lock()
@@ -370,7 +378,8 @@ func (p *poller) room() int {
 	return min(max(p.in.cfg.WorkAhead-p.count(), 0), takeAtOnce)
 }
 
-// worthAPoll avoids a poll for each message while more rows are ready.
+// worthAPoll reports whether there is room for enough rows. During a backlog, the poller would otherwise
+// poll after each message.
 func (p *poller) worthAPoll() bool { return p.room() >= min(p.in.cfg.WorkAhead/4, takeAtOnce) }
 
 func (p *poller) count() int {
@@ -379,7 +388,7 @@ func (p *poller) count() int {
 	return len(p.held)
 }
 
-// read returns the message of a row, and its dead letter if it is a replay. It loads a nil letter.
+// read returns the message of a row, and its dead letter if it is a replay. If letter is nil, read loads it.
 func (in *Inbox) read(ctx context.Context, row *stored.Row, letter *dlq.Letter) (msg *handler.Message, _ *dlq.Letter, err error) {
 	msg, payload := row.Content.Message(), row.Content.Payload()
 	if row.LetterID == 0 && !payload.Encoded {
@@ -405,7 +414,8 @@ func (in *Inbox) read(ctx context.Context, row *stored.Row, letter *dlq.Letter) 
 	return letter.Message, letter, nil
 }
 
-// putOffUnreadable writes the cause into the row. However often that happens, the message does not die.
+// putOffUnreadable postpones a row that cannot be read, and writes the cause into it. However often that
+// happens, the message does not become a dead letter.
 func (in *Inbox) putOffUnreadable(ctx context.Context, row *stored.Row, cause error) {
 	delay := stored.Delay{For: time.Second, Attempts: row.Attempts, Since: time.Now().Add(-row.Failing), Errors: dlq.Chain(cause)}
 	if policy.IsTallies(row.Tallies) {

@@ -30,11 +30,11 @@ const (
 	shortLease = 10 * time.Second
 
 	// longHandler is the highest HandlerTimeout that allows the short lease. Beyond it, a running row
-	// could look ready for minutes, and operators would be told that no poller takes it.
+	// could look ready for minutes, and operators would be told that no process takes it.
 	longHandler = time.Minute
 )
 
-// leaseTerms needs a Config with its defaults.
+// leaseTerms returns the durations of a first and a full lease. The Config must have its defaults.
 func (c Config) leaseTerms(defaultLease bool) stored.Terms {
 	if defaultLease && c.HandlerTimeout <= longHandler {
 		return stored.Terms{First: shortLease, Full: c.Lease}
@@ -42,8 +42,9 @@ func (c Config) leaseTerms(defaultLease bool) stored.Terms {
 	return stored.Terms{First: c.Lease, Full: c.Lease}
 }
 
-// leaseClock decides whether an expired first lease is a sign of a crash. If this poller has not
-// reached the database for a while, the owner probably could not either. It is safe for concurrent use.
+// leaseClock decides whether an expired first lease is a sign of a crash. A gap is a time in which this
+// poller has not reached the database. The lease's owner probably could not reach it either, and may be
+// alive. It is safe for concurrent use.
 type leaseClock struct {
 	terms stored.Terms
 
@@ -142,7 +143,8 @@ func (m *inflight) withShortLease(ctx context.Context) context.Context {
 	return twopass.WithShortLease(ctx, func(ctx context.Context) time.Duration { return in.extend(ctx, row) })
 }
 
-// extend returns the full lease if the row has not got it.
+// extend gives a row the full lease, and returns 0. If that fails, it returns the duration of the full
+// lease.
 func (in *Inbox) extend(ctx context.Context, row *stored.Row) (missing time.Duration) {
 	timed, cancel := context.WithTimeout(ctx, in.cfg.LockTimeout)
 	defer cancel()
@@ -153,7 +155,8 @@ func (in *Inbox) extend(ctx context.Context, row *stored.Row) (missing time.Dura
 	return 0
 }
 
-// renewLease precedes a further attempt, because the poller cannot renew a row while an attempt locks it.
+// renewLease renews the row's lease before a further attempt, because the poller cannot do so while an
+// attempt locks the row.
 func (m *inflight) renewLease(ctx context.Context) {
 	lease := m.Row.Lease()
 	if m.Failures.Attempts > 0 {
@@ -162,8 +165,9 @@ func (m *inflight) renewLease(ctx context.Context) {
 	m.in.warnOfLease(ctx, m.in.rows.Renew(ctx, m.in.watched.ForLeases(), m.Row.Owner, lease, m.Row.ID))
 }
 
-// releaseReturned keeps the rows after a failure. A failover returns rows and breaks connections
-// at the same time, and their keys would otherwise wait for the end of the lease.
+// releaseReturned ends the leases of the rows that came back unhandled. If that fails, the next poll
+// tries again. A failover returns rows and breaks connections at the same time, and their keys would
+// otherwise wait for the end of the lease.
 func (p *poller) releaseReturned(ctx context.Context) {
 	p.mu.Lock()
 	maps.DeleteFunc(p.returned, func(_ dedup.ID, end time.Time) bool { return time.Now().After(end) })

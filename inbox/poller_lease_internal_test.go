@@ -16,7 +16,7 @@ func defaultWorker() *poller {
 	return newPoller(&Inbox{cfg: cfg, poller: pollerState{terms: cfg.leaseTerms(true)}})
 }
 
-// An outage expires the leases of live workers. They get 20 s to reconnect, and then takeovers are quick again.
+// An outage expires the leases of live pollers. They get 20 s to reconnect, and then takeovers are quick again.
 func TestLease_GraceAfterAnOutage(t *testing.T) {
 	t.Parallel()
 
@@ -62,7 +62,7 @@ func TestLease_Renewals(t *testing.T) {
 	})
 }
 
-// A slow handler locks a row whose lease has expired. Every worker polled for it 50 times a second.
+// A slow handler locks a row whose lease has expired. Every poller polled for it 50 times a second.
 func TestLease_PollsBackOffFromALockedRow(t *testing.T) {
 	t.Parallel()
 

@@ -68,8 +68,8 @@ func TestLease_Duration(t *testing.T) {
 	}
 }
 
-// A worker loses two rows that wait in its memory. Running them would repeat their calls, and
-// ignore the delay after the other worker's failure.
+// A process loses two rows that wait in its memory. Running them would repeat their calls, and
+// ignore the delay after the other process's failure.
 func TestLease_LostRowDoesNotRun(t *testing.T) {
 	t.Parallel()
 
@@ -122,7 +122,7 @@ func TestLease_LostRowDoesNotRun(t *testing.T) {
 	}
 }
 
-// The lease is lost during a call. The worker still commits, so the new owner need not call again.
+// The lease is lost during a call. The process still commits, so the new owner need not call again.
 func TestLease_LostDuringACall(t *testing.T) {
 	t.Parallel()
 
@@ -143,7 +143,7 @@ func TestLease_LostDuringACall(t *testing.T) {
 	require.Equal(t, 1, b.Effects(t, "evt_1"))
 }
 
-// After a slow failure the first lease has expired. Another worker could take the row during the
+// After a slow failure the first lease has expired. Another poller could take the row during the
 // wait for the next attempt, and the failure would go uncounted.
 func TestLease_ExtendedBeforeTheWait(t *testing.T) {
 	t.Parallel()
@@ -161,7 +161,7 @@ func TestLease_ExtendedBeforeTheWait(t *testing.T) {
 	})
 }
 
-// A worker cannot reach the database for 30 s during a call. Another one starts, and knows of no
+// A process cannot reach the database for 30 s during a call. Another one starts, and knows of no
 // outage. It made a call without a key a dead letter, although the owner was about to record the answer.
 func TestLease_CallDuringAnOutage(t *testing.T) {
 	t.Parallel()
@@ -246,7 +246,7 @@ func TestLease_CallDuringAnOutage(t *testing.T) {
 	}
 }
 
-// A call without a key runs inside the transaction, which a failover ends. Another worker takes the
+// A call without a key runs inside the transaction, which a failover ends. Another process takes the
 // message 30 s later. It made the call a dead letter, although the owner was about to record the answer.
 func TestLease_CallInTheTransaction(t *testing.T) {
 	t.Parallel()

@@ -9,11 +9,17 @@ import (
 	"github.com/semel-go/semel/internal/pace"
 )
 
+// A stored message can be stuck: it waits for a predecessor that is gone, or for a wrong time. The
+// poller repairs that in three ways. The search walks through the keys in small steps, and readies a
+// stuck first row. The rarer sweep frees rows that an outdated parked row or ordering blocks. The check
+// of dates corrects the times of a fast clock.
+
 const (
 	// searchEvery is the shortest delay after the search has reached the last key.
 	searchEvery = 2 * time.Second
 
-	// searchShare makes the delay after a step of the search so many times longer than that step.
+	// searchShare limits the load of a search: the delay after a step is this many times the step's
+	// duration.
 	searchShare = 50
 
 	// sweepEvery is the time between two sweeps.
@@ -35,7 +41,7 @@ type stuckRows struct {
 }
 
 // resume sweeps and takes a step of the search, each if it is due. It reports whether
-// the step readied any rows. It ignores errors, because the poller's poll reports them.
+// the step readied any rows. It ignores errors, because the next poll reports them.
 func (s *stuckRows) resume(ctx context.Context) bool {
 	in := s.in
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
@@ -63,7 +69,8 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 	return true
 }
 
-// sweep frees the rows behind a parked row that no longer counts, and with [PerKey] behind any row.
+// sweep removes parked rows whose dead letter is closed or missing. With [PerKey], it also readies all
+// rows that wait behind another.
 // It is rare, so that a process with PerKey seldom undoes the order of the others during a deploy.
 func (s *stuckRows) sweep(ctx context.Context) {
 	in := s.in

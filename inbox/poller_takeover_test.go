@@ -114,7 +114,7 @@ func (f *fleet) testFreeze(t *testing.T) {
 	require.Len(t, f.sent("bare.d", "key"), 2)
 }
 
-// Each attempt outlasts the first lease and fails. With only short leases, the workers would
+// Each attempt outlasts the first lease and fails. With only short leases, the pollers would
 // take the message from each other, and repeat its first attempts.
 func (f *fleet) testSlowHandler(t *testing.T) {
 	ids := []string{"plain.a", "plain.b", "plain.c", "plain.d"}

@@ -26,8 +26,8 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-// A worker stalls with a leased message, and another worker dead-letters it.
-// When the first worker resumes, the message runs only if an operator has
+// A process stalls with a leased message, and another process dead-letters it.
+// When the first process resumes, the message runs only if an operator has
 // replayed it.
 func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 	t.Parallel()
@@ -55,7 +55,7 @@ func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 					return slow.Running.Load() == 1 && b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NULL`) == 0
 				})
 
-				// The lease expires, and another worker's handler rejects the message.
+				// The lease expires, and another process's handler rejects the message.
 				b.Exec(t, `UPDATE inbox_messages SET ready_at = clock_timestamp(), lease_owner = gen_random_uuid() WHERE message_text = 'evt_1'`)
 				stop := works(t, b.Inbox(t, func(context.Context, pgx.Tx, *handler.Message) error {
 					return handler.Permanent(errors.New("unknown account"))
@@ -80,7 +80,7 @@ func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 	}
 }
 
-// The lease of a waiting message expired, as after an outage, and its own worker took it again.
+// The lease of a waiting message expired, as after an outage, and its own poller took it again.
 // The message then ran twice, each time with a full budget of attempts.
 func TestWork_TakesItsOwnExpiredLease(t *testing.T) {
 	t.Parallel()
@@ -124,7 +124,7 @@ func TestWork_TakesItsOwnExpiredLease(t *testing.T) {
 
 // Messages awaiting a retry were kept in memory, and a million of
 // them crashed the process (parallel-consumer#832). They wait in the database,
-// so a worker handles due messages without extra memory. SEMEL_TEST_WAITING
+// so a poller handles due messages without extra memory. SEMEL_TEST_WAITING
 // sets their number (make soak: a million).
 func TestWork_ManyWaitForTheirNextAttempt(t *testing.T) {
 	t.Parallel()
@@ -200,7 +200,7 @@ func (n *timestampFinder) see(s pgtest.Statement) {
 	}
 }
 
-// The workers' clocks are an hour ahead of or behind the database's. Workers
+// The pollers' clocks are an hour ahead of or behind the database's. Pollers
 // send only durations, so retry delays and leases still end on time.
 func TestWork_ClockSkew(t *testing.T) {
 	t.Parallel()
@@ -246,7 +246,7 @@ func TestWork_ClockSkew(t *testing.T) {
 				_, err := in.Store(t.Context(), keyed(fmt.Sprint("evt_", i), fmt.Sprint(i%3)))
 				require.NoError(t, err)
 			}
-			// A crashed worker holds one message. Its lease expires in a second by the
+			// A crashed process holds one message. Its lease expires in a second by the
 			// database's clock.
 			_, err = pool.Exec(t.Context(), `UPDATE inbox_messages SET lease_owner = `+dead+`, ready_at = clock_timestamp() + interval '1 s' WHERE message_text = 'evt_7'`)
 			require.NoError(t, err)

@@ -206,7 +206,7 @@ func TestPrepared_ShadowMakesNoRequest(t *testing.T) {
 	require.Contains(t, b.Letters(t)[0].Errors[0], "cannot run with Shadow")
 }
 
-// The previous release made a call under the header's id, and stopped before its commit.
+// Release schema7 made a call under the header's id, and stopped before its commit.
 func TestPrepared_CallOfAnAliasIsNotRepeated(t *testing.T) {
 	t.Parallel()
 

@@ -27,8 +27,9 @@ func (in *Inbox) Ready(ctx context.Context) error {
 	return nil
 }
 
-// suggestsOutage reports whether the error of a poll calls for a probe. Beside other schemas each
-// error does, because their service stays ready, and only the outage tells an operator.
+// suggestsOutage reports whether the error of a poll calls for a probe. If several schemas share the
+// pool, every error does. Their service stays ready while one schema fails, so only a reported outage
+// tells an operator.
 func (in *Inbox) suggestsOutage(ctx context.Context, err error) bool {
 	return errors.Is(err, primary.ErrSilent) || in.watched.IsLimited() && ctx.Err() == nil
 }

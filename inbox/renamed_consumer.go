@@ -14,13 +14,16 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// A consumer's name is part of its records, call keys and timers, so a rename cannot be survived.
-// A new consumer can look just like a renamed one. So the first start of a name only warns.
+// A consumer's name is part of its records, call keys and timers. After a rename, copies take effect
+// again, and the old timers never run. Semel cannot tell a renamed consumer from a new one. So at the
+// first start of a name it only warns, if a stopped consumer has timers, or if another consumer has used
+// the same Kafka group.
 
 // renameWatch remembers which of those warnings are still to be checked.
 type renameWatch struct{ timers, group atomic.Bool }
 
-// noteFirstStart must precede the record of the consumer's settings.
+// noteFirstStart turns the warnings on if the name is new. It must run before the consumer's settings
+// are recorded, because those mark the name as started.
 func (in *Inbox) noteFirstStart(ctx context.Context, q Querier) {
 	isFirst, err := pgscan.One(ctx, q, pgx.RowTo[bool], in.store.t.sql("first_start"), dedup.ConsumerID(in.consumer))
 	if err == nil && isFirst { // the next statement reports a broken connection
@@ -29,8 +32,9 @@ func (in *Inbox) noteFirstStart(ctx context.Context, q Querier) {
 	}
 }
 
-// warnOfLeftTimers keeps looking for a while, because in a rolling deploy the old name stops later.
-// Its first wait lets the other consumers of a restarted process report.
+// warnOfLeftTimers warns if a stopped consumer has timers. It keeps looking for a while, because in a
+// rolling deploy the old name stops later. It begins with a wait, so that the other consumers of a
+// restarted process can record that they run.
 func (in *Inbox) warnOfLeftTimers(ctx context.Context) {
 	const every, looks = 15 * time.Second, 60
 	if !in.rename.timers.Swap(false) {
@@ -55,7 +59,8 @@ func (in *Inbox) warnOfUsedGroup(ctx context.Context, group string) {
 	}
 }
 
-// otherConsumers returns no name after an error, because a role need not have the privileges for a hint.
+// otherConsumers returns the names that query finds. It ignores errors, because the database role need
+// not have privileges that only a warning uses.
 func (in *Inbox) otherConsumers(ctx context.Context, query string, args ...any) []string {
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.LockTimeout)
 	defer cancel()

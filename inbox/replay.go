@@ -31,7 +31,7 @@ import (
 // Replaying a mismatch runs the second payload as a message of its own.
 //
 // After [ErrNoDeadLetter], [ErrRedacted] or [handler.ErrCodec], nothing has changed. The
-// errors of [Inbox.Process] can occur too; a worker then continues a replay that has
+// errors of [Inbox.Process] can occur too; Work or Run then continues a replay that has
 // begun.
 func (in *Inbox) Replay(ctx context.Context, deadLetterID int64) (handler.Outcome, error) {
 	if err := in.startup.Pass(ctx); err != nil {
@@ -69,7 +69,7 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*inflight, error) {
 		return nil, fmt.Errorf("%w: it belongs to consumer %q", ErrNoDeadLetter, letter.Consumer)
 	}
 	row := &stored.Row{Owner: stored.NewOwner(), ID: replayID(letter), Key: stored.KeyHash(letter.Message.Key), LetterID: letter.ID}
-	row.Terms = stored.Terms{First: in.cfg.Lease, Full: in.cfg.Lease} // no worker renews this lease
+	row.Terms = stored.Terms{First: in.cfg.Lease, Full: in.cfg.Lease} // no poller renews this lease
 	if err := in.storeReplay(ctx, letter, row); err != nil {
 		return nil, err
 	}

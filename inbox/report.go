@@ -53,8 +53,8 @@ func (m *inflight) report(ctx context.Context, res result.Result, a policy.Actio
 	}
 }
 
-// reportStall names the cause of a repeat while the probe succeeds. A full disk is no outage
-// to the probe if Semel's tables are on another disk, or have free pages.
+// reportStall logs why a message must be repeated although the probe of the database succeeds. A full
+// disk can cause that, if Semel's tables are on another disk or have free pages.
 func (m *inflight) reportStall(ctx context.Context, res result.Result, a policy.Action) {
 	switch {
 	case sqlstate.Is(res.Err, sqlstate.DiskFull):

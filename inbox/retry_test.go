@@ -37,7 +37,7 @@ func (s *script) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) er
 	return effect(ctx, tx, msg)
 }
 
-// After a short retry delay, the worker polls immediately instead of waiting
+// After a short retry delay, the poller polls immediately instead of waiting
 // for its idle interval.
 func TestRetry_ShortDelays(t *testing.T) {
 	t.Parallel()
@@ -73,7 +73,7 @@ func (b *testBundle) delay(t *testing.T) time.Duration {
 
 // A long Retry-After was capped at the maximum backoff. A message
 // whose first attempt took over 15 minutes was silently dropped (backoff#159,
-// #188). Quick attempts and workers honour Retry-After, and its length does not
+// #188). Quick attempts and pollers honour Retry-After, and its length does not
 // exhaust the message.
 func TestRetry_AfterLongerThanTheMaximum(t *testing.T) {
 	t.Parallel()
@@ -82,7 +82,7 @@ func TestRetry_AfterLongerThanTheMaximum(t *testing.T) {
 	const asked = 30 * time.Hour // MaxAge is a day
 	tests := []struct {
 		name   string
-		stored bool // the attempt fails in a worker
+		stored bool // the attempt fails after the message is stored
 	}{
 		{name: "QuickAttempt"},
 		{name: "Worker", stored: true},
@@ -177,7 +177,7 @@ func TestRetry_MaxAgeAppliesOnlyAfterFailure(t *testing.T) {
 
 // 1000 messages failed together and were always retried together (AWS
 // on backoff and jitter). Retries spread over the whole interval, for both
-// sources and workers.
+// sources and pollers.
 func TestRetry_ManyAtOnceSpread(t *testing.T) {
 	t.Parallel()
 	services.Long(t)
@@ -334,7 +334,7 @@ func TestRetry_DefaultsOutlastAnHour(t *testing.T) {
 
 			works(t, in)
 			testkit.AwaitCount(t, "failed attempts", 60, func() int {
-				if b.InboxRows(t) == 1 { // another message wakes the worker, but a backlog would delay the retry
+				if b.InboxRows(t) == 1 { // another message wakes the poller, but a backlog would delay the retry
 					_, err := in.Store(t.Context(), message(time.Now().String()))
 					require.NoError(t, err)
 				}
@@ -522,7 +522,7 @@ func TestStrict_BehindWithRepeatableReadDefault(t *testing.T) {
 }
 
 // Slow quick attempts together outlast the lease. They all count, and no other
-// worker takes the message meanwhile.
+// poller takes the message meanwhile.
 func TestRetry_QuickAttemptsOutlastTheLease(t *testing.T) {
 	t.Parallel()
 	services.Long(t) // a stall of the machine lets the lease expire
@@ -550,7 +550,7 @@ func TestRetry_QuickAttemptsOutlastTheLease(t *testing.T) {
 	require.Equal(t, 4, b.Letters(t)[0].Attempts)
 }
 
-// After its quick attempts, a message is stored and a worker retries it.
+// After its quick attempts, a message is stored and a poller retries it.
 func TestProcess_StoredAfterQuickAttempts(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

@@ -19,9 +19,12 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// A consumer's schedule is one named timer, its clock (ADR 37). The inbox handles that timer itself.
-// In one transaction, a tick sets the clock again and sets a job for the user's handler: the run.
-// So no failure of a run can end the series.
+// This file runs cron jobs (ADR 37). A consumer with a schedule has one named timer, its clock, which is
+// due at the next scheduled time. The inbox handles that timer itself, in a transaction called a tick.
+//
+// A tick sets the clock again, and sets a second timer that is due at once: the run. Only the run
+// reaches the user's handler, so its failure cannot end the series. Its payload is the period since the
+// previous run.
 
 const (
 	// repairEvery is how often each process checks the clock, and repairAgain how soon after an error.
@@ -52,7 +55,8 @@ type scheduler struct {
 }
 
 // clockState is the clock's payload: the end of the last period, and the next scheduled time or zero.
-// It is stored. As an array it cannot pass for a period, in the handler of a release that knows no clocks.
+// It is stored. It is an array, so that the handler of a release without schedules cannot decode it as
+// the period of a run.
 type clockState [2]time.Time
 
 func (c clockState) lastEnd() time.Time { return c[0] }
@@ -166,7 +170,7 @@ func (s *scheduler) lock(ctx context.Context, tx pgx.Tx) (now time.Time, latest 
 	return now.UTC(), latest, err
 }
 
-// keepClockSet repairs the clock until ctx ends. While that fails, an alarm stands.
+// keepClockSet repairs the clock until ctx ends. While that fails, operators see an alarm.
 func (s *scheduler) keepClockSet(ctx context.Context, pool *primary.Pool, timeout time.Duration, alarms *activity.Recorder) {
 	for s.calendar != nil && ctx.Err() == nil {
 		if err := s.repairOn(ctx, pool, timeout); err != nil && ctx.Err() == nil {
@@ -194,7 +198,8 @@ func (s *scheduler) repairOn(ctx context.Context, pool *primary.Pool, timeout ti
 	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: begin}, func(tx pgx.Tx) error { return s.repair(ctx, tx) })
 }
 
-// repair creates a missing clock, or moves it earlier. Two releases thus cannot keep postponing it.
+// repair creates a missing clock, or moves it earlier. It never moves the clock later, because two
+// processes with different schedules could then postpone it for ever.
 func (s *scheduler) repair(ctx context.Context, tx pgx.Tx) error {
 	now, latest, err := s.lock(ctx, tx)
 	if err != nil {
@@ -238,7 +243,8 @@ func (s *scheduler) announce(ctx context.Context, state clockState, now time.Tim
 	s.log.InfoContext(ctx, "schedule started", slog.Time("next_run", next))
 }
 
-// warnOfDrop leaves the decision to an operator, because an extra run could bill twice.
+// warnOfDrop reports a run that a changed schedule omits. An operator decides whether to add it, because
+// an extra run could bill twice.
 func (s *scheduler) warnOfDrop(ctx context.Context, dropped, next time.Time) {
 	s.log.WarnContext(ctx, "the changed schedule drops a run: if the work cannot wait for the next, semel inbox run-now adds one",
 		slog.String("timer", producers.Clock), slog.Time("dropped", dropped), slog.Time("next_run", next))

@@ -10,15 +10,20 @@ const (
 	// maxMissed bounds the steps through missed times. After more, the period ends at the present.
 	maxMissed = 100_000
 
-	// repeatedAsks is high enough to find jitter that has only two values.
+	// repeatedAsks is how often the schedule is called with one argument, to see whether it varies. It is
+	// high enough to find jitter that has only two values.
 	repeatedAsks = 16
 )
 
-// calendar derives the times of a clock from the user's schedule. It is safe for concurrent use.
+// calendar derives the times of a clock from the user's schedule. schedule.go defines clock, tick, run
+// and period. It is safe for concurrent use.
 //
-// If the schedule does not name the clock's stored time, another schedule has set it, and it gets no run.
-// But a schedule with jitter, or one that reads the present time, cannot name its own time again.
-// Such a schedule varies: it gives different answers for one argument. Its stored time is trusted.
+// A deploy may change the schedule while the clock is set. So a tick starts no run for a stored time
+// that the current schedule does not return.
+//
+// But a schedule with jitter, or one that reads the present time, never returns the same time again.
+// Such a schedule varies: it gives different answers for one argument. The calendar then trusts the
+// stored time.
 type calendar struct {
 	schedule func(after time.Time) time.Time
 
@@ -65,8 +70,9 @@ func (c *calendar) detectVarying(t time.Time) bool {
 	return c.varies.Load()
 }
 
-// followsThePresent reports whether the first answer has moved into the future after its time had passed.
-// Any other change comes from new settings, such as a further holiday, whose former time must get no run.
+// followsThePresent detects a schedule that reads the present time: its first answer moves into the
+// future once that time has passed. Any other change comes from new settings, such as a further holiday,
+// and the former time must then get no run.
 func (c *calendar) followsThePresent() bool {
 	before := time.Now()
 	answer, err := c.ask(c.firstArgument)
@@ -151,7 +157,8 @@ func (c *calendar) nextRun(from, due, now time.Time) time.Time {
 }
 
 // replaces reports whether the clock must move from its stored time to next. For a varying schedule, two
-// of its times must precede the stored one. Otherwise the repairs would draw until no jitter is left.
+// of its times must precede the stored one. Otherwise each repair would keep the earlier of two random
+// times, until no jitter is left.
 func (c *calendar) replaces(next, stored time.Time) bool {
 	if !next.Before(stored) {
 		return false

@@ -7,7 +7,7 @@ import (
 )
 
 // A schedule with jitter draws its time inside a window, such as a random minute between 02:00 and 03:00.
-// After a run at 02:16 it may answer 02:37, and the job would run twice in that night.
+// After a run at 02:16 it may answer 02:37, and the cron job would run twice in that night.
 // One answer cannot show that, but many can: some are in the same window, and the others in the next.
 
 const (

@@ -27,7 +27,8 @@ const (
 	storedLane   = 4
 )
 
-// withSerialDefaults precedes the other defaults. With one quick attempt, Retry shapes all delays.
+// withSerialDefaults must run before the other defaults are set. With one quick attempt, Retry shapes
+// all delays.
 func (c Config) withSerialDefaults() Config {
 	if c.Serial {
 		c.Workers = cmp.Or(c.Workers, 1)
@@ -72,7 +73,7 @@ func (m *inflight) keepsPlace() bool {
 	return m.in.cfg.Serial && m.Row == nil && m.caller != policy.Store
 }
 
-// lane returns the message's lane in the schedule. A replay or a timer has no order to keep, so if it
+// lane returns the message's lane in the dispatcher. A replay or a timer has no order to keep, so if it
 // waits for a breaker, it holds up only its own key.
 func (m *inflight) lane() uint64 {
 	switch {
@@ -96,13 +97,14 @@ func (m *inflight) causesStandstill(a policy.Action) bool {
 	return waits && m.keepsPlace() && a.After >= standstillAfter-time.Since(m.span.began)
 }
 
-// These are causes of a lost place.
+// These errors say why a message of a serial consumer was stored, and so lost its place in the order.
 var (
 	errNearLimit    = errors.New("the message, or an earlier one of its key, is near the broker's delivery limit")
 	errBehindStored = errors.New("an earlier message of its key is in the inbox")
 )
 
-// warnOfLostPlace follows the storing of a message, which later deliveries of a serial consumer then overtake.
+// warnOfLostPlace warns that a serial consumer has stored a message, because later deliveries can
+// overtake it.
 func (m *inflight) warnOfLostPlace(ctx context.Context, cause error) {
 	if !m.keepsPlace() || !m.in.logged.lostPlace.Due() {
 		return

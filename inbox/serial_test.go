@@ -201,7 +201,7 @@ func TestSerial_StoresNearTheDeliveryLimit(t *testing.T) {
 	require.Len(t, warnings.Lines("later ones can overtake it", "delivery limit"), 1)
 }
 
-// A stored message waited in memory for its attempts. The rows behind it filled the worker, so no replay
+// A stored message waited in memory for its attempts. The rows behind it filled the poller, so no replay
 // or timer ran, and its own row showed no error.
 func TestSerial_FailedRowWaitsInTheInbox(t *testing.T) {
 	t.Parallel()

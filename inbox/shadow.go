@@ -15,11 +15,12 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// runAnyway removes the obstacle that shadow mode overrules, see [Config.Shadow]. Retries, the
-// inbox and dead letters then work as for any new message.
+// runAnyway prepares a message that runs only because of [Config.Shadow], such as a duplicate. It
+// changes the message's identity or checks, so that the next claim succeeds. Retries, the inbox and dead
+// letters then work as for any new message.
 //
-// The message is recorded where a delivery after that mode will look for it. Only a message
-// without such a free id gets a random one.
+// If possible, the message is recorded under the id that a copy will claim after shadow mode is turned
+// off. If that id is taken, or there is none, the message gets a random id.
 func (m *inflight) runAnyway(ctx context.Context, action policy.Action) {
 	if !m.overruled {
 		m.overruled = true

@@ -16,6 +16,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/buckets"
 )
 
+// This file checks that a source fits its consumer, and warns if a user's wrapper hides the source's
+// optional methods. When several databases share a topic, each owns a range of buckets, which are sets
+// of messages. The source must read the range that its database owns.
+
 // checkSource is [control.Inbox.CheckSource].
 func (in *Inbox) checkSource(ctx context.Context, src handler.Source) error {
 	err := in.checkOrder(src)
@@ -48,8 +52,9 @@ func (in *Inbox) admitBuckets(ctx context.Context, configured buckets.Range) err
 	return fmt.Errorf("%w: %w", ErrOutage, err)
 }
 
-// awaitBuckets waits until the database has admitted the source, because it may hold the timers of
-// other buckets. It reports false when ctx ends. A refused source ends it, with the same error.
+// awaitBuckets delays the poller until the database has accepted the source's buckets, because a wrong
+// database holds the timers of other buckets. It reports false when ctx ends. After a refusal the source
+// fails with the same error, which ends ctx.
 func (in *Inbox) awaitBuckets(ctx context.Context, src handler.Source) bool {
 	for n := 1; in.checkBuckets(ctx, src) != nil; n++ {
 		if !pace.Sleep(jitter.Draw(in.cfg.QuickDelay, in.cfg.OutageMaxDelay, n), ctx.Done()) {

@@ -10,8 +10,9 @@ import (
 	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
-// withoutSpringQuotes passes next a message of Spring Kafka without the JSON quotes in
-// its fields. The engine keeps the quotes, because ids and fingerprints are made from them.
+// withoutSpringQuotes removes the JSON quotes that Spring Kafka puts around header values, before next
+// sees the message's fields. The engine keeps the quotes, because ids and fingerprints are made from
+// them.
 func withoutSpringQuotes(next handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if _, fromSpring := msg.Headers.First(producers.SpringMarker); !fromSpring {

@@ -513,7 +513,7 @@ func TestFailover_BeforeTheProbe(t *testing.T) {
 	}
 }
 
-// After a failover the worker returns its rows. If their release failed once, they waited for the end of the lease.
+// After a failover the poller returns its rows. If their release failed once, they waited for the end of the lease.
 func TestFailover_ReleaseFails(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

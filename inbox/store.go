@@ -47,8 +47,9 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 // may still lack its record, so StoreTx makes the COMMIT wait for it. As with dedup.Claim,
 // the guarantee excludes a cancelled wait, and a synchronous_commit of local or off.
 //
-// The worker of this inbox looks for the message at once, and then at doubling intervals. So
-// the sooner tx commits, the sooner the message starts. Any worker finds it within a second of the commit.
+// If this Inbox has a Run or Work, it looks for the message at once, and then at doubling intervals. So
+// the sooner tx commits, the sooner the message starts. Any other process finds it within a second of
+// the commit.
 //
 // It needs no free connection in the pool. If the first call finds none, the start checks
 // open a temporary one, which the server or its pooler must allow.
@@ -149,7 +150,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 
 // storeNearLimit stores and settles a delivery that its broker may soon drop. It runs
 // in the source's goroutine, so messages are stored in order, also while a gate is
-// unavailable or all workers are busy. If it returns false, t must enter the dispatcher.
+// unavailable or all workers are busy. If it returns false, m must enter the dispatcher.
 func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, m *inflight) bool {
 	if r.followsStored(ctx, m) {
 		m.Plan.Work = result.Store
@@ -167,7 +168,7 @@ func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, m *inflig
 	}
 	if err != nil {
 		m.log().DebugContext(ctx, "message near the delivery limit was not stored", slog.Any("error", err))
-		if mayBeStored { // t must not take that record for another copy's
+		if mayBeStored { // m must not take that record for another copy's
 			m.Identity, m.history = storing.Identity, storing.history
 		}
 		return false
@@ -180,7 +181,7 @@ func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, m *inflig
 	return true
 }
 
-// followsStored reports whether t would overtake a message that storeNearLimit
+// followsStored reports whether m would overtake a message that storeNearLimit
 // stored. Only PerKey needs this: the other orderings check with every claim.
 func (r *run) followsStored(ctx context.Context, m *inflight) bool {
 	if _, ok := r.storedKeys.Load(m.keyLane); !ok {

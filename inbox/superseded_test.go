@@ -212,7 +212,7 @@ func TestReplay_Superseded(t *testing.T) {
 	require.Equal(t, handler.Superseded, outcome)
 	require.Zero(t, b.Effects(t, "old_0"))
 
-	// The same holds for ReplayAll with a worker.
+	// The same holds for ReplayAll with a poller.
 	store := inbox.NewStore(b.Schema)
 	done, err := store.ReplayAll(t.Context(), b.Pool, ids[1:], inbox.ReplayAllConfig{Rate: -1})
 	require.NoError(t, err)

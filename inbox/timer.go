@@ -43,7 +43,7 @@ var ErrTimerDue = errors.New("the timer is already due, or its id is used: a fur
 // "timer". Without a key, OccurredAt is the time when it was set. The message does not have
 // the due time, so keep that in your own row or in the payload.
 //
-// A worker looks for new timers once a second, so one that is due sooner can start that late.
+// A process looks for new timers once a second, so one that is due sooner can start that late.
 // No setting shortens that. For work that must start at once, use [Inbox.StoreTx].
 //
 // A due timer cannot be cancelled, and can overtake a cancellation that is still in the broker.
@@ -74,7 +74,7 @@ type Timer struct {
 	Name string
 
 	// Key is optional, and is the key of the message. It has at most 64 KiB, and no codec encodes it.
-	// A scheduled timer blocks nothing. Once it is due, a worker stores it behind the consumer's stored
+	// A scheduled timer blocks nothing. Once it is due, a process stores it behind the consumer's stored
 	// messages of that key. Timers of one key keep the order of their due times, if those differ.
 	//
 	// Only with [ViaInbox] does it never run beside another message of its key. With [Strict], another
@@ -287,8 +287,9 @@ func (t *Timer) check() error {
 
 // causeOf returns the ids that a timer inherits from the message being handled, as an event does.
 //
-// A timer that sets its own name again passes its own cause on. Its record will not have that
-// cause, so a story could not follow the first message to later renewals.
+// If a timer's handler sets the same name again, the new timer inherits the old one's causation id. The
+// record of a handled timer does not keep that id, so semel show could otherwise not follow the first
+// message to later renewals.
 func causeOf(cause *handler.Cause, name string) (correlation, causation string) {
 	if cause == nil || cause.Message == nil {
 		return "", ""

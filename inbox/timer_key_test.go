@@ -81,7 +81,7 @@ func TestTimerKey_StrictCanOverlap(t *testing.T) {
 	require.NoError(t, <-ended)
 }
 
-// One key has 1,000 due timers that cannot go on. They must fill neither a poll nor the worker, and must keep their order.
+// One key has 1,000 due timers that cannot go on. They must fill neither a poll nor the poller, and must keep their order.
 func TestTimerKey_LockedKeyDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

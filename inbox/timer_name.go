@@ -17,8 +17,9 @@ import (
 
 func aliasOfName(name string) dedup.ID { return dedup.HashID(producers.TimerAlias(name)...) }
 
-// nextTimerID returns the id for a new timer of a name. In a handler, it follows from the message.
-// If that runs again after a restore, its timer repeats its calls under the same keys. So the hash must not change.
+// nextTimerID returns the id for a new timer of a name. In a handler, the id is derived from the
+// message. If the message runs again after a restore, its timer gets the same id, and repeats its calls
+// under the same idempotency keys. So the hash must not change.
 func nextTimerID(name string, cause *handler.Cause) string {
 	var consumer string
 	var message dedup.ID

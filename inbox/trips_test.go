@@ -105,7 +105,7 @@ func TestTrips_KeyedDelivery(t *testing.T) {
 	b, src := setup(t), newScripted()
 	pool, trips := b.countingPool(t)
 	r := start(t, b.InboxOn(t, pool, "shipping", effect, inbox.Config{}), src)
-	fewest := int64(100) // the worker's polls add to some of the counts
+	fewest := int64(100) // the polls of the inbox add to some of the counts
 	for _, msg := range distinctKeys(10) {
 		trips.Store(0)
 		require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(msg, nil)))
@@ -325,7 +325,7 @@ func TestStatements_JournalCostsHealthyMessagesNothing(t *testing.T) {
 }
 
 // Unless a message is a suspect, it causes no journal statement. This holds for
-// workers and sources, and for every outcome.
+// pollers and sources, and for every outcome.
 func TestStatements_NoneAboutTheJournal(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

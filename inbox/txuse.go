@@ -8,7 +8,8 @@ import (
 	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
-// manyWithoutTx is the number of a process's first messages that cause a warning if none uses its transaction.
+// manyWithoutTx is the threshold of the warning: none of this many first messages has used its
+// transaction.
 const manyWithoutTx = 20
 
 // noteTxUse counts a processed message, and warns once of a handler that seems to write through

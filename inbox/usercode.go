@@ -63,8 +63,8 @@ func (m *inflight) Guard(ctx context.Context, steps func(attempt.Caller)) result
 	return inv.guard()
 }
 
-// invocation is one run of f, or of the steps of a batch, in another goroutine. It is used
-// again, so that a message allocates none.
+// invocation is one run of f, or of the steps of a batch, in another goroutine. Invocations are pooled,
+// which saves an allocation for each message.
 type invocation struct {
 	ctx   context.Context //nolint:containedctx // an argument for the other goroutine
 	f     handler.Func

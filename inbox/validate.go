@@ -21,7 +21,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// withDefaults fits each default to the values that are set, so that only those can conflict.
+// withDefaults fills in the unset fields. Each default adapts to the user's values, so that a default
+// causes no conflict.
 func (c Config) withDefaults(maxConns int32) Config {
 	c = c.withSerialDefaults()
 	c.Schema = cmp.Or(c.Schema, schema.Default)
@@ -193,7 +194,8 @@ func (r Retry) withDefaults(quick int, retention time.Duration) Retry {
 	r.Delay = cmp.Or(r.Delay, atMost(time.Second, cmp.Or(r.MaxDelay, r.MaxAge)))
 	r.MaxAge = cmp.Or(r.MaxAge, r.defaultMaxAge(retention))
 	retainedLongEnough := retention < 0 || retention > r.MaxAge+defaultMaxDelay
-	// For other settings with that many Attempts, the policy raises MaxDelay, so that a RetryOf with few keeps its short delays.
+	// If the user sets at least the default number of Attempts with a short Delay, the policy raises
+	// MaxDelay later. Raising it here would also lengthen the delays of a RetryOf with few attempts.
 	needsLongDelays := r.Attempts == 0 || r.Attempts-defaultStoredAttempts >= quick && r.Delay > shortMaxDelay
 	if needsLongDelays && r.MaxAge >= defaultMaxDelay && retainedLongEnough {
 		r.MaxDelay = cmp.Or(r.MaxDelay, max(defaultMaxDelay, r.Delay))

@@ -10,6 +10,10 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
+// A message that waits, for example for a retry, frees its slot so that the worker can run another. It
+// keeps its place in the lane of its key. The dispatcher calls this resting. Before its next attempt,
+// the message needs a slot again.
+
 // rest frees the message's slot until timer or wake fires, then waits for a slot again.
 func (m *inflight) rest(ctx context.Context, timer <-chan time.Time, wake <-chan struct{}) error {
 	if m.caller != policy.Store {
@@ -24,7 +28,8 @@ func (m *inflight) rest(ctx context.Context, timer <-chan time.Time, wake <-chan
 	return cmp.Or(context.Cause(ctx), m.outageMeanwhile())
 }
 
-// yield is rest, but stored messages of the message's key may pass it and make room.
+// yield is [inflight.rest] for a message that waits for room in the inbox. Stored messages of its key
+// may pass it, because they make that room.
 func (m *inflight) yield(ctx context.Context, d time.Duration) error {
 	m.releaseCopies(0) // one of them may be its own copy
 	m.in.dispatcher.Yield(&m.entry)

@@ -1,6 +1,6 @@
 -- Deletes a timer that is not due, and returns whether there was one. Its record goes too,
--- which frees the id. No worker has seen the timer, so no handler holds that record.
--- The name $3 goes before the id $2. IS TRUE keeps the search for it off the primary key.
+-- which frees the id. No poller has seen the timer, so no handler holds that record.
+-- The name $3 takes precedence over the id $2. IS TRUE keeps the search for it off the primary key.
 -- Locks: the timer, then its record. Index: timers_name_idx, timers_pkey, processed_messages_pkey.
 WITH cancelled AS (
     DELETE FROM semel.timers AS t

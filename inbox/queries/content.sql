@@ -1,4 +1,4 @@
--- A message of the inbox or a timer as its row holds it, whole.
+-- Returns a stored message or a timer, with its payload and headers.
 -- Locks: nothing. Index: inbox_messages_pkey, timers_pkey.
 SELECT
     i.message_text, i.raw_id, i.message_type, i.key, i.message_version, i.correlation_id, i.causation_id, i.source,

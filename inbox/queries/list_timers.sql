@@ -1,4 +1,4 @@
--- Is list.sql for timers, after seq $4.
+-- Lists a page of timers after seq $4, with the columns of list.sql.
 -- Locks: nothing. Index: timers_pkey for a message ($6), timers_consumer_id_due_at_idx for few
 -- ready timers, timers_key_idx for a key ($8); else timers_seq_idx.
 SELECT
