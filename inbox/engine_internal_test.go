@@ -86,7 +86,7 @@ func TestPoll_DueInThousandsOfYears(t *testing.T) {
 
 		due, ok := p.poll(t.Context(), nil, 10)
 		require.True(t, ok)
-		require.Equal(t, pollAtRest, due, until)
+		require.Equal(t, idlePollDelay, due, until)
 		_, err = db.Pool.Exec(t.Context(), `DELETE FROM inbox_messages`)
 		require.NoError(t, err)
 	}

@@ -34,12 +34,12 @@ import (
 // duties.
 
 const (
-	// pollAtRest is the delay after a poll that finds no row due sooner.
-	pollAtRest = time.Second
+	// idlePollDelay is the delay after a poll that finds no row due sooner.
+	idlePollDelay = time.Second
 
-	// longestRest is how long idle checks may replace the polls of an idle poller. Only a poll notices
+	// maxIdleTime is how long idle checks may replace the polls of an idle poller. Only a poll notices
 	// that the reads from the start have become expensive, and only then does the sweep run.
-	longestRest = 30 * time.Second
+	maxIdleTime = 30 * time.Second
 
 	// lockedDelay is the shortest delay after a poll that was not full. A ready row that
 	// it did not take is locked, so polling at once would be a busy loop.
@@ -49,9 +49,9 @@ const (
 	// keeps its row locked beyond the first lease.
 	lockedMaxDelay = 320 * time.Millisecond
 
-	// gather is the shortest time between a poll and the next one that this process asks
+	// minPollGap is the shortest time between a poll and the next one that this process asks
 	// for. One poll then takes all rows that became ready meanwhile.
-	gather = 5 * time.Millisecond
+	minPollGap = 5 * time.Millisecond
 
 	// takeAtOnce is the most rows that one poll takes.
 	takeAtOnce = 100
@@ -98,8 +98,8 @@ type poller struct {
 	// lineSearch belongs to the polls too.
 	lineSearch lineSearch
 
-	// restUntil is the time until which an idle check precedes each poll. Only the polls use it.
-	restUntil time.Time
+	// idleUntil is the time until which an idle check precedes each poll. Only the polls use it.
+	idleUntil time.Time
 
 	// locked is the present delay for a ready row that a poll could not take. Only the polls use it.
 	locked time.Duration
@@ -160,8 +160,8 @@ func (p *poller) pollUntilEnd(ctx context.Context, r *run) {
 			return
 		case <-timer.C:
 		case <-in.poller.rowReady:
-			p.restUntil = time.Time{}
-			if wait := gather - time.Since(polled); wait > 0 {
+			p.idleUntil = time.Time{}
+			if wait := minPollGap - time.Since(polled); wait > 0 {
 				timer.Reset(wait)
 				continue
 			}
@@ -193,10 +193,10 @@ func (p *poller) pollUntilEnd(ctx context.Context, r *run) {
 // isStillIdle reports whether an idle poller may skip a poll and the search for stuck keys.
 // A process may have hundreds of idle pollers. After an error the poll follows, and reports it.
 func (p *poller) isStillIdle(ctx context.Context) bool {
-	if time.Now().After(p.restUntil) {
+	if time.Now().After(p.idleUntil) {
 		return false
 	}
-	idle, err := p.in.rows.IsIdle(ctx, p.in.watched, pollAtRest)
+	idle, err := p.in.rows.IsIdle(ctx, p.in.watched, idlePollDelay)
 	if errors.Is(err, primary.ErrSilent) {
 		p.in.intake.noticeOutage(ctx)
 	}
@@ -226,13 +226,13 @@ func (p *poller) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 		in.intake.noticeOutage(ctx)
 	}
 	next = p.delayAfter(len(rows), n, due)
-	next = min(next, max(in.lines.Wait(next), gather))
+	next = min(next, max(in.lines.Wait(next), minPollGap))
 	rows = p.hold(rows) // all first, so that their leases are renewed while deliver waits
-	p.restUntil = time.Time{}
+	p.idleUntil = time.Time{}
 	if len(rows) == 0 {
-		mayReadTimers := time.Until(p.nextTimers) <= pollAtRest
+		mayReadTimers := time.Until(p.nextTimers) <= idlePollDelay
 		if err == nil && mayReadTimers && p.isEmpty() && in.lines.IsEmpty() {
-			p.restUntil = time.Now().Add(longestRest)
+			p.idleUntil = time.Now().Add(maxIdleTime)
 		}
 		return next, err == nil
 	}
@@ -309,11 +309,11 @@ func (p *poller) moveDueTimers(ctx context.Context, n int) error {
 		return nil
 	case sqlstate.Of(err) != "": // the server answers, so other messages may still be taken
 		p.warnOfPoll(ctx, err)
-		due, err = pollAtRest, nil
+		due, err = idlePollDelay, nil
 	case err != nil:
-		due = pollAtRest
+		due = idlePollDelay
 	}
-	p.nextTimers = time.Now().Add(min(due, pollAtRest))
+	p.nextTimers = time.Now().Add(min(due, idlePollDelay))
 	return err
 }
 

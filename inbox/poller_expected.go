@@ -19,7 +19,7 @@ type expectedRows struct {
 func (e *expectedRows) add() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if time.Since(e.latest) > pollAtRest { // the earlier ones were rolled back, or taken by another process
+	if time.Since(e.latest) > idlePollDelay { // the earlier ones were rolled back, or taken by another process
 		e.count = 0
 	}
 	e.count++
@@ -38,7 +38,7 @@ func (e *expectedRows) delay() time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.count == 0 {
-		return pollAtRest
+		return idlePollDelay
 	}
-	return min(max(time.Since(e.latest), 2*gather), pollAtRest)
+	return min(max(time.Since(e.latest), 2*minPollGap), idlePollDelay)
 }

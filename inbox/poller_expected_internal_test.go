@@ -47,6 +47,6 @@ func TestStoreTx_PollsUntilTheCommit(t *testing.T) {
 		}
 
 		p.in.poller.expected.add()
-		require.Equal(t, pollAtRest, p.delayAfter(1, 16, time.Hour))
+		require.Equal(t, idlePollDelay, p.delayAfter(1, 16, time.Hour))
 	})
 }

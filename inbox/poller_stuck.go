@@ -18,9 +18,9 @@ const (
 	// searchEvery is the shortest delay after the search has reached the last key.
 	searchEvery = 2 * time.Second
 
-	// searchShare limits the load of a search: the delay after a step is this many times the step's
+	// searchDelayFactor limits the load of a search: the delay after a step is this many times the step's
 	// duration.
-	searchShare = 50
+	searchDelayFactor = 50
 
 	// sweepEvery is the time between two sweeps.
 	sweepEvery = 10 * time.Minute
@@ -56,7 +56,7 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 	}
 	n, _ := in.rows.ResumeFirst(ctx, in.watched, &s.search)
 	if n == 0 {
-		delay := searchShare * time.Since(began)
+		delay := searchDelayFactor * time.Since(began)
 		if s.search.AtStart() {
 			delay = max(delay, searchEvery)
 		}
@@ -95,7 +95,7 @@ func (p *poller) checkDates(ctx context.Context) {
 			in.log().WarnContext(ctx, "readied messages that are dated in the future", slog.Int64("messages", n))
 			signal(in.poller.rowReady)
 		}
-		if !pace.Sleep(max(checkDatesEvery, searchShare*time.Since(began)), ctx.Done()) {
+		if !pace.Sleep(max(checkDatesEvery, searchDelayFactor*time.Since(began)), ctx.Done()) {
 			return
 		}
 	}

@@ -48,7 +48,7 @@ func (m *inflight) report(ctx context.Context, res result.Result, a policy.Actio
 	if res.HidDeadlock && in.logged.hiddenDeadlock.Due() {
 		m.log().WarnContext(ctx, "handler committed after a deadlock in a savepoint: its writes may be incomplete")
 	}
-	if res.Readied && m.Plan.Delay < pollAtRest {
+	if res.Readied && m.Plan.Delay < idlePollDelay {
 		signal(in.poller.rowReady)
 	}
 }
