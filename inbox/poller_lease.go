@@ -127,7 +127,7 @@ func (p *poller) dueForRenewal() map[time.Duration][]dedup.ID {
 
 // extendLease gives a row the full lease after a failed attempt, which only this process has counted so far.
 func (m *inflight) extendLease(ctx context.Context, action policy.Action) {
-	staysHere := action.Failed && action.Kind != policy.Write
+	staysHere := action.Failed && action.Kind != policy.AttemptNow
 	if staysHere && m.Row.HasShortLease() {
 		m.in.extend(ctx, m.Row)
 	}

@@ -252,7 +252,7 @@ func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) 
 // the partition's window. Otherwise a fast partition would wait for the next interval. The caller
 // holds mu.
 func (a *assignment) proveHalfWindow() {
-	u, limit := a.tracker.uncommitted(), a.member.share()
+	u, limit := a.tracker.readyToCommit(), a.member.share()
 	if 2*u.records >= limit.records || 2*u.bytes >= limit.bytes {
 		a.member.proofs.proveSoon()
 	}

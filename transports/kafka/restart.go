@@ -44,14 +44,14 @@ func (m *member) restartInterrupted(ctx context.Context) {
 		m.client.SetOffsets(offsets)
 		for _, old := range ready {
 			if a := m.replace(ctx, old); a != nil {
-				a.succeed(old)
+				a.continueFrom(old)
 			}
 		}
 	})
 }
 
-// succeed starts a new assignment where the interrupted one has left off.
-func (a *assignment) succeed(old *assignment) {
+// continueFrom starts a new assignment where the interrupted one has left off.
+func (a *assignment) continueFrom(old *assignment) {
 	old.mu.Lock()
 	offset, known, topicID := old.proof.offset, old.proof.known, old.proof.topicID
 	hasSuspects := !old.suspects.over(offset)

@@ -40,7 +40,7 @@ func (s *Source) Stats() SourceStats {
 		}
 		stats.Waiting += len(a.queue) + len(a.redeliveries)
 		stats.InFlight += a.inFlight
-		stats.Uncommitted += a.tracker.uncommitted().records
+		stats.Uncommitted += a.tracker.readyToCommit().records
 		a.mu.Unlock()
 	}
 	return stats

@@ -131,8 +131,8 @@ func (t *tracker) commit(point commitPoint) {
 	}
 }
 
-// uncommitted returns the amount that is ready to commit.
-func (t *tracker) uncommitted() amount { return t.passed.minus(t.committed) }
+// readyToCommit returns the amount that is ready to commit.
+func (t *tracker) readyToCommit() amount { return t.passed.minus(t.committed) }
 
 // window returns the amount fetched past the committed offset.
 func (t *tracker) window() amount { return t.taken.minus(t.committed) }

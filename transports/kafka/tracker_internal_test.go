@@ -114,7 +114,7 @@ func TestTracker_LateCommit(t *testing.T) {
 	tr.commit(late)
 	tr.commit(early)
 
-	require.Zero(t, tr.uncommitted().records, "a late response must not undo a newer commit")
+	require.Zero(t, tr.readyToCommit().records, "a late response must not undo a newer commit")
 }
 
 // Records are added and settled in random order. The position is always the

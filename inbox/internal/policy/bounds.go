@@ -197,7 +197,7 @@ func (d *decider) rerun(cause error) Action {
 	}
 	d.reruns = d.rerunsBefore + 1
 	if d.s.InCallersTx {
-		return Action{Kind: Write}
+		return Action{Kind: AttemptNow}
 	}
 	d.note = Rerun
 	return Action{Kind: RetryHere, After: d.backoff(2*time.Millisecond, 2*time.Second, d.reruns), Err: cause}

@@ -126,7 +126,7 @@ func (d *decider) reduceLetter(err error) Action {
 		return d.repeat(err)
 	}
 	*refused = err
-	return Action{Kind: Write, Err: err}
+	return Action{Kind: AttemptNow, Err: err}
 }
 
 // fail counts a failed attempt. It chooses between a retry in memory, a retry from the inbox, and a dead

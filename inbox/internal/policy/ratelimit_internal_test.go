@@ -43,11 +43,11 @@ func TestDecide_RateLimit(t *testing.T) {
 		{name: "Held", r: ofHandler(heldFor(b, time.Minute)), want: Action{Kind: WaitForLimit, After: time.Minute}},
 		{name: "BacksOff", h: History{limits: 30}, r: ofHandler(heldFor(b, 0)), want: Action{Kind: WaitForLimit, After: time.Second}},
 		{name: "CallerWaitsBriefly", r: ofHandler(refusedFor(b, time.Second)), s: caller, want: Action{Kind: RetryHere, After: time.Second}},
-		{name: "CallerStoresLongWait", r: ofHandler(heldFor(b, time.Minute)), s: caller, want: Action{Kind: Write, After: time.Minute}, work: result.Store},
-		{name: "CallerStoresThirdWait", h: History{limits: 2}, r: ofHandler(refusedFor(b, time.Second)), s: caller, want: Action{Kind: Write, After: time.Second}, work: result.Store},
+		{name: "CallerStoresLongWait", r: ofHandler(heldFor(b, time.Minute)), s: caller, want: Action{Kind: AttemptNow, After: time.Minute}, work: result.Store},
+		{name: "CallerStoresThirdWait", h: History{limits: 2}, r: ofHandler(refusedFor(b, time.Second)), s: caller, want: Action{Kind: AttemptNow, After: time.Second}, work: result.Store},
 		{name: "BreakerOpen", r: ofHandler(refusedFor(b, time.Second)), s: open, want: Action{Kind: WaitFor}},
-		{name: "Permanent", r: ofHandler(handler.Permanent(refusedFor(b, time.Second))), want: Action{Kind: Write, Failed: true}, work: result.DeadLetter},
-		{name: "UnknownCallAfterHold", r: ofHandler(handler.Permanent(hiddenMarksError{heldFor(b, time.Second)})), want: Action{Kind: Write, Failed: true}, work: result.DeadLetter},
+		{name: "Permanent", r: ofHandler(handler.Permanent(refusedFor(b, time.Second))), want: Action{Kind: AttemptNow, Failed: true}, work: result.DeadLetter},
+		{name: "UnknownCallAfterHold", r: ofHandler(handler.Permanent(hiddenMarksError{heldFor(b, time.Second)})), want: Action{Kind: AttemptNow, Failed: true}, work: result.DeadLetter},
 		{name: "Expired", r: result.Result{Kind: result.HandlerFailed, Expired: true, Err: refusedFor(b, time.Second)}, want: Action{Kind: RetryHere, After: time.Second, Failed: true}},
 	}
 	for _, tt := range tests {
