@@ -36,7 +36,8 @@
 //
 // If it returns an error, Semel rolls back, and retries with backoff for one to four
 // hours. The message then becomes a dead letter, which an operator can replay. If no
-// retry can help, wrap the error with [handler.Permanent].
+// retry can help, wrap the error with [handler.Permanent]. [handler.JSON] does so for a
+// payload that it cannot decode. The command "semel dlq list" shows the dead letters.
 //
 // [outbox.Write] only stores the event. After the commit, a relay publishes it at least
 // once, always with the same id. The events of one aggregate, here an order, are
@@ -84,6 +85,8 @@
 //   - Only writes through tx happen once. A handler can run again after a rollback or a
 //     crash, so make external calls, such as a charge, through package dedup/calls.
 //   - A producer must send the same id with every copy, for example in the header message-id.
+//     A Kafka record without an id takes effect each time that it is sent. To take the id
+//     from the payload, set [inbox.Config.ID].
 //   - By default, a copy is recognised for 14 days: see [inbox.Config.Retention].
 //   - Only messages with the same key are ordered. By default, later messages overtake
 //     one that keeps failing: see [inbox.Ordering].

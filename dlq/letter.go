@@ -68,7 +68,7 @@ type Letter struct {
 	ConsumerID int32
 
 	// MessageID is the id under which the message was claimed: a surrogate
-	// where the message has no usable id.
+	// where the message has no usable id. The producer's own id is in Message.ID.
 	MessageID [16]byte
 
 	// Fingerprint is the hash of type and payload; nil is unknown. A mismatch

@@ -13,7 +13,8 @@
 // A count that Semel cannot know is "unknown", and null in JSON. "semel status" exits with 1 if
 // it could not read everything. With -json, it also counts each consumer's stored messages by state.
 // With limits and -json, "semel check" prints each value beside its limit.
-// In "semel consumer list", STATE tells only whether an operator has paused a consumer.
+// In "semel consumer list", STATE tells whether an operator has paused a consumer. Beside
+// CONDITION it can also be self-paused, which "semel consumer resume" does not end.
 // CONDITION says whether it runs. "semel outbox status" omits the number of all events if the
 // table exceeds 256 MB.
 //

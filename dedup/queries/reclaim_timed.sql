@@ -1,4 +1,4 @@
--- Claims a stored or dead message that the caller holds, as in a replay. Takes
+-- Claims a stored or dead message that the caller holds, for a retry or a replay. Takes
 -- the row over and updates its outcome and time. No row: settled elsewhere.
 -- Settings and result as in claim_timed.sql.
 -- Locks: the row, until the transaction ends; a second claimant waits, then sees the new outcome.

@@ -7,6 +7,10 @@
 //
 //	publisher := kafka.NewPublisher(client).To("payments")
 //
+// Here, in is an inbox.Inbox, and client is your own producing client. Package semel
+// shows a whole service. A record's id is its header message-id, or one of the
+// alternatives in [handler.Message.ReadHeaders].
+//
 // # Guarantees of the source
 //
 // For each partition, the source commits the lowest unsettled offset. If all
