@@ -86,6 +86,9 @@ func (h *Handler) causePage(ctx context.Context, r *request) error {
 	if slices.ContainsFunc(v.Jobs, jobState.InProgress) {
 		r.Refresh = 2 * refreshQuickly
 	}
+	if len(groups.List) > 0 {
+		h.fitCharts(ctx, r.frame, groups.List[0].First)
+	}
 	causes, err := h.readCauses(ctx, r.Snapshot, groups.List)
 	if err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// All charts share one time axis. A [timeRange] divides it into steps.
+// All charts of a page share one time axis. A [timeRange] divides it into steps.
 const (
 	maxSteps   = 72
 	chartWidth = 288
@@ -137,8 +137,8 @@ func (s *series) Unfinished() string {
 }
 
 func (s *series) bar(i, height int) string {
-	width := chartWidth / len(s.values)
-	return fmt.Sprintf("M%d %dv-%dh%dv%[3]dz", i*width+1, chartFloor, height, width-1)
+	width := chartWidth / float64(len(s.values))
+	return fmt.Sprintf("M%.4g %dv-%dh%.4gv%[3]dz", float64(i)*width+1, chartFloor, height, width-1)
 }
 
 func height(n, peak int64) int {

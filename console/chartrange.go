@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/semel-go/semel/internal/operator/health"
@@ -21,6 +22,9 @@ type timeRange struct {
 	// ID is its value in an address and in the cookie.
 	ID, Name string
 
+	// alias is another ID that bookmarks and cookies may hold, or empty.
+	alias string
+
 	// Step is the time of one bar. The labels of the axis are labelEvery apart.
 	Step, labelEvery time.Duration
 	steps            int
@@ -28,39 +32,77 @@ type timeRange struct {
 
 func (r timeRange) length() time.Duration { return time.Duration(r.steps) * r.Step }
 
+// Last names the range in a sentence, such as "last hour" or "last 7 days".
+func (r timeRange) Last() string { return "last " + strings.TrimPrefix(r.Name, "1 ") }
+
 // usualRange is the range of an operator who has not chosen one, unless an incident is fresh.
 const usualRange = "6h"
 
 // timeRanges returns the choices. The longest is the default retention of the activity.
 func timeRanges() []timeRange {
 	return []timeRange{
-		{ID: "18m", Name: "18 minutes", Step: time.Minute, labelEvery: 5 * time.Minute, steps: 18},
-		{ID: "72m", Name: "72 minutes", Step: time.Minute, labelEvery: 15 * time.Minute, steps: maxSteps},
+		{ID: "15m", alias: "18m", Name: "15 minutes", Step: time.Minute, labelEvery: 5 * time.Minute, steps: 15},
+		{ID: "1h", alias: "72m", Name: "1 hour", Step: time.Minute, labelEvery: 15 * time.Minute, steps: 60},
 		{ID: usualRange, Name: "6 hours", Step: 5 * time.Minute, labelEvery: time.Hour, steps: maxSteps},
 		{ID: "24h", Name: "24 hours", Step: 20 * time.Minute, labelEvery: 4 * time.Hour, steps: maxSteps},
 		{ID: "7d", Name: "7 days", Step: 140 * time.Minute, labelEvery: 24 * time.Hour, steps: maxSteps},
 	}
 }
 
-// fitted returns r, if an operator has chosen it. For the zero value, it returns the shortest
-// range that shows the start of the most urgent concern, and some time before that.
-func (r timeRange) fitted(o *health.Overview) timeRange {
-	if r.ID != "" {
-		return r
-	}
-	var began time.Time
-	for _, c := range o.Concerns {
-		if c.Kind != health.Held { // the start of the longest wait moves
-			began = c.Since
-			break
+// rangeID returns the ID of the range that text names, or "".
+func rangeID(text string) string {
+	for _, r := range timeRanges() {
+		if text != "" && (text == r.ID || text == r.alias) {
+			return r.ID
 		}
 	}
-	ranges := timeRanges()
-	return ranges[slices.IndexFunc(ranges, func(r timeRange) bool { return r.ID == usualRange || o.At.Sub(began) < r.length()*5/6 })]
+	return ""
 }
 
-func isRange(id string) bool {
-	return slices.ContainsFunc(timeRanges(), func(r timeRange) bool { return r.ID == id })
+// chosenRange returns the ID of the range that the sender of r has chosen, or "".
+func chosenRange(r *http.Request) string {
+	cookie, err := r.Cookie(rangeCookie)
+	if err != nil {
+		return ""
+	}
+	return rangeID(cookie.Value)
+}
+
+// fittingRange returns the shortest range that shows began, and some time before it.
+// For an old or unknown start, it returns the usual range.
+func fittingRange(now, began time.Time) timeRange {
+	ranges := timeRanges()
+	return ranges[slices.IndexFunc(ranges, func(r timeRange) bool { return r.ID == usualRange || now.Sub(began) < r.length()*5/6 })]
+}
+
+// startOf returns the start of the first concern, or zero. A wait for an account counts only
+// if there is no other concern, because the start of its longest wait moves.
+func startOf(concerns []health.Concern) time.Time {
+	if len(concerns) == 0 {
+		return time.Time{}
+	}
+	first := slices.IndexFunc(concerns, func(c health.Concern) bool { return c.Kind != health.Held })
+	return concerns[max(first, 0)].Since
+}
+
+func startOfRows(rows []*row) time.Time {
+	concerns := make([]health.Concern, len(rows))
+	for i, r := range rows {
+		concerns[i] = r.Concern
+	}
+	return startOf(concerns)
+}
+
+// fitCharts gives a page the snapshot whose range fits the start of the page's own incident,
+// unless the operator has chosen a range. If that snapshot cannot be read, the page keeps its own.
+func (h *Handler) fitCharts(ctx context.Context, f *frame, began time.Time) {
+	id := fittingRange(f.Snapshot.Now, began).ID
+	if f.chosenRange != "" || id == f.Snapshot.Axis.ID || f.Stale() {
+		return
+	}
+	if state := h.awaitSnapshot(ctx, id); state.Err == nil && state.Value.isFresh() {
+		f.Snapshot, f.Late = state.Value, state.Late
+	}
 }
 
 // snapshotCaches holds the shared snapshot for each range, and under "" for no choice. Only their charts differ.
@@ -75,14 +117,6 @@ func (h *Handler) newSnapshotCaches() snapshotCaches {
 	return caches
 }
 
-// of returns the snapshot for the range that the sender of r has chosen.
-func (c snapshotCaches) of(r *http.Request) *cache[snapshot] {
-	if cookie, err := r.Cookie(rangeCookie); err == nil && isRange(cookie.Value) {
-		return c[cookie.Value]
-	}
-	return c[""]
-}
-
 func (c snapshotCaches) expire() {
 	for _, snapshots := range c {
 		snapshots.expire()
@@ -93,8 +127,8 @@ func (c snapshotCaches) expire() {
 // Otherwise each refresh of that page would undo a later choice in another tab.
 func (h *Handler) chooseRange(r *request, segment string) error {
 	query := r.http.URL.Query()
-	id := query.Get(rangeParameter)
-	if !isRange(id) {
+	id := rangeID(query.Get(rangeParameter))
+	if id == "" {
 		return invalid("The charts have no such range.")
 	}
 	query.Del(rangeParameter)

@@ -11,7 +11,12 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-var bigChart = regexp.MustCompile(`<svg class="big"[^>]*><path d="([^"]*)"`)
+var (
+	bigChart     = regexp.MustCompile(`<svg class="big"[^>]*><path d="([^"]*)"`)
+	currentRange = regexp.MustCompile(`<a [^>]*aria-current="true">[^<]*`)
+)
+
+func (p *page) chartRange() string { return textOf(currentRange.FindString(p.html)) }
 
 func TestCharts_Range(t *testing.T) {
 	t.Parallel()
@@ -22,15 +27,14 @@ func TestCharts_Range(t *testing.T) {
 	b.Exec(t, `UPDATE dead_letters SET last_failed_at = now() - (ARRAY['10 minutes', '3 hours', '20 hours', '6 days', '8 days']::interval[])[id]`)
 	ann := b.visit(t, "ann")
 	bars := func(p *page) int { return strings.Count(bigChart.FindStringSubmatch(p.html)[1], "M") }
-	heading := regexp.MustCompile(`(?s)<h1.*?</h1>`)
 	usual := heading.FindString(ann.get("").says(http.StatusOK, "last 6 hours").html)
 
-	for name, want := range map[string]int{"72 minutes": 1, "6 hours": 2, "24 hours": 3, "7 days": 4} {
+	for name, want := range map[string]int{"15 minutes": 1, "1 hour": 1, "6 hours": 2, "24 hours": 3, "7 days": 4} {
 		p := ann.cause().follow(name).says(http.StatusOK, "5 messages have died")
 
 		require.Equal(t, want, bars(p), name)
 		require.Equal(t, want, bars(p.follow("Reload")), name)
-		require.Equal(t, usual, heading.FindString(p.follow("Overview").says(http.StatusOK, "last "+name).html), name)
+		require.Equal(t, usual, heading.FindString(p.follow("Overview").says(http.StatusOK, "last "+strings.TrimPrefix(name, "1 ")).html), name)
 		b.visit(t, "ben").get("").says(http.StatusOK, "last 6 hours")
 	}
 	ann.get("outbox?range=7d").says(http.StatusOK)
@@ -47,7 +51,62 @@ func TestCharts_FreshIncident(t *testing.T) {
 
 	p := b.visit(t, "ann").cause().says(http.StatusOK, "peak: 2 in 1 minute")
 
-	require.Equal(t, 7, strings.Count(bigChart.FindStringSubmatch(p.html)[1], "v-34h15"))
+	require.Equal(t, 7, strings.Count(bigChart.FindStringSubmatch(p.html)[1], "v-34h18.2"))
 	b.Exec(t, `DELETE FROM dead_letters WHERE id = 1`)
-	require.Regexp(t, `class="unfinished" d="M273 36v-(34|17)h`, p.follow("Reload").html, "as high as the minute before")
+	require.Regexp(t, `class="unfinished" d="M269\.8 36v-(34|17)h`, p.follow("Reload").html, "as high as the minute before")
+}
+
+// Bookmarks and cookies may name the ranges of 18 and 72 minutes.
+func TestCharts_RangeAliases(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	for id, want := range map[string]string{"18m": "15 minutes", "72m": "1 hour"} {
+		ann := b.visit(t, "ann")
+
+		require.Equal(t, want, ann.do(http.MethodGet, ann.base, nil, "Cookie", "semel_console_range="+id).chartRange())
+		require.Equal(t, want, ann.get("?range="+id).chartRange())
+	}
+}
+
+// An incident of 6 minutes was three thin bars on 6 hours, because another consumer had an older one.
+func TestCharts_FitThePage(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.KillOrders(t, 1, 1)
+	b.Exec(t, `UPDATE dead_letters SET created_at = now() - interval '6 min', last_failed_at = now() - interval '6 min';
+		INSERT INTO consumers (id, name, paused_at) VALUES (consumer_id('mail'), 'mail', now() - interval '3 h'), (consumer_id('idle'), 'idle', NULL);
+		INSERT INTO inbox_messages (consumer_id, message_id, ready_at) SELECT consumer_id('mail'), gen_random_uuid(), now() FROM generate_series(1, 5);
+		SELECT outbox_write('order', '1', 'OrderPacked', '{}'); UPDATE outbox SET created_at = now() - interval '30 min'`)
+	ann := b.visit(t, "ann")
+
+	for path, want := range map[string]string{
+		"": "6 hours", "consumer?name=mail": "6 hours", "consumer?name=idle": "6 hours",
+		"consumer?name=shipping": "15 minutes", "dead": "15 minutes", "outbox": "1 hour",
+	} {
+		require.Equal(t, want, ann.get(path).chartRange(), path)
+	}
+	require.Equal(t, "15 minutes", ann.get("dead").follow("“shipping” fails").chartRange())
+	require.Equal(t, "6 hours", ann.get("consumer?name=shipping").follow("6 hours").chartRange(), "the operator's choice wins")
+}
+
+// failingMinutes reports 6 minutes in which almost all attempts of "shipping" failed.
+const failingMinutes = `INSERT INTO consumers (id, name) VALUES (consumer_id('shipping'), 'shipping') ON CONFLICT DO NOTHING;
+	INSERT INTO activity_figures (consumer_id, minute, handled, failed)
+	SELECT consumer_id('shipping'), date_trunc('minute', now()) - n * interval '1 min', 2, 18 FROM generate_series(0, 5) AS n`
+
+func TestCharts_RatesOfAConsumer(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, failingMinutes)
+
+	p := b.visit(t, "ann").get("consumer?name=shipping")
+
+	charts := bigChart.FindAllStringSubmatch(p.html, -1)
+	require.Len(t, charts, 2)
+	require.Equal(t, 6, strings.Count(charts[1][1], "M"))
+	p.says(http.StatusOK, "Handled: 2 a minute", "Failed attempts: 18 a minute", "Duplicates: 0 a minute none reported in the last 15 minutes")
 }

@@ -21,6 +21,9 @@ type row struct {
 	// State is set for a concern of a consumer, and Outbox for one of the outbox.
 	State  *consumer
 	Outbox *outboxState
+
+	// Continues is set if the row above, in the same section, has the same subject.
+	Continues bool
 }
 
 // NeedsPerson reports whether a person must act.
@@ -29,6 +32,22 @@ func (r *row) NeedsPerson() bool { return r.Severity == health.NeedsPerson }
 // Title is the concern's summary, with the console's quotation marks around the consumer.
 func (r *row) Title() string {
 	return strings.Replace(r.Summary, strconv.Quote(r.Consumer), "“"+r.Consumer+"”", 1)
+}
+
+// CountsAttempts reports whether the row shows failed attempts instead of failing messages.
+// Those messages cannot be counted if none is stored, as during quick attempts.
+func (r *row) CountsAttempts() bool {
+	return r.Kind == health.Failing && r.Count.Unknown && r.State.Failed.N > 0
+}
+
+// hasSubjectOf reports whether both rows concern one consumer, or the outbox, or the server.
+func (r *row) hasSubjectOf(other *row) bool {
+	return r.Consumer == other.Consumer && r.Outbox == other.Outbox
+}
+
+// isEffectOfDeaths reports whether the row is about several blocked keys, of which the worst waits behind a dead letter.
+func (r *row) isEffectOfDeaths() bool {
+	return r.Kind == health.BlockedKeys && r.State.Blocked.Holding > 1 && r.State.Blocked.Worst[0].DeadLetterID != 0
 }
 
 func rowOf(c *cause) *row {
@@ -63,6 +82,36 @@ func (s *snapshot) addRows(concerns []health.Concern) {
 		}
 		s.HasLosses = s.HasLosses || r.IsLoss()
 	}
+	s.Mine, s.Paused, s.Held, s.Recovering = bySubject(s.Mine), bySubject(s.Paused), bySubject(s.Held), bySubject(s.Recovering)
+}
+
+// bySubject gathers the rows of each subject at the place of its most urgent one.
+func bySubject(rows []*row) []*row {
+	var gathered []*row
+	for len(rows) > 0 {
+		var own, others []*row
+		for _, r := range rows {
+			if r.hasSubjectOf(rows[0]) {
+				own = append(own, r)
+			} else {
+				others = append(others, r)
+			}
+		}
+		// One decision frees a single key. To free many, the operator must mend their cause, so it comes first.
+		if i := slices.IndexFunc(own, func(r *row) bool { return r.Cause != nil }); i > 0 && own[0].isEffectOfDeaths() {
+			own = slices.Concat(own[i:i+1], own[:i], own[i+1:])
+		}
+		for _, r := range own[1:] {
+			r.Continues = true
+		}
+		gathered, rows = append(gathered, own...), others
+	}
+	return gathered
+}
+
+// rowsWhere returns the matching rows in the order of the overview, without the unreadable parts.
+func (s *snapshot) rowsWhere(matches func(*row) bool) []*row {
+	return slices.DeleteFunc(slices.Concat(s.Mine, s.Paused, s.Held, s.Recovering), func(r *row) bool { return !matches(r) })
 }
 
 // rowsOf returns one row for a concern, except that dead letters are shown by their causes.
@@ -97,6 +146,11 @@ func (s *snapshot) rowsOf(c health.Concern) []*row {
 			return nil // that row tells of the pause too
 		}
 		r.Chart = &r.State.BacklogChart
+	case health.Failing:
+		r.Chart = &r.State.BacklogChart
+		if r.CountsAttempts() {
+			r.Chart = &r.State.FailedChart
+		}
 	case health.Duplicates:
 		r.Chart = &r.State.DuplicatesChart
 	case health.LostCommits, health.Resend, health.GoingBack, health.Deleted, health.Untyped, health.NoEffect, health.Refused, health.Unwatched, health.Unordered:

@@ -1,17 +1,24 @@
 package console_test
 
 import (
+	"errors"
 	"net/http"
 	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/scenes"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-var firstRow = regexp.MustCompile(`(?s)<li class="top">.*?</h3>`)
+var (
+	heading  = regexp.MustCompile(`(?s)<h1.*?</h1>`)
+	firstRow = regexp.MustCompile(`(?s)<li class="top">.*?</h3>`)
+	rowTitle = regexp.MustCompile(`(?s)<h3>.*?</h3>`)
+)
 
 // The overview names each incident first, and leaves a healthy service alone.
 func TestOverview_Scenes(t *testing.T) {
@@ -39,6 +46,7 @@ func TestOverview_Scenes(t *testing.T) {
 			page := ann.get("").await("Figures of").says(http.StatusOK, scene.Shows...)
 
 			require.Equal(t, first[scene.Name], textOf(firstRow.FindString(page.html)))
+			require.Contains(t, textOf(heading.FindString(page.html)), first[scene.Name])
 			require.Equal(t, len(scene.Kinds) == 0, regexp.MustCompile(calm).MatchString(page.html))
 			if scene.Name == "FailingEvents" {
 				outbox := ann.get("outbox").says(http.StatusOK, append(scene.Shows, "30 fail with an error", "Outbox 31")...)
@@ -46,6 +54,45 @@ func TestOverview_Scenes(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The headline spoke of one cause, the first row of the keys behind it, and other concerns stood between the two.
+func TestOverview_OneStory(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	in := scenes.NewInbox(t, b.DB, inbox.Config{Ordering: inbox.Strict}, func(*handler.Message) error {
+		return handler.Permanent(errors.New("no carrier"))
+	})
+	msgs := scenes.Orders(4)
+	msgs[2].Key, msgs[3].Key = msgs[0].Key, msgs[1].Key
+	scenes.Deliver(t, in, msgs...)
+	b.Await(t, 2, `SELECT count(parked_at) FROM inbox_messages`)
+	b.Quarantine(t, "order-1", "too large")
+	b.Exec(t, `UPDATE inbox_messages SET parked_at = parked_at - interval '1 h';
+		INSERT INTO consumers (id, name, paused_at) VALUES (consumer_id('mail'), 'mail', now() - interval '3 h');
+		SELECT outbox_write('order', n::text, 'OrderPacked', '{}') FROM generate_series(1, 9) AS n;
+		UPDATE outbox SET created_at = now() - interval '1 h'`)
+
+	p := b.visit(t, "ann").get("")
+
+	titles := rowTitle.FindAllString(p.html, -1)
+	require.Len(t, titles, 5)
+	for i, want := range []string{"“shipping” refuses", "“shipping”: key", "No Semel relay runs", "The relay has given up", "“mail” is still paused"} {
+		require.Contains(t, textOf(titles[i]), want)
+	}
+	require.Equal(t, textOf(titles[0])+". 2 messages are dead.", textOf(heading.FindString(p.html)))
+}
+
+// Messages died after their quick attempts, so none was stored as failing. The row's count was "unknown".
+func TestOverview_FailuresWithoutStoredMessages(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, failingMinutes)
+
+	b.visit(t, "ann").get("").says(http.StatusOK, "keep failing", "18 failed attempts a minute", "peak: 18 a minute")
 }
 
 func TestOverview_Retire(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
-	"github.com/semel-go/semel/story"
 )
 
 // consumer is the summary of one consumer, with its charts.
@@ -24,10 +23,26 @@ type consumer struct {
 	// StormMinute is the start of the recent minute with the most duplicates.
 	StormMinute time.Time
 
-	// LastMinute has the counts of the last whole minute. Its time is zero without a report.
-	LastMinute story.Figure
+	// Failed and Duplicates count the failed attempts and the duplicates of a minute, as Handled does.
+	Failed, Duplicates health.Count
 
 	HandledChart, FailedChart, DuplicatesChart, BacklogChart series
+}
+
+// consumerRate is one count a minute, with its history.
+type consumerRate struct {
+	Name    string
+	Current health.Count
+	Chart   *series
+}
+
+// Rates returns the charts of the consumer's page.
+func (c *consumer) Rates() []consumerRate {
+	return []consumerRate{
+		{"Handled", c.Handled, &c.HandledChart},
+		{"Failed attempts", c.Failed, &c.FailedChart},
+		{"Duplicates", c.Duplicates, &c.DuplicatesChart},
+	}
 }
 
 // readConsumers returns all consumers, those with the most dead letters first.
@@ -39,7 +54,12 @@ func (h *Handler) readConsumers(ctx context.Context, s *snapshot, o *health.Over
 	var all []*consumer
 	byName := map[string]*consumer{}
 	for _, summary := range o.Summaries {
-		c := &consumer{clock: s.clock, Summary: summary, StormMinute: o.Current(summary.Consumer).At}
+		current := o.Current(summary.Consumer)
+		c := &consumer{
+			clock: s.clock, Summary: summary, StormMinute: current.At,
+			Failed:     health.Count{N: current.FailedAttempts, Unknown: summary.Handled.Unknown},
+			Duplicates: health.Count{N: current.Duplicates, Unknown: summary.Handled.Unknown},
+		}
 		all, byName[c.Name] = append(all, c), c
 	}
 	for _, m := range minutes {
@@ -51,9 +71,6 @@ func (h *Handler) readConsumers(ctx context.Context, s *snapshot, o *health.Over
 		c.FailedChart.raise(s.Axis, m.At, m.FailedAttempts, "a minute")
 		c.DuplicatesChart.raise(s.Axis, m.At, m.Duplicates, "a minute")
 		c.BacklogChart.raise(s.Axis, m.At, max(m.Waiting, 0)+max(m.InBroker, 0), "waiting in all")
-		if m.At.Equal(s.Now.Truncate(time.Minute).Add(-time.Minute)) {
-			c.LastMinute = m
-		}
 	}
 	slices.SortStableFunc(all, func(a, b *consumer) int { return cmp.Compare(b.Dead, a.Dead) })
 	return all, nil
@@ -80,15 +97,17 @@ func (h *Handler) consumerPage(ctx context.Context, r *request) error {
 		return err
 	}
 	r.Section, r.Title = "overview", clip(maxName, name)
-	s := r.Snapshot
-	if s == nil {
+	if r.Snapshot == nil {
 		return r.show("overview", overview{frame: r.frame})
 	}
+	isOwn := func(r *row) bool { return r.Consumer == name }
+	h.fitCharts(ctx, r.frame, startOfRows(r.Snapshot.rowsWhere(isOwn)))
+	s := r.Snapshot
 	v := consumerView{frame: r.frame, Consumer: s.Consumer(name), Accounts: r.accounts(listFilter{Consumer: name}, rowsPerList)}
 	if !slices.Contains(s.Consumers, v.Consumer) {
 		return noSuchConsumer()
 	}
-	v.Concerns = slices.DeleteFunc(slices.Concat(s.Mine, s.Paused, s.Held, s.Recovering), func(r *row) bool { return r.Consumer != name })
+	v.Concerns = s.rowsWhere(isOwn)
 	v.Timers, err = h.readTimers(ctx, r.frame, listFilter{Consumer: name}, rowsPerList)
 	if err != nil {
 		return err

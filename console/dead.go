@@ -161,15 +161,22 @@ func choices[T ~string](values []T, chosen T) []T {
 }
 
 func (h *Handler) addCauses(ctx context.Context, v *deadList) (err error) {
-	groups, causes := v.Snapshot.Groups, v.Snapshot.Causes
-	f := v.Filter
+	groups, f := v.Snapshot.Groups, v.Filter
 	if v.Filtered {
 		f.Limit = maxCauses
 		groups, err = h.letters.Groups(ctx, h.pool, f)
 		if err != nil {
 			return err
 		}
+	}
+	if len(groups.List) > 0 {
+		h.fitCharts(ctx, v.frame, groups.List[0].First)
+	}
+	causes := v.Snapshot.Causes
+	if v.Filtered {
 		causes, err = h.readCauses(ctx, v.Snapshot, groups.List)
+	} else {
+		groups = v.Snapshot.Groups // fitCharts may have replaced the snapshot
 	}
 	for _, c := range causes {
 		v.Causes = append(v.Causes, rowOf(c))

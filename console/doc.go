@@ -37,8 +37,8 @@
 // gives up after 5 seconds. One in dead letters can be continued, and "semel inbox groups -search" has no limit.
 //
 // A JSON payload is shown indented, up to 64 KB and 32 levels. The editor and the download have its
-// original bytes. The charts cover 72 minutes, 6 hours, 24 hours or 7 days of the recorded activity.
-// A cookie keeps that choice, and a link can set it, as ?range=24h.
+// original bytes. The charts cover 15 minutes, an hour, 6 hours, 24 hours or 7 days of the recorded activity.
+// A cookie keeps an operator's choice, and a link can set it, as ?range=24h.
 //
 // # Mounting
 //

@@ -116,6 +116,7 @@ func (h *Handler) outboxPage(ctx context.Context, r *request) (err error) {
 	if r.Snapshot == nil {
 		return r.show("overview", overview{frame: r.frame})
 	}
+	h.fitCharts(ctx, r.frame, startOfRows(r.Snapshot.rowsWhere(func(r *row) bool { return r.Outbox != nil })))
 	v := outboxView{frame: r.frame, Partial: r.Snapshot.Outbox.Total.Pending > maxBehind}
 	v.Quarantined, err = h.outbox.List(ctx, h.pool, outbox.Filter{State: outbox.StateQuarantined, Limit: maxPanels})
 	if err != nil {

@@ -32,7 +32,7 @@ func TestOverview_Causes(t *testing.T) {
 	other.Type = "order.cancelled"
 	b.Kill(t, other)
 
-	ann.get("").says(http.StatusOK, "4 messages are dead. One cause accounts for 75%.", "“shipping” fails on order.cancelled").
+	ann.get("").says(http.StatusOK, "“shipping” fails on order.paid. 3 messages are dead.", "75% of all 4 dead messages", "“shipping” fails on order.cancelled").
 		follow("Look at this cause").says(http.StatusOK, "3 messages have died", "no carrier for order-3", "Fix the cause first", "Also dead in “shipping”: order.cancelled")
 }
 
@@ -156,12 +156,12 @@ func TestOverview_Concerns(t *testing.T) {
 
 			b := setup(t)
 			b.Exec(t, `INSERT INTO consumers (id, name) VALUES (consumer_id('mail'), 'mail');`+tt.sql)
-			heading := "1 problem needs a person"
+			verdict := "1 problem needs a person"
 			if tt.wantCalm {
-				heading = calm
+				verdict = calm
 			}
 
-			b.visit(t, "ann").get("").says(http.StatusOK, heading, tt.want)
+			b.visit(t, "ann").get("").says(http.StatusOK, verdict, tt.want)
 		})
 	}
 }

@@ -59,20 +59,20 @@ type frame struct {
 
 	// Failure says why the snapshot could not be read.
 	Failure string
+
+	// chosenRange is the ID of the operator's range for the charts, or empty.
+	chosenRange string
 }
 
 // Stale reports whether the snapshot may be wrong.
 func (f *frame) Stale() bool {
-	return f.Snapshot != nil && (f.Failure != "" || time.Since(f.Snapshot.read) > freshFor)
+	return f.Snapshot != nil && (f.Failure != "" || !f.Snapshot.isFresh())
 }
 
 func (h *Handler) addSnapshot(ctx context.Context, r *request) {
-	f, snapshots := r.frame, h.snapshots.of(r.http)
-	state := snapshots.get(ctx, h.countTimeout)
-	fresh := state.Value != nil && time.Since(state.Value.read) <= freshFor
-	if state.Late && state.Err == nil && !fresh {
-		state = snapshots.get(ctx, 10*h.countTimeout) // the page has nothing better to show
-	}
+	f := r.frame
+	f.chosenRange = chosenRange(r.http)
+	state := h.awaitSnapshot(ctx, f.chosenRange)
 	f.Snapshot, f.Late = state.Value, state.Late
 	if state.Err != nil {
 		f.Failure = describe(state.Err)
@@ -80,6 +80,15 @@ func (h *Handler) addSnapshot(ctx context.Context, r *request) {
 	if f.Snapshot != nil {
 		f.Now = f.Snapshot.Now.Add(time.Since(f.Snapshot.read)) // the database's clock
 	}
+}
+
+// awaitSnapshot returns the shared snapshot for the range with this id.
+func (h *Handler) awaitSnapshot(ctx context.Context, id string) cached[snapshot] {
+	state := h.snapshots[id].get(ctx, h.countTimeout)
+	if state.Late && state.Err == nil && !state.Value.isFresh() {
+		state = h.snapshots[id].get(ctx, 10*h.countTimeout) // the page has nothing better to show
+	}
+	return state
 }
 
 // request is one request with the frame of its answer.

@@ -60,7 +60,10 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	if groups.Incomplete {
 		h.catchUp()
 	}
-	s := &snapshot{clock: clock{groups.At}, Axis: axisAt(groups.At, r.fitted(overview)), read: time.Now(), Groups: groups, Accounts: state.Accounts()}
+	if r.ID == "" {
+		r = fittingRange(overview.At, startOf(overview.Concerns))
+	}
+	s := &snapshot{clock: clock{groups.At}, Axis: axisAt(groups.At, r), read: time.Now(), Groups: groups, Accounts: state.Accounts()}
 	s.processes, err = h.stories.Processes(ctx, h.pool, s.Now.Add(-restartMemory))
 	if err != nil {
 		return nil, err
@@ -87,6 +90,8 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	s.addRows(overview.Concerns)
 	return s, nil
 }
+
+func (s *snapshot) isFresh() bool { return s != nil && time.Since(s.read) <= freshFor }
 
 // Consumer returns the state of a consumer. An unknown one has only a name.
 func (s *snapshot) Consumer(name string) *consumer {

@@ -461,6 +461,7 @@ func (s *State) Current(c *Consumer) story.Figure {
 			continue
 		}
 		peak.Handled = max(peak.Handled, m.Handled)
+		peak.FailedAttempts = max(peak.FailedAttempts, m.FailedAttempts)
 		if m.Duplicates >= peak.Duplicates {
 			peak.Duplicates, peak.At = m.Duplicates, m.At
 		}
