@@ -133,10 +133,11 @@ const sumFigures = `
 	LOCK semel.activity_figures, semel.activity_outbox;
 	DELETE FROM semel.activity_figures;
 	DELETE FROM semel.activity_outbox;
-	INSERT INTO semel.activity_figures (consumer_id, minute, handled, duplicates, waiting)
+	INSERT INTO semel.activity_figures (consumer_id, minute, handled, duplicates, failed, waiting)
 	SELECT c.id, m,
 		(SELECT count(*) / 5 FROM semel.activity_messages WHERE consumer_id = c.id AND outcome = 'processed' AND at BETWEEN m - interval '5 min' AND m),
 		(SELECT count(*) / 5 FROM semel.activity_messages WHERE consumer_id = c.id AND outcome = 'duplicate' AND at BETWEEN m - interval '5 min' AND m),
+		(SELECT coalesce(sum(attempts), 0) / 5 FROM semel.dead_letters WHERE consumer_id = c.id AND created_at BETWEEN m - interval '5 min' AND m),
 		(SELECT count(*) FROM semel.inbox_messages WHERE consumer_id = c.id AND parked_at IS NULL AND stored_at <= m)
 	FROM semel.consumers AS c, generate_series(date_trunc('minute', now()) - interval '2 h', now(), '1 min') AS m;
 	INSERT INTO semel.activity_outbox (minute, aggregatetype, waiting)

@@ -49,9 +49,19 @@ func (s *Shop) AddSubscriptions(ctx context.Context) error {
 	if _, err := s.inboxOf(subscriptions).StoreAll(ctx, msgs); err != nil {
 		return err
 	}
+	if _, err := s.pool.Exec(ctx, s.qualify(calmHour), subscriptions); err != nil {
+		return err
+	}
 	return s.await(ctx, `SELECT (SELECT count(DISTINCT dependency) = 2 FROM semel.activity_pauses WHERE dependency IN ($1, $2))
 		AND EXISTS (SELECT FROM semel.dead_letters WHERE key = 'cus_1')`, east, west)
 }
+
+// calmHour invents the figures of the hour before the incident, so that the charts show a usual rate.
+const calmHour = `
+	INSERT INTO semel.activity_figures (consumer_id, minute, handled)
+	SELECT semel.consumer_id($1), date_trunc('minute', now()) - n * interval '1 min', 80 + n * 7 % 19
+	FROM generate_series(1, 60) AS n
+	ON CONFLICT DO NOTHING`
 
 // bill is the payload of a charge or an invoice.
 type bill struct {
