@@ -63,7 +63,7 @@ func TestFailure_PanicAndGoexit(t *testing.T) {
 			require.Len(t, letters, 1)
 			errorText := strings.Join(letters[0].Errors, "\n")
 			require.Contains(t, errorText, tt.want)
-			require.Contains(t, errorText, "shield_test.go", "the stack is kept")
+			require.Contains(t, errorText, "usercode_test.go", "the stack is kept")
 
 			outcome, err = in.Process(t.Context(), message("evt_2"))
 			require.NoError(t, err)

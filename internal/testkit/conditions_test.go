@@ -20,12 +20,11 @@ import (
 func TestConditions_DoNotUseTheTest(t *testing.T) {
 	t.Parallel()
 
-	const exempt = "internal/suite/thirdparty/browser/incidents_test.go" // uses only the test's context
 	repository := os.DirFS("../..")
 	var found []string
 	err := fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
-		case err != nil || name == "." || name == exempt:
+		case err != nil || name == ".":
 			return err
 		case entry.IsDir() && (entry.Name() == "testdata" || strings.HasPrefix(entry.Name(), ".")):
 			return fs.SkipDir
