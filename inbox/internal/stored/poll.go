@@ -26,6 +26,10 @@ type cursors struct {
 // Take leases at most n ready rows of at most maxBytes, and returns the time until the
 // next one may be due. Calls of Take and [Table.MoveDueTimers] must not overlap.
 // The commit does not wait for the disk, because a lost lease is harmless.
+//
+// take.sql sorts only by the ready time, because a second sort key could not use the index. So writers
+// give the rows of a key rising ready times. Its update finds the rows by ctid: with the primary key,
+// a plan with old statistics reads the whole backlog.
 func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, terms Terms, n, maxBytes int) (taken []*Row, due time.Duration, err error) {
 	c := &t.cursors.rows
 	if t.cursors.datedBack.Swap(false) {
