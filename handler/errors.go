@@ -62,8 +62,9 @@ func IsBrokerDown(err error) bool {
 // nil) is nil. A negative delay counts as 0.
 //
 // For a stored message, the consumer takes the longer of delay and its own random delay. Short
-// delays thus cannot use up the attempts early. If its Retry.Attempts is set, it always takes
-// delay. A message that has asked for one such delay raises no alarm.
+// delays thus cannot use up the attempts early. The message waits only for delay if you set
+// Retry.Attempts below the default, or together with Retry.MaxDelay.
+// If a message's first failure has this mark, that failure raises no alarm.
 func RetryAfter(delay time.Duration, err error) error {
 	if err == nil {
 		return nil
