@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// checkAge stops a message that is so old that a purge may have deleted its record. The claim cannot
-// tell whether such a message is a duplicate.
+// checkAge stops a message that is so old that a purge may have deleted its record in processed_messages.
+// The claim cannot tell whether such a message is a duplicate.
 //
 // The caller must read purgedBefore after it has found the record missing. An earlier read could miss
 // the purge that deleted the record.

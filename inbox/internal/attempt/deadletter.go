@@ -40,8 +40,8 @@ func (r *Runner) deadLetter(ctx context.Context, it *Item) result.Result {
 	return res
 }
 
-// writeDead writes the dead letter and sets its ID. It parks the row of an ordered message and removes
-// any other row.
+// writeDead writes the dead letter and sets its ID. It parks an ordered message: a row in inbox_messages
+// keeps blocking the message's key. For any other message it removes that row.
 //
 // It reports false if the row has another owner, or if an operator has settled the replayed letter.
 // After a handler's own COMMIT a missing row is expected, because that COMMIT may have removed it.

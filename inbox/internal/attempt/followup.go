@@ -13,7 +13,8 @@ import (
 )
 
 // followUp finishes a message that an earlier attempt could not claim or run. For example, it writes the
-// dead letter of a mismatch. It uses a transaction of its own, and makes no claim.
+// dead letter of a mismatch, which is a second payload under a known id.
+// It uses a transaction of its own, and makes no claim.
 func (r *Runner) followUp(ctx context.Context, it *Item) (res result.Result) {
 	timed, cancel := context.WithTimeout(ctx, 3*r.cfg.StatementTimeout)
 	defer cancel()
@@ -61,7 +62,7 @@ func (r *Runner) recordMismatch(ctx context.Context, tx pgx.Tx, it *Item) (resul
 	return result.Result{Kind: result.Committed, Outcome: handler.Mismatch, Letter: letter}, r.addLetter(ctx, tx, it, letter)
 }
 
-// removeSettled removes the row of a message that has its outcome. A message that was
+// removeSettled removes the inbox_messages row of a message that has its outcome. A message that was
 // reopened meanwhile has a new row, which stays.
 func (r *Runner) removeSettled(ctx context.Context, tx pgx.Tx, it *Item) (readied bool, err error) {
 	var removed bool

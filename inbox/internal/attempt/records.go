@@ -13,9 +13,11 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// Records lets the engine recognize many duplicates with one read, instead of a claim for each. It holds
-// only records whose outcome is final, and which both the primary and its synchronous standby have. The
-// zero value has none.
+// Records lets the engine recognize many duplicates with one read, instead of a claim for each. A record
+// is a message's row in processed_messages.
+//
+// Records holds only those whose outcome is final, and which both the primary and its synchronous standby
+// have. The zero value has none.
 type Records struct {
 	byIndex []dedup.Seen
 	server  durable.Server

@@ -15,13 +15,15 @@ import (
 // This file handles a message whose id header occurs several times, with different values.
 //
 // A stream processor may copy the headers of its input, and append those of its output. The engine takes
-// the first value as the id, so different outputs share one id. To tell them apart, the record keeps a
-// hash of all values in its column variant, which releases up to schema18 ignore.
+// the first value as the id, so different outputs share one id. To tell them apart, the id's record (its
+// row in processed_messages) keeps a hash of all values in the column variant, which releases up to
+// schema18 ignore.
 //
 // A later message with that id is a copy only if its variant is equal. Otherwise it gets an id of its
 // own, and becomes a dead letter under that id.
 
-// repeatedPrefix begins such a variant. The header's name, a space and the hash follow. It is stored.
+// repeatedPrefix begins such a variant. The header's name, a space and the hash follow. Existing
+// records contain this prefix, so it must not change.
 const repeatedPrefix = "repeated "
 
 var errRepeatedID = errors.New("no record proves this message a copy: " +
@@ -30,7 +32,7 @@ var errRepeatedID = errors.New("no record proves this message a copy: " +
 // NoteRepeated records that the id is only the first of the differing values of a header.
 func (i *Identity) NoteRepeated(header string, values [][]byte) {
 	i.Variant = pgtype.Text{String: repeatedPrefix + header + " " + dedup.HashID(values...).String(), Valid: true}
-	i.FormerID = i.separateID() // its dead letter or replay can outlive the record of the shared id
+	i.FormerID = i.separateID() // the message's dead letter or replay can outlive the record of the shared id
 }
 
 func (i *Identity) separateID() dedup.ID {

@@ -16,14 +16,15 @@ import (
 )
 
 // A message without a usable id becomes a dead letter under a surrogate id, which the engine derives
-// from its position at the broker. Without a position, that id is a hash of its body, which different
-// messages can share.
+// from the message's position at the broker. Without a position, that id is a hash of the body, which
+// different messages can share.
 //
 // The first such message takes the hash itself, as in earlier releases. Each later one takes a sibling:
 // a random id with the same first bytes. One range of the index thus finds all letters with that body,
-// even if a codec has encoded it.
+// even if a codec has encoded the stored bodies.
 
-// siblingPrefix is the number of bytes that siblings share. They are stored, so it must not change.
+// siblingPrefix is the number of bytes that siblings share. The ids of existing dead letters were
+// made with this number, so it must not change.
 const siblingPrefix = 10
 
 // SiblingID returns a new, random id for another message with the same surrogate id.
@@ -33,8 +34,8 @@ func SiblingID(surrogate dedup.ID) dedup.ID {
 }
 
 // findLetter decides whether a surrogate id is taken by this very delivery, by a copy, or by another
-// message. The first can happen after a COMMIT without an answer. The record looks the same in all three
-// cases, so findLetter compares the dead letter.
+// message. The first can happen after a COMMIT without an answer. The id's row in processed_messages
+// looks the same in all three cases, so findLetter compares the dead letter.
 func (r *Runner) findLetter(ctx context.Context, tx pgx.Tx, it *Item) (result.Result, error) {
 	if letter := it.Plan.LetterInDoubt; letter != nil {
 		var isWritten bool
@@ -52,19 +53,26 @@ func (r *Runner) findLetter(ctx context.Context, tx pgx.Tx, it *Item) (result.Re
 	return result.Result{Kind: result.Committed, Outcome: handler.Duplicate}, nil
 }
 
-// countCopy reports whether a message whose surrogate id is taken is a copy, and counts it in its
-// letter. A copy is acknowledged and not stored, so a wrong match would lose a message. Any difference
-// therefore means that it is no copy, which costs at most one more dead letter.
+// countCopy reports whether a message whose surrogate id is taken is a copy, and if so raises the count
+// of the existing dead letter. A copy is acknowledged and not stored, so a wrong match would lose a message.
+// Any difference therefore means that the message is no copy, which costs at most one more dead letter.
 func (r *Runner) countCopy(ctx context.Context, tx pgx.Tx, it *Item) (isCopy bool, err error) {
 	msg := msgrow.AsReceived(it.Message)
 	if msg.Origin.Position != "" {
+		// A position belongs to one message, so the id alone proves a copy, even if the letter is gone.
 		_, err := r.letters.Again(ctx, tx, r.consumer, it.ID)
 		return true, err
 	}
+
+	// The id proves only an equal body, which a producer may send twice on purpose. So a copy must be marked
+	// as redelivered by the broker, and match a letter in its other fields too. A field with NUL or invalid
+	// UTF-8 cannot be compared, because PostgreSQL refuses it as text.
 	storable := msgrow.Storable(msg.Type) && msgrow.Storable(msg.Origin.RoutingKey) && msgrow.Storable(msg.CorrelationID)
 	if !msg.Origin.Redelivered || !storable {
 		return false, nil
 	}
+
+	// The letter may have any sibling id, so the statement searches from the lowest to the highest.
 	first, last := it.ID, it.ID
 	clear(first[siblingPrefix:])
 	copy(last[siblingPrefix:], bytes.Repeat([]byte{0xff}, len(last)))

@@ -4,7 +4,7 @@
 // finished when no consumer, relay or operator still needs its content. It is free if it is finished and no
 // other transaction has locked it. An erasure blanks only free rows, and reports the others.
 //
-//   - person.go searches a value, in each reading that escapes.go gives it.
+//   - person.go searches a value, both raw and as escapes.go decodes it.
 //   - word.go decides whether an occurrence names the person, and hit.go reads and quotes its neighbours.
 //   - tables.go classifies every column that can hold text, and says when a row is finished.
 //   - statements.go builds the SQL from that list, and row.go judges a row that it returns.

@@ -13,6 +13,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
+// No column says which person a row is about. So an operator describes the person with keys, such as the
+// message key cus_1, and with texts, such as a name or an address. This file searches one column's value
+// for both. A match may also be part of another person's id or name, so word.go rates how sure it is.
+
 const (
 	// minText is the fewest letters and digits of a search text.
 	minText = 4
@@ -24,12 +28,15 @@ const (
 // person is the keys and texts that identify one person. It is not safe for concurrent use.
 type person struct {
 	keys  []string
-	words []word
+	words []word // words has each spelling of the keys and texts that the search looks for.
 
-	// hasOwnText reports that a text is more than another form of a key, and so may find an address or a name.
+	// hasOwnText reports that some text may find data that the keys miss, such as a name or an address. An id
+	// that contains a key does not count, such as the text cus_1500 beside the key 1500. Without such a text,
+	// the report lists the rows whose key is unknown, because they may be the person's.
 	hasOwnText bool
 
-	// keyByHash has the keys under their hash, in the bytes that PostgreSQL sends for it.
+	// keyByHash serves the columns that store only a key's hash. It maps that hash, as the 8 bytes that
+	// PostgreSQL sends, to the key.
 	keyByHash map[string]string
 
 	// lower is a buffer for the value that is being searched.
@@ -76,8 +83,8 @@ func isLongEnough(text string) bool {
 	return n >= minText && utf8.ValidString(text)
 }
 
-// isDistinctive reports whether a key may select rows as a text. A plain word or number may not:
-// the key 1500 is also an amount, and the key "admin" a role.
+// isDistinctive reports whether a key identifies the person even inside a value, such as a payload. A plain
+// word or number does not: the key 1500 is also an amount, and the key "admin" a role.
 func isDistinctive(key string) bool {
 	return isLongEnough(key) && !isNumber(key) && strings.ContainsAny(key, "0123456789_@")
 }
@@ -92,7 +99,9 @@ func (p *person) hasKey(key []byte) bool {
 	return slices.ContainsFunc(p.keys, func(own string) bool { return own == string(key) })
 }
 
-// findAs is [person.find] for a column, which may also be compared with the person's keys.
+// findAs searches the value of a column whose role is r (see tables.go). An ordering key that equals one of
+// the person's keys is a certain match, even if that key is not distinctive. A hash has no text to search,
+// so it is only compared.
 func (p *person) findAs(r role, value []byte) match {
 	switch {
 	case r == orderingKey && p.hasKey(value):
@@ -106,7 +115,8 @@ func (p *person) findAs(r role, value []byte) match {
 	return match{}
 }
 
-// find returns the strongest match in value. The format of a value is unknown, so it searches each reading.
+// find returns the strongest match in value. The format of a value is unknown, so find searches each
+// reading: the raw bytes, and the results of decoding escapes such as %40 (see escapes.go).
 func (p *person) find(value []byte) (best match) {
 	for r := range readings(value) {
 		best = best.or(p.findIn(r))
@@ -117,6 +127,7 @@ func (p *person) find(value []byte) (best match) {
 	return best
 }
 
+// findIn looks for each word in lower case. [word.matchAt] then judges the original bytes at that position.
 func (p *person) findIn(r reading) (best match) {
 	p.lower = appendLower(p.lower[:0], r.text)
 	for i := range p.words {

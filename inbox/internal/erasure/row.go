@@ -11,6 +11,9 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
+// An erasure reads rows in two ways: it scans a table in pages, and it looks rows up by their primary key or
+// their message. This file searches each row that either read returns, and keeps only a verdict.
+
 // row is the result of searching one row. Of its content, it holds only a quote.
 type row struct {
 	table *statements
@@ -18,7 +21,8 @@ type row struct {
 	owner string
 	verdict
 
-	// Only a lookup reads the remaining fields. free reports that the row is finished, and that no other transaction holds it.
+	// Only a lookup reads the remaining fields. free reports that no consumer, relay or operator still needs
+	// the row's content, and that no other transaction has locked the row.
 	example string
 	message message
 	free    bool
@@ -44,7 +48,7 @@ type verdict struct {
 	// needsText reports that the row's key is unknown, and that the erasure has only keys.
 	needsText bool
 
-	// kept lists the columns that name the person and stay.
+	// kept lists the columns that name the person, but that an erasure does not blank.
 	kept []string
 
 	// best is the strongest match of all columns. A label counts only with a similar word.
@@ -122,7 +126,9 @@ func (r *run) judge(ctx context.Context, columns []column, values, keyIDs [][]by
 		}
 	}
 	if ofMessage.strength == doubtful && v.best.strength == certain {
-		v.best = ofMessage // the row waits for the decision, because only it may lead to the others of its message
+		// The row waits until an operator decides on the doubtful match, because it may be the only row that
+		// leads to the other rows of its message.
+		v.best = ofMessage
 	}
 	v.selected, v.ownsMessage = v.best.strength == certain, ofMessage.strength == certain
 	return v, nil

@@ -1,10 +1,11 @@
 package lanes
 
-// busy limits the running entries that need a database connection. A running entry that needs none for a
+// busy limits the running entries that need a database connection. An [Entry] is one message in flight, and
+// it runs while it has a slot, which stands for one worker. A running entry that needs no connection for a
 // while is "away", and does not count. The zero value sets no limit.
 //
-// Further entries wait in the dispatcher, where a hold or a shutdown reaches them. In the
-// pool's queue they would count as running, and start long after a pause has begun.
+// Further entries wait in the dispatcher, where a pause (see hold.go) or a shutdown can stop them. In the
+// connection pool's queue they would count as running, and start long after a pause has begun.
 type busy struct{ limit, away int }
 
 // LimitBusy lets an entry get a slot only while fewer than n running entries need a connection. Call it

@@ -1,5 +1,9 @@
 package lanes
 
+// During an outage or a pause, messages must wait without occupying a worker. A hold makes them wait, and a
+// trial lets one run, to test whether an outage is over. An [Entry] is one message in flight, an [Intake]
+// groups the entries of one source, a lane is the queue of one key, and a slot stands for one worker.
+
 // Scope says which entries of intakes a hold keeps from running.
 type Scope int8
 

@@ -11,7 +11,8 @@ import (
 // duplicate. The policy overrules that outcome with [RunAnyway], and the engine reports it.
 
 // maxOverruled is how often one delivery can be overruled: for an ambiguous id, its age, a mismatch, and
-// the record of that mismatch. After that it has a random id, which meets no record.
+// the record of that mismatch. After that it has a random id, which has no record
+// (a row in processed_messages).
 const maxOverruled = 4
 
 // shadowed returns the outcome that shadow mode overrules, or 0. If the delivery itself may have written

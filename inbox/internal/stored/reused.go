@@ -7,7 +7,7 @@ import (
 )
 
 // QueueKeepReused restarts the retention of an id that a second, different message has reused. That message
-// is a mismatch, and claim is its own record.
+// is a mismatch, and claim is the mismatch's own record in processed_messages.
 //
 // A copy of the mismatch arrives under the reused id. If the record of that id were purged first, the copy
 // would run as a new message.
