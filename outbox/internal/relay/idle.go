@@ -37,7 +37,7 @@ func (r *reader) remembersEvents() bool {
 	return r.state.memory.count() > 0 || r.state.blocked.Count() > 0
 }
 
-// noteLeases reports whether the relay's leases have changed since its last call.
+// noteLeases reports whether the relay's leases have changed since the last call of noteLeases.
 // A relay that has just acquired its leases must first find its position with a poll.
 func (r *reader) noteLeases() (changed bool) {
 	r.state.mu.Lock()

@@ -14,6 +14,10 @@ import (
 //	  ^                                                   |                               |
 //	  +----------- failed: blocks its aggregate ----------+           forgetFinished <----+
 //
+// An aggregate is the entity whose events keep their order, such as one order. Each aggregate type has
+// a queue, which is part of a [stream]. A failed event blocks its aggregate: the later events wait. A
+// lease gives one relay a part of the outbox. doc.go has the other terms.
+//
 // Four rules hold on that way:
 //
 //   - An event enters its queue only after a synchronous standby has it.
@@ -21,8 +25,8 @@ import (
 //   - It is marked as published only after the broker has confirmed it, and only by its lease's owner.
 //   - No transaction is open while the relay talks to the broker.
 
-// poll is step 1: the reader finds pending events, in the table or through the log.
-// It returns the delay before the next poll.
+// poll is step 1: the reader finds pending events, in the table or through PostgreSQL's write-ahead
+// log (see follow.go). It returns the delay before the next poll.
 func (r *reader) poll(ctx context.Context) (delay time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()
@@ -30,36 +34,40 @@ func (r *reader) poll(ctx context.Context) (delay time.Duration, err error) {
 	if idle, err := r.isStillIdle(ctx); idle || err != nil {
 		return r.cfg.Poll, err
 	}
+	// If the table or its sequence was replaced, the reader could miss events, so watch returns an error.
 	if err := r.table.watch(ctx); err != nil {
 		return 0, err
 	}
+	// The blocked aggregates must be known before the read, or an event could overtake a failed one.
 	if err := r.reloader.reload(ctx); err != nil {
 		return 0, err
 	}
 	fromLog := r.follower.readsLog()
 	if !fromLog {
+		// Only a read of the table needs the horizon: the highest sequence number that is safe to read.
 		if err := r.refreshHorizon(ctx); err != nil {
 			return 0, err
 		}
 	}
 	p := r.plan(fromLog)
 	if p.backlog {
-		r.follower.leave()
+		r.follower.leave() // The table has events that the log will not announce, so stop relying on the log.
 	}
 	if err := r.readRetries(ctx, p); err != nil {
 		return 0, err
 	}
 	switch {
 	case p.full:
-		return p.maxDelay, nil // A finished event wakes the reader.
+		return p.maxDelay, nil // Memory has no room for new events. A finished event wakes the reader.
 	case fromLog:
 		return r.readLog(ctx, p)
 	}
 	return r.readTable(ctx, p)
 }
 
-// enqueue is step 2: the events that a cursor has found enter the queues of their types.
-// It counts the events that entered, and those that must wait.
+// enqueue is step 2: the events that were read from the position c enter the queues of their types.
+// grants has the leases that the relay could read when it planned the poll. enqueue counts the events
+// that entered, and those that must wait.
 func (r *reader) enqueue(ctx context.Context, found page, c position.Cursor, grants *lease.Grants) (taken, heldBack int, err error) {
 	if err := r.table.awaitStandby(ctx, found); err != nil {
 		return 0, 0, err
@@ -72,11 +80,13 @@ func (r *reader) enqueue(ctx context.Context, found page, c position.Cursor, gra
 		e.grant = grants.Of(e.grant.Lease)
 		switch {
 		case !s.leases.MayAdmit(e.grant, now):
+			// The lease has expired or is being given up, so the event is dropped. In case the lease
+			// becomes usable again, the reader returns to the start of the table.
 			s.passOverLease()
 		case s.offer(c, e.ref(), now):
 			s.admit(e)
 			taken++
-		case !s.memory.has(e.seq):
+		case !s.memory.has(e.seq): // An event in memory was taken by an earlier read, and does not wait.
 			heldBack++
 		}
 	}
@@ -94,20 +104,23 @@ func (s *sender) attempt(stream *stream, batch []*event) {
 	answers := s.send(batch)
 	outcome := s.applyAnswers(stream, batch, answers)
 	s.results.add(outcome.results)
+	// The circuit breaker counts a failure only if the broker seems unavailable and has confirmed nothing.
 	reportToBreaker(outcome.confirmed > 0 || !outcome.brokerUnavailable)
 	if outcome.confirmed > 0 {
 		s.resetBreaker(stream)
 	}
 }
 
-// applyAnswers is step 4: a confirmed event becomes a result. A failed event blocks its
-// aggregate or its type backs off, as [sender.fail] decides. Its successors leave the queue.
+// applyAnswers is step 4: a confirmed event becomes a result for step 5. After a failure,
+// [sender.fail] either blocks the event's aggregate, or has the event read again later. In both
+// cases the later events of that aggregate leave the queue, so that they cannot overtake.
 func (s *sender) applyAnswers(stream *stream, batch []*event, answers []error) *outcome {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	o := &outcome{stream: stream, results: make([]result, 0, len(batch))}
 
-	// Confirmations come first, because they are evidence about the failures beside them.
+	// Confirmations come first, because they help to tell whether a failure in the same batch is the
+	// fault of its event or of an outage (see package blame).
 	for i, e := range batch {
 		if answers[i] == nil {
 			stream.confirm(s.state.blocked.HistoryOf(e.ref()), e.ticket)
@@ -155,19 +168,20 @@ func (r *recorder) record(ctx context.Context, results []result) error {
 	return refusal
 }
 
-// forgetFinished is step 6: between two reads, the reader forgets the recorded events and
-// ends their blocks. It then returns to the events that waited behind them.
+// forgetFinished is step 6: between two reads, the reader forgets the events that step 5 has recorded.
+// If a failed event no longer blocks its aggregate, the reader goes back for that aggregate's later events.
 func (r *reader) forgetFinished() {
 	s := r.state
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.memory.finished) >= r.cfg.Batch {
-		r.publishedAt = time.Now()
+		r.publishedAt = time.Now() // While the relay is this busy, cursor.go delays reads that only skip events.
 	}
 	s.memory.dropFinished()
 	ended := s.blocked.TakeReleased()
 	for _, head := range ended {
-		s.leases.Unload(head.Lease) // Another row may block the aggregate too.
+		// Another row may block the aggregate too, so the lease's blocks must be loaded again before a read.
+		s.leases.Unload(head.Lease)
 	}
 	s.revisit(ended)
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/semel-go/semel/outbox/internal/position"
 )
 
-// plan is the work of one poll.
+// plan is the work of one poll. A cursor is a position in the outbox from which the reader continues,
+// and the log is PostgreSQL's write-ahead log (see follow.go). doc.go defines the other terms.
 type plan struct {
 	grants   *lease.Grants   // grants has the leases to read.
 	retries  []blocked.Event // retries has the failed events whose next attempt is due.
