@@ -29,7 +29,8 @@ func (s Store) ResolveCall(ctx context.Context, db inbox.DB, ref calls.Ref, r ca
 			return false, err
 		}
 		d.LetterID = call.LetterID
-		// The row is locked. Another count means a new request, which the operator has not looked up.
+		// Resolve has locked the row. If the attempts differ from those that the operator saw, a new
+		// request was sent since, and the operator has not checked its outcome at the provider.
 		return seen == nil || seen.Attempts == int64(call.Attempts), nil
 	})
 	if err != nil {

@@ -17,9 +17,9 @@ import (
 // ErrRunning is returned by [Store.Retire] for a consumer that runs.
 var ErrRunning = errors.New("it runs: stop its processes first")
 
-// Retire records that a consumer need not run. It deletes nothing. A consumer that runs again is
-// watched again. The error wraps [ErrRunning] or [consumerpause.ErrNoConsumer] if it changed
-// nothing for these reasons.
+// Retire records that a consumer need not run, so that it is no longer reported as stopped. It deletes
+// nothing, and the retirement ends when the consumer runs again. The error wraps [ErrRunning] for a
+// running consumer, and [consumerpause.ErrNoConsumer] for an unknown one.
 func (s Store) Retire(ctx context.Context, db inbox.DB, consumer, by string) error {
 	d := audit.Decision{Action: audit.Retire, By: by, ConsumerID: dedup.ConsumerID(consumer)}
 	err := s.decide(ctx, db, &d, func(tx pgx.Tx) (bool, error) {

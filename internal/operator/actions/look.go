@@ -8,6 +8,8 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
+// Payloads may hold personal data, so the audit records each "look": that an operator was shown one.
+
 // LookAtLetter records a look at the payload of a dead letter. The purpose is empty for a plain
 // look, or a word such as "download". Like all looks, it needs only the privileges to read.
 func (s Store) LookAtLetter(ctx context.Context, db inbox.DB, letter int64, purpose, by string) error {

@@ -12,9 +12,12 @@ import (
 	"github.com/semel-go/semel/internal/control"
 )
 
-// An operator decides on the state that a view has shown. Another decision can commit between
-// the view's read and the action's lock, so only a comparison under that lock is reliable.
-// The actions on letters and jobs are public, and take no version. Their transaction carries it.
+// An operator decides on the state that a view, such as a page of the console, has shown. Another decision
+// can commit between the view's read and the action's lock, so only a comparison under that lock is
+// reliable.
+//
+// The actions on dead letters and bulk jobs are public API, and have no parameter for the version that was
+// shown. So this file wraps the database that they receive, and its transaction compares.
 
 // Seen is the version of a call or an event that a view showed to the operator. An action with
 // a Seen returns [ErrUnchanged] for any other version. With nil, it applies to the current one.
@@ -52,8 +55,9 @@ func (tx letterTx) QueueGuard(b *pgx.Batch) *pgx.QueuedQuery {
 	return b.Queue(tx.lock, tx.seen.ID, string(tx.seen.State), tx.seen.Attempts)
 }
 
-// ResumeJob is [repair.Store.Resume] for a job that a view has shown. It returns [ErrUnchanged]
-// if the job was stopped since. A running job is no error, because it needs only a driver.
+// ResumeJob is [repair.Store.Resume] for a job that a view has shown. It returns [ErrUnchanged] if the job
+// was stopped since. A job that is already running is no error: the caller only has to call
+// [repair.Store.Drive].
 func (s Store) ResumeJob(ctx context.Context, db inbox.DB, seen *repair.Job, by string) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, s.sql("lock_job"), seen.ID)

@@ -21,11 +21,13 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// This file divides a consumer's buckets between a database and its clone (ADR 28).
+// This file divides a consumer's buckets between a database and its clone (ADR 28). Each Kafka message
+// belongs to one bucket, and a database handles a range of them: see package buckets.
 //
-// Both halves must continue at the same offsets, with the same effects. A half that is behind
-// would handle messages again that the other has handled. A half that is ahead would skip some.
-// So a split sees both databases at once, and refuses unless they are equal and at rest.
+// The two databases, called halves, must continue at the same offsets, with the same effects. A half that
+// is behind would handle messages again that the other has handled. A half that is ahead would skip some.
+// So a split sees both databases at once, and refuses unless they are equal and at rest: no consumer runs,
+// and no work is unfinished.
 
 // Split is the request to divide the buckets of a consumer.
 type Split struct {
@@ -62,7 +64,7 @@ type Offset struct {
 	writtenAt time.Time
 }
 
-// Groups is the side of a split in Kafka.
+// Groups checks and copies the Kafka consumer groups of a split.
 type Groups interface {
 	// CheckKnown returns an error unless the group has commits for each topic of the offsets.
 	CheckKnown(ctx context.Context, group string, offsets []Offset) error
@@ -123,6 +125,8 @@ func (s Store) split(ctx context.Context, own, clone *half, kafka Groups, req Sp
 		return plan, err
 	}
 	isFirstTry := own.owned == clone.owned // otherwise Kafka has the copies, and a half may have used them
+	// late is a half that still owns the whole range, and lacking is the range that it must get. A half
+	// that has committed keeps its former offsets, so atSplit is the state at the time of the split.
 	late, other, lacking := own, clone, req.Keep
 	if own.owned != plan.Whole {
 		late, other, lacking = clone, own, plan.Rest
@@ -171,6 +175,8 @@ func (s Store) split(ctx context.Context, own, clone *half, kafka Groups, req Sp
 // planSplit works out the ranges. One of the two databases may have its new range already.
 func planSplit(own, clone *half, keep buckets.Range) (plan SplitPlan, err error) {
 	plan.Whole = own.owned
+	// An earlier try may have narrowed the database. Unless it has narrowed the clone too, the clone still
+	// has the whole range.
 	if own.owned == keep {
 		if clone.owned.Count == keep.Count && clone.owned.First == keep.Last+1 {
 			return SplitPlan{Rest: clone.owned}, ErrUnchanged
@@ -209,8 +215,9 @@ func unsplit(own, clone *half) []string {
 	return names
 }
 
-// offsetsOf returns the rows of the groups that have read a range. A consumer without buckets
-// has no rows of other ranges, unless it is a half that has committed.
+// offsetsOf returns the offsets of the groups that have read r, which a suffix of the group's name shows.
+// The zero range, of a consumer without buckets, has no suffix and matches every group. So if the half
+// already owns a new range, the groups of that range are left out explicitly.
 func (h *half) offsetsOf(r buckets.Range) []Offset {
 	return slices.DeleteFunc(slices.Clone(h.offsets), func(o Offset) bool {
 		_, isOfRange := r.Configured(o.Group)
@@ -223,7 +230,8 @@ func ofGroup(offsets []Offset, group string) []Offset {
 	return slices.DeleteFunc(slices.Clone(offsets), func(o Offset) bool { return o.Group != group })
 }
 
-// precede reports whether the rows are the later ones, or an earlier state of them.
+// precede reports whether each of rows has a counterpart in later, and is not ahead of it in offset or
+// time.
 func precede(rows, later []Offset) bool {
 	for _, row := range rows {
 		i := slices.IndexFunc(later, func(o Offset) bool { return o.Group == row.Group && o.Partition == row.Partition })

@@ -14,8 +14,8 @@ import (
 // DropWarning returns the further consequence of discarding or removing a message, or "" if it has none.
 func DropWarning(consumer string, msg *handler.Message) string {
 	switch name := producers.TimerName(msg.ID); {
-	case msg.Origin.Transport != producers.Timer:
-	case name == producers.Clock:
+	case msg.Origin.Transport != producers.Timer: // only timers have further consequences
+	case name == producers.Clock: // the timer that starts the runs of a schedule
 		return "A schedule forgets its last period with its timer. If the schedule has a further time, a process starts a new series, and no run covers the time before."
 	case name != "":
 		return "A named timer that does not run sets no next timer. If it recurs, its series ends until your program sets that name again."
@@ -25,7 +25,8 @@ func DropWarning(consumer string, msg *handler.Message) string {
 	return ""
 }
 
-// RunTimer is [Store.RunNow] for a timer that a view has shown. It returns [ErrUnchanged] if the timer was set again, or has left.
+// RunTimer is [Store.RunNow] for a timer that an operator has seen. It returns [ErrUnchanged] if the timer
+// was set again since, or is no longer stored.
 func (s Store) RunTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, by string) error {
 	return s.onTimer(ctx, db, seen, func(db inbox.DB) error {
 		_, err := s.RunNow(ctx, db, seen, by)
@@ -44,7 +45,8 @@ func (s Store) RemoveTimer(ctx context.Context, db inbox.DB, seen *inbox.Record,
 	})
 }
 
-// onTimer acts under the timer's lock, which is the first in the lock order.
+// onTimer locks the timer's row, and runs act in the same transaction if the timer is still as seen. That
+// row is the first in Semel's lock order, so act may take further locks.
 func (s Store) onTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, act func(inbox.DB) error) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, s.sql("lock_timer"), seen.ConsumerID, seen.MessageID, seen.StoredAt, seen.ReadyAt)

@@ -31,6 +31,7 @@ func InboxBacklogs(ctx context.Context, db DB, schemaName string, consumers []Co
 	}
 	var findings []Finding
 	for _, s := range status.Consumers {
+		// The advice is about speed, so it applies only while workers have taken messages.
 		if i := slices.IndexFunc(consumers, func(c Consumer) bool { return c.Name == s.Consumer }); i >= 0 && s.Taken > 0 {
 			findings = append(findings, consumers[i].AdviseOnBacklog(s.Ready, "the inbox")...)
 		}

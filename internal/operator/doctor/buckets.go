@@ -9,6 +9,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/buckets"
 )
 
+// Several databases can share a Kafka topic. Each message belongs to one bucket, and each database owns a
+// range of buckets: see package buckets. A bucket without an owner is never handled, and one with two
+// owners may be handled twice. This file finds both.
+
 // BucketCheck is the name of the findings of [Buckets].
 const BucketCheck = "buckets"
 
@@ -89,6 +93,7 @@ func coverage(owners []Owner, consumer string, count int) []Finding {
 		}
 	}
 	var findings []Finding
+	// Adjacent buckets with the same owners share one finding.
 	for first, last := 0, 0; last < count; last++ {
 		if last+1 < count && slices.Equal(ownersOf[last+1], ownersOf[first]) {
 			continue

@@ -67,7 +67,7 @@ func (k *CallKeys) Compare(ctx context.Context, db DB, name string) (findings []
 		calls, err := k.read(ctx, db, other)
 		calls = slices.DeleteFunc(calls, func(c sampledCall) bool { return !k.clashesWith(c) })
 		switch {
-		case sqlstate.IsMisinstalled(err): // it was just dropped
+		case sqlstate.IsMisinstalled(err): // the other schema was just dropped
 		case err != nil:
 			findings = append(findings, Finding{
 				Check: CallKeyCheck, Object: place, Level: NotChecked, Found: err.Error(),
@@ -85,12 +85,14 @@ func (k *CallKeys) Compare(ctx context.Context, db DB, name string) (findings []
 	return findings
 }
 
-// clashesWith reports whether another call has a key of the sample. One from before a split is the same call, with the same time.
+// clashesWith reports whether c is a different call with a key of the sample. A database that was cloned
+// for a split has copies of the earlier calls. A copy has the same creation time, and is no clash.
 func (k *CallKeys) clashesWith(c sampledCall) bool {
 	own, found := k.byKey[c.key]
 	return found && !own.created.Time.Equal(c.created.Time)
 }
 
+// read returns the recent calls of a schema, and its calls for the message ids of the sample.
 func (k *CallKeys) read(ctx context.Context, db DB, schemaName string) (calls []sampledCall, err error) {
 	var c sampledCall
 	err = pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {

@@ -8,9 +8,11 @@ import (
 
 const concernCheck = "concern"
 
-// Concerns reports the concerns of the outbox and of the named consumer, or of all if the name
-// is empty. Those that need a person are warnings: a problem would stop the deploy that mends them.
-// It leaves lost commits to [Losses].
+// Concerns turns the concerns that package health has found into findings. If a consumer is named, it
+// omits the concerns of other consumers. It leaves lost commits to [Losses].
+//
+// A concern that needs a person is only a [Warning]. A [Problem] fails semel doctor, and so would stop the
+// deploy that mends the concern.
 func Concerns(concerns []health.Concern, consumer string) []Finding {
 	var findings []Finding
 	for i := range concerns {

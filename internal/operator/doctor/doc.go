@@ -9,7 +9,7 @@
 //
 // # Standbys
 //
-// The doctor compares synchronous_standby_names with the clients that stream the log. It is a
+// The doctor compares synchronous_standby_names with the clients that stream the WAL. It is a
 // problem if fewer listed clients are ready than the setting needs, because commits then wait.
 // So is a * that matches a client which is no standby, such as Debezium. If the setting names
 // such a client, or the role may not see the clients' state, the result is "not checked".

@@ -82,6 +82,8 @@ func (r Replication) Failover(expected bool) []Finding {
 			"GRANT EXECUTE on that function, in its form with two texts, to each role that uses Semel")
 	}
 	standbys := judgeStandbys(r.StandbyNames, r.Senders)
+	// An OK finding says that commits wait for a standby. It is left out if another finding puts that in
+	// doubt.
 	commitsWait := len(findings) == 0 && r.SynchronousCommit != "off" // the durability check reports off
 	if standbys.Level != OK || commitsWait {
 		findings = append(findings, standbys)

@@ -14,6 +14,10 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
+// The id of a webhook begins with its endpoint's name, as in "stripe:evt_1". An id that semel import has
+// recorded without that prefix is "bare". It matches no webhook, so a resent webhook takes effect again. A
+// record here is the row that marks one id as handled.
+
 const (
 	importCheck = "imported ids"
 
@@ -24,9 +28,9 @@ const (
 	maxBareIDs = 5
 )
 
-// BareIDs reports consumers of webhooks whose ids were imported without the endpoint's name.
-// It reads a sample, so it can miss a small import among many other records. It knows such a
-// consumer by the retention that its preset has stored.
+// BareIDs reports consumers of webhooks whose ids were imported without the endpoint's name. It reads a
+// sample, so it can miss a small import among many other records. A consumer counts as one of webhooks if
+// a provider's preset has stored a retention for it: see [ProviderRetention].
 func BareIDs(ctx context.Context, db DB, schemaName string, consumers []Consumer) []Finding {
 	sql := sqlfiles.Load(queryFiles, schemaName)
 	var findings []Finding

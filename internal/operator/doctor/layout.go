@@ -8,8 +8,9 @@ import (
 
 const layoutCheck = "layout"
 
-// Layout reports tables on which no claim can work, and whether Citus has its set-up.
-// It has no finding for a usable schema without Citus.
+// Layout reports tables whose form prevents a claim, the insert that records a message's id as handled.
+// With Citus, it also reports whether the output of semel migrate citus was applied. It has no finding for
+// a usable schema without Citus.
 func Layout(ctx context.Context, db DB, schemaName string) []Finding {
 	tables, err := layout.Read(ctx, db, schemaName)
 	if err != nil {

@@ -12,6 +12,8 @@ import (
 const lossCheck = "lost commits"
 
 // Losses reports the open losses of the named consumer, or of all if the name is empty.
+// A loss means that the database no longer has commits whose messages were acknowledged, as after a
+// failover or a restore: see package lostcommits.
 func Losses(ctx context.Context, db lostcommits.DB, schemaName, consumer string) []Finding {
 	open, err := lostcommits.NewStore(schemaName).List(ctx, db, lostcommits.Filter{Consumer: consumer})
 	if err != nil {

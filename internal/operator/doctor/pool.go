@@ -98,7 +98,7 @@ func (c Consumer) workersFit() Finding {
 	f.Found = fmt.Sprintf("%d workers%s share a pool of %d connections", workers, whose, size)
 	f.Why = "writes of dead letters, retries and leases, and any relay on this pool, must wait for a handler to release a connection"
 	f.Do = fmt.Sprintf("set pool_max_conns=%d in the pool's connection string, or fewer Config.Workers", workers+engineConns)
-	if c.Settings.Workers > transactionsOf(c.Settings) && len(others) > 0 { // it would take a larger pool too
+	if c.Settings.Workers > transactionsOf(c.Settings) && len(others) > 0 { // its spare workers would fill a larger pool too
 		f.Found = fmt.Sprintf("the workers%s may ask for %d of %d connections", whose, workers, size)
 		f.Do = "give this consumer a pool of its own"
 	}

@@ -14,7 +14,8 @@ import (
 
 const providerCheck = "webhook retention"
 
-// ProviderRetention is the time for which the webhook providers of a consumer need its records.
+// ProviderRetention is how long a consumer must keep the ids of handled webhooks, because their providers
+// may resend them. A preset, the ready-made configuration for one provider, stores that time.
 type ProviderRetention struct {
 	Consumer string
 	Needed   time.Duration

@@ -13,6 +13,8 @@ import (
 const purgeCheck = "purge"
 
 // Purges reports consumers whose purge is overdue.
+// The purge deletes the records of handled ids after the retention. It is overdue if it has not run for a
+// day, and a record has been expired for a day.
 func Purges(ctx context.Context, db DB, schemaName string, consumers []Consumer) []Finding {
 	sql := sqlfiles.Load(queryFiles, schemaName)
 	overdue := schema.Qualify(heapwalk.ExpandPurgeable(sql("purge_overdue"), "now() - $2::interval - interval '1 day'"), schemaName)

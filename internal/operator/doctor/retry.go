@@ -31,7 +31,8 @@ func Retries(consumers []Consumer) []Finding {
 	return findings
 }
 
-// retryTimes rounds outwards, so that both bounds stay true.
+// retryTimes describes how long retries last. It rounds the shortest time down and the longest up, so that
+// both bounds stay true.
 func retryTimes(s dedup.Settings) string {
 	if s.RetryLongest <= 0 { // a single attempt, or a release that does not record the times
 		return fmt.Sprintf("retries end with attempt %d or after %s, whichever comes first", s.RetryAttempts, Span(s.RetryMaxAge))
@@ -47,11 +48,11 @@ func retryTimes(s dedup.Settings) string {
 	return fmt.Sprintf("%s is a dead letter after at most %s of pauses", text, Span((s.RetryLongest + unit - 1).Truncate(unit)))
 }
 
-// DeadLetters compares each consumer's retention with that of its resolved and
-// discarded dead letters. An open dead letter always keeps its record.
+// DeadLetters compares each consumer's retention of ids with that of its resolved and discarded dead
+// letters. The id of an open dead letter is never purged.
 //
-// Keeping them forever counts as deliberate. A finite limit above Retention is
-// probably an oversight.
+// Keeping dead letters forever counts as deliberate. A finite limit above Retention is probably an
+// oversight.
 func DeadLetters(consumers []Consumer) []Finding {
 	var findings []Finding
 	for _, c := range consumers {

@@ -46,7 +46,7 @@ func Sequences(ctx context.Context, db DB, schemaName string) []Finding {
 				Why: "new rows would overtake the old ones or collide with them, so consumers do not start",
 				Do:  "stop all writers, and run " + s.Repair,
 			})
-		case !s.Drawn.Valid && s.Highest > 0:
+		case !s.Drawn.Valid && s.Highest > 0: // the table has rows, and the role may not read its sequence
 			unreadable = append(unreadable, s.Table)
 		}
 	}

@@ -2,8 +2,8 @@ package doctor
 
 const sessionCheck = "session"
 
-// Session reports the settings that change how PostgreSQL reads text. The function
-// returns the value of a setting.
+// Session reports the settings that change how PostgreSQL reads text. The parameter setting returns the
+// session's value for a name.
 func Session(setting func(name string) string) []Finding {
 	var findings []Finding
 	if encoding := setting("client_encoding"); encoding != "UTF8" && encoding != "SQL_ASCII" { // SQL_ASCII converts nothing

@@ -67,7 +67,7 @@ func Slot(s outbox.SlotStatus) Finding {
 	)
 	drop := dropSlot(s.Name)
 	remedy := resume + "; if the slot is unused, run " + drop
-	limited := s.SafeBytes >= 0
+	limited := s.SafeBytes >= 0 // max_slot_wal_keep_size is set
 
 	f := Finding{Check: slotCheck, Object: s.Name, Level: OK, Found: describeSlot(s)}
 	switch {

@@ -8,7 +8,11 @@ import (
 	"strings"
 )
 
-// WALSender is a connection that streams the server's log to a client.
+// PostgreSQL lets commits wait for the clients that synchronous_standby_names lists ("the setting"). If
+// too few are connected, every commit waits. If one is no standby, it can confirm a commit that a failover
+// then loses. This file compares the setting with the connected clients.
+
+// WALSender is a connection that streams the server's write-ahead log to a client.
 type WALSender struct {
 	// Name is the client's application_name.
 	Name string

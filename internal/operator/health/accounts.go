@@ -15,7 +15,8 @@ import (
 	"github.com/semel-go/semel/story"
 )
 
-// An operator knows a line as the account whose breaker it waits for.
+// A [Line] is the stored messages that wait for one circuit breaker. An application often has one breaker
+// for each account at a provider, so this file presents each line to operators as an account.
 
 const (
 	// listedOutages is the bound of [story.Store.Pauses].
@@ -33,11 +34,12 @@ type Account struct {
 	Line
 	Consumer string
 
-	// State is "down" while its breaker is open, and otherwise "limited": by a rate limit, by MaxConcurrent,
-	// or by the workers while it catches up. It is "unknown" unless a process reports.
+	// State is "down" while the account's breaker is open. Otherwise it is "limited": by a rate limit, by
+	// MaxConcurrent, or by the workers while the line catches up. It is "unknown" instead if the consumer
+	// does not run, or if not all open outages were read.
 	State string
 
-	// Outage is the oldest one of an account that is down.
+	// Outage is the oldest open outage of an account that is down, and otherwise nil.
 	Outage *story.Pause
 }
 
@@ -92,7 +94,7 @@ func (c *Consumer) splitLines() (down, rest Lines) {
 // Named returns the lines that a sentence has room for.
 func (ls *Lines) Named() []Line { return ls.List[:min(len(ls.List), maxNamedLines)] }
 
-// Unnamed counts the others.
+// Unnamed counts the lines that [Lines.Named] leaves out.
 func (ls *Lines) Unnamed() int { return len(ls.List) - len(ls.Named()) }
 
 func (ls *Lines) names() string {
@@ -106,7 +108,7 @@ func (ls *Lines) names() string {
 	return strings.Join(names, ", ")
 }
 
-// Growth is the change of a line's size between two readings. It is unknown if Over is 0.
+// Growth is the change of a line's size between two calls of [Store.Read]. It is unknown if Over is 0.
 type Growth struct {
 	By   int64
 	Over time.Duration
@@ -126,7 +128,7 @@ func (g Growth) String() string {
 	}
 }
 
-// CompareLines sets the growth of each line that both readings have counted exactly.
+// CompareLines sets the growth of each line that both states have counted exactly.
 func (s *State) CompareLines(earlier *State) {
 	if !earlier.Knows(PartMessages) || !s.At.After(earlier.At) {
 		return
@@ -142,6 +144,7 @@ func (s *State) CompareLines(earlier *State) {
 		}
 		for i, l := range c.Lines.List {
 			size, listed := sizes[l.Breaker]
+			// A line that a complete earlier list lacks was empty at that time.
 			if (listed || !before.HasMore) && !size.AtLeast && !l.Messages.AtLeast {
 				c.Lines.List[i].Growth = Growth{By: l.Messages.N - size.N, Over: s.At.Sub(earlier.At)}
 			}

@@ -12,6 +12,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
+// Some faults leave no stored message or dead letter, such as an endpoint that refuses every webhook. So
+// processes record these conditions, and also their successes. A streak is a run of occurrences of one
+// condition. This file decides which streaks are concerns, with the thresholds in judge.go.
+
 // Alarm is the latest streak of one condition, over all processes of a consumer. Package
 // activity records it, and most streaks are harmless.
 type Alarm struct {
@@ -89,15 +93,17 @@ func (s *State) stands(a *Alarm) bool {
 	return a.BeganAt.After(a.SucceededAt) && !s.hasLasted(a.SeenAt, repeatedWithin)
 }
 
-// isSilence reports whether a streak has replaced the successes. A lull in the wanted messages
-// looks the same, so a routine reason needs more evidence than a rare one.
+// isSilence reports whether the consumer has had only this condition, and no success, for long enough to
+// need a person. A routine reason is one that a healthy consumer may meet all day, such as a skipped type.
+// A lull in the wanted messages then looks like a fault, so a routine reason needs more evidence than a
+// rare one. doc.go has the rules, under "Messages without an effect".
 func (s *State) isSilence(a *Alarm) bool {
 	if !a.BeganAt.After(a.SucceededAt) || !s.hasLasted(a.BeganAt, failingAfter) {
 		return false
 	}
 	neverWorked := a.SucceededAt.IsZero()
 	persists := a.SeenAt.Sub(a.BeganAt) >= silentSpan
-	knownFor := a.BeganAt.Sub(a.FirstAt)
+	knownFor := a.BeganAt.Sub(a.FirstAt) // 0 if this is the condition's first streak
 	if !a.Routine {
 		return a.Count >= silentFew && (neverWorked || persists) || a.Count >= silentMany && knownFor == 0
 	}

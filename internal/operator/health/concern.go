@@ -9,18 +9,25 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
+// This file defines a concern: one unusual thing that an operator should know, such as a consumer that has
+// stopped. judge.go finds the concerns, and doc.go says when each kind needs a person.
+
 // Kind says what is wrong. Its text is a label of metrics and a value in JSON, so it never changes.
 type Kind string
 
-// The kinds that concern one consumer.
+// The kinds that concern one consumer. In their comments, "it" is always that consumer.
+//
+// A loss means that the database no longer has commits whose messages were acknowledged, as after a
+// failover or a restore. A stored message is one that waits in the inbox's table. A parked message is a
+// dead letter that still holds up the later messages of its key.
 const (
 	LostCommits  Kind = "lost_commits"  // it has paused after a loss, and waits for a decision
 	Resend       Kind = "resend"        // it has lost messages that their source must send again
-	GoingBack    Kind = "going_back"    // it reads lost records again
+	GoingBack    Kind = "going_back"    // it reads Kafka records again, because their commits were lost
 	Deleted      Kind = "deleted"       // Kafka has deleted records before it read them
 	BlockedKeys  Kind = "blocked_keys"  // later messages wait behind a failing or parked one
 	DeadLetters  Kind = "dead_letters"  // it has open dead letters
-	UnknownCalls Kind = "unknown_calls" // it has calls with an unknown outcome
+	UnknownCalls Kind = "unknown_calls" // it has calls to other services with an unknown outcome
 	Failing      Kind = "failing"       // its messages fail and are tried again
 	NoWorker     Kind = "no_worker"     // its stored messages are ready, and no worker takes them
 	Lagging      Kind = "lagging"       // it runs, and falls behind its broker
@@ -29,7 +36,7 @@ const (
 	Outage       Kind = "outage"        // it waits for the database, its broker or a dependency
 	Rejected     Kind = "rejected"      // a dependency rejects its credentials
 	Stalled      Kind = "stalled"       // it has paused, because its transactions do not complete
-	TooOld       Kind = "too_old"       // it has paused, because it receives expired messages
+	TooOld       Kind = "too_old"       // it has paused, because it receives messages older than its retention
 	Duplicates   Kind = "duplicates"    // it receives a storm of duplicates
 	Untyped      Kind = "untyped"       // it skips messages because they have no type
 	NoEffect     Kind = "no_effect"     // all its messages end without an effect
@@ -37,11 +44,11 @@ const (
 	Unwatched    Kind = "unwatched"     // it would not notice lost commits
 	DiskFull     Kind = "disk_full"     // its messages fail on a full disk of the database
 	Unscheduled  Kind = "unscheduled"   // it cannot set the timer of its schedule
-	Unordered    Kind = "unordered"     // its ordering lacks keys, or a source that keeps the order
+	Unordered    Kind = "unordered"     // it needs order, but messages have no keys or the source can reorder them
 
-	Held          Kind = "held"           // its stored messages wait for a breaker
+	Held          Kind = "held"           // its stored messages wait for an open circuit breaker or a rate limit
 	HeldInMemory  Kind = "held_in_memory" // its messages wait for a breaker in memory, and hold up others
-	SharedBreaker Kind = "shared_breaker" // its accounts share a breaker, because too many are in trouble
+	SharedBreaker Kind = "shared_breaker" // its accounts at a provider share one breaker, because MaxBreakers is reached
 )
 
 // The kinds without a consumer.
@@ -49,7 +56,7 @@ const (
 	NoRelay       Kind = "no_relay"       // events wait, and no relay runs
 	NoBroker      Kind = "no_broker"      // a relay cannot publish to its broker
 	FailingEvents Kind = "failing_events" // events fail and are tried again
-	StoppedEvents Kind = "stopped_events" // a relay has stopped an aggregate type at its MaxBlocked
+	StoppedEvents Kind = "stopped_events" // failed events have reached MaxBlocked, so a relay has stopped their aggregate type
 	LateEvents    Kind = "late_events"    // events wait without a known reason
 	Quarantine    Kind = "quarantine"     // a relay has given up on events
 	OldSnapshot   Kind = "old_snapshot"   // a snapshot has kept vacuum from removing rows for hours
@@ -74,7 +81,8 @@ const (
 	// NeedsPerson means that a person must act.
 	NeedsPerson Severity = "needs_person"
 
-	// Unknown belongs to the kind [Unreadable]: an unseen problem may need a person.
+	// Unknown is the severity of the kind [Unreadable]: the unread part may hide a problem that needs a
+	// person.
 	Unknown Severity = "unknown"
 
 	// Recovering means that no person must act yet.
@@ -84,8 +92,8 @@ const (
 // Severities returns all severities, the worst first.
 func Severities() []Severity { return []Severity{NeedsPerson, Unknown, Recovering} }
 
-// Concern is one thing that is unusual. Its texts contain users' names and errors, so a
-// caller escapes them for its medium.
+// Concern is one thing that is unusual. Its texts contain names and errors from the application, so the
+// caller must escape them for HTML or a terminal.
 type Concern struct {
 	Kind     Kind
 	Severity Severity
@@ -96,7 +104,7 @@ type Concern struct {
 	// Since is zero if the start is unknown.
 	Since time.Time
 
-	// Count is the size of the concern, in the Unit that follows the number in a sentence.
+	// Count is the size of the concern, and Unit is the text after that number, as in "12 waiting".
 	Count Count
 	Unit  string
 
@@ -109,10 +117,12 @@ type Concern struct {
 	// Growing is set if the concern gets worse with time.
 	Growing bool
 
-	// Loss is set for the kinds of lost commits and for [Deleted], if the losses could be read.
+	// Loss is set for [LostCommits], [Resend], [GoingBack] and [Deleted], if the losses could be read.
 	Loss *lostcommits.Summary
 
-	// Lines holds the lines that the concern is about. For [Held], Since is only the start of their longest wait.
+	// Lines is set if the concern is about stored messages that wait for breakers. It has one [Line] of
+	// messages for each breaker. For [Held], Since is the start of the longest current wait, so the
+	// concern itself may be older.
 	Lines Lines
 
 	// Unread is set for the kind [Unreadable].
@@ -162,7 +172,7 @@ type Count struct {
 	Unknown bool
 }
 
-// atLeast returns a lower bound. A bound of 0 says nothing.
+// atLeast returns n as a lower bound. "At least 0" says nothing, so that count is unknown.
 func atLeast(n int64) Count { return Count{N: n, AtLeast: n > 0, Unknown: n == 0} }
 
 // String returns a text such as "12", "at least 12" or "unknown".

@@ -35,9 +35,9 @@
 //   - blocked_keys: when a message has failed or been parked for 5 minutes, and others wait behind it.
 //   - no_worker: when a stored message has been ready for 5 minutes, or for 2 without a known worker.
 //   - lagging: when 1,000 messages have waited in the broker for 15 minutes, and the backlog does not shrink.
-//   - held: when a stored message has waited for an hour in the line of a breaker. An open breaker is also an outage.
+//   - held: when a stored message has waited for a breaker for an hour (see [Line]). An open breaker is also an outage.
 //   - paused: an hour after an operator's pause.
-//   - old_snapshot: when a snapshot is 2 hours old. That of another role is dated by the consumers' activity.
+//   - old_snapshot: when a snapshot is 2 hours old. For another role's snapshot, the consumers' activity shows the age.
 //   - wraparound: when a database of the server is a billion transactions old.
 //   - going_back: never. The consumer reads lost records again.
 //   - duplicates: never. It is shown from 60 a minute, if they are a fifth of the messages.
@@ -71,7 +71,7 @@
 // returns handler.RetryAfter. So with one quick attempt and a long Retry.Delay, the first two
 // cases apply only from a message's second attempt.
 //
-// A message that waits in a line is not failing, and blocks no key, unless its failures have spanned 3 minutes.
+// A message that waits for a breaker is not failing, and blocks no key, unless its failures have spanned 3 minutes.
 //
 // After a short fault, some messages may wait minutes for their retry. So the first two cases do
 // not apply if the failures lasted under 3 minutes, and a later minute had a success.

@@ -20,9 +20,10 @@ import (
 const maxShownLines = 20
 
 // Line is the stored messages of a consumer that wait for one breaker, because it is open or
-// its provider limits the rate. It includes the messages that wait behind them in their keys.
+// its provider limits the rate. A line includes the later messages of the same keys.
 type Line struct {
-	// Breaker is the application's name for it, often that of an account. It may be any text, also empty.
+	// Breaker is the breaker's name, often that of an account at a provider. It may be any text, also
+	// empty.
 	Breaker string
 
 	Messages Count
@@ -79,7 +80,8 @@ func (r *reading) readLines(ctx context.Context, c *Consumer) error {
 	var l Line
 	var since pgtype.Timestamptz
 	targets := []any{&l.Breaker, &l.Messages.N, &l.Messages.AtLeast, pgscan.Time(&since), &c.Lines.HasMore}
-	// The planner overrates the limits that it cannot see, and would compile the statement.
+	// The planner cannot see the statement's row limits. It overrates the cost, and would spend time on
+	// JIT compilation.
 	options := pgx.TxOptions{BeginQuery: "BEGIN READ ONLY; SET LOCAL jit = off; SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off"}
 	return pgx.BeginTxFunc(ctx, r.db, options, func(tx pgx.Tx) error {
 		return pgscan.Each(ctx, tx, targets, func() {
@@ -105,7 +107,8 @@ func (j *judge) lines(c *Consumer) {
 	}
 }
 
-// sharedBreaker finds the breaker that a transport uses beyond its MaxBreakers.
+// sharedBreaker reports messages that wait, in a line or in memory, for the one breaker that all further
+// accounts share when httpbreaker.Config.MaxBreakers is reached.
 func (j *judge) sharedBreaker(c *Consumer) {
 	if l := c.Lines.named(ratelimit.SharedName); l != nil {
 		j.add(NeedsPerson, shared(c, l.Messages, l.Since))

@@ -17,7 +17,7 @@ type Overview struct {
 	Summaries []*Summary
 }
 
-// Summary is the line of one consumer in an overview.
+// Summary is the row of one consumer in an overview.
 type Summary struct {
 	*Consumer
 

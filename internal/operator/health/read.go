@@ -41,7 +41,8 @@ const (
 	maxScanned  int64 = 10_000
 )
 
-// DB is a pool or a connection. A transaction would not survive a missing privilege.
+// DB is a pool or a connection. It must not be a transaction, because one missing privilege would abort
+// that, and all later reads would fail.
 type DB interface {
 	lostcommits.DB
 	BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error)
@@ -87,7 +88,7 @@ func (s Store) WithLimit(rows int64) Store {
 func (s Store) Read(ctx context.Context, db DB) *State {
 	r := reading{Store: s, db: unprepared{db}, state: &State{At: time.Now().UTC()}, consumers: map[string]*Consumer{}}
 	r.part(ctx, PartConsumers, r.readConsumers)
-	r.part(ctx, PartEvents, r.countEvents, r.readOutboxStatus) // early, because each later part waits for a lock on consumers
+	r.part(ctx, PartEvents, r.countEvents, r.readOutboxStatus) // early: if the table consumers is locked, all later parts wait
 	r.part(ctx, PartLosses, r.readLosses)
 	r.part(ctx, PartActivity, r.readActivity, r.readVacuum)
 	r.part(ctx, PartCalls, r.countCalls, r.checkCalls)
@@ -148,7 +149,7 @@ func (r *reading) truncateIf(isTruncated bool, part Part) {
 	}
 }
 
-// NameOf names a consumer that is not registered by its id.
+// NameOf returns name. A consumer that is not registered has none, and is named after its id.
 func NameOf(name string, id int32) string { return cmp.Or(name, fmt.Sprintf("consumer %d", id)) }
 
 func (r *reading) consumer(name string) *Consumer {
@@ -211,6 +212,7 @@ func (r *reading) readActivity(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// Open outages come first. So some may be missing only if the list is full and ends with an open one.
 	r.state.OutagesCut = len(outages) == listedOutages && outages[listedOutages-1].EndedAt.IsZero()
 	for _, p := range outages {
 		if p.Consumer == "" {

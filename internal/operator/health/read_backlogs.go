@@ -15,6 +15,10 @@ import (
 )
 
 // This file reads the unfinished work: calls, dead letters, events and stored messages.
+//
+// A backlog can be huge, so counts stop at a limit. Such a count is a lower bound, and its part of the
+// state is marked as truncated. The receiver, a [reading], is one call of [Store.Read]. For each kind of
+// work, Read runs the count method and then the method below it.
 
 func (r *reading) countCalls(ctx context.Context) error {
 	var name string
@@ -30,7 +34,9 @@ func (r *reading) countCalls(ctx context.Context) error {
 	return nil
 }
 
-// checkCalls fails if calls in progress may hide all unknown ones. No concern would show those.
+// checkCalls fails if countCalls has reached its limit without finding a call with an unknown outcome.
+// Calls in progress count towards that limit, so unknown calls may lie beyond it. A count of 0 would raise
+// no concern, whereas the error raises [Unreadable].
 func (r *reading) checkCalls(context.Context) error {
 	if !slices.Contains(r.state.Truncated, PartCalls) {
 		return nil
@@ -44,7 +50,8 @@ func (r *reading) checkCalls(context.Context) error {
 }
 
 func (r *reading) countLetters(ctx context.Context) error {
-	// While the index of dead letters is incomplete, Totals would read all open letters.
+	// Totals is cheap only when Semel's own index of dead letters is complete. Until then it would read
+	// all open letters, so this query counts the newest ones instead, up to the limit.
 	totals, err := pgscan.All(ctx, r.db, func(row pgx.CollectableRow) (t dlq.Total, err error) {
 		err = row.Scan(&t.Consumer, &t.ConsumerID, &t.Reason, &t.Count)
 		return t, err
@@ -52,6 +59,8 @@ func (r *reading) countLetters(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("count dead letters: %w", err)
 	}
+	// The query returns no row if the index is complete, or if no letter is open. Totals is cheap in both
+	// cases.
 	isIndexed := len(totals) == 0
 	if isIndexed {
 		totals, err = r.letters.Totals(ctx, r.db, dlq.Filter{State: dlq.Open})
@@ -74,7 +83,8 @@ func (r *reading) readCauses(ctx context.Context) (err error) {
 	return err
 }
 
-// countEvents reads only the table outbox, so its counts outlast a lock on the tables of the relays.
+// countEvents counts and dates the unpublished events of each state. It reads only the table outbox, so
+// the state has these counts even if readOutboxStatus then fails on a locked table of the relays.
 func (r *reading) countEvents(ctx context.Context) error {
 	o := &r.state.Outbox
 	byState := map[string]*Events{"pending": &o.Pending, "free": &o.Free, "waiting": &o.Failing, "quarantined": &o.Quarantined}
@@ -90,14 +100,16 @@ func (r *reading) countEvents(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("count unpublished events: %w", err)
 	}
-	// These states share one limit, so one may hide all events of the other.
+	// Failing and quarantined events share one limit. If one state uses it up, the query may return no row
+	// for the other. So both counts are lower bounds if either is.
 	hasMoreFailed := o.Failing.Count.AtLeast || o.Quarantined.Count.AtLeast
 	o.Failing.Count.AtLeast, o.Quarantined.Count.AtLeast = hasMoreFailed, hasMoreFailed
 	return nil
 }
 
-// readOutboxStatus replaces the counts with the sums of the status. It counts further, and the
-// views show its counts by aggregate type beside these.
+// readOutboxStatus adds the relays, and replaces the counts of countEvents with the totals of
+// [outbox.Store.Status]. Status has a higher default limit. Operators also see its counts by aggregate
+// type beside the totals, so the two must agree.
 func (r *reading) readOutboxStatus(ctx context.Context) error {
 	status, err := r.outbox.Status(ctx, r.db)
 	if err != nil {
@@ -109,6 +121,7 @@ func (r *reading) readOutboxStatus(ctx context.Context) error {
 	o.Pending.Count = Count{N: total.Pending, AtLeast: total.Pending >= r.limit}
 	o.Failing.Count = Count{N: total.Waiting, AtLeast: hasMoreFailed}
 	o.Quarantined.Count = Count{N: total.Quarantined, AtLeast: hasMoreFailed}
+	// A mark that countEvents has set belongs to the replaced counts.
 	r.state.Truncated = slices.DeleteFunc(r.state.Truncated, func(p Part) bool { return p == PartEvents })
 	r.truncateIf(status.AtLeast, PartEvents)
 	return nil
@@ -128,7 +141,8 @@ func (r *reading) countMessages(ctx context.Context) error {
 	return nil
 }
 
-// explainMessages finds the lines, the failures and the blocked keys that hold up stored messages.
+// explainMessages finds why stored messages wait: for a breaker (see [Line]), for a retry, or behind an
+// earlier message of their key.
 func (r *reading) explainMessages(ctx context.Context) (err error) {
 	for _, c := range r.consumers {
 		if c.Stored.Total() == 0 {
@@ -161,6 +175,8 @@ func (r *reading) readFailures(ctx context.Context, c *Consumer) error {
 	err := pgscan.Into(ctx, r.db, targets, r.sql("failures"), c.Stored.ConsumerID, repeatedAttempts, min(r.limit, maxScanned), repeatedAfter.Microseconds())
 	f.Since, f.RepeatedSince, f.PostponedSince = msgrow.UTC(since), msgrow.UTC(repeatedSince), msgrow.UTC(postponedSince)
 	f.Last = msgrow.UTC(last)
+	// Fewer than panicsAtLeast panics raise no concern of their own. The query for panics also needs the
+	// tables of activity, which hold the time of the consumer's last success.
 	if err != nil || f.Messages.N < panicsAtLeast || r.state.CountErr(PartActivity) != nil {
 		return err
 	}

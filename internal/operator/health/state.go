@@ -26,7 +26,7 @@ type State struct {
 
 	Outbox Outbox
 
-	// Vacuum is read with [PartActivity], whose rows date a snapshot.
+	// Vacuum is read with [PartActivity], whose rows can show the age of a database snapshot.
 	Vacuum Vacuum
 
 	// Unread lists the parts whose fields are incomplete.
@@ -75,7 +75,8 @@ func (s *State) Err(parts ...Part) error {
 // Knows reports whether a part was read.
 func (s *State) Knows(part Part) bool { return s.Err(part) == nil }
 
-// CountErr is like [State.Err], but ignores an error that has left the part its counts.
+// CountErr is like [State.Err], but returns nil if the part's counts were read and only its details are
+// missing.
 func (s *State) CountErr(part Part) error {
 	for _, u := range s.Unread {
 		if u.Part == part && !u.HasCounts {
@@ -119,7 +120,7 @@ type Consumer struct {
 	// They are open or have ended recently.
 	Outages []story.Pause
 
-	// Alarms holds the recent streaks of its conditions, the longest first.
+	// Alarms holds the conditions that its processes have met recently, the most frequent first.
 	Alarms []Alarm
 
 	// Minutes holds the recent counts, oldest first. It omits minutes without a report.

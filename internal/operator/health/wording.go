@@ -15,6 +15,7 @@ import (
 )
 
 // This file describes each concern for a terminal. judge.go decides which ones exist.
+// Several concerns name a [Line]: the stored messages that wait for one circuit breaker.
 
 func lost(c *Consumer, l *lostcommits.Summary) Concern {
 	found := Concern{Consumer: c.Name, Since: l.Since, Count: Count{N: l.Left}, Unit: "to read again", Loss: l}
@@ -221,6 +222,7 @@ func (s *State) deadLetters(c *Consumer, n int64) Concern {
 		Action:  "read the causes in semel dlq groups and fix them, then use semel dlq replay or semel dlq discard",
 	}
 	for _, g := range s.causesOf(c) {
+		// The concern of unknownCalls covers these letters.
 		if g.Reason == dlq.CallUnknown && c.UnknownCalls.N > 0 {
 			continue
 		}
@@ -235,8 +237,8 @@ func (s *State) deadLetters(c *Consumer, n int64) Concern {
 // IsGrowing reports whether a cause has got a new dead letter in the last minute.
 func IsGrowing(g *dlq.Group) bool { return g.PerMinute > 0 }
 
-// HasRate reports whether a group's rate is worth showing. A single death already counts
-// as up to one a minute, which would suggest that more will follow.
+// HasRate reports whether a group's rate is worth showing. A single dead letter already counts as up to
+// one a minute, which would suggest that more will follow.
 func HasRate(g *dlq.Group) bool { return g.PerMinute > 1 }
 
 func (s *State) causesOf(c *Consumer) []dlq.Group {

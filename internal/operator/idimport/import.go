@@ -28,8 +28,9 @@ import (
 var queryFiles embed.FS
 
 const (
-	// A batch that meets a handler's claim rolls back soon. Otherwise its own locks
-	// would delay other messages, or a deadlock would abort the handler.
+	// A running handler locks the id of its message. A batch that meets such a lock rolls back soon, and
+	// is tried again. Otherwise the batch's own locks would delay other messages, or a deadlock would
+	// abort the handler.
 	beginBatch = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '100ms'; SET LOCAL idle_in_transaction_session_timeout = '30s'`
 	retryDelay = 200 * time.Millisecond
 	retryFor   = 2 * time.Minute
@@ -186,6 +187,7 @@ func (im *importer) record(ctx context.Context, tx pgx.Tx, ids []string, report 
 	if len(missing) > 0 {
 		return dedup.ErrNoRecord
 	}
+	// The second count has taken the rows of this transaction for ids that were already handled.
 	report.New += written
 	report.Recorded -= written
 	return err
@@ -201,7 +203,7 @@ func (im *importer) classify(ctx context.Context, tx pgx.Tx, ids []string, repor
 	outcomes, err := pgx.CollectRows(rows, pgx.RowTo[int16])
 	for i, outcome := range outcomes {
 		switch handler.Outcome(outcome) {
-		case 0:
+		case 0: // the id has no record
 			report.New++
 			missing, texts = append(missing, stored[i]), append(texts, dedup.Text(ids[i], stored[i].Bytes))
 		case handler.Stored, handler.Dead:

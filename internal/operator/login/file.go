@@ -11,8 +11,8 @@ import (
 
 const maxFile = 1 << 20
 
-// file is the file of users. It is read for each request: a mounted secret
-// changes by a new link, and two quick edits can have one size and one time.
+// file is the file of users. It is read for each request, because its metadata may not show a change: a
+// mounted secret is replaced through a new link, and two quick edits can have the same size and time.
 type file struct {
 	path   string
 	logger *slog.Logger
@@ -74,7 +74,7 @@ func (f *file) read() (string, error) {
 	info, err := os.Stat(f.path)
 	switch {
 	case err != nil:
-		return "", errors.Unwrap(err) // the path may be a line of the file, given by mistake
+		return "", errors.Unwrap(err) // omits the path: by mistake, it may be a user's line with its hash
 	case !info.Mode().IsRegular():
 		return "", fmt.Errorf("%s is not a regular file", f.path)
 	case info.Size() > maxFile:

@@ -183,8 +183,8 @@ func (f *Form) setCookie(w http.ResponseWriter, r *http.Request, name, value str
 	http.SetCookie(w, cookie)
 }
 
-// throttleOf tells the user's own browsers from all others. Behind a proxy,
-// their addresses are the same.
+// throttleOf gives the browsers in which u has signed in before their own limit of wrong passwords. It
+// knows them by a cookie, because behind a proxy all browsers have the same address.
 func (f *Form) throttleOf(r *http.Request, u user) *throttle {
 	mark := browserMark(u)
 	for _, cookie := range r.CookiesNamed(browserCookie) {
@@ -195,8 +195,9 @@ func (f *Form) throttleOf(r *http.Request, u user) *throttle {
 	return f.newBrowsers
 }
 
-// browserMark outlives a restart, but not a new password. It is useless for
-// guessing the password, because the hash's salt stays secret.
+// browserMark returns the value of [browserCookie] for u. The value stays valid after a restart, but not
+// after a change of the password. It is useless for guessing the password, because the hash's salt stays
+// secret.
 func browserMark(u user) string {
 	mac := hmac.New(sha256.New, []byte(u.hash))
 	mac.Write([]byte(u.name))

@@ -76,8 +76,8 @@ func (s *sessions) end(token string) {
 	delete(s.open, digestOf(token))
 }
 
-// keepOnly ends the sessions of removed users and of changed passwords. They
-// stay ended if the old line returns.
+// keepOnly ends the sessions of users who were removed or have a new password. The sessions stay ended
+// even if that edit of the file of users is undone.
 func (s *sessions) keepOnly(all users) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// rest follows each wrong password. It bounds the guesses on all names
-	// together, and with them the CPU and the entries of a [throttle].
+	// rest is the delay after each wrong password. It bounds the rate of guesses on all names together,
+	// and so the CPU time and the entries of a [throttle].
 	rest = 200 * time.Millisecond
 
 	// maxQueueTime bounds the wait for a check.
@@ -66,6 +66,7 @@ func (t *throttle) try(ctx context.Context, name string, from netip.Addr, check 
 		{name: digestOf(name), network: networkOf(from)}: fromOneAddress,
 	}
 	for a, l := range limits {
+		// Each wrong password adds one interval of debt. A try needs room for one more within the burst.
 		wait = max(wait, t.debt(a, now)-time.Duration(l.burst-1)*l.interval)
 	}
 	if wait > 0 {

@@ -21,7 +21,7 @@ const (
 	// scrapes go on while no person looks.
 	maxCounted = 100_000
 
-	// The question for a relay's privileges may take one part in accessShare of the timeout.
+	// accessShare limits checkPrivileges to a sixth of the timeout.
 	accessShare = 6
 )
 
@@ -103,8 +103,8 @@ func (b *Backlog) read(ctx context.Context) *Snapshot {
 	return v.Snapshot
 }
 
-// checkPrivileges runs before a relay reads, because a refused read would fill the server's
-// log. Without an answer, the last one holds.
+// checkPrivileges asks whether the relay's role may read all tables, because a refused read in every
+// scrape would fill PostgreSQL's log. If the check itself fails, the previous result stays in force.
 func (b *Backlog) checkPrivileges(ctx context.Context) {
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/accessShare)

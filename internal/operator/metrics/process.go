@@ -31,7 +31,8 @@ type Process struct {
 	lists    []func() []breaker.Stats
 }
 
-// AddConsumer also adds the gates of in. It ignores nil and a repeated consumer.
+// AddConsumer adds a consumer and its gates, which are the breakers in [inbox.Config.Gates]. It ignores
+// nil and a repeated consumer.
 func (p *Process) AddConsumer(in *inbox.Inbox) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -124,8 +125,9 @@ func apisOf(consumers []*inbox.Inbox, relays []*outbox.Relay) map[*control.Reque
 	return apis
 }
 
-// breakerStats has each gate once. A gate may also have been added, or belong to a transport's
-// list. A list has only names, so a gate is left out if its name is already there.
+// breakerStats returns the statistics of all breakers, without counting a consumer's gate twice. A gate
+// may also be in breakers, or in one of the lists from AddBreakers. A list identifies breakers only by
+// name, so a gate is left out if a list has its name.
 func breakerStats(consumers []*inbox.Inbox, breakers []*breaker.Breaker, lists []func() []breaker.Stats) (all []breaker.Stats) {
 	for _, list := range lists {
 		all = append(all, list()...)
@@ -183,7 +185,8 @@ func (p *Process) readConsumer(s *Snapshot, in *inbox.Inbox) {
 	}
 }
 
-// failedAttempts hides the decrease after a refund, which a rate would take for a restart.
+// failedAttempts returns the highest count so far. The inbox lowers its count when it gives attempts back
+// to a message, and a monitoring system would take a falling counter for a restart.
 func (p *Process) failedAttempts(in *inbox.Inbox, current int64) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -17,7 +17,8 @@ type view struct {
 	consumers *Labels
 }
 
-// A table is a part of the state, under its released value of the label "table".
+// A table is a part of the state. Its name is the value of the label "table", which is released and must
+// not change.
 type table struct {
 	name string
 	part health.Part
@@ -82,11 +83,12 @@ func (v view) addMessages() {
 		v.add(StoredMessages, float64(stored.Ready), name, string(inbox.StateReady))
 		v.add(StoredMessages, float64(stored.Taken), name, string(inbox.StateTaken))
 		v.add(StoredMessages, float64(stored.Delayed), name, string(inbox.StateDelayed))
-		// This released value stands for two states.
+		// The label "blocked" is released, and covers two states: behind an earlier message of the key,
+		// and parked as a dead letter.
 		v.addCount(StoredMessages, health.Count{N: stored.Behind + stored.Parked, AtLeast: c.StoredAtLeast}, name, "blocked")
 		v.add(ScheduledTimers, float64(stored.Scheduled), name) // no state of StoredMessages, whose sum users take for a backlog
 		v.add(ReadyAge, stored.OldestReady.Seconds(), name)
-		if stored.Behind > 0 && stored.Behind == stored.Total() { // no index finds the oldest of these
+		if stored.Behind > 0 && stored.Behind == stored.Total() { // all wait behind their keys, and no index finds the oldest such message
 			v.add(BacklogTruncated, 1, messagesTable)
 			continue
 		}
@@ -99,7 +101,7 @@ func (v view) addEvents() {
 	for state, events := range map[outbox.State]health.Events{
 		outbox.StatePending: o.Pending, outbox.StateWaiting: o.Failing, outbox.StateQuarantined: o.Quarantined,
 	} {
-		if events.Count.AtLeast && events.Count.N == 0 {
+		if events.Count.AtLeast && events.Count.N == 0 { // as in addCount
 			continue
 		}
 		var age time.Duration

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// maxExamined is the number of delayed messages that a survey groups, for all consumers together.
-	// It groups as many ready ones.
+	// maxExamined is the number of delayed messages that one call of [Store.Survey] groups, for all
+	// consumers together. It groups as many ready ones. A consumer's part of that number is its share.
 	maxExamined = 10_000
 
 	// minShare is the number of messages that a survey groups for each consumer, however many consumers there are.
@@ -67,8 +67,9 @@ type Survey struct {
 	Partial bool
 }
 
-// Group is the messages that agree in consumer, type and the cause of their last failure.
-// Messages that are parked, behind their key or in the line of a breaker belong to no group.
+// Group is the messages that agree in consumer, type and the cause of their last failure. A message
+// belongs to no group if it is parked as a dead letter, waits behind an earlier message of its key, or
+// waits for a circuit breaker.
 type Group struct {
 	// ID is a hash of these properties, as 12 hexadecimal digits.
 	ID string
@@ -154,6 +155,7 @@ func (s Store) addGroups(ctx context.Context, tx pgx.Tx, survey *Survey, c *inbo
 	if err != nil {
 		return err
 	}
+	// The query always adds one row without an id, which counts all examined messages.
 	examined := groups[slices.IndexFunc(groups, func(g Group) bool { return g.ID == "" })]
 	partial := max(examined.Delayed, examined.Count-examined.Delayed) > share
 	survey.Partial = survey.Partial || partial

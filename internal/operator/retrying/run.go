@@ -37,11 +37,12 @@ type Result struct {
 	Busy int64
 }
 
-// RunNow makes the selected messages ready, also those that the survey did not examine.
-// It records the decision for each, under the operator's name by. Places and attempts stay.
+// RunNow makes the selected messages ready, also those that [Store.Survey] did not examine. It records the
+// decision for each, under the operator's name by. Each message keeps its count of attempts, and its place
+// in the order of its key.
 //
-// It reads all stored messages of the consumer, in short transactions that wait for no row.
-// Progress, if set, is called after each. The result is valid also with an error.
+// It reads all stored messages of the consumer, in short transactions that wait for no row. It calls
+// progress, if set, after each transaction. The result is valid also with an error.
 func (s Store) RunNow(ctx context.Context, db inbox.DB, sel Selection, by string, progress func(Result)) (total Result, err error) {
 	var after pgtype.UUID
 	for {
@@ -61,7 +62,8 @@ func (s Store) RunNow(ctx context.Context, db inbox.DB, sel Selection, by string
 	}
 }
 
-// step returns the last id that it has examined, which is not valid at the end.
+// step runs one transaction, and returns the last id that it has examined. That id is NULL if no message
+// was left.
 func (s Store) step(ctx context.Context, db inbox.DB, sel Selection, by string, after pgtype.UUID) (last pgtype.UUID, r Result, err error) {
 	var chosen int64
 	err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {

@@ -14,6 +14,7 @@ import (
 func (q Queue) order(c doctor.Consumer) []doctor.Finding {
 	reads := slices.Contains(c.Reads, q.Name)
 	hasOtherSource := len(c.Reads) > 0 || len(c.Groups) > 0 || c.HasWebhooks
+	// A consumer without any known source may read this queue, so it is examined too.
 	if !reads && hasOtherSource {
 		return nil
 	}
