@@ -14,7 +14,7 @@ func (f *finder) readDecisions(ctx context.Context) error {
 	for _, e := range f.story.Events {
 		ids = append(ids, e.ID)
 	}
-	var event, row int
+	var event, row int // the event's position in ids, and the decision's number at that event, both from 1
 	return f.each(ctx, f.sql("event_decisions"), []any{ids, maxPerMessage + 1}, append([]any{&event, &row}, targets...), func() {
 		if row > maxPerMessage {
 			f.limit("An event has more than %d decisions: the rest is left out.", maxPerMessage)

@@ -7,20 +7,25 @@ import (
 	"github.com/google/uuid"
 )
 
-// Without the optional indexes, a search reads so many events.
+// This file adds the outbox's events to a story. Its methods are stages of [Store.Find], in find.go.
+// f.text is the search text, and f.limit tells the operator that a part of the story is missing.
+
+// The outbox has an index on aggregate id and correlation id only if the user has created the optional
+// ones: see doc.go. Without them, a search reads only this many of the newest events, and of the events
+// that wait to be published.
 const (
 	recentEvents  = 10_000
 	waitingEvents = 10_000
 )
 
-// matchEvents reads the events that have the id, aggregate id or correlation id. Their
-// writers and receivers become candidates.
+// matchEvents adds the events whose id, aggregate id or correlation id is the search text. It also notes
+// the ids of their messages with [finder.consider], so that a later stage reads those messages.
 func (f *finder) matchEvents(ctx context.Context) error {
 	if !f.readsOutbox {
 		f.limit("Events are missing: the database role may not read the outbox.")
 		return nil
 	}
-	if f.text == "" {
+	if f.text == "" { // the search has bytes that no text column can hold
 		return nil
 	}
 	sql, args := f.sql("match_events"), []any{f.text, maxEvents + 1}
@@ -35,18 +40,19 @@ func (f *finder) matchEvents(ctx context.Context) error {
 	if partial {
 		f.limit("Only recent and waiting events were searched by aggregate id and correlation id: see the optional indexes in package story.")
 	}
-	if id, err := uuid.Parse(f.text); err == nil {
+	if id, err := uuid.Parse(f.text); err == nil { // the text may also be an event's own id
 		ids = slices.Insert(ids, 0, id.String())
 	}
 	err := f.readEvents(ctx, ids, nil)
 	for _, e := range f.story.Events {
-		f.consider(e.CausationID)
-		f.consider(e.ID)
+		f.consider(e.CausationID) // the message whose handler wrote the event
+		f.consider(e.ID)          // the event itself, as a message at the consumers that received it
 	}
 	return err
 }
 
-// readWrittenEvents reads the events that the messages wrote, and those that they came from.
+// readWrittenEvents adds the events that the handlers of the found messages wrote. If a found message was
+// itself published from this outbox, it also adds the event with that message's id.
 func (f *finder) readWrittenEvents(ctx context.Context) error {
 	if !f.readsOutbox {
 		return nil
@@ -71,7 +77,7 @@ func (f *finder) readEvents(ctx context.Context, ids, causes []string) error {
 	}
 	return f.each(ctx, f.sql("events"), []any{ids, causes, maxEvents + 1}, targets, func() {
 		switch {
-		case slices.ContainsFunc(f.story.Events, func(known Event) bool { return known.ID == e.ID }):
+		case slices.ContainsFunc(f.story.Events, func(known Event) bool { return known.ID == e.ID }): // the story has it already
 		case len(f.story.Events) == maxEvents:
 			f.limit("More events match: the story has at most %d.", maxEvents)
 		default:
@@ -80,6 +86,7 @@ func (f *finder) readEvents(ctx context.Context, ids, causes []string) error {
 	})
 }
 
+// withSteps returns e with its history. A step whose time is zero has not happened.
 func withSteps(e Event) Event {
 	e.Steps = slices.DeleteFunc([]Step{
 		{At: e.CreatedAt, Kind: EventWritten, Detail: e.Type},

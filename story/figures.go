@@ -19,7 +19,7 @@ type Figure struct {
 	Handled        int64 // processed, superseded and skipped messages
 	Duplicates     int64
 	Dead           int64 // messages that became dead letters, also again after a replay
-	FailedAttempts int64 // including refunded ones, but no first attempt that asked for a delay
+	FailedAttempts int64 // also those not counted against the message, but no first attempt that asked for a delay
 
 	// Unrecorded counts the attempts and outcomes that [Store.Find] cannot show, because a
 	// process's buffer was full.

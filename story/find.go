@@ -56,12 +56,15 @@ func (s Store) Find(ctx context.Context, q Querier, id string) (*Story, error) {
 	return f.finish(), nil
 }
 
-// finder is the state of one search.
+// finder is the state of one search. The stages of [Store.Find] collect ids that may belong to messages,
+// the candidates, and then read the messages that exist. key is the text that the operator searches for.
 type finder struct {
 	reader
 	key  []byte
 	text string // text is the key as text. It is empty if PostgreSQL's text cannot hold the key.
 
+	// readCatalog sets these four: the ids of all consumers, the tables that the database role may read,
+	// and whether the outbox has the optional indexes of doc.go.
 	consumers      []int32
 	readsOutbox    bool
 	outboxIndexed  bool
@@ -84,7 +87,7 @@ func (f *finder) readCatalog(ctx context.Context) error {
 // matchMessages finds the ids of the messages that have the key or correlation id.
 func (f *finder) matchMessages(ctx context.Context) error {
 	f.consider(f.text)
-	if id, err := uuid.Parse(f.text); err == nil { // as the tables show a hashed id
+	if id, err := uuid.Parse(f.text); err == nil { // the tables store message ids as UUIDs, so an operator may search for one
 		f.candidates = append(f.candidates, id.String())
 	}
 	var id string
@@ -98,7 +101,8 @@ func (f *finder) matchMessages(ctx context.Context) error {
 	})
 }
 
-// matchWebhooks takes the search text for an id from a provider's dashboard.
+// matchWebhooks tries the search text as an id from a provider's dashboard, if no message has matched. A
+// webhook is stored under its endpoint and that id, so it tries each default endpoint.
 func (f *finder) matchWebhooks(ctx context.Context) error {
 	if f.text == "" || len(f.found) > 0 {
 		return nil
@@ -117,7 +121,7 @@ func (f *finder) consider(messageID string) {
 	}
 }
 
-// readCandidates adds the candidates that a consumer knows.
+// readCandidates adds the messages that exist under the candidate ids, at any consumer.
 func (f *finder) readCandidates(ctx context.Context) error {
 	var ids []string
 	for _, id := range f.candidates {
@@ -134,7 +138,9 @@ func (f *finder) readCandidates(ctx context.Context) error {
 
 // causes returns the causation ids that the events and timers of the found messages can have.
 func (f *finder) causes() (ids []string) {
-	if f.text != "" { // its record may be purged, or be under the result of Config.ID
+	// The search text can be a cause although no message was found under it. That message's claim may be
+	// purged, or the inbox's Config.ID may have given the message another id.
+	if f.text != "" {
 		ids = append(ids, f.text)
 	}
 	for _, t := range f.found {
@@ -144,6 +150,7 @@ func (f *finder) causes() (ids []string) {
 	return slices.Compact(ids)
 }
 
+// limit adds a sentence to [Story.Limits], which tells the operator about missing parts of the story.
 func (f *finder) limit(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(f.story.Limits, text) {
 		f.story.Limits = append(f.story.Limits, text)

@@ -33,8 +33,9 @@ type Message struct {
 	ReadyAt time.Time // when a delayed message or a scheduled timer is due
 	Behind  string    // for the state behind, the id of the first message of its key
 
-	// WaitsFor names the breaker in whose line the message waits. It then runs in its turn, usually
-	// long before ReadyAt. WaitsSince is the start of that wait, and zero for a message in no line.
+	// WaitsFor names the circuit breaker that the message waits for. Such messages form a queue, the
+	// breaker's line. The message runs when its turn comes, usually long before ReadyAt. WaitsSince is the
+	// start of that wait, and zero for a message in no line.
 	WaitsFor   string
 	WaitsSince time.Time
 

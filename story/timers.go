@@ -8,13 +8,17 @@ import (
 	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
+// A message can be processed while a timer that it has set becomes a dead letter. So the stages of
+// [Store.Find] in this file follow messages to their timers. A timer's cause is the message that set it. A
+// renewal is a timer that was set by an earlier timer of the same name. See "Timers" in doc.go.
+
 // maxTimers bounds the timers that a story follows. They do not count towards maxMessages,
 // or a busy key would leave no room for a dead timer.
 const maxTimers = 100
 
 const tooManyTimers = "The messages have set more timers: the story follows at most %d, dead ones first."
 
-// matchTimerName takes the search text for the name of a timer.
+// matchTimerName tries the search text as a timer's name. A later stage reads the ids in f.candidates.
 func (f *finder) matchTimerName(ctx context.Context) error {
 	ids, err := f.latestTimers(ctx, []string{f.text})
 	f.candidates = append(f.candidates, ids...)
@@ -34,8 +38,8 @@ func (f *finder) latestTimers(ctx context.Context, names []string) (ids []string
 	return ids, err
 }
 
-// followNames adds the latest timer of each name in the story. It has the cause of the
-// first timer of that name, so followTimers does not reach it from an earlier renewal.
+// followNames adds the latest timer of each name in the story. All renewals keep the cause of the first
+// timer of their name, so followTimers does not get from one renewal to the next.
 func (f *finder) followNames(ctx context.Context) error {
 	var names []string
 	for _, id := range f.causes() {
@@ -112,7 +116,8 @@ func (f *finder) followCorrelations(ctx context.Context) error {
 	return err
 }
 
-// noteUntracedTimers is for a handled message of which no row has kept the correlation id.
+// noteUntracedTimers warns that dead timers may be missing from the story. It applies if no row has kept
+// the correlation id of a handled message, and some timer has died since.
 func (f *finder) noteUntracedTimers(ctx context.Context) error {
 	i := slices.IndexFunc(f.found, (*trail).hasCommitted)
 	if i < 0 {
@@ -134,8 +139,10 @@ func (f *finder) noteDeadTimers() {
 	}
 }
 
-// noteAtCauses walks back from timer. If a chain's first message has no correlation id, its
-// timers get that message's id as theirs. That bridges the handled timers between them.
+// noteAtCauses adds the id dead to the DeadTimers of the causes of timer, and of their causes in turn.
+//
+// A handled timer does not name its cause, which would end the walk. But if a chain's first message has no
+// correlation id, the timers get that message's id as their correlation id. So that id is compared too.
 func (f *finder) noteAtCauses(timer *trail, dead string) {
 	for _, t := range f.found {
 		isCause := t.hasID(timer.SetBy) || t.hasID(timer.CorrelationID) || t.isRenewedBy(timer)

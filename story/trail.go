@@ -9,11 +9,13 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// trail is a message while its rows are collected.
+// trail collects the history of one message at one consumer. No single table has that history. It comes
+// from the message's record (its claim in processed_messages), its row in the inbox, its dead letters, its
+// calls, and the activity that processes write about attempts.
 type trail struct {
 	Message
 	consumerID int32
-	claimedAs  string
+	claimedAs  string // the UUID that stands for the message's id in the tables
 
 	// names are the message's ids as text. Config.ID gives it a second one.
 	names []string
@@ -195,8 +197,9 @@ func (t *trail) hasCommitted() bool {
 	return t.outcome == "processed" || t.outcome == "superseded" || t.outcome == "skipped"
 }
 
-// addDeaths adds the deaths that only the letters know. A letter keeps the times of its
-// first and its last death, and the latest error.
+// addDeaths adds the deaths that the activity lacks. A message dies when it becomes a dead letter, and
+// again when a replay fails. A letter keeps the times of the first and the last death, and the latest
+// error.
 func (t *trail) addDeaths() {
 	slices.SortFunc(t.Letters, func(a, b Letter) int { return cmp.Compare(a.ID, b.ID) })
 	for _, d := range t.Letters {
@@ -217,19 +220,20 @@ func (t *trail) addDeaths() {
 			t.Steps = append(t.Steps, last)
 		}
 		if !diedAgain.IsZero() {
-			death.Error = ""
+			death.Error = "" // the letter's error is that of a later death
 		}
 		t.Steps = append(t.Steps, death)
 	}
 }
 
 func (t *trail) state() string {
+	// A parked row only blocks its key for a dead letter, so that letter decides the state.
 	if t.inInbox != "" && t.inInbox != "parked" {
 		return t.inInbox
 	}
 	for _, d := range t.Letters {
 		switch {
-		case d.Reason == "mismatch": // another payload; the record tells about the first
+		case d.Reason == "mismatch": // a different message that reused the id, so it says nothing about this one
 		case d.State == "discarded":
 			return "discarded"
 		case d.State == "open":
