@@ -8,14 +8,20 @@ import (
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
+// Package httpbreaker can hold a request back, during a provider's rate limit or until it has a slot: a
+// place under MaxConcurrent. The request can sleep, which occupies a worker. Or it fails, and its message
+// joins a line: the stored messages that wait for one breaker without a worker. The user's function then
+// runs again from its start, so only its first request may wait that way.
+
 // admission decides how the requests of one run of a user's function wait for a slot or a rate limit.
 // It implements [ratelimit.Call].
 type admission struct {
 	// repeatable allows stopping the function at its first request, so that its message can join a line.
 	repeatable bool
 
-	// suspend surrounds the sleep of the first request, and needsOperator judges a refusal.
-	// Both are nil if an unknown outcome needs no operator.
+	// suspend runs the sleep of the first request, and meanwhile takes back the intent: the row's state
+	// [Started]. needsOperator reports whether a 429 would leave the call to an operator. Both are nil if
+	// the ledger can resolve an unknown outcome itself.
 	suspend       func(sleep func()) error
 	needsOperator func() bool
 
@@ -45,9 +51,10 @@ func (a *admission) run(ctx context.Context, f func(context.Context)) (limit rat
 		cancel(nil)
 		limit, stopped = a.end()
 	}()
+	// A client without httpbreaker never calls Admit, so this trace notices its requests.
 	otherClients := &httptrace.ClientTrace{GetConn: func(string) { a.begin() }}
 	f(ratelimit.WithCall(httptrace.WithClientTrace(ctx, otherClients), a))
-	return nil, nil
+	return nil, nil // the deferred function sets the results
 }
 
 func (a *admission) begin() {
@@ -109,13 +116,15 @@ func (a *admission) keep(s ratelimit.Slot) {
 	}
 }
 
-// admitFirst is called with mu held.
+// admitFirst lets the function's first request pass, sleep or fail. It is called with mu held.
 func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, limit ratelimit.Limit) error {
-	var held error
+	var held error // why the request is still held back after its wait
 	sleep := func() { held = ratelimit.Await(ratelimit.WithoutLines(ctx), s, ratelimit.ShortWait, limit) }
 	isFull := s.Take(ctx, ratelimit.NoWait) != nil
 	mayJoinLine := a.repeatable && ratelimit.HasLine(ctx, limit.Breaker())
-	waitsHere := ratelimit.HasSent(ctx) && (isFull || limit.EndsSoon(ctx)) // after a line, that earlier request would be repeated
+	// If the message has sent a request outside the ledger, its next run after a line would repeat that
+	// request.
+	waitsHere := ratelimit.HasSent(ctx) && (isFull || limit.EndsSoon(ctx))
 	switch {
 	case mayJoinLine && !waitsHere:
 		held = ratelimit.Await(ctx, s, ratelimit.NoWait, limit)
@@ -124,7 +133,8 @@ func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, limit rate
 	case isFull, limit.Lasts():
 		a.stopped = a.suspend(sleep)
 	}
-	if a.stopped == nil && (mayJoinLine || ratelimit.CapOf(held) != nil) { // an SDK may hide this error, or retry at once
+	// Stop the whole function, because an SDK may hide the request's error, or retry at once.
+	if a.stopped == nil && (mayJoinLine || ratelimit.CapOf(held) != nil) {
 		a.stopped = held
 	}
 	if held != nil {

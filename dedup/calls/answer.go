@@ -10,6 +10,11 @@ import (
 	"github.com/semel-go/semel/internal/provider/storedreply"
 )
 
+// This file decides what an error of the user's function says about the call. The danger is to record
+// [Failed] although a request had an effect: the retry would get a new idempotency key, and double that
+// effect. In doubt, the ledger asks [Options.WasItDone], which answers [Yes], [No] or [Unclear]. The table
+// under "Refused repeats" in doc.go lists the results.
+
 const (
 	// statusConflict answers a repeat if the work is in progress, but also if it already exists.
 	statusConflict = 409
@@ -21,7 +26,7 @@ const (
 // proves something about its own attempt only.
 func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 	if !t.changedNothing(err) {
-		t.lastError = ""
+		t.lastError = "" // err replaces the error of the earlier request
 	}
 	refused := handler.IsPermanent(err)
 	switch {
@@ -64,7 +69,9 @@ func (t *try) changedNothing(err error) bool { return t.sentNothing(err) || t.re
 // err describes only the last one.
 func (t *try) sentNothing(err error) bool {
 	if errors.Is(err, ratelimit.ErrHeld) && t.requests.all.Load() > 0 {
-		return false // holds are common, and an earlier request without the key may have done the work
+		// A limit has held back the last request, which is common. An earlier request may have done the
+		// work, even one without the key.
+		return false
 	}
 	return isNotSent(err) && t.requests.keyed.Load() == 0 && !t.followed.Load()
 }
@@ -120,7 +127,7 @@ func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone ou
 		t.outcome = t.awaitDeadline()
 		t.outcome.keepLease = true
 		t.lastError = reason.Error()
-	case l.ask(ctx, t):
+	case l.ask(ctx, t): // the provider answered No
 		t.outcome = ifNotDone
 	case t.outcome.state == Unknown:
 		t.outcome = t.unknown(fmt.Errorf("%w; %w", reason, t.outcome.reason))

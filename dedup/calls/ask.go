@@ -19,6 +19,7 @@ func (l *Ledger) ask(ctx context.Context, t *try) (notDone bool) {
 		answer Answer
 		err    error
 	)
+	// WasItDone only reads, so a rate limit may stop it and let it run again later: see admission.go.
 	question := &admission{repeatable: true}
 	_, stopped := question.run(askCtx, func(ctx context.Context) { result, answer, err = t.opts.WasItDone(ctx, t.call) })
 	if stopped != nil { // the provider was not asked
@@ -34,7 +35,7 @@ func (l *Ledger) ask(ctx context.Context, t *try) (notDone bool) {
 	case answer == No:
 		t.notDone = true
 		return true
-	case t.unsent():
+	case t.unsent(): // the answer is Unclear, but nothing was sent, so no operator is needed
 		t.outcome = outcome{state: t.before.state, err: handler.Unavailable(fmt.Errorf("ask whether %s was done before sending it: the provider's answer is unclear", t.call.name()))}
 	default:
 		t.outcome = t.unknown(errors.New("the provider's answer is unclear"))

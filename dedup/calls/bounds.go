@@ -12,12 +12,14 @@ import (
 	"github.com/semel-go/semel/internal/provider/storedreply"
 )
 
-// The bounds of free repeats, which cost the message no attempt. They are measured in
-// the row of the call, so they hold across processes and restarts.
+// After some errors, such as "in progress" or a failure that a breaker counts, the inbox's engine may run
+// a message again without counting an attempt. Such free repeats could go on for ever, so these constants
+// bound them. They are measured in the row of the call, so they hold across processes and restarts.
 const (
 	maxFreeAttempts = 20
 
-	// maxSameAnswer applies to "in progress" and to a suspected stored reply.
+	// maxSameAnswer applies to "in progress", and to a 500 that the provider may have stored under the
+	// idempotency key.
 	maxSameAnswer = 2 * time.Minute
 
 	// maxFailing applies to other failures behind a breaker. It is longer because they
@@ -47,7 +49,7 @@ func (t *try) boundRepeats(callCtx context.Context) {
 	}
 }
 
-// askedTooLong reports whether a question that failed with err is the last one.
+// askedTooLong reports whether the ledger gives up on [Options.WasItDone], which has failed with err.
 func (t *try) askedTooLong(err error) bool {
 	overdue := !t.call.Deadline.IsZero() && t.now.Sub(t.call.Deadline) >= maxAsking
 	return overdue && t.unresolved() && isFreeRepeat(err) && !isNotSent(err)
@@ -72,8 +74,8 @@ func awaitsCredentials(err error) bool {
 	return b != nil && b.State() != breaker.Closed && errors.Is(b.Cause(), breaker.ErrRefused)
 }
 
-// counted hides the marks that make the engine wait. The engine ranks them above
-// [handler.Permanent].
+// counted hides the wrappers of err for which the engine would wait and repeat: see hasWaitMark. The
+// engine ranks them above [handler.Permanent], so the message would otherwise not become a dead letter.
 func counted(err error) error {
 	if !hasWaitMark(err) {
 		return err

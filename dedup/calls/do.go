@@ -49,7 +49,7 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	if pass := twopass.Running(ctx); pass != nil {
+	if pass := twopass.Running(ctx); pass != nil { // Do was called inside a handler's transaction
 		l.warnInTransaction(ctx, t.call)
 		if err := pass.BeforeCall(); err != nil {
 			return nil, err
@@ -62,13 +62,14 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 	return result, t.markExpiry(err, l.cfg.Grace)
 }
 
-// run performs one try.
+// run performs one try. It takes the lease on the call's row, which keeps other workers away. Then it
+// sends the call or asks the provider, and records the outcome.
 func (l *Ledger) run(ctx context.Context, t *try, call Func) ([]byte, error) {
 	if err := l.limits.wait(ctx, t.call); err != nil {
 		return nil, err
 	}
 	defer l.releaseIfHeld(ctx, t)
-	// The intent commits first, so a crash cannot leave a call without a record.
+	// The intent, the row in the state Started, commits first. So a crash cannot leave a call without a record.
 	if err := l.take(ctx, t); err != nil {
 		return nil, err
 	}
@@ -78,7 +79,8 @@ func (l *Ledger) run(ctx context.Context, t *try, call Func) ([]byte, error) {
 	return l.settle(ctx, t)
 }
 
-// warnInTransaction warns once for each consumer. Steps are no key, because a program may make up any number.
+// warnInTransaction warns once for each consumer. It does not remember each step, because a program may
+// make up any number of step names.
 func (l *Ledger) warnInTransaction(ctx context.Context, c Call) {
 	if _, warned := l.warned.LoadOrStore(c.Consumer, true); !warned {
 		l.cfg.Logger.WarnContext(ctx, "call is made inside a handler's transaction: move it to handler.Prepared",
@@ -91,10 +93,10 @@ type try struct {
 	call       Call
 	opts       Options
 	consumerID int32
-	text       pgtype.Text
+	text       pgtype.Text // the producer's message id, as it is stored
 	keyHash    int64
-	owner      pgtype.UUID
-	epoch      int64
+	owner      pgtype.UUID // a random id of this try, as the holder of the lease
+	epoch      int64       // grows each time that the lease is taken
 	lease      time.Duration
 
 	// began is read before the latest statement that sets the lease. So the lease outlasts began + lease.
@@ -311,7 +313,9 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 		l.classify(ctx, callCtx, t, err)
 		t.boundRepeats(callCtx)
 	}
-	if limit != nil && t.outcome.state == Ready { // a started call would gain nothing, and markExpiry needs its row
+	// Let the next try wait for this rate limit before it commits an intent. A call that is Started
+	// already would gain nothing from that, and its next try must read the row for markExpiry.
+	if limit != nil && t.outcome.state == Ready {
 		l.limits.remember(t.call, limit)
 	}
 }

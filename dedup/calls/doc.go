@@ -111,6 +111,8 @@
 //   - Otherwise the request sleeps in its worker, and the function continues. Without keys and
 //     WasItDone, the call is [Ready] during that sleep, so a crash needs no operator.
 //
+// A line is the queue of stored messages that wait for one breaker, without occupying a worker.
+//
 // The ledger sees only HTTP requests with the function's context. Give any other effect its own step.
 //
 // Only the request tells which limit applies. So a held call is started until that request, and

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// A try can end without a request of its own, for example because the key has expired or a breaker is open.
+// A try, one invocation of [Ledger.Do], can end without a request of its own, for example
+// because the key has expired or a breaker is open.
 // Its error then says only why nothing was sent. An operator also needs the error of the last request,
 // so that error follows in the same text. Each later try finds it there again.
 const (
@@ -36,7 +37,8 @@ func (t *try) lastErrorIn(recorded string) string {
 	return cmp.Or(recorded, noLastError)
 }
 
-// withLastError adds the text of the last request's error. The marks of that error must not decide again.
+// withLastError adds the last request's error as text only. Its wrappers, such as handler.Permanent, must
+// not decide again what happens to the message.
 func (o outcome) withLastError(last string) outcome {
 	if last == "" || o.err == nil {
 		return o

@@ -2,7 +2,9 @@ package calls
 
 import "time"
 
-// action is the next step for a call that was taken.
+// action is the next step of a try (one invocation of [Ledger.Do]) that has got the lease on its call. The
+// intent is the row's note that a request is about to be sent. Each generation of a call has its own
+// idempotency key: see [Call.Generation].
 type action int
 
 const (
@@ -22,7 +24,7 @@ func (t *try) next(grace time.Duration) action {
 	switch {
 	case o.AskFirst && unsent, o.AskFirst && t.before.state == Failed:
 		return ask
-	case t.fresh:
+	case t.fresh: // this try has inserted the row, together with the intent
 		return sendIntended
 	case t.before.state == Failed:
 		return sendNewKey

@@ -11,10 +11,13 @@ import (
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
-// A crash leaves a started call with an unknown outcome, so a call must not wait in that state.
-// But only its request tells which limit applies, and the intent must come before any request.
-// So the ledger takes the intent back while the first request is held.
-// Later tries of that call know its limit, and wait before they record anything.
+// Before a call, the ledger commits its intent: it marks the row as [Started]. A crash in that state
+// leaves the outcome unknown, so a call should not wait for a provider's rate limit in it. But only
+// the call's first HTTP request tells which limit applies, and the intent must precede that request.
+//
+// So if an unknown outcome would need an operator, the ledger takes the intent back while the limit
+// holds that request back. It also remembers the limit, so the next try (an invocation of
+// [Ledger.Do]) waits before it records anything.
 
 // maxKnownLimits bounds the memory of held calls. A forgotten call finds its limit again.
 const maxKnownLimits = 10_000
@@ -51,7 +54,7 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 		return nil
 	}
 	var err error
-	if ratelimit.HasSent(ctx) {
+	if ratelimit.HasSent(ctx) { // another run of the message would repeat an earlier request
 		err = ratelimit.WaitAfterRequest(ctx, limit)
 	} else {
 		err = limit.Wait(ctx)
@@ -62,8 +65,8 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 	return ratelimit.Give(ctx, err)
 }
 
-// admissionOf returns the admission for the requests of t. A function is repeatable if a 429
-// to its first request would make it run again too.
+// admissionOf returns the rules by which the requests of t wait: see admission.go. The user's function may
+// be stopped and run again if a 429 to its first request would make it run again too.
 func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
 	hasKeys := t.opts.KeyTTL > 0
 	a := &admission{repeatable: hasKeys || t.opts.RateLimitMeansNotDone}
@@ -79,7 +82,7 @@ func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
 func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
 	began, intent := time.Now(), t.onRelease
 	if err := l.withdraw(ctx, t); err != nil {
-		return err // the statement could still arrive, and undo a new intent
+		return err // the withdrawal could still reach the database, and undo a new intent
 	}
 	spent := time.Since(began)
 
@@ -103,8 +106,9 @@ func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
 	return nil
 }
 
-// markExpiry tells the inbox how long an unresolved call can still be repeated. Behind a
-// backlog its key could expire.
+// markExpiry adds to err how long a call with an unknown outcome can still be repeated. The inbox needs
+// that time, because the provider could forget the idempotency key while the message waits behind a
+// backlog.
 func (t *try) markExpiry(err error, grace time.Duration) error {
 	if err == nil || t.outcome.state != Started || t.opts.AskFirst || t.opts.KeyTTL < 0 {
 		return err

@@ -13,13 +13,19 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
+// This file ends a try, which is one invocation of [Ledger.Do]: see do.go. A try holds a lease on the
+// call's row, which keeps other workers from making the same call. Writing the outcome releases that
+// lease. If t.held is still set afterwards, [Ledger.releaseIfHeld] releases it.
+
 // settle commits the outcome of a try and returns the results of Do.
 func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 	e := t.outcome.withLastError(t.lastError)
-	if e.recorded {
+	if e.recorded { // the result was read from the row, so there is nothing to write
 		return e.result, nil
 	}
 	if e.keepLease {
+		// An earlier request may still be running at the provider. The lease prevents further repeats
+		// until it expires, so releaseIfHeld must leave it: see [Ledger.clarify].
 		t.held = false
 		return nil, e.err
 	}
@@ -31,31 +37,36 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 	s := t.onRelease
 	s.state = e.state
 	reason := cmp.Or(e.reason, e.err)
-	if handler.IsInFlight(e.err) && t.outcome.reason == nil { // the ledger's own wait, not an answer of the provider
+	// If the ledger only makes the message wait, there is no error of the provider to record.
+	if handler.IsInFlight(e.err) && t.outcome.reason == nil {
 		reason = nil
 	}
 	ours, err := l.release(ctx, t, s, reason)
 	switch {
 	case err != nil && e.state == Unknown:
-		return nil, err // decided again by the next attempt
+		// e.err would make a dead letter, although the row does not say Unknown. With err, the message is
+		// retried, and its next attempt decides again.
+		return nil, err
 	case err != nil:
 		l.cfg.Logger.WarnContext(ctx, "call outcome not recorded: it is unknown after the lease expires", slog.String("step", t.call.Step),
 			slog.String("consumer", t.call.Consumer), slog.String("message_id", t.call.MessageID.String()), slog.Any("error", err))
 	case !ours && (e.state == Failed || e.state == Unknown):
+		// The lease was lost, so this final outcome was not written. The message waits, and reads the row
+		// again.
 		return nil, handler.InFlight(fmt.Errorf("%s: lease expired: %w", t.call.name(), ErrInHand))
 	}
 	return nil, e.err
 }
 
-// done stores the result. The call is done whatever happens here.
+// done stores the result of a call that the provider has performed.
 func (l *Ledger) done(ctx context.Context, t *try) ([]byte, error) {
-	t.held = false
+	t.held = false // storing the result releases the lease; if that fails, the lease expires
 	s, written, err := l.storeResult(ctx, t)
 	switch {
 	case err != nil:
 		return nil, err
-	case written && s.lost.Valid:
-		_, err := s.decode(ctx, nil)
+	case written && s.lost.Valid: // the result was too large, or could not be encoded
+		_, err := s.decode(ctx, nil) // only builds the ErrNotKept that later tries get too, so it needs no codec
 		l.cfg.Logger.ErrorContext(ctx, "call done, but its result was not kept", slog.String("step", t.call.Step),
 			slog.String("consumer", t.call.Consumer), slog.String("message_id", t.call.MessageID.String()), slog.String("reason", s.lost.String))
 		return nil, fmt.Errorf("%s: %w", t.call.name(), err)
@@ -93,7 +104,9 @@ func (l *Ledger) encodeOrDrop(ctx context.Context, t *try, last bool) (stored, e
 	return s, err
 }
 
-// doneLate handles a successful call whose row has changed in the meantime.
+// doneLate handles a successful call whose result was not written, because another worker or an operator
+// has changed the row meanwhile. If the row says Done, its result applies, so all tries return the same
+// one.
 func (l *Ledger) doneLate(ctx context.Context, t *try) ([]byte, error) {
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()

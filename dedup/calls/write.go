@@ -17,6 +17,11 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
+// This file has the statements with which a try (see do.go) changes the row of its call. The try takes a
+// lease on the row, which keeps other workers away. Before a request it commits the intent, the state
+// [Started], so that a crash leaves evidence of the request. At the end it writes the outcome and releases
+// the lease.
+
 // maxError bounds the text of an error in the ledger, in bytes.
 const maxError = 2000
 
@@ -62,7 +67,7 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 		t.before = rowState{State(state.Int16), sentFirst, deadline}
 	}
 	t.epoch, t.taken, t.held = epoch.Int64, taken.Bool, taken.Bool
-	t.fresh = t.taken && t.epoch == 1
+	t.fresh = t.taken && t.epoch == 1 // only a new row has epoch 1
 	t.lastError = t.lastErrorIn(t.stored.lost.String)
 	t.onRelease = t.before
 	if t.fresh && !t.opts.AskFirst {
@@ -107,7 +112,8 @@ func (l *Ledger) intend(ctx context.Context, t *try) (ours bool, err error) {
 	return true, nil
 }
 
-// withdraw takes the intent back and keeps the lease. If that is lost, the next intent fails.
+// withdraw takes the intent back and keeps the lease. It does not report a lost lease, because the next
+// call of intend does.
 func (l *Ledger) withdraw(ctx context.Context, t *try) error {
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
@@ -120,7 +126,8 @@ func (l *Ledger) withdraw(ctx context.Context, t *try) error {
 	return nil
 }
 
-// start is begin for the first statement of a try. Its wait has a bound, because the call needs the time of ctx.
+// start runs the first statement of a try through [Ledger.begin], once l.starts has room for it. That wait
+// has its own timeout, so that it leaves the time of ctx to the request.
 func (l *Ledger) start(ctx context.Context, t *try, sql string, args []any, targets ...any) error {
 	waiting, stopWaiting := l.bounded(ctx)
 	defer stopWaiting()
