@@ -27,7 +27,8 @@
 //
 // # Several processes
 //
-// Each process has its own breakers, but takes the held messages of the others from the inbox.
+// A message is held when it is stored in the inbox to wait for a breaker. Each process has its own
+// breakers, but also takes the messages that other processes have held.
 // If the breaker has had no answer since such a message was held, it treats that message's call
 // like a trial: one failure, or one refusal of the credentials, opens it.
 //

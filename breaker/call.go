@@ -46,7 +46,9 @@ func (b *Breaker) start(now time.Time) (*Call, error) {
 		return nil, &OpenError{Breaker: b, RetryIn: wait}
 	}
 	report, err := b.circuit.Allow()
-	if err != nil { // gobreaker uses the same clock with a strict comparison
+	// gobreaker can still refuse if the clock has not advanced since it opened, because it compares times
+	// strictly.
+	if err != nil {
 		b.stats.Refused++
 		return nil, &OpenError{Breaker: b}
 	}
@@ -92,11 +94,12 @@ func (c *Call) Done(ctx context.Context, err error) error {
 	return err
 }
 
-// noteOtherOutage reports whether a failure of the call would confirm an outage that has made another
-// process hold the call's message. Waiting for more failures would use that message's attempts.
+// noteOtherOutage reports whether one failure of this call is enough to open the breaker. That is so if
+// another process has made the call's message wait for an outage of the same dependency, and this breaker
+// has had no answer since. Waiting for more failures would use up that message's attempts.
 func (c *Call) noteOtherOutage(ctx context.Context, err error) (confirms bool) {
 	b := c.breaker
-	held := ratelimit.HeldElsewhere(ctx, b, err) // before the lock, because the inbox's lines lock breakers
+	held := ratelimit.HeldElsewhere(ctx, b, err) // before the lock, because it calls the inbox, which locks breakers
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c.confirms = !c.trial && held.After(b.answered)
@@ -140,7 +143,8 @@ const (
 func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 	cfg := &c.breaker.cfg
 	switch ended := ctx.Err(); {
-	case errors.Is(err, twopass.ErrPending): // as middleware, the breaker judges the handler's second pass
+	// A handler.Prepared has only asked for its prepare step. It runs again, and that run is judged.
+	case errors.Is(err, twopass.ErrPending):
 		return unknown
 	case err == nil:
 		return answered
@@ -151,7 +155,7 @@ func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 		return unknown
 	case ended != nil, errors.Is(err, ErrOpen): // ErrOpen of another breaker
 		return unknown
-	case storedreply.Marked(err):
+	case storedreply.Marked(err): // the provider works: it has resent the error that it stored for this idempotency key
 		return answered
 	case ratelimit.IsRefusal(err):
 		return limited
@@ -230,7 +234,7 @@ func (b *Breaker) fail(c *Call, err error) {
 func (b *Breaker) refuse(c *Call, err error) {
 	b.stats.Denied++
 	b.stats.LastError = kind(ErrRefused)
-	if c.generation != b.generation {
+	if c.generation != b.generation { // the state has changed since the call began
 		return
 	}
 	b.refusals++

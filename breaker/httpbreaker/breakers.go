@@ -14,7 +14,8 @@ import (
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
-// dependency holds the breaker, the retry budget, the rate limit and the slots of one name.
+// dependency holds the state for one result of [Config.Name], by default a host: its breaker, its retry
+// budget, its rate limit, and the slots that enforce [Config.MaxConcurrent].
 type dependency struct {
 	breaker *breaker.Breaker
 	budget  *breaker.Budget
@@ -80,7 +81,7 @@ func (bs *breakers) evictOne() bool {
 	return false
 }
 
-// isAtRest reports whether a new dependency would admit the same requests.
+// isAtRest reports whether d restricts no request now, so that a new dependency could replace it.
 func (d *dependency) isAtRest() bool {
 	return d.breaker.State() == breaker.Closed && !d.limit.isActive() && !d.slots.isInUse()
 }

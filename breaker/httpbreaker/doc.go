@@ -55,6 +55,8 @@
 // host for that time. A message that was refused before begins no such hold. Outside an
 // inbox, one refusal is enough.
 //
+// A line is the queue of stored messages that wait for one breaker, without occupying a worker.
+//
 // A held request sleeps for at most 2.5 s, and a quarter of the time until its context's deadline.
 // If the hold lasts longer, the request fails with a [breaker.OpenError]. The breaker stays closed,
 // and no attempt is used. It fails at once if its message can wait in a line, unless the attempt

@@ -117,7 +117,7 @@ func (x *exchange) fail(err error, invalid bool) error {
 	e := x.describe(err)
 	e.notSent = x.connecting.Load() && !x.connected.Load()
 	switch {
-	case x.caller.Context().Err() != nil:
+	case x.caller.Context().Err() != nil: // the breaker judges a cancellation or a deadline itself
 	case invalid:
 		e.notSent = true
 		x.call.Withdraw()
@@ -171,8 +171,11 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 	x.answered.Store(true)
 }
 
-// mayBeLimit reports whether a 429 can be a rate limit. If each refusal costs a dead letter, the
-// provider must have named the wait. Otherwise the breaker is cheaper, because it risks one call at a time.
+// mayBeLimit reports whether a 429 may be treated as a rate limit, and not as a failure.
+//
+// For some calls of the ledger, each 429 leaves the outcome unknown and makes a dead letter. For those,
+// the provider must have named the wait. Otherwise it is cheaper to let the breaker open, because an open
+// breaker risks only one call at a time.
 func (x *exchange) mayBeLimit(ctx context.Context, resp *http.Response) bool {
 	if x.call.Trial() || statusError(resp).isStoredReply {
 		return false

@@ -40,7 +40,8 @@ type slot struct {
 	unanswered *ticket
 }
 
-// ticket is the claim of one request to a slot. It implements [ratelimit.Slot], and is nil without a cap.
+// ticket is the claim of one request to a slot. It implements [ratelimit.Slot], and is nil
+// if MaxConcurrent is not set. Its methods then do nothing.
 type ticket struct {
 	slots    *slots
 	attempt  *handler.Cause
@@ -99,7 +100,8 @@ func (t *ticket) Take(ctx context.Context, p ratelimit.Patience) error {
 	return rejection
 }
 
-// enter reports whether t has a slot. Otherwise it queues a patient t, ahead of those with less patience.
+// enter reports whether t has a slot. Otherwise it queues t, unless p is NoWait. A higher p goes first:
+// see [ratelimit.Patience].
 func (ss *slots) enter(t *ticket, p ratelimit.Patience) bool {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
@@ -136,6 +138,8 @@ func (t *ticket) wait(ctx context.Context) bool {
 	defer ss.mu.Unlock()
 	ss.waiting = slices.DeleteFunc(ss.waiting, func(other *ticket) bool { return other == t })
 	if t.slot == nil && t.patience == ratelimit.MustSend && ctx.Err() == nil {
+		// Exceed MaxConcurrent. An earlier request of this call may have had an effect, so failing would
+		// leave the call's outcome unknown.
 		t.occupy(ss.add(t.attempt))
 	}
 	return t.slot != nil
@@ -212,7 +216,8 @@ func (t *ticket) release() {
 	ss.serve()
 }
 
-// serve hands out slots to the waiting requests, and offers the rest to the lines. The caller holds mu.
+// serve hands out slots to the waiting requests. If a slot remains, it wakes the callers of [slots.Free]:
+// the inbox's queues of messages that wait for this breaker. The caller holds mu.
 func (ss *slots) serve() {
 	ss.waiting = slices.DeleteFunc(ss.waiting, ss.grant)
 	if len(ss.taken) >= ss.size {
