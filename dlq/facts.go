@@ -86,6 +86,8 @@ func (s Store) facts(ctx context.Context, q Querier, group string) (f Facts, err
 	if _, err := parseGroup(group); err != nil {
 		return f, err
 	}
+	// A parked message stays in the inbox and blocks its key until its dead letter is replayed or
+	// discarded. Without any, no message waits behind a letter, so that count is skipped.
 	var anyParked bool
 	if err := pgscan.Into(ctx, q, []any{&anyParked}, s.queries().sql("any_parked")); err != nil {
 		return f, err

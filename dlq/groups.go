@@ -17,6 +17,10 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
+// One bug can make thousands of dead letters, so operators see them in groups. The counts come from the
+// index: tables that triggers derive from the letters. A death is a failure that makes or reopens a
+// letter. A job is an operator's replay or discard of many letters: see package inbox/repair.
+
 const (
 	// fewDeaths is the number of deaths below which a rate is measured over at least a minute.
 	// Otherwise one death a second ago would read as 60 a minute.
@@ -152,7 +156,7 @@ func (s Store) measureGrowth(ctx context.Context, q Querier, all *Groups) error 
 		switch {
 		case added == 0 || all.At.Sub(last.Time) >= growsFor:
 			byID[id].PerMinute = 0
-		case added < examinedLetters: // only the index can count a flood
+		case added < examinedLetters: // otherwise the count was cut off, and the index's rate stays
 			byID[id].PerMinute = perMinute(added, all.At.Sub(first.Time))
 		}
 	}, s.queries().sql("added"), ids, examinedLetters)
@@ -175,8 +179,9 @@ func perMinute(deaths int64, span time.Duration) float64 {
 	return float64(deaths) / max(span, shortestSpan).Minutes()
 }
 
-// includeTaken moves each [Group.First] back to the letters that jobs have taken from the group.
-// A job that is older than all later failures belongs to an earlier incident.
+// includeTaken keeps [Group.First] from advancing when a job replays or discards a group's oldest letters.
+// It moves First back to the first failure of each job's oldest letter. It ignores a job that was created
+// before First, because that job belongs to an earlier incident.
 func (s Store) includeTaken(ctx context.Context, q Querier, groups []Group) error {
 	ids, byID := make([]string, len(groups)), make(map[string]*Group, len(groups))
 	for i := range groups {

@@ -116,7 +116,10 @@ func (s Store) page(ctx context.Context, q Querier, f *Filter) (sql string, args
 	return sql, args, nil
 }
 
-// filtered chooses the statement scan while the index is incomplete. Only the index knows groups.
+// filtered returns one of two equivalent statements, with the conditions of f. The statement indexed reads
+// the index: tables that triggers derive from the letters (see "Groups" in doc.go). The slower scan reads
+// the letters themselves, and is needed while the index lacks old ones. A filter with a group always gets
+// indexed, because only the index knows groups.
 func (s Store) filtered(ctx context.Context, q Querier, f *Filter, indexed, scan string) (sql string, args pgx.StrictNamedArgs, err error) {
 	args, err = f.args()
 	if err != nil || f.Group != "" {
