@@ -16,14 +16,16 @@ import (
 )
 
 const (
-	// maxAttempts bounds the transactions of a request that collides with others.
+	// maxAttempts bounds the transactions of a request that collides with others, in a deadlock or a
+	// serialization failure.
 	maxAttempts = 10
 
 	// rerunDelay and rerunMaxDelay shape the delays between those transactions.
 	rerunDelay, rerunMaxDelay = 5 * time.Millisecond, 250 * time.Millisecond
 )
 
-// serve is the way of a request. It holds no connection while it waits for the client.
+// serve answers a request and counts its outcome. It holds no database connection while it waits for the
+// client.
 func (k *Keys) serve(w http.ResponseWriter, r *http.Request, h handlerFunc) {
 	ctx, cancel := context.WithTimeout(r.Context(), k.cfg.Timeout)
 	defer cancel()
@@ -71,12 +73,13 @@ func (k *Keys) answer(ctx context.Context, w http.ResponseWriter, req *request, 
 func (k *Keys) attempt(ctx context.Context, req *request, h handlerFunc) (*response, error) {
 	t := &transaction{keys: k, req: req}
 	resp, found, err := t.run(ctx, h)
-	t.txEnd.Reach()
+	t.txEnd.Reach() // wakes the outbox's relays, if the handler has written events
 	if err != nil {
 		return nil, err
 	}
-	// Visible is not durable. That also holds for this request's own COMMIT, because pgx
-	// reports a cancelled wait for the standby as a success.
+	// A commit can be visible before a synchronous standby has it, so wait for that standby. This
+	// request's own COMMIT needs that too, because pgx reports a cancelled wait for the standby as a
+	// success.
 	if err := k.barrier.Wait(context.WithoutCancel(ctx), t.server); err != nil {
 		return nil, err
 	}
@@ -87,7 +90,7 @@ func (k *Keys) attempt(ctx context.Context, req *request, h handlerFunc) (*respo
 	if t.deadlocks.seen.Load() {
 		k.warnings.logOnce(ctx, req, resp, "handler committed after a deadlock in a savepoint: its writes may be incomplete")
 	}
-	t.cause.Committed()
+	t.cause.Committed() // runs the handler's AfterCommit callbacks
 	return resp, nil
 }
 

@@ -7,9 +7,10 @@ import (
 	"github.com/semel-go/semel/dedup"
 )
 
-// defaultFingerprint is stored, and processes of all releases compare it. So its formula never changes.
+// defaultFingerprint returns the hash that tells a repeat from a different request with the same key. It
+// is stored, and processes of all releases compare it. So its formula never changes.
 func (req *request) defaultFingerprint() dedup.ID {
-	if req.form != nil {
+	if req.form != nil { // outer middleware has consumed the body: see form.go
 		return req.hash([]byte("form"), req.form)
 	}
 	return req.hash(req.body)

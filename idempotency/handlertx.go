@@ -20,7 +20,7 @@ var (
 // would commit by itself, in every attempt.
 type handlerTx struct {
 	pgx.Tx
-	cause     *handler.Cause
+	cause     *handler.Cause // collects the handler's AfterCommit callbacks
 	deadlocks *deadlockWatch
 }
 
@@ -82,6 +82,7 @@ func (tx *handlerTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns
 	return n, tx.deadlocks.note(err)
 }
 
+// hasEnded reports whether the server says that the connection is idle ('I'), outside any transaction.
 func (tx *handlerTx) hasEnded() bool { return tx.Conn().PgConn().TxStatus() == 'I' }
 
 // refusal returns the results of a statement that was not sent.
@@ -91,7 +92,8 @@ func refusal() pgx.BatchResults { return pgx.FailedBatchResults(&pgx.Batch{}, er
 type savepointTx struct {
 	handlerTx
 
-	// before is the cause at the savepoint. A copy is the only access to its callbacks.
+	// before is a copy of the cause from the start of the savepoint. The cause's list of AfterCommit
+	// callbacks is private, so Rollback can restore that list only by assigning the whole copy.
 	before handler.Cause
 }
 

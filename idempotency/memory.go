@@ -6,6 +6,11 @@ import (
 	"sync"
 )
 
+// Bodies and responses are buffered, so many waiting requests could exhaust the process's memory. Each
+// request therefore counts its bytes in a reservation, and is refused if the sum is too high. It calls
+// readAll, assign, start, holdResponse and release, in that order. An account is a result of
+// [Config.Scope].
+
 // requestOverhead stands for the goroutine and the headers of a request, so that empty requests count too.
 const requestOverhead = 16 << 10
 

@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// permits limits the transactions of an API. The last permit goes only to an account that holds
-// none, so the requests that wait for one account's locked row cannot take them all.
-// It is safe for concurrent use.
+// permits enforces [Config.MaxConcurrent]: a request needs a permit for its transaction. The last free
+// permit is reserved for an account (see [Config.Scope]) that holds none. Otherwise the requests that wait
+// for one account's locked row could take all permits. It is safe for concurrent use.
 type permits struct {
 	mu    sync.Mutex // guards the fields below
 	limit int
@@ -88,8 +88,9 @@ func (p *permits) release(account string) {
 	p.waiting = slices.DeleteFunc(p.waiting, p.grant)
 }
 
-// mayTakeLast has one exception to the reserve: an API with a single account does not run its
-// requests one by one. The caller holds mu.
+// mayTakeLast reports whether account may have the reserved permit. While the API has seen only one
+// account, that account may also take it as its second. With a limit of 2, its requests would otherwise
+// run one by one. The caller holds mu.
 func (p *permits) mayTakeLast(account string) bool {
 	return p.held[account] == 0 || p.held[account] == 1 && !p.hasOthers
 }

@@ -23,8 +23,9 @@ import (
 //
 //	{"order": 42}
 
-// replayedHeader marks the response to a repeat. In the stored form, it holds the request's custom
-// fingerprint instead. Every release overwrites it, so no client sees that value.
+// replayedHeader marks the response to a repeat. In the stored form, this header instead holds the custom
+// fingerprint: the hash from [Config.Fingerprint]. Every release of Semel sets the header to "true" before
+// it answers a repeat, so no client sees that hash.
 const replayedHeader = "Idempotent-Replayed"
 
 // errDamaged has no detail, because a response is as confidential as a payload.

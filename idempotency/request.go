@@ -79,7 +79,8 @@ func (k *Keys) read(ctx context.Context, w http.ResponseWriter, req *request) (e
 	return nil
 }
 
-// count adds the request to its first outcome. A stuck request has one before it ends.
+// count increments the counter of an outcome, once for each request. A request whose handler is stuck is
+// counted as failed at that time, and must not count again when it ends.
 func (req *request) count(outcome *atomic.Int64) { req.counted.Do(func() { outcome.Add(1) }) }
 
 // copy returns the request with ctx and an unread body.

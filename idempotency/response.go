@@ -81,7 +81,7 @@ func (w *recorder) WriteHeader(status int) {
 	if !isStatus(status) { // net/http would panic after the commit, and for each repeat
 		panic(fmt.Sprintf("idempotency: invalid status %d", status))
 	}
-	if status < http.StatusOK {
+	if status < http.StatusOK { // a 1xx is not the final status, and a buffered response cannot send it
 		return
 	}
 	w.written.status, w.written.header = status, w.header.Clone()
@@ -107,7 +107,8 @@ func (w *recorder) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// finish returns the response, or an error if it is too large. A handler may ignore that of Write.
+// finish returns the response, or an error if it is too large. It checks the size again,
+// because a handler may ignore the error of Write.
 func (w *recorder) finish() (*response, error) {
 	w.written.implicit = w.written.status == 0
 	w.WriteHeader(http.StatusOK)

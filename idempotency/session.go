@@ -23,6 +23,9 @@ const (
 
 // session holds the resources of a transaction that other requests and consumers need too.
 // A field is zero while its resource is not held.
+//
+// They are a permit under [Config.MaxConcurrent], the turn of [trials], a permit of those that all
+// handlers of a service share, and a connection.
 type session struct {
 	keys *Keys
 	req  *request
@@ -71,7 +74,7 @@ func (s *session) open(ctx context.Context) (err error) {
 	return nil
 }
 
-// noteClaim records the end of the claim, with its error.
+// noteClaim turns [trials] on if the claim of the key has run out of time, and otherwise off.
 func (s *session) noteClaim(ctx context.Context, err error) {
 	s.keys.trials.needed.Store(err != nil && (ctx.Err() != nil || sqlstate.IsTimeout(err)))
 	s.endTrial()

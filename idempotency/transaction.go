@@ -46,8 +46,9 @@ type transaction struct {
 	deadlocks deadlockWatch
 }
 
-// run is the transaction that the promise rests on. It returns the response that it has
-// committed, or the record of an earlier request. It holds no connection afterwards.
+// run claims the key, runs the handler and stores its response, all in one transaction. So the handler's
+// writes commit once for each key. It returns the committed response, or the stored row of an earlier
+// request with that key. It holds no connection afterwards.
 func (t *transaction) run(ctx context.Context, h handlerFunc) (_ *response, _ *record, err error) {
 	s := &session{keys: t.keys, req: t.req}
 	defer func() { s.release(ctx, err) }()
@@ -89,24 +90,27 @@ func (t *transaction) respond(ctx context.Context, s *session, h handlerFunc) (*
 // row returns the parameters with which claim.sql and store.sql begin.
 func (t *transaction) row() []any {
 	req, retention := t.req, int64(t.keys.cfg.Retention/time.Second)
-	if req.keyless {
+	if req.keyless { // the client sent no key, so no repeat can ask for this row
 		retention = 0
 	}
 	return []any{req.key, req.scope, t.keys.api, req.fingerprint, routeOf(req.original), retention}
 }
 
+// claim inserts the key's row. It reports false if the row exists, or if another request holds the key's
+// advisory lock. That lock spares a repeat the wait for the first request's transaction.
 func (t *transaction) claim(ctx context.Context) (claimed bool, err error) {
 	k := t.keys
 	// Two keys may share a lock. That only causes a 409 while both run.
 	hash := dedup.HashID([]byte("response"), []byte(k.cfg.Schema), []byte(k.api), t.req.scope, []byte(t.req.key))
 	lock := int64(binary.BigEndian.Uint64(hash[:]))
+	// After this silence the server ends the transaction, which frees the key of a frozen process.
 	idle := strconv.FormatInt((k.cfg.Timeout + time.Second).Milliseconds(), 10)
 
 	batch := &pgx.Batch{}
 	batch.Queue(k.sql("claim"), append(t.row(), lock, idle)...).QueryRow(func(row pgx.Row) error {
 		return row.Scan(t.server.Targets(&claimed)...)
 	})
-	batch.Queue(k.sql("guard"))
+	batch.Queue(k.sql("guard")) // opens a cursor that makes a handler's own COMMIT fail; store closes it
 	if err := t.tx.SendBatch(ctx, batch).Close(); err != nil {
 		return false, databaseError("claim the key", err)
 	}
@@ -137,7 +141,8 @@ func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error
 	t.txEnd.Context = ctx
 	err := h(w, t.req.copy(handler.WithCause(&t.txEnd, &t.cause)), &handlerTx{Tx: t.tx, cause: &t.cause, deadlocks: &t.deadlocks})
 	resp, tooLarge := w.finish()
-	t.req.reserved.holdResponse(resp.size()) // before the next request gets this one's permit
+	// Count the response towards MaxBuffered now, before a waiting request can start in this one's place.
+	t.req.reserved.holdResponse(resp.size())
 	switch pg := t.tx.Conn().PgConn(); {
 	case tooLarge != nil:
 		return nil, tooLarge
@@ -165,7 +170,7 @@ func (t *transaction) store(ctx context.Context, resp *response) error {
 	batch.Queue(t.keys.sql("unguard"))
 	batch.Queue(t.keys.sql("store"), append(t.row(), resp.status, content.Bytes, keyID)...)
 	switch err := t.tx.SendBatch(ctx, batch).Close(); {
-	case sqlstate.Is(err, noCursor):
+	case sqlstate.Is(err, noCursor): // the cursor has ended with the transaction of the claim
 		return errEnded
 	case err != nil:
 		return databaseError("store the response", err)
