@@ -2,6 +2,12 @@ package commitlog
 
 import "sync"
 
+// The engine (package outbox/replication) reads commits from PostgreSQL's write-ahead log, and passes them
+// to the relay, which publishes their events. If the queue between the two overflows or misses a commit,
+// it drops everything. No event is lost, because the relay then reads the outbox table.
+//
+// The engine calls Open, Suspend, Resume, Add and Skip. The relay calls Restart, Intact and Take.
+
 const (
 	// MaxCommit limits the events of a commit in a feed. The table is the faster
 	// source for a larger one.

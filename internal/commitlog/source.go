@@ -1,5 +1,6 @@
-// Package commitlog connects a relay with the engine that reads PostgreSQL's log.
-// It keeps the replication protocol out of package outbox.
+// Package commitlog connects a relay, which publishes the outbox's events, with the engine of package
+// outbox/replication, which finds new events in PostgreSQL's write-ahead log ("the log").
+// This package keeps the replication protocol out of package outbox.
 package commitlog
 
 import (
@@ -37,8 +38,8 @@ type Event struct {
 	Shard int16
 }
 
-// Shard is the SQL function shard, for names in UTF-8. The log omits generated
-// columns.
+// Shard computes the outbox's column shard as the SQL function shard does, for names in UTF-8. The engine
+// cannot read that column from the log, which omits generated columns.
 func Shard(aggregateType, aggregateID []byte) int16 {
 	text := make([]byte, 0, 128)
 	for _, part := range [...][]byte{aggregateType, aggregateID} {
@@ -47,8 +48,9 @@ func Shard(aggregateType, aggregateID []byte) int16 {
 	return int16(sha256.Sum256(text)[0])
 }
 
-// Publication returns the name of a schema's publication. The names of its slots
-// begin with it. A hash keeps them within the limits of slot names.
+// Publication returns the name of a schema's publication for logical replication. The names of the
+// replication slots begin with that name. The schema is hashed, so that any schema gives a valid slot
+// name.
 func Publication(schema string) string {
 	sum := sha256.Sum256([]byte(schema))
 	return "semel_relay_" + hex.EncodeToString(sum[:8])

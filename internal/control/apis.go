@@ -15,11 +15,12 @@ type Requests struct {
 	Ran, Repeated, Refused, Failed atomic.Int64
 }
 
-// APIs lists the APIs whose Run is a task of one service. The zero value is ready. It is safe
-// for concurrent use.
+// APIs lists the request counts of each idempotency.Keys whose Run was passed to one service. The zero
+// value is ready. It is safe for concurrent use.
 //
-// A semel.Telemetry is told only of consumers and relays. So their controls point to this list,
-// which thereby also reaches released telemetry modules, and passes through a user's wrapper.
+// The metrics need these counts, but a semel.Telemetry is given only inboxes and relays. So it finds the
+// list through them, in [Inbox.APIs] and [Relay.APIs]. That also works with telemetry modules that are
+// already released, and with a Telemetry that a user has wrapped.
 type APIs struct {
 	// mu guards all.
 	mu  sync.Mutex

@@ -30,8 +30,9 @@ type Inbox struct {
 	// no broker. The error wraps inbox.ErrOutage if the database has not decided.
 	CheckSource func(ctx context.Context, src handler.Source) error
 
-	// Consume is Run without the job of Work. The worker of Run would stop with the source,
-	// and no other worker could start until its slowest handler has ended.
+	// Consume is the inbox's Run, but leaves the stored messages to a separate call of Work. Inside Run,
+	// their reader would stop with the source, and no other could start until its slowest handler has
+	// ended.
 	Consume func(ctx context.Context, src handler.Source) error
 
 	// Flush waits until the messages that were stored before the call have left the inbox.
@@ -51,7 +52,8 @@ type Inbox struct {
 	// RefusedWebhooks returns the counts of the noted refusals, by their status.
 	RefusedWebhooks func() map[int]int64
 
-	// Gates are those of the inbox's settings, for the metrics. Do not change the slice.
+	// Gates is inbox.Config.Gates, for the metrics: the breakers whose outage pauses the consumer. Do not
+	// change the slice.
 	Gates []*breaker.Breaker
 
 	// APIs are those of the inbox's service, or nil. Set it before the inbox is used.
@@ -73,7 +75,7 @@ type Inbox struct {
 	// duplicates. It is for tests. Call it before the inbox is used.
 	ExpectDuplicates func()
 
-	// Shortcuts returns the number of duplicates that such reads have proved.
+	// Shortcuts returns the number of duplicates that the inbox has recognised by a read, without a claim.
 	Shortcuts func() int64
 }
 
@@ -86,7 +88,8 @@ type Relay struct {
 	APIs *APIs
 }
 
-// Handle holds controls. A part embeds it under an unexported alias, which adds nothing to its API.
+// Handle holds the controls of a part: an inbox or a relay. The part embeds the handle under an unexported
+// alias, so [Of] can reach the controls and the part's public API does not grow.
 type Handle[T Inbox | Relay] struct{ held *T }
 
 // NewHandle returns a handle for a part to embed.

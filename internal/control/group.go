@@ -2,8 +2,9 @@ package control
 
 import "context"
 
-// groupKey has no name of its own, so telemetry/otel can spell the same type.
-// That module also builds with libraries that lack this file. Never change the type.
+// groupKey is an alias of an unnamed type, so the module telemetry/otel can declare the identical context
+// key. That module cannot call [Group], because it also builds with releases of Semel that lack this file.
+// Never change the type.
 type groupKey = struct{ SemelConsumerGroup struct{} }
 
 // WithGroup names the Kafka group of the messages that are delivered or traced with the

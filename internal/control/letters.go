@@ -3,13 +3,18 @@ package control
 import "time"
 
 // LetterSearch narrows the dead letters that a dlq.Store lists and counts. A zero field matches all.
-// It is no part of dlq.Filter, because jobs and forms store filters, and an older process would widen them.
+//
+// These fields are not in dlq.Filter, because filters are saved in bulk replays and discards, and in the
+// console's forms. A process of an older release would ignore the fields that it does not know, and so
+// select more letters than the operator chose.
 type LetterSearch struct {
+	// Key is the key of the letter's message.
 	Key string
 
 	// Since and Until bound the time of the last failure. Until is excluded.
 	Since, Until time.Time
 }
 
-// LetterSearcher is a database that adds a search to the filters of a dlq.Store. Those must name no group.
+// LetterSearcher is a database connection that carries a search. A dlq.Store that gets one as its Querier
+// applies the search in addition to the dlq.Filter. If Filter.Group is set, the store ignores the search.
 type LetterSearcher interface{ LetterSearch() LetterSearch }

@@ -6,13 +6,14 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// HandlerConns returns the number of a service's permits: the connections that all its handlers may hold.
+// HandlerConns returns how many of a pool's connections all handlers of a service may hold together. A
+// semaphore with that many permits enforces it.
 //
-// Only a handler holds a connection for long, or while it waits for a second one. Relays,
-// webhooks, probes and the ledger run short statements, so they can queue for the other two.
+// Only a handler holds a connection for long, or while it waits for a second one. Relays, webhooks, probes
+// and the ledger run short statements, so they can share the two connections that remain.
 func HandlerConns(maxConns int32) int { return max(int(maxConns)-2, 1) }
 
-// permitsKey is generic so that a transport, which imports this package, compiles no pool.
+// permitsKey is generic so that a transport, which imports this package, need not import pgxpool.
 type permitsKey[Pool any] struct{ pool *Pool }
 
 // WithPermits tells the tasks of a service which permits its handlers take for a connection of pool.

@@ -5,8 +5,12 @@ import (
 	"time"
 )
 
+// A webhook's provider may resend a message for a long time, and the inbox must remember the message's id
+// for as long: its retention. An endpoint knows only its storer, the value that it passes messages to.
+// That may be an inbox, or a user's wrapper around one.
+
 // AskRetention calls [Inbox.AskRetention] if storer is an inbox or embeds one.
-// [WithRetention] reaches any other inbox later.
+// An inbox behind any other wrapper learns the time with a message, through [WithRetention].
 func AskRetention(storer any, retention time.Duration) {
 	if in := inboxOf(storer); in != nil {
 		in.AskRetention(retention)

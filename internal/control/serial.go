@@ -1,4 +1,5 @@
 package control
 
-// SerialOrdering is the ordering that a consumer with Config.Serial records for the doctor.
+// SerialOrdering is the name that a consumer with inbox.Config.Serial stores as its ordering, among the
+// settings that the command "semel doctor" checks.
 const SerialOrdering = "serial"

@@ -5,9 +5,12 @@ import (
 	"sync/atomic"
 )
 
+// A handler that writes an event wakes the relays, which publish the outbox. But a relay cannot see the
+// event before the handler's transaction commits. So the wake-up waits in the handler's context.
+
 // TxEnd is a handler's context that postpones the wake-up of the relays until its transaction ends.
 // Unlike a handler.Cause, it is safe for concurrent use, also by a goroutine that outlives the handler.
-// Its owner holds it by value, which saves an allocation.
+// Its owner, the code that runs the transaction, holds it by value, which saves an allocation.
 type TxEnd struct {
 	context.Context //nolint:containedctx // this type is a context
 
@@ -34,8 +37,8 @@ func (e *TxEnd) Reach() {
 	}
 }
 
-// AtTxEnd runs f when the handler's transaction of ctx ends, or at once if none is open. Only the
-// last function waits: it runs a different one that it replaces. So f must tolerate an early call.
+// AtTxEnd runs f when the handler's transaction of ctx ends, or at once if none is open. Only one function
+// can wait. If a different one is waiting, AtTxEnd runs that one now. So f must tolerate an early call.
 func AtTxEnd(ctx context.Context, f *func()) {
 	e, ok := ctx.Value(txEndKey{}).(*TxEnd)
 	if !ok {
@@ -45,7 +48,7 @@ func AtTxEnd(ctx context.Context, f *func()) {
 	if earlier := e.waiting.Swap(f); earlier != nil && earlier != f {
 		(*earlier)()
 	}
-	if e.reached.Load() {
+	if e.reached.Load() { // the transaction has ended already, so the owner will not run f
 		e.Reach()
 	}
 }

@@ -24,7 +24,7 @@ type Webhook struct {
 	// of a dropped event.
 	Reason, Type string
 
-	// Routine is set if a healthy endpoint may meet the reason all day.
+	// Routine is set if Reason is normal for a healthy endpoint, however often it occurs.
 	Routine bool
 }
 

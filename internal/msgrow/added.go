@@ -7,13 +7,15 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// A consumer adds headers to a message for a derived key and for a trace. As headers they need no
-// columns, and older processes carry them from the inbox to a dead letter.
+// A consumer can give a message a trace, or a derived key that replaces the key it arrived with.
+// Both are kept in added headers. So they need no columns, and processes of older releases
+// carry them from the inbox to a dead letter.
 //
 // The SQS source adds AWS's fields the same way, so that a Config.ID or Config.Fingerprint over all headers does not see them.
 //
-// Their tag tells them from a producer's headers of the same name. Only AMQP has tags, and it
-// lacks this one. These values are stored, and SQL, handler, telemetry/otel and transports/sqs repeat them.
+// An added header has addedTag as its Tag, which tells it from a producer's header of the same name.
+// A tag is otherwise the letter of an AMQP type, and no such type is '+'. The constants below are
+// stored, and have copies in SQL and in the packages handler, telemetry/otel and transports/sqs.
 const (
 	addedTag = '+'
 

@@ -13,7 +13,7 @@ func (n *Names) SetDimensions(dimensions []pgtype.ArrayDimension) error {
 		*n = nil
 		return nil
 	}
-	size := min(len(dimensions), 1)
+	size := min(len(dimensions), 1) // an empty array has no dimensions
 	for _, d := range dimensions {
 		size *= int(d.Length)
 	}

@@ -13,7 +13,7 @@ import (
 
 // Payload is a payload in its stored form.
 type Payload struct {
-	// Bytes is nil for a tombstone and for a deleted payload. The column is NULL then.
+	// Bytes is nil for a tombstone (a message without a payload) and for a deleted payload. The column is NULL then.
 	Bytes []byte
 
 	// KeyID names the codec's key if Encoded is set.
@@ -22,8 +22,9 @@ type Payload struct {
 }
 
 const (
-	// keyTag marks the header that holds the payload's key id. External headers
-	// never get this tag, so a producer cannot make a payload look encoded.
+	// The id of the codec's key has no column, so it is stored as the last header, with keyTag as its
+	// handler.Header.Tag. External headers never get this tag, so a producer cannot make a payload look
+	// encoded.
 	keyTag = '*'
 
 	// maxKeyID bounds the id of a key, in bytes.

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Running is the state of an owner that has not drained its partition.
+// Running is the state that a partition's owner, the consumer that reads it, commits until it has finished
+// its work on that partition.
 const Running = "semel running"
 
 const namePrefix = Running + " consumer="

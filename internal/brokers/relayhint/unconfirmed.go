@@ -95,9 +95,9 @@ func (u *Unconfirmed) Find(msg *handler.Message, place string) *Sent {
 	return u.byKey[retry.key][retry]
 }
 
-// ForgetKey forgets the messages with the key of msg, which the caller is about to send.
-// msg may be older than they are. Their retries must then follow it, or a compacted
-// topic would keep the older state.
+// ForgetKey forgets the messages with the key of msg, which the caller is about to send. msg may be older
+// than those messages. Their retries must then be sent again after msg, or a compacted topic would keep
+// msg as the latest state.
 func (u *Unconfirmed) ForgetKey(msg *handler.Message, place string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -6,6 +6,10 @@ import (
 	"sync"
 )
 
+// The type of a request's error tells the inbox that the message must wait for a breaker or a rate limit.
+// A client that formats the error with %v loses that type. So each attempt remembers the errors that its
+// requests were given, and the inbox finds the original by its text.
+
 // maxGiven bounds the errors that an attempt remembers, because a client may repeat a held request in a loop.
 const maxGiven = 16
 

@@ -5,7 +5,8 @@ import "context"
 // Limit is the rate limit of one breaker. It is safe for concurrent use.
 type Limit interface {
 	// Wait returns nil if requests may be sent. Otherwise it sleeps for a short time, unless the
-	// message can join a line. If the limit still lasts, its error wraps [ErrHeld].
+	// message can wait without a worker, in a line (see line.go). If the limit still lasts,
+	// the error wraps [ErrHeld].
 	Wait(ctx context.Context) error
 
 	// Lasts reports whether the limit holds requests back now.
@@ -31,13 +32,14 @@ type Call interface {
 	RefusalNeedsOperator() bool
 }
 
-// WithoutLines returns a context whose held requests sleep.
+// WithoutLines returns a context whose message can join no line, so its requests sleep during a limit.
 func WithoutLines(ctx context.Context) context.Context {
 	return WithLines(ctx, func(Breaker) bool { return false })
 }
 
-// WaitAfterRequest is limit.Wait for an attempt that has sent a request already. A wait in a line would
-// repeat that request, so it sleeps through a short hold. A long one would only waste the worker.
+// WaitAfterRequest is limit.Wait for an attempt that has sent a request already. After a wait in a line,
+// the message would run again and repeat that request. So if the limit ends soon, WaitAfterRequest sleeps
+// instead. If the limit would outlast the sleep, sleeping would only waste the worker.
 func WaitAfterRequest(ctx context.Context, limit Limit) error {
 	if limit.EndsSoon(ctx) {
 		ctx = WithoutLines(ctx)

@@ -6,6 +6,10 @@ import (
 	"time"
 )
 
+// A request that sleeps until a provider is available occupies a worker. So the inbox can instead store
+// the message in a line: the queue of messages that wait for one breaker, or for its rate limit. The
+// context tells the HTTP transport whether that is possible, so that it can fail the request at once.
+
 // SharedName is the name of the breaker that all names beyond a transport's MaxBreakers share.
 const SharedName = "(others)"
 

@@ -6,19 +6,22 @@ import (
 	"time"
 )
 
-// Sender is the context of a message that a source or the worker has delivered. The inbox can
-// run such a message again without counting an attempt. Set its exported fields before the first use.
+// Sender is the context of a message whose handling may send requests to a provider. The inbox and the
+// HTTP transport share facts through it. Only a message from a source or from the inbox's table has one.
+// The inbox can run such a message again without counting an attempt. Set the exported fields before the
+// first use.
 type Sender struct {
 	context.Context //nolint:containedctx // this type is a context
 
 	// WasRefused reports that a rate limit has refused the message before, perhaps in another process.
 	WasRefused bool
 
-	// Lines is set if the message may join a line, and is not in a line's turn now.
+	// Lines tells which breakers have a line: a queue of waiting messages (see line.go). It is nil if the
+	// message may join no line, or is running because its turn in a line has come.
 	Lines interface{ Has(Breaker) bool }
 
 	// HeldElsewhere may be nil. It returns the time at which another process's breaker for the same
-	// dependency held the message, or zero if the failure cannot confirm an outage.
+	// dependency made the message wait, or zero if the failure cannot confirm an outage.
 	// It must be safe for concurrent use.
 	HeldElsewhere func(b Breaker, failure error) (since time.Time)
 
@@ -52,10 +55,10 @@ func (s *Sender) BeginAttempt() {
 // Another run would repeat that request, whereas it would skip a completed call of the ledger.
 func (s *Sender) NoteRequest() (isFirst bool) { return s.requests.Add(1) == 1 }
 
-// NoteUnsent takes back a request that was held.
+// NoteUnsent undoes [Sender.NoteRequest] for a request that a limit has kept from being sent.
 func (s *Sender) NoteUnsent() { s.requests.Add(-1) }
 
-// HasSent reports whether the attempt of ctx has made such a request.
+// HasSent reports whether the attempt of ctx has sent a request outside the ledger.
 func HasSent(ctx context.Context) bool {
 	s := SenderOf(ctx)
 	return s != nil && s.requests.Load() > 0
@@ -70,8 +73,9 @@ func HeldElsewhere(ctx context.Context, b Breaker, failure error) (since time.Ti
 	return s.HeldElsewhere(b, failure)
 }
 
-// LeavesTrialsToLine reports whether the message of ctx must not test b, because messages wait in its line.
-// Their turns make the trials, and limit the workers that hang in them.
+// LeavesTrialsToLine reports whether the message of ctx must not make a trial, the call that tests whether
+// b can close again. If messages wait in the line of b, those make the trials, because the inbox limits
+// how many workers they occupy.
 func LeavesTrialsToLine(ctx context.Context, b Breaker) bool {
 	s := SenderOf(ctx)
 	return s != nil && s.Lines != nil && s.Lines.Has(b)

@@ -6,15 +6,17 @@ import (
 	"fmt"
 )
 
-// Patience says how long a request waits for a slot.
+// Patience says how long a request waits for a slot: a place under the cap that
+// httpbreaker.Config.MaxConcurrent puts on concurrent requests. A request's time is the time until the
+// deadline of its context.
 type Patience int8
 
 // The kinds of patience.
 const (
-	NoWait    Patience = iota // The message waits in a line instead.
-	ShortWait                 // The request keeps three quarters of its time. After a timeout its outcome would be unknown.
+	NoWait    Patience = iota // The request fails at once. Its message can wait without a worker: see line.go.
+	ShortWait                 // It waits for a quarter of its time, because a timeout after sending has an unknown outcome.
 	FullWait                  // The request waits until its context ends, ahead of those with ShortWait.
-	MustSend                  // The request follows an effect. It goes ahead of all, and exceeds the cap after half of its time.
+	MustSend                  // An earlier request may have had an effect. This one goes ahead of all, and exceeds the cap after half of its time.
 )
 
 // Slot is the place of one request under its breaker's cap on concurrent requests.

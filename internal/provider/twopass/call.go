@@ -2,8 +2,12 @@ package twopass
 
 import "context"
 
-// Reservation is a step without work. Before any step, the engine commits the record that keeps
-// an earlier release from repeating the message's calls. A call inside a handler needs only that.
+// A handler may use the ledger of calls directly, inside its transaction. For some messages the inbox's
+// engine must first commit a record, which keeps a process of an earlier release from repeating the calls.
+// The engine does so before it runs any [Step]. So the handler's first run asks for an empty step, and its
+// second run makes the call. twopass.go describes these two passes.
+
+// Reservation is the empty step. It only makes the engine commit that record.
 type Reservation struct{}
 
 // Run implements [Step].
@@ -18,7 +22,7 @@ func (p *Pass) BeforeCall() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.called = true
-	if !p.Unreserved {
+	if !p.Unreserved { // the record exists, or this message needs none
 		return nil
 	}
 	if p.request.Step == nil {

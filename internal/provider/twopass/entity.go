@@ -4,7 +4,9 @@ import "context"
 
 type entityKey struct{}
 
-// WithEntityCheck lets the engine see the entity under which a version guard compares a message.
+// WithEntityCheck returns a context under which the version guard of package dedup reports to check. That
+// guard skips a message if it has seen a newer version of the same entity, such as an order. The inbox
+// uses check to warn if the entity is an SQS group, which different keys may share.
 func WithEntityCheck(ctx context.Context, check func(entity []byte)) context.Context {
 	return context.WithValue(ctx, entityKey{}, check)
 }

@@ -1,6 +1,7 @@
-// Package twopass connects a handler.Prepared handler with the engine.
+// Package twopass connects a handler.Prepared handler with the inbox's engine.
 //
-// Such a message makes two passes through its middleware, each in a transaction.
+// Its prepare function must run outside a transaction, but the engine reaches the handler only inside one.
+// So the message makes two passes through its middleware, each in a transaction.
 // In the first pass the handler asks for a [Step]. The engine rolls back and runs
 // that step. In the second pass the handler finds the step, with its result.
 package twopass
@@ -107,6 +108,7 @@ func Ask(ctx context.Context, step Step) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	// A Reservation does no work, so step may replace it: see call.go.
 	hasOwnStep := p.request.Step != nil && p.request.Step != Reservation{}
 	if hasOwnStep || p.Finished != nil {
 		p.request, p.conflict = Request{}, errTwice
