@@ -17,6 +17,15 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
+// This file delivers the fetched records of one partition to the sink, usually an inbox. The sink
+// settles a delivery when its outcome is committed, or returns it for redelivery. Other files define
+// these terms:
+//
+//   - The window limits the records that are fetched but not committed (member.go).
+//   - A proof is the write of an offset to the sink's database, before its commit to Kafka (prover.go).
+//   - The owner state, in a commit's metadata, tells the next owner whether records may be in flight.
+//   - Suspects are the records that a crashed owner may have been handling (suspect.go).
+
 // Bounds of the delay before a returned or refused record is redelivered.
 const (
 	redeliveryBase = 50 * time.Millisecond
@@ -151,9 +160,9 @@ func (a *assignment) nextDelivery() (d *delivery, wait time.Duration) {
 
 // mayDeliver reports whether deliverLoop may start a delivery. The caller holds mu.
 //
-// A returned record waits for all deliveries in flight, because an earlier one
-// may be returned too. All records wait for a commit with ownerRunning, so that
-// the next owner can detect a crash. They also wait for the check for lost commits.
+// A returned record waits for all deliveries in flight, because an earlier one may be returned too.
+// All records wait for a commit with ownerRunning, so that the next owner can detect a crash. All
+// records also wait for the check for lost commits.
 func (a *assignment) mayDeliver() bool {
 	isAdmitted := a.proof.admits() || a.member.proofs.isOff()
 	return isAdmitted && !a.ended && !a.returning && a.ownerState == ownerRunning && !a.member.source.paused.Load()
@@ -190,10 +199,10 @@ func (a *assignment) pin(offset int64) {
 	a.tracker.next, a.proof.offset, a.pinned = offset, offset, true
 }
 
-// enqueue queues the records of a non-empty fetch without blocking. It returns the
-// expected offset and the number of records that were deleted before the fetch.
-// If the log was rewound, enqueue queues nothing and returns false. The caller must
-// then replace the assignment. Foreign is the result of [filter.findForeign].
+// enqueue queues the records of a non-empty fetch without blocking. It returns the expected offset and
+// the number of records that were deleted before the fetch. If the log was rewound, enqueue queues
+// nothing and returns false. The caller must then replace the assignment. The slice foreign marks the
+// records that belong to other databases: see [filter.findForeign].
 func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) (expected, lost int64, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -279,8 +288,8 @@ func (a *assignment) end() {
 	if !a.ended {
 		a.close()
 	}
-	a.proof.interrupted = false
-	a.resumeFetching() // the client would keep the pause for the next assignment
+	a.proof.interrupted = false // cancels a pending restart: see restart.go
+	a.resumeFetching()          // the client would keep the pause for the next assignment
 }
 
 // close stops deliverLoop and revokes the deliveries. The caller holds mu.
@@ -387,7 +396,7 @@ func (d *delivery) settled() {
 
 func (d *delivery) returned(cause error) {
 	d.finish(func(a *assignment) {
-		if errors.Is(cause, lostcommits.ErrUnchecked) {
+		if errors.Is(cause, lostcommits.ErrUnchecked) { // the database server has changed, and may lack earlier commits
 			a.interrupt()
 		}
 		a.requeue(d.entry)
@@ -399,7 +408,7 @@ func (d *delivery) refused(error) {
 	d.finish(func(a *assignment) {
 		delivered := d.entry.delivered
 		a.requeue(d.entry)
-		d.entry.delivered = delivered
+		d.entry.delivered = delivered // requeue has set it, but a refusal is no delivery
 	})
 }
 

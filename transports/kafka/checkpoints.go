@@ -14,21 +14,24 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
+// The source stores each partition's offset in a row of the table partition_offsets (see prover.go). A
+// failover or a restore can set that row back, and only a copy outside the database can reveal this.
+// This file keeps that copy, the checkpoint, in Kafka.
+
 const (
-	// checkpointFormat is the metadata of a checkpoint: the database's identity, the topic id, and the
-	// offset at which the row began. It repeats the offset, because a tool may move a commit
-	// and keep its metadata.
+	// checkpointFormat is the metadata of a checkpoint: the database's identity, the topic id, the offset
+	// at which the row began, and the row's present offset. The last repeats the commit's own offset,
+	// because a tool may move a commit and keep its metadata.
 	checkpointFormat = "semel mark %s %s %d %d"
 
 	// refusedDelay is the time between two saves that the brokers refuse, because they log each one.
 	refusedDelay = 2 * time.Second
 )
 
-// checkpoints keeps a copy of each partition's row in Kafka, where it survives a loss in the
-// database. A checkpoint is the commit of a second group, which has no members.
-// The metadata and the logs call it a mark.
+// checkpoints loads and saves the checkpoints. A checkpoint is the commit of a second group, which has
+// no members. The metadata and the logs call it a mark.
 //
-// The commits of the source's own group have no room for it. Older versions recognize a
+// The commits of the source's own group have no room for a checkpoint. Older versions recognize a
 // running owner only by its exact metadata, and take any addition for another consumer's name.
 //
 // Only the prover's goroutine uses checkpoints.
@@ -43,8 +46,9 @@ type checkpoints struct {
 	// cluster is the id of the Kafka cluster at the last load.
 	cluster string
 
-	// hasLoaded is set once the brokers have answered a load. After that a refusal makes new
-	// partitions wait, because it may hide checkpoints.
+	// hasLoaded is set once the brokers have answered a load. Until then, if they refuse access to the
+	// group, the source runs without checkpoints. A later refusal makes new partitions wait, because
+	// checkpoints may exist.
 	hasLoaded bool
 
 	// failure is the last error of a request, until a save succeeds. That save must include
@@ -57,7 +61,7 @@ type checkpoints struct {
 type mark struct {
 	own lostcommits.Checkpoint
 
-	// foreign is [lostcommits.Progress.Foreign].
+	// foreign is the offset of a checkpoint that this consumer wrote for a database with another identity.
 	foreign int64
 }
 

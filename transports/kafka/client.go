@@ -19,8 +19,8 @@ const (
 	// fetchBytes limits one fetch from one broker.
 	fetchBytes = 16 << 20
 
-	// partitionBytes bounds a window's overshoot. A larger record is fetched
-	// alone.
+	// partitionBytes limits one fetch from one partition, and so how far a partition can exceed its
+	// window, which is its share of [SourceConfig.WindowBytes]. A larger record is fetched alone.
 	partitionBytes = 256 << 10
 
 	// fetchWait is short, because a pending fetch delays partitions that were

@@ -24,9 +24,9 @@ const (
 	recommitDelay = 30 * time.Second
 )
 
-// committer commits settled offsets to Kafka, periodically and on demand. If the sink keeps offsets,
-// the prover must have written them first: see [assignment.position]. The committer uses one
-// goroutine, so commits stay in order.
+// committer commits settled offsets to Kafka, periodically and on demand. An offset is settled when
+// the sink has finished all earlier records. If the sink also keeps offsets in its database, they must
+// be written there first: see prover.go. The committer uses one goroutine, so commits stay in order.
 type committer struct {
 	member *member
 
@@ -174,7 +174,8 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 	return refused == nil
 }
 
-// setMetadata writes the owner state and the consumer's name into req.
+// setMetadata writes the owner state (running or drained, see suspect.go) and the consumer's name into
+// req.
 func setMetadata(req *kmsg.OffsetCommitRequest, points map[partition]commitPoint, consumer string) {
 	for i := range req.Topics {
 		topic := &req.Topics[i]

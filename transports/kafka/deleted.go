@@ -7,8 +7,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// This file finds the records that Kafka has deleted before they were fetched. The prover reports
-// them in the transaction that moves the partition's row past them, and so before their commit.
+// This file finds the records that Kafka has deleted before they were fetched. The prover (prover.go)
+// stores each partition's offset in the sink's database. It reports deleted records in the transaction
+// that moves the stored offset past them, and so before the commit to Kafka passes them.
 
 // deletions holds the deleted offsets of a partition that are not reported yet, in order.
 type deletions []lostcommits.Range
@@ -33,9 +34,9 @@ func (d *deletions) remove(reported []lostcommits.Range) {
 	*d = slices.DeleteFunc(*d, func(r lostcommits.Range) bool { return slices.Contains(reported, r) })
 }
 
-// logStartsAt notes the offsets before start that the assignment has not fetched. Without a commit
-// these are all of them: the commit may have expired, and the database knows which were handled.
-// The caller holds mu.
+// logStartsAt notes the offsets before start that the assignment has not fetched. If the group has no
+// commit, it notes all offsets from 0, because a commit may have expired. Those before the offset in
+// the database are left out of the report later. The caller holds mu.
 func (a *assignment) logStartsAt(start int64) {
 	from := max(a.tracker.next, 0)
 	if from < start && !a.member.proofs.isOff() {

@@ -15,8 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// This file tells a recreated topic from one that only has a new id. The row of each partition
-// keeps the hash of a recent record, its landmark. A recreated topic has another record at that offset.
+// This file tells a recreated topic from one that only has a new id. The row of each partition in the
+// table partition_offsets keeps the hash of a recent record, its landmark. A recreated topic has
+// another record at that offset.
 
 // landmarks chooses the landmarks of an assignment. It hashes at most one record for each write of the row.
 type landmarks struct {
@@ -58,7 +59,7 @@ func examine(ctx context.Context, client *kgo.Client, p partition, committed int
 		return compareRecord(ctx, client, p, former)
 	case end[p] < committed:
 		return lostcommits.OtherLog, nil
-	case first[p] >= v.Offset:
+	case first[p] >= v.Offset: // no record before the stored offset is left, so continuing skips none
 		return lostcommits.SameLog, nil
 	case former.Hash == 0:
 		return compareAge(ctx, client, p, first[p], v)
@@ -66,8 +67,9 @@ func examine(ctx context.Context, client *kgo.Client, p partition, committed int
 	return lostcommits.NoEvidence, nil
 }
 
-// compareAge judges a row without a landmark. The records before its offset existed when it was written,
-// so a log whose oldest record is younger is another one. A time in the future proves only a wrong clock.
+// compareAge judges a row without a landmark. The records before the row's offset existed when the row
+// was written. So if the oldest of them is newer than that write, the topic was recreated. A time in
+// the future proves only a wrong clock.
 func compareAge(ctx context.Context, client *kgo.Client, p partition, first int64, v lostcommits.Verdict) (lostcommits.Evidence, error) {
 	const clockTolerance = time.Hour
 	records, err := fetchBatch(ctx, client, p, first)
@@ -133,7 +135,8 @@ func findLeader(ctx context.Context, client *kgo.Client, p partition) (topicID, 
 	return topicID{}, nil, kerr.LeaderNotAvailable
 }
 
-// examineAll answers each verdict [lostcommits.Examine]. After a failure, the next round asks again.
+// examineAll examines each partition for which the database has found a new topic id
+// ([lostcommits.Examine]). After a failure, the next write of the offsets gives that verdict again.
 func (p *prover) examineAll(ctx context.Context, assignments []*assignment, partitions []lostcommits.Progress, verdicts []lostcommits.Verdict) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -148,7 +151,7 @@ func (p *prover) examineAll(ctx context.Context, assignments []*assignment, part
 		}
 		a.mu.Lock()
 		a.proof.evidence = evidence
-		if evidence == lostcommits.SameLog { // an idle partition gets no other
+		if evidence == lostcommits.SameLog { // keep the landmark, because an idle partition fetches no record for a new one
 			a.proof.landmarks.passed = verdicts[i].Landmark
 		}
 		a.mu.Unlock()

@@ -24,7 +24,7 @@ type leaders struct {
 	byTopic map[string]topicLeaders
 }
 
-// topicLeaders describes a topic in doubt. With its zero value, all records pass.
+// topicLeaders describes a topic in doubt. With its zero value, no record fails early.
 type topicLeaders struct {
 	readAt      time.Time
 	partitions  int
@@ -41,12 +41,13 @@ func (l *leaders) doubt(topic string) {
 	}
 }
 
-// refresh reads the leaders of those topics that are in doubt. Without an answer, their records pass again.
+// refresh reads the leaders of those topics that are in doubt. Without an answer, their records go to
+// the client as usual.
 func (l *leaders) refresh(ctx context.Context, topics []string) {
 	for _, topic := range l.outdated(topics) {
 		found := l.read(ctx, topic)
 		l.mu.Lock()
-		if n := len(found.leaderless); n == 0 || n == found.partitions { // no record could pass another
+		if n := len(found.leaderless); n == 0 || n == found.partitions { // failing early helps only if just some partitions lack a leader
 			delete(l.byTopic, topic)
 		} else {
 			l.byTopic[topic] = found

@@ -17,8 +17,8 @@ import (
 // has settled the record, the prover writes its offset to the database (prover.go). The committer then
 // commits that offset to Kafka (commit.go).
 
-// shutdownTimeout bounds the last proof, the last commit and leaving the group, each
-// separately. An unavailable broker or database must not block shutdown.
+// shutdownTimeout bounds the last write of offsets to the database, the last commit and leaving the
+// group, each separately. An unavailable broker or database must not block shutdown.
 const shutdownTimeout = 5 * time.Second
 
 // member holds the client and the assignments of one Run.

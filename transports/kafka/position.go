@@ -144,7 +144,8 @@ func (m *member) awaitBounds(ctx context.Context, partitions []partition) (map[p
 }
 
 func (m *member) listBounds(ctx context.Context, partitions []partition) (map[partition]logBounds, error) {
-	// Watch may not have counted the partitions yet. One that is added after this start would then pass for an old one.
+	// [member.wasAdded] needs each topic's first number of partitions, and [member.watch] may not have
+	// counted them yet. A partition that is added before that count would pass for an old one.
 	metadata, err := requestMetadata(ctx, m.client, m.source.config.Topics)
 	if err != nil {
 		return nil, fmt.Errorf("fetch topic metadata: %w", err)

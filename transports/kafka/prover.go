@@ -64,7 +64,7 @@ type proof struct {
 	// known is the latest content of the partition's row.
 	known lostcommits.Checkpoint
 
-	// foreign is [lostcommits.Progress.Foreign].
+	// foreign is the offset of a checkpoint that this consumer wrote for a database with another identity.
 	foreign int64
 
 	deleted   deletions
@@ -87,8 +87,9 @@ type proof struct {
 	// interrupted is set if the assignment has ended, and a new one must start at offset.
 	interrupted bool
 
-	// rewound is set for good once a verdict has moved offset back. A shutdown or a rebalance may
-	// cancel the restart. The assignment's position would then close a gap that it has not read.
+	// rewound is set for good once a verdict has moved offset back. A shutdown or a rebalance may cancel
+	// the restart. Writing this assignment's position would then mark the lost records as read again,
+	// although they were not.
 	rewound bool
 }
 
@@ -289,8 +290,9 @@ func (a *assignment) progress() (p lostcommits.Progress, position commitPoint, o
 		Server:    a.proof.server,
 		Offset:    a.proof.offset,
 	}
-	// In a recreated topic, the group's commit may belong to the former topic. Skipped records settle
-	// without a delivery, but must not advance the row until the source has replaced that commit.
+	// In a recreated topic, the group's commit may belong to the former topic. Records of other databases
+	// (see [Buckets]) settle without a delivery, but must not advance the row until the source has
+	// replaced that commit.
 	hasBegun := a.proof.admits() && a.ownerState != ""
 	if settled, moved := a.tracker.position(); moved && hasBegun {
 		p.Offset, position = settled.offset.Offset, settled
@@ -340,7 +342,7 @@ func (a *assignment) applyVerdict(v lostcommits.Verdict, position commitPoint, d
 		a.interrupt()
 	case lostcommits.Wait, lostcommits.Examine:
 	}
-	if a.proof.unwatched { // the watch has begun, but the deliveries in flight are bound to no server
+	if a.proof.unwatched { // checks have become possible, but the deliveries in flight began without one
 		a.interrupt()
 	}
 }

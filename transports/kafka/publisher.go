@@ -225,7 +225,8 @@ func (c *publishing) splitByEarlier() (free, waiting []int) {
 
 func (c *publishing) keyAt(i int) string { return string(c.msgs[i].Key) }
 
-// send publishes the messages at these indexes.
+// send publishes the messages at these indexes. If a broker refuses a batch, send repeats each of its
+// messages alone, under the topic's exclusive lock, so that only the bad record fails.
 func (c *publishing) send(ctx context.Context, indexes []int) {
 	for len(indexes) > 0 {
 		now, later := c.splitByPredecessors(indexes)
@@ -325,7 +326,7 @@ func (c *publishing) collect(ctx context.Context, answers <-chan answer, sent in
 		select {
 		case got := <-answers:
 			c.errs[got.i] = publishError(c.msgs[got.i], explainTopic(got.record.Topic, got.err))
-			if isBatchError(got.err) && c.limits.admit(got.record) { // a larger record has ended its round
+			if isBatchError(got.err) && c.limits.admit(got.record) { // an oversized record was sent last, so nothing overtook it
 				c.refusals.note(got.record.Topic)
 			}
 			if mode == shared && isBatchError(got.err) {
@@ -340,7 +341,7 @@ func (c *publishing) collect(ctx context.Context, answers <-chan answer, sent in
 			}
 		case <-ctx.Done():
 			c.abandon(ctx, answers)
-			return retryAlone // Their round fails them, because ctx has ended.
+			return retryAlone // The retry fails these messages at once, because ctx has ended.
 		}
 	}
 	slices.Sort(retryAlone)

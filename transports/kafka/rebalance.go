@@ -27,9 +27,9 @@ func (m *member) assigned(ctx context.Context, partitions map[string][]int32) {
 	}
 }
 
-// offsetsFetched records the committed offsets and owner states of the new
-// partitions. They reveal lost records and crashed owners. The client fetches
-// these partitions only after offsetsFetched returns.
+// offsetsFetched records the committed offsets and owner states (see suspect.go) of the new
+// partitions. The offset reveals records that were deleted unread, and the state a crash of the
+// previous owner. The client fetches these partitions only after offsetsFetched returns.
 func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kmsg.OffsetFetchResponse) error {
 	suspected := 0
 	for i := range fetched.Groups {
@@ -67,7 +67,7 @@ func (m *member) revoked(partitions map[string][]int32) {
 	m.handover.Lock()
 	ended := m.assignmentsOf(partitions)
 	for _, a := range ended {
-		a.end() // the committer still sees it
+		a.end() // it stays in m.assignments for the commit below
 	}
 	m.handover.Unlock()
 	deadline := time.NewTimer(m.drain)

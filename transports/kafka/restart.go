@@ -6,6 +6,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// After a failover or a restore, the sink's database may lack the effects of records that were already
+// handled (see prover.go). This file reads such a partition again without a rebalance. It interrupts
+// the partition's assignment, waits for the deliveries in flight, and starts a new assignment at an
+// earlier offset.
+
 // interrupt ends the assignment, so that a new one can read the partition again from
 // a.proof.offset. The member keeps the partition. The caller holds mu.
 func (a *assignment) interrupt() {
@@ -61,9 +66,9 @@ func (a *assignment) continueFrom(old *assignment) {
 	defer a.mu.Unlock()
 	a.tracker.next, a.proof.offset, a.proof.known = offset, offset, known
 	a.proof.inheritedID = topicID
-	if hasSuspects {
+	if hasSuspects { // records that a crashed owner may have been handling: see suspect.go
 		a.suspects = suspect(a.member.maxSuspects())
 	} else {
-		a.pinned = true
+		a.pinned = true // lets the offset be committed before any record is fetched
 	}
 }

@@ -2,8 +2,9 @@ package kafka
 
 import "github.com/twmb/franz-go/pkg/kgo"
 
-// tracker computes how far one partition is settled. That is the lowest unsettled offset, whether its
-// record is queued or in flight. If all records are settled, it is the highest offset plus one.
+// tracker computes how far one partition is settled, which means that the sink has committed the
+// records' outcomes. The position is the lowest unsettled offset, whether its record is queued or in
+// flight. If all records are settled, it is the highest offset plus one.
 //
 // It does not assume consecutive offsets, because compaction and transactions
 // leave gaps. It is not safe for concurrent use.
@@ -56,7 +57,7 @@ type amount struct {
 
 func (a amount) minus(b amount) amount { return amount{a.records - b.records, a.bytes - b.bytes} }
 
-// commitPoint is an offset to commit, the amount before it, and the owner state.
+// commitPoint is an offset to commit, the amount before it, and the owner state (see suspect.go).
 type commitPoint struct {
 	offset kgo.EpochOffset
 	passed amount
@@ -77,8 +78,9 @@ func (t *tracker) take(r *kgo.Record) *entry {
 	return e
 }
 
-// skip passes a record of another database. Most such records are only a gap in the offsets, so
-// they use no entry and cause no commit. Their bytes count, because they share the memory of a fetch.
+// skip passes a record that belongs to another database (see [Buckets]). Most such records are only a
+// gap in the offsets, so they use no entry and cause no commit. Their bytes count, because they share
+// the memory of a fetch.
 //
 // The last record of a fetch gets an entry, which moves the position. So does the first of a leader
 // epoch: after a commit with an earlier epoch, the client would report a truncated log.

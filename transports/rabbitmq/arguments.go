@@ -81,8 +81,8 @@ func (i *inspection) discover(arguments ...string) error {
 	open := slices.DeleteFunc(arguments, func(a string) bool { _, known := i.found[a]; return known })
 	for range maxDeclares {
 		if !slices.ContainsFunc(open, func(a string) bool { return a != argDeliveryLimit }) {
-			// Some versions do not check the limit's type when they create a queue.
-			// It must never be the only invalid value.
+			// Nothing is left to read, or only the delivery limit. That limit must never be the only invalid
+			// value, because some versions do not check its type and would recreate a deleted queue.
 			return nil
 		}
 		args := amqp.Table(maps.Clone(i.found))

@@ -78,12 +78,12 @@ type SourceConfig struct {
 	// engine's own drain timeout and grace period expire first.
 	DrainTimeout time.Duration
 
-	// HoldTime is how long one pause keeps the prefetched messages of a quorum
-	// queue. They then return to the broker, which counts each return against its
-	// delivery limit. If negative, every pause returns them immediately. Defaults
-	// to 5 minutes, and to 1 minute for a source that keeps order, because its
-	// standby gets no messages meanwhile. A gate's trial can end the pause, and the
-	// next pause starts a new hold. Only HoldAge limits such a series.
+	// HoldTime is how long one pause keeps the prefetched messages of a quorum queue. They then return to
+	// the broker, which counts each return against its delivery limit. If negative, every pause returns
+	// them immediately. Defaults to 5 minutes, and to 1 minute for a source that keeps order, because its
+	// standby gets no messages meanwhile. Keeping the messages is called a hold. The inbox can end a pause
+	// to test a dependency in its Config.Gates, and the next pause starts a new hold. Only HoldAge limits
+	// such a series.
 	//
 	// On a classic queue, HoldTime limits how long a paused source that keeps
 	// order waits for its started messages. Its standby then takes over. If HoldTime

@@ -13,6 +13,10 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// This file is the publishing goroutine. It sends messages on one shared channel, and passes each
+// confirm or return of the broker to the waiting call of Publish. A message that may make the broker
+// close that channel is sent alone: see isolate.go.
+
 // otherProperties is the frame space reserved for properties other than
 // headers: seven short strings and some numbers.
 const otherProperties = 2_048
@@ -113,7 +117,7 @@ func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso 
 			}
 		}
 		if closing == nil && len(w.pending)+len(w.alone) == 0 {
-			w.flight.wait(time.Now().Add(p.config.RequestTimeout)) // for the trials of silent routes
+			w.flight.wait(time.Now().Add(p.config.RequestTimeout)) // for messages on channels of their own: see silent.go
 			return nil
 		}
 		offers := p.offers
@@ -281,8 +285,8 @@ func (s *sentMessage) matches(r *amqp.Return) bool {
 	return sameRoute && s.message.MessageId == r.MessageId && bytes.Equal(s.message.Body, r.Body)
 }
 
-// abandon resolves the pending messages of a closed channel. Each is confirmed,
-// returned, or has an unknown outcome.
+// abandon resolves the pending messages of a closed channel. Each is confirmed, returned, failed with
+// an unknown outcome, or queued to be sent alone on the next channel.
 func (w *window) abandon() {
 	<-w.ch.lost
 	for w.returns != nil {

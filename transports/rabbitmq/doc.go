@@ -28,7 +28,7 @@
 //
 //   - Order between competing consumers, or after a redelivery, unless the
 //     queue is consumed in order (see below).
-//   - Exactly one delivery. The engine recognises duplicates by their id.
+//   - Exactly one delivery. The inbox ("the engine" below) recognises duplicates by their id.
 //   - Repeated names in another client's header table. The client library uses
 //     a map and keeps only the last value.
 //
@@ -118,10 +118,11 @@
 // hold expires, the source closes its channel, which returns all its messages. A classic queue has
 // no limit, so it gets its messages back as soon as the pause begins.
 //
-// The engine stores a message near the limit even during the outage of a gate. Later messages of
-// its key follow it into the inbox, where PerKey keeps their order only within one running process.
-// A full inbox prevents the storing. A message that was running during a crash must first run
-// alone. Until then, the engine stores neither it nor the later messages of its key.
+// The engine stores a message near the limit even during the outage of a dependency in
+// inbox.Config.Gates. Later messages of its key follow it into the inbox, where PerKey keeps their
+// order only within one running process. A full inbox prevents the storing. A message that was running
+// during a crash must first run alone. Until then, the engine stores neither it nor the later messages
+// of its key.
 //
 // # The consumer timeout
 //

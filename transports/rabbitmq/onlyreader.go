@@ -12,10 +12,11 @@ import (
 // A classic queue puts each returned message back in its place. So all messages must have
 // returned before the source consumes again.
 //
-// A quorum queue keeps messages in the order of their return, and without a delivery limit it puts
-// a nacked one last. Cancelling a consumer also returns the messages that are on their way to it.
-// So the source lets those arrive, cancels, and later closes the channel, which returns all in order.
-// It must not stay subscribed instead: it would fetch more messages, whose return counts too.
+// A quorum queue keeps messages in the order of their return, and without a delivery limit it puts a
+// nacked one last. Cancelling a consumer also returns the messages that are on their way to it. So the
+// source lets those arrive, cancels, and later closes the channel, which returns all in order. If the
+// source stayed subscribed until then, it would fetch more messages, and their return would count
+// against the delivery limit too.
 
 // The limit of [consumer.awaitArrivals], and the time between its checks.
 const (
@@ -24,9 +25,9 @@ const (
 )
 
 // resumesOnNewChannel reports whether the source must replace its channel after a pause, because new
-// deliveries could overtake unanswered ones of the last subscription. It cannot wait for those
-// instead. The engine keeps them while a gate is unavailable, and may need a new message to test that
-// gate.
+// deliveries could overtake unanswered ones of the last subscription. The source cannot wait for the
+// old deliveries instead. The inbox keeps them while a dependency in its Config.Gates is unavailable,
+// and may need a new message to test that dependency.
 func (c *consumer) resumesOnNewChannel(resp *responder) bool {
 	if c.queue.kind != typeClassic || !resp.hasUnanswered() {
 		return false

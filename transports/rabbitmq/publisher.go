@@ -73,7 +73,8 @@ type outgoing struct {
 	// isolated is set if this is the only unconfirmed message of its channel.
 	isolated bool
 
-	// isTrial is set if the message tests a silent route.
+	// isTrial is set if the message tests an exchange and routing key whose confirms were overdue: see
+	// silent.go.
 	isTrial bool
 
 	// result is buffered, because the caller may have stopped waiting.
@@ -203,7 +204,8 @@ func (p *Publisher) send(ctx context.Context, msg *handler.Message) (*outgoing, 
 	return nil, fmt.Errorf("publish message %.255q to exchange %q: %w", msg.ID, out.exchange, err)
 }
 
-// offer returns nil once the publishing goroutine has the message.
+// offer returns nil once the publishing goroutine has the message. While another message tests the
+// same route (a trial, see silent.go), out waits for the result, and fails if that takes too long.
 func (p *Publisher) offer(ctx context.Context, out *outgoing) (err error) {
 	p.start.Do(p.run)
 	for err == nil {
@@ -229,7 +231,7 @@ func (p *Publisher) offer(ctx context.Context, out *outgoing) (err error) {
 		}
 	}
 	if out.isTrial {
-		p.silent.set(out, true)
+		p.silent.set(out, true) // the trial was not sent, so another message may take its place
 	}
 	return err
 }

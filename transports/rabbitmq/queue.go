@@ -32,7 +32,8 @@ type queueInfo struct {
 	lacksMaxPriority bool
 }
 
-// mayCount reports whether the queue may count redeliveries.
+// mayCount reports whether the queue may count redeliveries against a delivery limit. A quorum queue
+// does, and a queue of unknown type may be one.
 func (q queueInfo) mayCount() bool { return q.kind != typeClassic }
 
 // mayPrioritise reports whether the queue may deliver by priority. From RabbitMQ 4.0, a
@@ -65,7 +66,7 @@ func (i *inspection) kind() string {
 	if kind, ok := i.found[argQueueType].(string); ok {
 		return kind
 	}
-	if _, compared := i.found[argDeliveryLimit]; compared {
+	if _, compared := i.found[argDeliveryLimit]; compared { // the broker compares this argument only for quorum queues
 		return typeQuorum
 	}
 	return typeClassic

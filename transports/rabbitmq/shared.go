@@ -12,7 +12,9 @@ import (
 )
 
 // A source that keeps order must be the only active consumer of its queue. This file refuses a shared
-// queue, which is one that allows several active consumers.
+// queue, which is one that allows several active consumers. If the queue's arguments cannot be read,
+// the queue is "unverified": the source consumes it anyway, and watches for competing consumers where
+// it can.
 
 // competitionInterval is the time between two counts of an unverified queue's consumers.
 const competitionInterval = 10 * time.Second
@@ -31,11 +33,10 @@ type sharedCheck struct {
 	unverified, warned bool
 }
 
-// refuseShared returns an error if the queue allows competing consumers.
-// Otherwise it returns registered, the result of registering the consumer. It
-// runs after registration, because recreating the queue then cancels the
-// consumer. While another consumer has the queue, it checks only once, to
-// detect a configuration that can never work.
+// refuseShared returns an error if the queue allows competing consumers. Otherwise it returns
+// registered, the result of registering the consumer. It runs after registration, because the queue
+// cannot be replaced unnoticed from then on: deleting it cancels the consumer. While another consumer
+// has the queue, it checks only once, to detect a configuration that can never work.
 func (c *consumer) refuseShared(ctx context.Context, conn *connection, registered error) error {
 	if errors.Is(registered, errOccupied) {
 		if c.shared.whileWaiting {

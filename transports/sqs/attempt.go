@@ -18,7 +18,8 @@ type attempt struct {
 // unansweredReceives holds the failed receives of a run. SQS may have hidden their messages, which
 // blocks those FIFO groups for a whole visibility timeout. A repeat under the same id gets them.
 //
-// Each receive first takes one, so there are never more than concurrent receives. It is safe for concurrent use.
+// Each receive repeats a failed one if there is any, so the list never grows beyond the number of
+// concurrent receives. The type is safe for concurrent use.
 type unansweredReceives struct {
 	mu       sync.Mutex // guards attempts
 	attempts []attempt

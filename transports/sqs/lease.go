@@ -15,6 +15,11 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// SQS hides a received message only for the visibility timeout, and then delivers it again. This file
+// renews that timeout until the sink has answered. The sink either settles a message, whose outcome is
+// then committed, or returns it. A settled message is deleted. A returned one is released: it becomes
+// visible again.
+
 const (
 	// maxLease stays just within the 12 hours after a receive, beyond which SQS refuses a renewal.
 	maxLease = 12*time.Hour - time.Minute
@@ -103,9 +108,9 @@ func (r *run) startLease(ctx context.Context, received []types.Message, asked ti
 // deliver passes the deliveries to the sink in order. When ctx ends, it returns the remaining ones.
 func (l *lease) deliver(ctx context.Context, deliveries []*handler.Delivery) {
 	for len(deliveries) > 0 && l.run.source.awaitResume(ctx) {
-		offered := *deliveries[0] // a sink may wrap the functions, and then refuse
+		offered := *deliveries[0] // a copy, because a sink may replace its callbacks and then refuse it
 		if err := l.run.sink.Deliver(ctx, &offered); err != nil {
-			sleep(ctx, retryDelay) // to release the message would cost it a receive each time
+			sleep(ctx, retryDelay) // keep the message: each new receive would count against maxReceiveCount
 			continue
 		}
 		deliveries = deliveries[1:]
@@ -139,8 +144,8 @@ func (l *lease) keep(ctx context.Context) {
 			continue
 		}
 		next = time.Now().Add(min(tries.fail(ctx, err), interval/2))
-		// An unavailable SQS must not hold up the shutdown. It will redeliver the messages.
-		// A short timeout shows no outage yet, so that request is repeated.
+		// An unavailable SQS must not hold up the shutdown. It will redeliver the messages. One quick failure
+		// is no outage yet, so that request is repeated.
 		isOutage := tries.failures >= outageAfter || time.Since(began) >= requestTimeout/2
 		if ctx.Err() != nil && isOutage && l.isAnswered() {
 			return
@@ -156,7 +161,9 @@ func (l *lease) untilRenewal(interval time.Duration) time.Duration {
 	return interval
 }
 
-// collect records answers until the deadline, or until a request is worth its price.
+// collect records answers until the deadline, or until all messages are answered, or the run's last
+// receive has ended. Once a whole group is answered, it waits at most for linger. SQS charges for each
+// request, so answers should share one.
 func (l *lease) collect(deadline time.Time) {
 	due := time.After(time.Until(deadline))
 	var lingered <-chan time.Time
@@ -262,7 +269,7 @@ func (l *lease) request(ctx context.Context, send func(context.Context, []string
 	if len(chosen) == 0 {
 		return nil
 	}
-	// Two requests without an answer must leave time for a renewal.
+	// Even if two requests time out, there must be time for a renewal before the messages become visible.
 	timeout := min(l.run.settings.visibility/4, requestTimeout)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()

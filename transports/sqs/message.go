@@ -44,7 +44,7 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 	}
 	err := decode(msg)
 	msg.Key = keyOf(msg.Headers, s.groupOf(m))
-	if err != nil { // without an id, the inbox keeps the wrong bytes from the handler
+	if err != nil { // leave the id empty, so that the inbox does not pass the undecoded bytes to the handler
 		if s.health.formatLog.allow() {
 			s.health.log.WarnContext(ctx, "message has an unreadable encoding: delivered without an id", slog.Any("error", err))
 		}
@@ -55,7 +55,8 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 	}
 	msg.ReadHeaders()
 	hasOwnID := msg.ID != ""
-	// The id that was given nearest to the producer is shared by the most copies.
+	// The first id wins: the producer's, then EventBridge's, SNS's and SQS's. The nearer to the producer
+	// an id was given, the more copies of the message share it.
 	event.fill(msg)
 	notification.fill(msg)
 	if s.config.FallBackToMessageID {
@@ -67,8 +68,8 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 	return msg
 }
 
-// warnOfIgnoredID reports once that AWS's id has won over a CloudEvent's ce-id, which the inbox
-// reads only if a message has no id. These ids are stored, so their order cannot change.
+// warnOfIgnoredID reports once that AWS's id has won over a CloudEvent's ce-id, which the inbox reads
+// only if a message has no id. These ids are stored, so their precedence cannot change.
 func (s *Source) warnOfIgnoredID(ctx context.Context, msg *handler.Message) {
 	if _, ok := msg.Headers.First("ce-id"); ok {
 		s.health.ignoredIDLog.Do(func() {

@@ -44,7 +44,8 @@ func (r *run) drain() {
 	r.leasing.Wait()
 }
 
-// poll receives until ctx ends. It returns only a refusal before the first successful receive.
+// poll receives until ctx ends. It returns an error only if SQS refuses a request before the first
+// successful receive.
 func (r *run) poll(ctx context.Context) error {
 	tries := &retry{health: &r.source.health}
 	defer tries.reset()
@@ -93,7 +94,7 @@ func (r *run) receive(ctx context.Context) (full bool, err error) {
 	}
 	asked := r.failed.next(r.settings.visibility)
 	received, err := r.source.queue.receive(ctx, asked.id, r.batch, r.source.config.WaitTime, r.settings.visibility)
-	if err != nil && classify(err) != invalid { // SQS may refuse the repeat itself
+	if err != nil && classify(err) != invalid { // repeat it under the same id (see attempt.go), unless SQS may have refused that id
 		r.failed.add(asked)
 	}
 	r.room.Release(int64(r.batch - len(received)))
