@@ -77,8 +77,8 @@ func (b *Barrier) queueOf(read Server) *commitQueue {
 	return b.queue
 }
 
-// await returns nil after a commit that began later than the call. A commit in progress
-// does not count, because the caller's rows may come after it in the log.
+// await returns nil after a commit that began later than the call. A commit in progress does not
+// count, because the caller's rows may come after that commit in the write-ahead log.
 func (q *commitQueue) await(ctx context.Context, commit func() error) error {
 	earlier := q.begun.Load()
 	select {

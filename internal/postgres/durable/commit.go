@@ -36,7 +36,7 @@ func Commit(ctx context.Context, conn *pgconn.PgConn) error {
 	query := `SET LOCAL client_min_messages = warning; ` +
 		`SELECT pg_catalog.set_config('synchronous_commit', 'on', true) ` +
 		`WHERE pg_catalog.current_setting('synchronous_commit') IN ('off', 'local'); COMMIT`
-	if conn.TxStatus() == 'E' {
+	if conn.TxStatus() == 'E' { // a failed transaction would refuse the settings
 		query = `COMMIT`
 	}
 	conn.Frontend().Send(&pgproto3.Query{String: query})
@@ -71,8 +71,8 @@ func Commit(ctx context.Context, conn *pgconn.PgConn) error {
 
 // abandon closes a connection whose COMMIT has no answer.
 //
-// A backend that waits for the standby does not notice a closed socket, and would stay.
-// pgx cancels it in the background when a statement of its own fails, so abandon sends one.
+// A backend that waits for the standby does not notice a closed socket, and would stay. pgx cancels
+// the backend only when a statement that pgx has sent fails, so abandon makes a ping fail.
 func abandon(ctx context.Context, conn *pgconn.PgConn, cause error) error {
 	if !conn.IsClosed() {
 		ctx = context.WithoutCancel(ctx)

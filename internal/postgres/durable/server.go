@@ -1,9 +1,9 @@
 // Package durable waits until a synchronous standby has the rows that a caller has read.
 //
-// PostgreSQL commits locally first, and then waits for the standby. If that wait is
-// interrupted, the commit becomes visible although a failover would remove it. So a
-// visible row proves nothing. A later commit that has waited for the standby proves
-// all earlier ones, because the log is replicated in order.
+// PostgreSQL commits locally first, and then waits for the standby. If that wait is interrupted, the
+// commit becomes visible although a failover would remove it. So a visible row proves nothing. A later
+// commit that has waited for the standby proves all earlier ones, because the write-ahead log is
+// replicated in order.
 //
 // A caller reads its [Server] together with its rows, and passes it to [Barrier.Wait]
 // before it acknowledges or publishes. A caller that writes ends with [Commit] instead.

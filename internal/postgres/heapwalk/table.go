@@ -26,8 +26,8 @@ func ByQuery(query func(context.Context, string, ...any) (pgx.Rows, error)) Look
 	}
 }
 
-// Tables are the tables whose rows a purge addresses by position. A position is unique
-// within one heap only: with partitions, a purge would miss rows or delete wrong ones.
+// Tables are the tables whose rows a purge addresses by position (ctid). A position is unique within
+// one heap only: with partitions, a purge would miss rows or delete wrong ones.
 type Tables struct {
 	Lookup Lookup
 	Schema string

@@ -25,7 +25,8 @@ const Anchor = "citus_anchor"
 // ErrUnsupported is wrapped by the errors of a layout on which Semel cannot work.
 var ErrUnsupported = errors.New("unsupported table layout")
 
-// guarded lists the tables that a transaction of the application may write beside its own.
+// guarded lists the tables that a transaction of the application may write beside the application's
+// tables. [CitusSetup] puts a trigger on each.
 var guarded = []string{"calls", "dead_letters", "inbox_messages", "key_versions", "outbox", "processed_messages", "responses", "timers"}
 
 // Layout describes the tables of one schema.
@@ -36,7 +37,7 @@ type Layout struct {
 	// NeedsSetup reports that the database has Citus, and lacks a part of [CitusSetup].
 	NeedsSetup bool
 
-	// keyless reports that no unique index of processed_messages can decide a claim.
+	// keyless reports that processed_messages lacks the unique index by which a claim detects a duplicate.
 	keyless bool
 
 	// distributed lists those of Semel's tables that Citus manages.

@@ -1,7 +1,8 @@
 // Package perpool lets all consumers and relays on one pool share a value, such as a connection.
 //
-// A process may run hundreds of them, with a schema for each tenant. Its connections must not
-// grow with their number. Users create the parts one by one, so only the pool relates them.
+// A process may run hundreds of these parts, with a schema for each tenant. The number of connections
+// must not grow with the number of parts. Users create the parts one by one, so only the pool relates
+// them.
 package perpool
 
 import (

@@ -15,6 +15,10 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
+// A frozen server closes no connection, so its statements only look slow. When a connection is in use
+// for long, this file tests its server with a new connection. If that times out, the server is
+// "silent". Once another server is the primary, the connections in use on the silent one are closed.
+
 const (
 	// checkAfter is how long a connection may be held before its server is tested.
 	checkAfter = time.Second
@@ -98,7 +102,7 @@ func (p *Pool) leaveIfSilent(address string) {
 	}
 	p.markSilent(address)
 	if p.isReplaced(address) {
-		for _, socket := range p.markSilent(address) {
+		for _, socket := range p.markSilent(address) { // again, because the held connections may have changed meanwhile
 			_ = socket.Close() // its holder gets the error
 		}
 	}

@@ -20,13 +20,14 @@ type acquired = pgxpool.Conn
 type Conn struct {
 	*acquired
 
-	// pool is nil if the connection is not watched.
+	// pool is nil unless the connection is watched for a frozen server: see check.go.
 	pool *Pool
 
 	// silent reports that the server accepted no new connection while this one was held.
 	silent atomic.Bool
 
-	// share, if set, has counted the connection since that time.
+	// share is set if the connection counts against the limit of its schema (see share.go). Receiving from
+	// place frees its slot there, and since is when the connection was acquired.
 	share *share
 	place <-chan struct{}
 	since time.Time

@@ -21,8 +21,8 @@ const (
 
 // ForLeases returns a view of p for renewing leases. A healthy process must not lose its leases
 // because its own slow statements hold all connections. So the view's Acquire, Exec and QueryRow may
-// use one connection beyond the schema's share. If the pool is busy, they use a temporary connection,
-// which all consumers and relays on the pool share.
+// use one connection beyond the schema's limit (see share.go). If the pool is busy, they use the
+// spare: a temporary connection outside of the pool, which all consumers and relays on the pool share.
 func (p *Pool) ForLeases() *Pool {
 	return &Pool{Pool: p.Pool, common: p.common, share: p.share, forLeases: true}
 }
@@ -62,7 +62,7 @@ type spare struct {
 
 	mu sync.Mutex // guards the fields below
 
-	// handedOut is the pool's count of acquired connections, which has not changed since that time.
+	// handedOut is the pool's count of acquired connections, and since is when that count was first seen.
 	handedOut int64
 	since     time.Time
 }
@@ -71,7 +71,7 @@ func newSpare(pool *pgxpool.Pool) *spare {
 	return &spare{pool: pool, temporary: perpool.NewTemporary(pool, 1), handedOut: -1}
 }
 
-// acquire returns nil if the connection is not available. The pool's answer then decides.
+// acquire returns nil if the connection is not available. The caller then keeps waiting for the pool.
 func (s *spare) acquire(ctx context.Context) *Conn {
 	if s.isPoolStuck() {
 		return nil

@@ -42,7 +42,8 @@ type Pool struct {
 	*pgxpool.Pool
 	*common
 
-	// share is nil in the whole pool.
+	// share returns the limit on the connections of one schema. It is nil unless the Pool stems from
+	// [Pool.ShareOf].
 	share func() *share
 
 	forLeases bool
@@ -74,7 +75,8 @@ type common struct {
 	scheduled bool
 }
 
-// watched makes all parts on a pool share their tests of a server, each of which opens a connection.
+// watched makes all consumers and relays on a pool share their tests of a server, each of which opens
+// a connection.
 var watched perpool.Shared[Pool]
 
 // Watch wraps pool. It does no I/O. The caller closes pool.
@@ -118,8 +120,9 @@ func (p *Pool) acquirePooled(ctx context.Context) (*Conn, error) {
 
 func (p *Pool) watches() bool { return p.silentAfter() > 0 }
 
-// acquireWatched also watches the wait. The pool pings one idle connection after another, and
-// each ping that times out blocks a place.
+// acquireWatched watches the connection, and also the wait for it, because a silent server can cause
+// that wait. pgx pings one idle connection after another, and each that times out keeps its place in
+// the pool while it closes.
 func (p *Pool) acquireWatched(ctx context.Context) (*Conn, error) {
 	pending := &Conn{pool: p}
 	p.watch(pending, nil)

@@ -27,7 +27,8 @@ const (
 )
 
 // ShareOf returns the pool for the short statements of a schema. Once a second schema has asked,
-// its Acquire, Exec, Query, QueryRow and SendBatch keep to that schema's share. It does no I/O.
+// Acquire, Exec, Query, QueryRow and SendBatch of each returned pool keep to the share of its schema.
+// ShareOf does no I/O.
 //
 // The holder of such a connection must not wait for another. So handlers use [Pool.Whole].
 func (p *Pool) ShareOf(schema string) *Pool {
@@ -73,7 +74,8 @@ func (c *Conn) leaveShare() {
 type share struct {
 	schema string
 
-	// places has an element for each connection that is in use, awaited or withheld.
+	// places has an element for each connection that is in use, awaited or withheld. The share shrinks by
+	// withholding: a slow use leaves its element in the channel.
 	places chan struct{}
 
 	// reserve is one more place, see [Pool.ForLeases].

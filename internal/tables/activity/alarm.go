@@ -18,7 +18,7 @@ const (
 	NoEffect  = "no_effect" // a message has ended without an effect and without a dead letter
 	Refused   = "refused"   // a webhook has got another status than 200
 	Unwatched = "unwatched" // the detection of lost commits is not running
-	DiskFull  = "disk_full" // a write has met a full disk, although the probe succeeds
+	DiskFull  = "disk_full" // a write has met a full disk, although the database seems available
 	Unordered = "unordered" // the consumer's ordering lacks keys, or its source does not keep the order
 
 	HeldInMemory  = "held_in_memory" // a process of schema 28 holds a message in memory, for lack of a setting
@@ -66,7 +66,7 @@ func (c Condition) maxGap() time.Duration {
 	switch {
 	case c.Kind == Untyped:
 		return time.Hour
-	case c.Kind == HeldInMemory: // two writes, so that occasional short waits form no streak
+	case c.Kind == HeldInMemory: // twice WriteInterval, so that occasional short waits form no streak
 		return 20 * time.Second
 	case c.Reason != "" && (c.Kind == NoEffect || c.Kind == Refused), c.Reason == NoKey:
 		return 0
@@ -74,7 +74,8 @@ func (c Condition) maxGap() time.Duration {
 	return time.Minute
 }
 
-// streak holds the unwritten occurrences of a condition. Count has those since BeganAt.
+// streak holds the unwritten occurrences of a condition. FirstAt is the time of the first, and SeenAt
+// that of the last. BeganAt and Count start again at the first occurrence after a success.
 type streak struct {
 	FirstAt time.Time `json:"first_at"`
 	BeganAt time.Time `json:"began_at"`
@@ -141,7 +142,8 @@ func (as *alarms) hasSucceededSince(c Condition, t time.Time) bool {
 	return success != nil && !success.SeenAt.Before(t)
 }
 
-// take returns the rows for a write. A standing condition occurs once more in each write.
+// take returns the rows for a write. A condition that still stands counts as one more occurrence in
+// each write, which keeps its streak alive.
 func (as *alarms) take() []alarm {
 	for c, detail := range as.standing {
 		as.note(time.Now(), *c, detail)
@@ -176,7 +178,7 @@ func (r *Recorder) Alarm(kind, subject string, err error) (end func()) {
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if _, stands := r.alarms.standing[c]; stands { // the last run ends all alarms
+		if _, stands := r.alarms.standing[c]; stands { // an earlier call, or the recorder's shutdown, may have ended it
 			delete(r.alarms.standing, c)
 			r.alarms.note(time.Now(), Condition{Kind: kind, Subject: c.Subject}, "")
 			r.schedule(r.interval)

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// maxMinutes limits the counts that outlast an outage.
+	// maxMinutes is the number of minutes whose counts stay in memory while writes fail.
 	maxMinutes = 24 * 60
 
-	// maxNameBytes is one more than package story searches, so a cut name never
-	// matches.
+	// maxNameBytes is one more than the longest name that package story searches for, so a truncated name
+	// never matches a search.
 	maxNameBytes = 1025
 
 	maxErrorBytes = 1000
@@ -46,7 +46,7 @@ type counts struct {
 	Unrecorded int64     `json:"unrecorded"`
 }
 
-// step is a row of activity_messages.
+// step is a row of activity_messages: a failed attempt or an outcome of one message.
 type step struct {
 	At      time.Time `json:"at"`
 	ID      uuid.UUID `json:"message_id"`

@@ -24,8 +24,8 @@ const (
 
 var errPoolBusy = errors.New("the pool has no spare connection")
 
-// connections is the access of recorders to one pool. Parts that start together also write
-// together. Without a limit they would fill the pool, and each open a temporary connection.
+// connections is the access of recorders to one pool. Consumers and relays that start together also
+// write together. Without a limit they would fill the pool, and each open a temporary connection.
 type connections struct {
 	pool    *pgxpool.Pool
 	permits chan struct{} // permits has an element for each write in progress.
@@ -69,7 +69,7 @@ func (c *connections) withConnection(ctx context.Context, f func(context.Context
 	if err := borrow(ctx, c.pool, f); !errors.Is(err, errPoolBusy) {
 		return err
 	}
-	if c.pool.Stat().TotalConns() == 0 { // a closed pool must not be bypassed
+	if c.pool.Stat().TotalConns() == 0 { // the pool may be closed; Ping then fails, and no temporary connection is opened
 		if err := c.pool.Ping(ctx); err != nil {
 			return err
 		}

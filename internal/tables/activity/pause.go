@@ -22,7 +22,8 @@ const (
 	// maxPauses bounds the ended pauses of one write, and the aggregate types that fail at once.
 	maxPauses = 100
 
-	// A relay's events may be discarded or move to another relay. Then no success ends its pause.
+	// brokerPauseExpiry ends a pause with the cause [Broker] after this time without a failure. Usually a
+	// success ends it, but none comes if the failing events are discarded or move to another relay.
 	brokerPauseExpiry = 2 * time.Minute
 )
 
@@ -60,7 +61,8 @@ func (ps *pauses) begin(cause, dependency, text string) *pause {
 	return p
 }
 
-// end drops an unwritten pause if too many have ended.
+// end keeps the ended pause for the next write. Beyond maxPauses it keeps only a pause that may have a
+// row, because that row would otherwise stay open.
 func (ps *pauses) end(p *pause, at time.Time) {
 	i := slices.Index(ps.open, p)
 	if i < 0 {
@@ -108,15 +110,16 @@ func (r *Recorder) Pause(cause, dependency string, err error) (end func()) {
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if p.EndedAt.IsZero() { // the last run ends all pauses
+		if p.EndedAt.IsZero() { // an earlier call, or the recorder's shutdown, may have ended it
 			r.pauses.end(p, time.Now())
 			r.schedule(r.interval)
 		}
 	}
 }
 
-// PausedBy returns the sorted causes of the pauses that stop the intake, also with
-// [Config.Off]. It reports a gate as a dependency, and leaves [Operator] to the inbox.
+// PausedBy returns the sorted causes of the pauses that stop the intake, also with [Config.Off]. It
+// reports [Gate], the outage of a dependency that all messages need, as [Dependency]. It omits
+// [Operator], which the inbox reports itself.
 func (r *Recorder) PausedBy() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -123,7 +123,7 @@ func (r *Recorder) Settled(ctx context.Context, s Subject, outcome handler.Outco
 			c.Duplicates++
 		}
 		if outcome == handler.Processed {
-			r.alarms.note(now, Condition{Kind: NoEffect}, "")
+			r.alarms.note(now, Condition{Kind: NoEffect}, "") // without a Reason this is a success: see alarm.go
 		}
 		if r.cfg.Outcomes && outcome != handler.Dead {
 			r.addStep(now, c, s, outcome.String(), "")
@@ -147,8 +147,8 @@ func (r *Recorder) AskedToWait(ctx context.Context, s Subject, cause error) {
 	r.record(ctx, func(now time.Time, c *counts) { r.addStep(now, c, s, "failed", text) })
 }
 
-// Died records a committed dead letter. A letter keeps the time of its first death, so
-// only a death after a replay needs a row.
+// Died records a committed dead letter. The letter itself keeps the time at which it was made, so the
+// message needs a row here only if it fails for good again after a replay.
 func (r *Recorder) Died(ctx context.Context, s Subject, cause error, afterReplay bool) {
 	text := errorText(cause)
 	r.record(ctx, func(now time.Time, c *counts) {
@@ -176,15 +176,16 @@ func (r *Recorder) record(ctx context.Context, change func(now time.Time, c *cou
 	}
 }
 
-// The buffer's limits. Without outcomes it is written only once per interval, which also
-// bounds the rows that a storm of failures adds: about 3,000 per write.
+// The buffer's limits. Without [Config.Outcomes] the buffer is written only once per interval, which
+// also bounds the rows that a storm of failures adds: about 3,000 per write.
 const (
 	maxFailureBytes = 1 << 20
 	maxOutcomeBytes = 16 << 20
 	writeEarlyBytes = 1 << 20
 )
 
-// addStep is called with mu held.
+// addStep buffers a row of activity_messages, or only counts it if the buffer is full. It is called
+// with mu held.
 func (r *Recorder) addStep(now time.Time, c *counts, s Subject, outcome, cause string) {
 	limit := maxFailureBytes
 	if r.cfg.Outcomes {

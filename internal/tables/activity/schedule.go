@@ -10,6 +10,10 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
+// This file decides when the recorder writes its buffer. During a run of a consumer or a relay, it
+// writes at each interval, as a sign of life. Without a run, it writes only while it has something to
+// write.
+
 const (
 	// WriteInterval is how long a process keeps its activity in memory, unless a write is slow or fails.
 	WriteInterval = 10 * time.Second
@@ -74,7 +78,7 @@ func (r *Recorder) leave(this *run) {
 	if r.cfg.Unavailable != nil && r.cfg.Unavailable() {
 		cancel()
 	}
-	if pending != nil && !pending.timer.Stop() {
+	if pending != nil && !pending.timer.Stop() { // that write has begun: wait for it, and cancel it when ctx ends
 		defer context.AfterFunc(ctx, pending.cancel)()
 		<-pending.done
 	}

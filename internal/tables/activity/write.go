@@ -17,6 +17,10 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
+// This file writes the recorder's buffer to the database. The buffer has counts for each minute, and
+// steps: the failed attempts and outcomes of single messages. A write also purges expired rows, and
+// once a minute takes a sample, which is a count of the backlog.
+
 const (
 	// MaxWaiting bounds the cost of a sample of the backlog.
 	MaxWaiting = 100_000
@@ -139,7 +143,7 @@ func (w *writer) send(ctx context.Context, conn *pgx.Conn) error {
 		asked := time.Now()
 		err := tx.QueryRow(ctx, w.sql("announce"), pgx.QueryExecModeExec, w.id.String(), w.cfg.Consumer, w.name(), version(),
 			time.Since(r.startedAt).Microseconds(), r.onDemand, r.stopped, r.number, w.inBroker, w.cfg.Retention.Microseconds()).Scan(&clock)
-		if errors.Is(err, pgx.ErrNoRows) {
+		if errors.Is(err, pgx.ErrNoRows) { // an earlier try of this report has committed
 			return nil
 		} else if err != nil {
 			return err
@@ -171,9 +175,9 @@ func (w *writer) send(ctx context.Context, conn *pgx.Conn) error {
 // skewOf returns the microseconds by which the database's clock is ahead of this process's. The
 // database read its clock between the times asked and answered.
 //
-// If the reading lies in that span, skewOf returns 0, because a correction for a slow answer could
-// date a step before its cause. Otherwise it returns the lowest possible skew. A corrected time is
-// then never too late, so a failed attempt stays before its dead letter.
+// If the database's time lies in that span, skewOf returns 0, because a correction for a slow answer
+// could date a step before its cause. Otherwise it returns the lowest possible skew. A corrected time
+// is then never too late, so a failed attempt stays before its dead letter.
 func skewOf(clock int64, asked, answered time.Time) int64 {
 	if asked.UnixMicro() <= clock && clock <= answered.UnixMicro() {
 		return 0

@@ -1,4 +1,6 @@
-// Package blockedkeys finds the keys whose first stored message holds up the later ones.
+// Package blockedkeys finds the keys whose first stored message holds up the later ones. A stored
+// message is one that waits in the table inbox_messages. It is parked if it blocks its key until its
+// dead letter is replayed or discarded.
 package blockedkeys
 
 import (
@@ -19,7 +21,8 @@ const (
 	// After is the time after which a key counts as blocked.
 	After = 5 * time.Minute
 
-	// MaxScanned bounds the first messages of each state, and [Key.Behind].
+	// MaxScanned bounds the rows that the query reads of each kind, such as ready or parked. It also
+	// bounds [Key.Behind].
 	MaxScanned = 10_000
 
 	// maxNamed is the number of keys that are listed. The others are only counted.

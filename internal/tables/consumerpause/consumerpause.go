@@ -24,8 +24,8 @@ import (
 // MaxReason is the length of the longest reason, in characters. The audit keeps no more.
 const MaxReason = 1000
 
-// CatchUpFor is the time after a resume in which messages of the pause may still wait.
-// The consumer purges no records meanwhile.
+// CatchUpFor is the time after a resume in which messages that arrived during the pause may still
+// wait. Meanwhile the consumer purges no records of handled messages.
 const CatchUpFor = 6 * time.Hour
 
 // ErrNoConsumer is returned for a name that no process has registered.
@@ -55,8 +55,9 @@ func (s State) CaughtUpAt() time.Time { return s.ResumedAt.Add(CatchUpFor) }
 // LeavesBacklog reports whether messages of a pause may still wait.
 func (s State) LeavesBacklog() bool { return s.Paused() || time.Since(s.ResumedAt) < CatchUpFor }
 
-// HasLost reports whether s lacks the pause of an earlier state, although no resume has followed.
-// It compares the two resumes, because the clock of a new server may be behind the pause's start.
+// HasLost reports whether s lacks the pause of an earlier state, although no resume has followed. A
+// failover or a restore can cause that. HasLost compares the two values of ResumedAt, and not
+// ResumedAt with Since, because the clock of a new server may be behind.
 func (s State) HasLost(earlier State) bool {
 	return earlier.Paused() && !s.Paused() && !s.ResumedAt.After(earlier.ResumedAt)
 }

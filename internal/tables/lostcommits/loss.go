@@ -1,8 +1,8 @@
 // Package lostcommits keeps the record of commits that a failover or a restore has lost.
 //
-// A consumer notes a [Loss], an operator decides on it, and the consumers of a Kafka
-// group follow that decision. They learn of it only through the table, so it also holds
-// for a process that starts later.
+// A consumer notes a [Loss], an operator decides on it, and the consumers of a Kafka group follow that
+// decision. The consumers read the decision from the table losses, so the decision also holds for a
+// process that starts later.
 //
 // The same table reports the records that Kafka has deleted before a consumer read them.
 package lostcommits
@@ -19,7 +19,8 @@ type Loss struct {
 	ID       pgtype.UUID
 	Consumer string
 
-	// Source is the Kafka group. It is empty for the sources that cannot go back.
+	// Source is the Kafka group. It is empty for other sources, which cannot go back to read acknowledged
+	// messages again.
 	Source string
 
 	// Gap is nil if the source cannot go back.

@@ -16,7 +16,8 @@ import (
 	"github.com/semel-go/semel/internal/tables/buckets"
 )
 
-// CheckpointSuffix turns the name of a Kafka group into that of the group which holds its checkpoints.
+// CheckpointSuffix turns the name of a Kafka group into that of the group which holds its checkpoints:
+// the copies in Kafka of its rows in partition_offsets.
 const CheckpointSuffix = ".semel"
 
 // errReadOnly keeps a standby, which may only be late, from looking like a loss.
@@ -28,9 +29,10 @@ var ErrNoPrivilege = errors.New("permission denied for table partition_offsets o
 // Offsets keeps the rows of one consumer and group in partition_offsets. It is safe for
 // concurrent use.
 //
-// A row is written after the commits of all records before its offset. The log is in
-// order, so a row that survives a failover proves those commits. A row never decreases:
-// if it is below an offset that it once had, commits are lost.
+// A row holds the offset of one Kafka partition. It is written after the database has committed the
+// effects of all earlier records. PostgreSQL replicates its write-ahead log in order, so a row that
+// survives a failover proves those commits. A row never decreases: if it is below an offset that it
+// once had, commits are lost.
 type Offsets struct {
 	Pool     *primary.Pool
 	Store    Store
@@ -52,8 +54,9 @@ type Group struct {
 	Buckets buckets.Range
 }
 
-// Identity names the consumer and, after a hyphen, its table. It survives failovers and restores.
-// Tables that other runs of the migrations have made differ; see [Progress.Foreign].
+// Identity names the consumer and, after a hyphen, its table. The table partition_offsets is named by
+// the time of its creation, which survives failovers and restores. A database that was migrated
+// separately has another identity; see [Progress.Foreign].
 func (o *Offsets) Identity(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()

@@ -2,8 +2,11 @@ package lostcommits
 
 // A topic gets a new id when it is recreated. On clusters with ZooKeeper, it can also get one and keep
 // its records. Reading such a topic again would repeat each record whose position is its id, and
-// continuing in a recreated one would skip records. So the owner looks for evidence in the log,
-// and an operator decides if there is none.
+// continuing in a recreated one would skip records. So the process that owns a partition looks for a
+// known record in Kafka's log, and an operator decides if that gives no evidence.
+//
+// The table partition_offsets has a row for each partition and topic id. The "former row" is that of
+// the topic's previous id. A "commit" in this file is the group's committed offset in Kafka.
 
 // Landmark identifies a record that the group has passed. The zero value is none.
 type Landmark struct{ Offset, Hash int64 }

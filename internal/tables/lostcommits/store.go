@@ -25,7 +25,7 @@ type DB interface {
 
 // Store reads and writes the losses of one schema. It is safe for concurrent use.
 //
-// A role may lack the grants on these tables. Its errors then have SQLSTATE 42501, and a
+// A role may lack the grants on these tables. The store's errors then have SQLSTATE 42501, and a
 // consumer must continue without them.
 type Store struct {
 	sql       sqlfiles.Set
@@ -100,7 +100,7 @@ func scanLoss(row pgx.CollectableRow) (Loss, error) {
 		&l.Decision, &l.DecidedBy, pgscan.Time(&decidedAt))
 	if err == nil && gap.topic != nil {
 		l.Gap = &Gap{Partition: Partition{*gap.topic, *gap.topicID, *gap.number}, From: *gap.from, To: *gap.to, Reached: reached}
-		if deleted > 0 {
+		if deleted > 0 { // Note has stored an empty gap and the number of deleted offsets
 			l.Deleted, l.Gap.From, l.Gap.Reached = true, l.Gap.To-deleted, l.Gap.To-deleted
 		}
 	}

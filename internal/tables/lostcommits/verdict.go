@@ -157,10 +157,10 @@ func (s *state) judge(p Progress) Verdict {
 	case hasNewID && p.Evidence == 0: // also during a pause, so that one decision covers all partitions
 		return Verdict{Step: Examine, Checkpoint: former.Checkpoint, Landmark: former.landmark, WrittenAt: former.writtenAt}
 	case p.isChecked() && (s.isPaused() || s.hasLost(p) || !p.Server.Is(s.server)):
-		return Verdict{Step: Restart, Checkpoint: p.Known} // nothing proves the later records
+		return Verdict{Step: Restart, Checkpoint: p.Known} // the effects of records after the checkpoint may be lost
 	case s.isPaused():
 		return Verdict{Step: Wait}
-	case !p.isChecked() && s.hasGap(p.Partition) && r.Offset < p.Offset:
+	case !p.isChecked() && s.hasGap(p.Partition) && r.Offset < p.Offset: // the decision was to read the lost records again
 		return Verdict{Step: Restart, Checkpoint: r.Checkpoint}
 	case hasNewID && p.Evidence == SameLog && p.Offset < former.Offset:
 		return Verdict{Step: Restart, Checkpoint: former.Checkpoint} // only the commit of these records is missing

@@ -13,7 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// batchTimeout limits one transaction, so that a silent server does not end all later purges.
+// batchTimeout limits one transaction, so that a server that never answers does not block all later
+// purges.
 const batchTimeout = time.Minute
 
 //go:embed queries/*.sql
@@ -63,7 +64,7 @@ func (s Store) Purge(ctx context.Context, db DB, batch int) (deleted int64, err 
 func (s Store) purgeBatch(ctx context.Context, db DB, batch int) (deleted int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, batchTimeout)
 	defer cancel()
-	// At a higher level, concurrent purges would fail each other.
+	// At a higher isolation level, concurrent purges would fail each other.
 	err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		// A plan that was cached for an empty table would scan a full one.
 		tag, err := tx.Exec(ctx, s.sql("purge"), pgx.QueryExecModeExec, batch)
