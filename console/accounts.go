@@ -11,20 +11,25 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 )
 
-// Growth is shown against a reading that is between these ages, and usually older than readingEvery.
+// An account is the name of a circuit breaker. Its line is the stored messages that wait for that breaker,
+// or for its rate limit. The pages show whether a line grows, but no table has its past sizes. So the
+// console keeps earlier readings, which are values of [health.State], in memory.
+
+// The readings move on after readingEvery. A reading is too recent to compare before youngestReading. If the
+// newer one has passed oldestReading, both are dropped.
 const (
 	youngestReading = 5 * time.Second
 	readingEvery    = time.Minute
 	oldestReading   = 15 * time.Minute
 )
 
-// readings keeps two earlier states, because no table has the past sizes of lines.
+// readings keeps two earlier states. Growth is measured against the older one.
 type readings struct {
 	mu           sync.Mutex // guards the fields below
 	older, newer *health.State
 }
 
-// compare gives the lines of a new state their growth.
+// compare sets the growth of each line in state, and keeps state if a new reading is due.
 func (r *readings) compare(state *health.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,7 +82,7 @@ func (h *Handler) accountsPage(_ context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	if r.Snapshot == nil {
+	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", overview{frame: r.frame})
 	}
 	return r.show("accounts", r.accounts(filter, pageSize))
@@ -97,13 +102,14 @@ func (h *Handler) accountPage(ctx context.Context, r *request) (err error) {
 		return err
 	}
 	r.Section, r.Title = "accounts", clip(maxName, name)
-	if r.Snapshot == nil {
+	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", overview{frame: r.frame})
 	}
 	if !slices.Contains(r.Snapshot.Consumers, r.Snapshot.Consumer(consumer)) {
 		return noSuchConsumer()
 	}
 	v := accountView{frame: r.frame}
+	// The snapshot may not list this account. Its state and its count are then unknown.
 	v.Account = health.Account{Consumer: consumer, State: "unknown", Line: health.Line{Breaker: name, Messages: health.Count{Unknown: true}}}
 	if i := slices.IndexFunc(r.Snapshot.Accounts, func(a health.Account) bool { return a.Consumer == consumer && a.Breaker == name }); i >= 0 {
 		v.Account = r.Snapshot.Accounts[i]

@@ -53,6 +53,8 @@ func (c *cache[T]) get(ctx context.Context, timeout time.Duration) cached[T] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	wanted := c.changes
+	// An old value needs one read. After a call of expire it may need two, because the read in progress may have
+	// begun before that call.
 	for due := !time.Now().Before(c.expires); due || c.seen < wanted; due = false {
 		reading := c.refresh()
 		c.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
-// callList is the page of the calls with an unknown outcome.
+// callList is the page of the calls, the requests to external providers, whose outcome is unknown.
 type callList struct {
 	*frame
 	Calls   []calls.Record
@@ -32,7 +32,7 @@ func (h *Handler) callsPage(ctx context.Context, r *request) (err error) {
 	if err != nil {
 		return err
 	}
-	if ref, err := refOf(r); err == nil {
+	if ref, err := refOf(r); err == nil { // after a decision, the address names its call
 		v.Decided, err = h.lastDecision(ctx, callsOf(ref))
 		if err != nil {
 			return err
@@ -81,6 +81,7 @@ func (h *Handler) decideCall(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
+	// "seen" has the attempts that the operator's page showed. If they differ now, nothing changes.
 	attempts, err := strconv.ParseInt(r.value("seen"), 10, 64)
 	if err != nil {
 		return h.overtaken(ctx, callsOf(ref), "calls")

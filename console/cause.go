@@ -19,7 +19,8 @@ const restartWindow = 15 * time.Minute
 // restartMemory is how long ago such a restart may be, whatever range the charts have.
 const restartMemory = 6 * time.Hour
 
-// cause is a group of dead letters with the data that explains it.
+// cause is the open dead letters with one consumer, reason, type and error pattern, and the data that
+// explains them. A message "dies" when it becomes a dead letter.
 type cause struct {
 	dlq.Group
 	clock
@@ -34,7 +35,7 @@ type cause struct {
 
 // restart is a start of the consumer shortly before a cause began.
 type restart struct {
-	// The mark is valid if OnAxis is set.
+	// mark is the position on the charts. It is valid only with OnAxis, which says that their range includes At.
 	mark
 	OnAxis bool
 
@@ -145,9 +146,9 @@ func (c *cause) MayRepeat() bool {
 	return slices.Contains([]dlq.Reason{dlq.Mismatch, dlq.TooOld, dlq.AmbiguousID, dlq.BadID}, c.Reason)
 }
 
-// successfulTry returns the newest replay of the cause, if it succeeded and no
-// message has died since. For some reasons each letter needs its own decision,
-// so a success says nothing about the rest.
+// successfulTry returns the newest replay of the cause, if that replay succeeded and no message has died
+// since. It returns nil for a [dlq.Reason] whose letters each need their own decision, because one success
+// then says nothing about the rest.
 func (c *cause) successfulTry(jobs []jobState) *jobState {
 	i := slices.IndexFunc(jobs, func(j jobState) bool { return j.Action == repair.Replay && j.Filter.Group == c.ID })
 	needsOwnDecisions := c.MayRepeat() || c.Reason == dlq.CallUnknown || c.Reason == dlq.Removed
@@ -164,6 +165,7 @@ func (c *cause) successfulTry(jobs []jobState) *jobState {
 
 // restartBefore returns the consumer's last start before t, if it was shortly
 // before t and not the consumer's first.
+// The loop finds that start, and goes on to the process before it, to compare their versions.
 func (s *snapshot) restartBefore(consumer string, t time.Time) *restart {
 	var found *restart
 	for _, p := range s.processes { // newest first

@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// tryFirst is the number of messages that a try replays.
+	// tryFirst is the size of a try: a replay of a few dead letters, which shows whether their cause is fixed.
 	tryFirst = 5
 
-	// maxFailures stops a bulk replay.
+	// maxFailures is the number of failed messages that stops a bulk replay.
 	maxFailures = 10
 
 	// maxSamples is the number of letters on the page of a cause.
 	maxSamples = 10
 )
 
-// causeView is the page of one cause. Without Cause, no letter is left.
+// causeView is the page of one [cause], a group of similar dead letters. Cause is nil if none of them is still open.
 type causeView struct {
 	*frame
 	Cause  *cause
@@ -33,7 +33,7 @@ type causeView struct {
 	OtherTypes []string
 
 	Letters []dlq.Letter
-	Behind  map[int64]int64
+	Behind  map[int64]int64 // by letter id: the later messages of its key that wait for it
 	Jobs    []jobState
 
 	Try, All offer
@@ -68,7 +68,7 @@ func (v causeView) Rest() int64 { return v.All.Count - v.Try.Count }
 
 func (h *Handler) causePage(ctx context.Context, r *request) error {
 	r.Section, r.Title = "dead", "Cause"
-	if r.Snapshot == nil {
+	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", overview{frame: r.frame})
 	}
 	f := dlq.Filter{Group: r.value("id")}

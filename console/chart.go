@@ -12,7 +12,7 @@ const (
 	maxSteps   = 72
 	chartWidth = 288
 
-	// gridSteps is the distance of the lines in style.css.
+	// gridSteps is the number of steps between two grid lines, which style.css draws.
 	gridSteps = 12
 
 	// labelMargin is the room that the first label needs.
@@ -87,7 +87,8 @@ type series struct {
 	Unit string
 }
 
-// at returns the value of the step that contains t. Outside the axis, that value is not kept.
+// at returns a pointer to the value of the step that contains t. If t is outside the axis, it points to a
+// throwaway value, so callers need no check.
 func (s *series) at(a axis, t time.Time, unit string) *int64 {
 	if s.values == nil {
 		s.values, s.Unit = make([]int64, a.steps), unit
@@ -100,7 +101,8 @@ func (s *series) at(a axis, t time.Time, unit string) *int64 {
 
 func (s *series) add(a axis, t time.Time, n int64, unit string) { *s.at(a, t, unit) += n }
 
-// raise gives a step the value of its busiest minute, which keeps an unfinished step level with the others.
+// raise keeps the largest n of each step, which is that of its busiest minute. With a sum, the unfinished
+// step would look lower than the others.
 func (s *series) raise(a axis, t time.Time, n int64, unit string) {
 	value := s.at(a, t, unit)
 	*value = max(*value, n)

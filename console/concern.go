@@ -9,6 +9,10 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 )
 
+// A concern is a problem that package health has found, such as a stopped consumer. This file turns concerns
+// into rows, and sorts the rows into the sections that [snapshot] describes. The subject of a row is one
+// consumer, the outbox or the database server.
+
 // row is a concern with the data for its wording in templates/concerns.html.
 type row struct {
 	clock
@@ -34,8 +38,8 @@ func (r *row) Title() string {
 	return strings.Replace(r.Summary, strconv.Quote(r.Consumer), "“"+r.Consumer+"”", 1)
 }
 
-// CountsAttempts reports whether the row shows failed attempts instead of failing messages.
-// Those messages cannot be counted if none is stored, as during quick attempts.
+// CountsAttempts reports whether the row shows failed attempts instead of failing messages. Failing messages
+// can be counted only once they are stored in the inbox, not while they are retried in memory.
 func (r *row) CountsAttempts() bool {
 	return r.Kind == health.Failing && r.Count.Unknown && r.State.Failed.N > 0
 }
@@ -75,7 +79,7 @@ func (s *snapshot) addRows(concerns []health.Concern) {
 			s.Unknown = append(s.Unknown, r)
 		case r.Kind == health.Paused, r.Kind == health.GoingBack && r.State.Operator.Paused():
 			s.Paused = append(s.Paused, r)
-		case len(r.Lines.List) > 0:
+		case len(r.Lines.List) > 0: // messages wait for the circuit breakers of accounts
 			s.Held = append(s.Held, r)
 		default:
 			s.Recovering = append(s.Recovering, r)
@@ -97,7 +101,8 @@ func bySubject(rows []*row) []*row {
 				others = append(others, r)
 			}
 		}
-		// One decision frees a single key. To free many, the operator must mend their cause, so it comes first.
+		// An operator can unblock a single key with one decision. Many blocked keys need a fix for the cause of
+		// their dead letters, so the row of that cause moves to the front.
 		if i := slices.IndexFunc(own, func(r *row) bool { return r.Cause != nil }); i > 0 && own[0].isEffectOfDeaths() {
 			own = slices.Concat(own[i:i+1], own[:i], own[i+1:])
 		}
@@ -143,7 +148,7 @@ func (s *snapshot) rowsOf(c health.Concern) []*row {
 		}
 	case health.Rejected:
 		if slices.ContainsFunc(others, func(o *row) bool { return o.Cause.Rejected() }) && len(c.Lines.List) <= 1 {
-			return nil // that row tells of the pause too
+			return nil // the row of the rejected dead letters also tells of this concern
 		}
 		r.Chart = &r.State.BacklogChart
 	case health.Failing:
@@ -160,7 +165,8 @@ func (s *snapshot) rowsOf(c health.Concern) []*row {
 	return []*row{r}
 }
 
-// causesOf returns the listed causes of a consumer. Those that wait for the outcome of a call are set apart.
+// causesOf returns a row for each listed [cause] of a consumer. ofCalls has the causes whose dead letters
+// wait until an operator resolves a call with an unknown outcome.
 func (s *snapshot) causesOf(c *consumer) (ofCalls, others []*row) {
 	for _, cause := range s.Causes {
 		switch {

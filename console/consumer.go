@@ -17,13 +17,14 @@ import (
 
 // consumer is the summary of one consumer, with its charts.
 type consumer struct {
-	clock
+	clock // formats times for the templates; see format.go
 	*health.Summary
 
 	// StormMinute is the start of the recent minute with the most duplicates.
 	StormMinute time.Time
 
-	// Failed and Duplicates count the failed attempts and the duplicates of a minute, as Handled does.
+	// Failed counts the failed attempts of one minute, and Duplicates the duplicates. Each is the higher count
+	// of the current and the previous minute.
 	Failed, Duplicates health.Count
 
 	HandledChart, FailedChart, DuplicatesChart, BacklogChart series
@@ -70,6 +71,7 @@ func (h *Handler) readConsumers(ctx context.Context, s *snapshot, o *health.Over
 		c.HandledChart.raise(s.Axis, m.At, m.Handled, "a minute")
 		c.FailedChart.raise(s.Axis, m.At, m.FailedAttempts, "a minute")
 		c.DuplicatesChart.raise(s.Axis, m.At, m.Duplicates, "a minute")
+		// Waiting and InBroker are -1 if they are unknown.
 		c.BacklogChart.raise(s.Axis, m.At, max(m.Waiting, 0)+max(m.InBroker, 0), "waiting in all")
 	}
 	slices.SortStableFunc(all, func(a, b *consumer) int { return cmp.Compare(b.Dead, a.Dead) })
@@ -87,7 +89,8 @@ type consumerView struct {
 	Accounts *accountList
 	Timers   *timerList
 
-	// Clock is the timer of its schedule, or nil.
+	// Clock is the stored timer that starts the next run of the consumer's schedule, or nil if there is none. It
+	// is unrelated to the type clock, which formats times.
 	Clock *inbox.Record
 }
 
@@ -97,14 +100,14 @@ func (h *Handler) consumerPage(ctx context.Context, r *request) error {
 		return err
 	}
 	r.Section, r.Title = "overview", clip(maxName, name)
-	if r.Snapshot == nil {
+	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", overview{frame: r.frame})
 	}
 	isOwn := func(r *row) bool { return r.Consumer == name }
 	h.fitCharts(ctx, r.frame, startOfRows(r.Snapshot.rowsWhere(isOwn)))
 	s := r.Snapshot
 	v := consumerView{frame: r.frame, Consumer: s.Consumer(name), Accounts: r.accounts(listFilter{Consumer: name}, rowsPerList)}
-	if !slices.Contains(s.Consumers, v.Consumer) {
+	if !slices.Contains(s.Consumers, v.Consumer) { // for an unknown name, s.Consumer returns a placeholder
 		return noSuchConsumer()
 	}
 	v.Concerns = s.rowsWhere(isOwn)
@@ -112,6 +115,7 @@ func (h *Handler) consumerPage(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
+	// producers.Clock is the fixed name of a schedule's timer.
 	switch clock, err := h.inbox.Load(ctx, h.pool, name, producers.Clock); {
 	case err == nil:
 		v.Clock = &clock.Record
@@ -125,6 +129,7 @@ func noSuchConsumer() *problem {
 	return &problem{Status: http.StatusNotFound, Title: "There is no such consumer", Text: "The overview lists all consumers.", Next: "./"}
 }
 
+// retireConsumer records that a stopped consumer need not run any more, which ends the warning about it.
 func (h *Handler) retireConsumer(ctx context.Context, r *request) error {
 	name, err := r.text("consumer")
 	if err != nil {

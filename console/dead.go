@@ -12,8 +12,8 @@ import (
 // pageSize is the number of rows in a list.
 const pageSize = 50
 
-// unowned is the value of the owner filter for letters without an owner. No
-// name begins with a space.
+// unowned is the value of the owner filter for letters without an owner. It cannot clash with an owner's
+// name, because no name begins with a space.
 const unowned = " none"
 
 // deadList is the page of all dead letters.
@@ -53,11 +53,11 @@ func (h *Handler) deadPage(ctx context.Context, r *request) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.Snapshot == nil {
+	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", overview{frame: r.frame})
 	}
 	all := v.Filter
-	all.Before = 0
+	all.Before = 0 // Before only selects the page, and Total counts all pages
 	v.Filtered = all != dlq.Filter{State: dlq.Open} || v.Search != ""
 	v.Total, err = h.letters.Count(ctx, h.pool, all)
 	if errors.Is(err, dlq.ErrBadGroup) {
@@ -160,6 +160,8 @@ func choices[T ~string](values []T, chosen T) []T {
 	return slices.DeleteFunc(values, func(v T) bool { return v == "" })
 }
 
+// addCauses adds a row for each [cause], a group of similar dead letters. Without a filter, the shared
+// snapshot already has the causes.
 func (h *Handler) addCauses(ctx context.Context, v *deadList) (err error) {
 	groups, f := v.Snapshot.Groups, v.Filter
 	if v.Filtered {

@@ -7,7 +7,7 @@ import (
 	"github.com/semel-go/semel/inbox/repair"
 )
 
-// subject is the object of a decision: an event, or a message of one consumer.
+// subject is what an operator has decided on: an event, or a message of one consumer.
 type subject struct {
 	event    string
 	message  [16]byte

@@ -63,7 +63,7 @@
 // # Load
 //
 // The handler reads only while a page is open. All viewers share the snapshot of
-// the overview, which are read on one connection. Each other request, and each
+// the overview, which is read on one connection. Each other request, and each
 // bulk job, uses one connection at a time. If the consumers need the whole pool,
 // give the handler a small pool of its own.
 //

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// errorBodyView is the page of the body of a provider's error.
+// errorBodyView is the page of an error body: the beginning of a provider's answer to a failed call.
 type errorBodyView struct {
 	*frame
 	Call *calls.Record
@@ -27,7 +27,8 @@ func (h *Handler) callsWithErrorBody(ctx context.Context, l *dlq.Letter) ([]call
 	return slices.DeleteFunc(records, func(c calls.Record) bool { return c.LetterID != l.ID || c.ErrorBody.At.IsZero() }), err
 }
 
-// errorBodyPage shows a body like a payload: it needs the same right, and records the look first.
+// errorBodyPage treats an error body like a payload. The operator needs [Access.Payloads], and the audit
+// records the viewing before the body is shown.
 func (h *Handler) errorBodyPage(ctx context.Context, r *request) error {
 	ref, err := refOf(r)
 	if err != nil {

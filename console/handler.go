@@ -35,7 +35,7 @@ const (
 	// readTimeout bounds a page, and a read of the shared snapshot.
 	readTimeout = 20 * time.Second
 
-	// actionTimeout bounds an action. Fixing the ids of a large job is slow.
+	// actionTimeout bounds an action. It is long, because a bulk job begins by storing the ids of all its dead letters.
 	actionTimeout = 5 * time.Minute
 
 	// standbyTimeout bounds the wait for a synchronous standby after an action.
@@ -83,6 +83,7 @@ type Handler struct {
 	// searchTime is how long a search in error texts may take.
 	searchTime time.Duration
 
+	// catchingUp is set once [Handler.catchUp] has started its work.
 	catchingUp atomic.Bool
 }
 
@@ -223,6 +224,7 @@ func (h *Handler) serve(r *request, segment string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.http.Context()), actionTimeout)
 	defer cancel()
 	h.addSnapshot(ctx, r)
+	// Identify the server before the change, so that confirm can notice a failover.
 	var server durable.Server
 	if err := h.pool.QueryRow(ctx, `SELECT `+durable.Columns).Scan(server.Targets()...); err != nil {
 		return err
@@ -231,8 +233,8 @@ func (h *Handler) serve(r *request, segment string) error {
 	return serve(ctx, r)
 }
 
-// confirm expires the shared snapshot, and waits until a synchronous standby has the change.
-// The change's own commit proves nothing, because its wait may have been cancelled.
+// confirm expires the shared snapshot, and waits until a synchronous standby has the change. The change's
+// own commit does not prove that: PostgreSQL reports success even if its wait for the standby was cancelled.
 func (h *Handler) confirm(ctx context.Context, server durable.Server) error {
 	h.snapshots.expire()
 	if err := h.barrier.Wait(ctx, server); err != nil {

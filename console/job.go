@@ -15,11 +15,11 @@ const (
 	// maxJobs is the number of jobs that one page lists.
 	maxJobs = 10
 
-	// orphanedAfter is the silence after which a job counts as interrupted.
+	// orphanedAfter is how long a job may show no sign of its process before it counts as interrupted.
 	orphanedAfter = 15 * time.Second
 )
 
-// jobState is a bulk job as a page describes it.
+// jobState is a bulk job as a page describes it. A job replays, discards or assigns a fixed list of dead letters.
 type jobState struct {
 	repair.Job
 	clock
@@ -77,6 +77,7 @@ type jobView struct {
 	// cause is open.
 	Cause *cause
 
+	// Rest has the letters of Cause that are still open.
 	Rest offer
 }
 
@@ -99,7 +100,7 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 		if err != nil {
 			return err
 		}
-		for _, c := range causes {
+		for _, c := range causes { // at most one, because f names a group
 			v.Cause = c
 			v.Rest.Selection, err = h.repair.Select(ctx, h.pool, f)
 			if err != nil {

@@ -16,6 +16,9 @@ import (
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
+// This file starts, stops and continues jobs. A job replays, discards or assigns a fixed list of dead
+// letters. Its progress is stored, and it advances only while a process drives it.
+
 // maxRate bounds the replays a second that a form may ask for.
 const maxRate = 10_000
 
@@ -84,8 +87,8 @@ func (h *Handler) stopJob(ctx context.Context, r *request) error {
 	return r.done(link("job", "id", job.ID))
 }
 
-// continueJob resumes a stopped job, or takes over an interrupted one. A second
-// driver is harmless.
+// continueJob resumes a stopped job, or takes over one whose process seems to have died. If that process
+// still runs, both drive the job, which is harmless.
 func (h *Handler) continueJob(ctx context.Context, r *request) error {
 	job, err := h.loadJob(ctx, r)
 	if err != nil {
@@ -93,7 +96,7 @@ func (h *Handler) continueJob(ctx context.Context, r *request) error {
 	}
 	state := jobState{job, r.clock}
 	canContinue := job.State == repair.Stopped || state.Orphaned()
-	err = actions.ErrUnchanged
+	err = actions.ErrUnchanged // stays if the operator's page was out of date
 	if r.value("seen") == state.Version() && canContinue {
 		err = h.actions.ResumeJob(ctx, h.pool, &job, r.Access.Name)
 	}

@@ -16,7 +16,7 @@ import (
 type letterPanel struct {
 	*frame
 	*dlq.Letter
-	Behind int64
+	Behind int64 // the later messages of its key that wait for this letter
 
 	// Cause is nil unless the letter is open.
 	Cause *cause
@@ -34,6 +34,7 @@ type letterPanel struct {
 func versionOf(l *dlq.Letter) string { return fmt.Sprintf("%s-%d", l.State, l.Attempts) }
 
 // findLetter returns a dead letter without its payload, which may be large.
+// Load would read the payload, so it lists the newest letter whose id is at most id.
 func (h *Handler) findLetter(ctx context.Context, id int64) (*dlq.Letter, error) {
 	letters, err := h.letters.List(ctx, h.pool, dlq.Filter{Before: id + 1, Limit: 1})
 	if err != nil {
@@ -102,7 +103,7 @@ func (h *Handler) decideLetter(ctx context.Context, r *request) error {
 // changeLetter runs change if the letter is still as the operator saw it.
 func (h *Handler) changeLetter(ctx context.Context, r *request, l *dlq.Letter, change func(inbox.DB) error) error {
 	page := link("message", "letter", l.ID)
-	err := inbox.ErrNoDeadLetter
+	err := inbox.ErrNoDeadLetter // stays if the operator's page was out of date
 	if r.value("seen") == versionOf(l) {
 		err = change(h.actions.AsSeen(h.pool, l))
 	}

@@ -15,6 +15,9 @@ import (
 	"github.com/semel-go/semel/story"
 )
 
+// This file serves the page of a story: the history of one id or key at all consumers. timeline.go turns its
+// steps into rows, called moments, with one lane for each consumer.
+
 const (
 	// maxLetterPanels is the number of dead letters whose actions one story shows.
 	maxLetterPanels = 4
@@ -104,8 +107,8 @@ func (h *Handler) messagePage(ctx context.Context, r *request) (err error) {
 	return r.show("message", v)
 }
 
-// findByLetter prefers the story of the letter's key. A busy key may have too
-// many messages to include this one.
+// findByLetter prefers the story of the letter's key. The story of a busy key may be cut off before this
+// letter, so it then tries the message's id.
 func (h *Handler) findByLetter(ctx context.Context, v *messageView, l *dlq.Letter) error {
 	for _, subject := range []string{string(l.Message.Key), l.Message.ID} {
 		found, err := h.stories.Find(ctx, h.pool, subject)

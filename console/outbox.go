@@ -24,7 +24,8 @@ const (
 	maxBehind = 100_000
 )
 
-// outboxState is the backlog of the outbox and the state of its relays.
+// outboxState is the backlog of the outbox and the state of its relays, which publish the events. An event
+// is in quarantine when the relays have stopped retrying it. Later events of its aggregate wait behind it.
 type outboxState struct {
 	*outbox.Status
 	Total outbox.KindStatus
@@ -90,6 +91,7 @@ func (h *Handler) readOutbox(ctx context.Context, s *snapshot, overview *health.
 	}
 	o.addConcerns(overview.Concerns)
 	for i, p := range s.processes {
+		// A process without a consumer is a relay.
 		if p.Consumer == "" && (o.LastRelay == nil || p.SeenAt.After(o.LastRelay.SeenAt)) {
 			o.LastRelay = &s.processes[i]
 		}
@@ -113,7 +115,7 @@ type outboxView struct {
 
 func (h *Handler) outboxPage(ctx context.Context, r *request) (err error) {
 	r.Section, r.Title = "outbox", "Outbox"
-	if r.Snapshot == nil {
+	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", overview{frame: r.frame})
 	}
 	h.fitCharts(ctx, r.frame, startOfRows(r.Snapshot.rowsWhere(func(r *row) bool { return r.Outbox != nil })))
@@ -162,6 +164,7 @@ func (h *Handler) decideEvent(ctx context.Context, r *request) error {
 	if err != nil {
 		return invalid("The form does not name an event.")
 	}
+	// "seen" has the attempts that the operator's page showed. If they differ now, nothing changes.
 	attempts, err := r.id("seen")
 	if err != nil {
 		return err

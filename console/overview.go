@@ -23,10 +23,10 @@ func (v overview) Share(c *cause) int64 { return 100 * c.Count / max(v.Snapshot.
 func (h *Handler) overviewPage(ctx context.Context, r *request) error {
 	r.Section, r.Title = "overview", "Overview"
 	v := overview{frame: r.frame}
-	if r.Snapshot == nil {
+	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", v)
 	}
-	if mine := r.Snapshot.Mine; len(mine) > 0 {
+	if mine := r.Snapshot.Mine; len(mine) > 0 { // the problems that need a person
 		h.fitCharts(ctx, r.frame, startOfRows(mine))
 	}
 	s := r.Snapshot
@@ -48,8 +48,8 @@ func (h *Handler) overviewPage(ctx context.Context, r *request) error {
 	v.Checkup = checked.Value
 	if checked.Err != nil {
 		v.CheckupError = describe(checked.Err)
-		h.checkups.expire()
-	} else if checked.Value == nil {
+		h.checkups.expire() // the next page tries again
+	} else if checked.Value == nil { // the first checkup is still running
 		r.Refresh = refreshQuickly
 	}
 	return r.show("overview", v)

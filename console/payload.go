@@ -83,7 +83,8 @@ type edition struct {
 	Hidden bool
 }
 
-// look loads a dead letter with its payload, and records the look first.
+// look loads a dead letter with its payload. It first records a look: an entry in the audit that says who
+// has seen the payload.
 func (h *Handler) look(ctx context.Context, r *request, purpose string) (*dlq.Letter, error) {
 	l, err := h.letterOf(ctx, r)
 	if err != nil {
@@ -139,9 +140,9 @@ func (h *Handler) readPayload(ctx context.Context, r *request, l *dlq.Letter) (*
 	return v, err
 }
 
-// isEditable reports whether a payload survives a text field. The page escapes
-// invisible characters, which only JSON reads back as the same text. A browser
-// sends one kind of line end.
+// isEditable reports whether a payload comes back from a text field with its meaning unchanged. Mixed line
+// ends do not, because a browser sends each as CRLF. The page shows invisible characters as escapes, which
+// mean the same only in JSON.
 func isEditable(payload []byte) bool {
 	if len(payload) > maxEditable || !display.IsText(payload) {
 		return false
@@ -164,8 +165,8 @@ func (h *Handler) download(ctx context.Context, r *request) error {
 	return nil
 }
 
-// edit replaces a payload and replays the message. After a mistake it shows the
-// payload again with the operator's text, and only that counts as a look.
+// edit replaces a payload and replays the message. If it refuses the operator's text, it shows the payload
+// again with that text. Only then does it record a look.
 func (h *Handler) edit(ctx context.Context, r *request) error {
 	l, err := h.letterOf(ctx, r)
 	if err != nil {
@@ -177,7 +178,7 @@ func (h *Handler) edit(ctx context.Context, r *request) error {
 	}
 	draft := r.value("payload")
 	if !bytes.Contains(l.Message.Payload, []byte("\r\n")) {
-		draft = strings.ReplaceAll(draft, "\r\n", "\n")
+		draft = strings.ReplaceAll(draft, "\r\n", "\n") // undo the browser's line ends
 	}
 	if mistake := checkDraft(l.Message, draft); mistake != "" && r.value("seen") == versionOf(l) {
 		if err := h.actions.LookAtLetter(ctx, h.pool, l.ID, "to edit", r.Access.Name); err != nil {

@@ -20,13 +20,13 @@ const (
 	refreshQuickly = 1
 )
 
-// freshFor is the age at which a snapshot turns grey.
+// freshFor is the age after which a page shows its [snapshot] in grey, as out of date.
 const freshFor = 15 * time.Second
 
 // frame is the data that all pages share.
 type frame struct {
-	clock
-	Site string
+	clock // formats times for the templates; see format.go
+	Site  string
 
 	// Title names the browser's tab.
 	Title string
@@ -51,7 +51,9 @@ type frame struct {
 	// SignOut is set behind the command's login, which serves the address sign-out.
 	SignOut bool
 
-	// Snapshot is nil before the first successful read.
+	// Snapshot is the state of the whole installation, which all requests share. It is nil before the first
+	// successful read. A page that needs it then shows the template "overview", which says why there are no
+	// figures.
 	Snapshot *snapshot
 
 	// Late is set while a newer snapshot is being read.
@@ -127,8 +129,8 @@ func (r *request) id(name string) (int64, error) {
 	return int64(n), nil
 }
 
-// show renders a page. With a snapshot that could not be read its status is 503,
-// so that neither the script nor a monitor takes it for current.
+// show renders a page. If the snapshot could not be read, a GET has the status 503, so that neither app.js
+// nor a monitor takes the page for current.
 func (r *request) show(name string, data any) error {
 	if r.Failure != "" && r.Self != "" {
 		return r.render(http.StatusServiceUnavailable, name, data)

@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/story"
 )
 
-// maxCauses is the number of causes that one page lists.
+// maxCauses is the number of causes, the groups of similar dead letters, that one page lists.
 const maxCauses = health.MaxCauses
 
 // snapshot is the state of the whole installation. All requests share it, so
@@ -22,7 +22,7 @@ type snapshot struct {
 	clock
 
 	Axis axis
-	read time.Time
+	read time.Time // this machine's time at the read
 
 	Groups       dlq.Groups
 	Causes       []*cause
@@ -34,9 +34,12 @@ type snapshot struct {
 	// Jobs holds the running jobs.
 	Jobs []jobState
 
-	// Mine holds the concerns that need a person, and Unknown the parts that could not be read.
-	// Paused holds the recent pauses of operators with the recoveries that wait for them.
-	// Held holds the waits for accounts, which need not end by themselves, and Recovering the rest.
+	// These are the sections of the overview. Each row is a concern, a problem that package health has found.
+	//   - Mine is the operator's own work: the concerns that need a person.
+	//   - Unknown has the parts of the database that could not be read.
+	//   - Paused has the recent pauses by operators, and the rereading of lost messages that such a pause delays.
+	//   - Held has the messages that wait for an account's circuit breaker, which may never end by itself.
+	//   - Recovering has the rest.
 	Mine, Unknown, Paused, Held, Recovering []*row
 
 	// HasLosses is set if Mine has a concern about lost commits.
@@ -50,7 +53,7 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 		return nil, err
 	}
 	state := h.concerns.Read(ctx, h.pool)
-	// The tables of the page need these parts. Any other is shown as a concern.
+	// The page cannot be shown without these parts. If any other part is unreadable, that becomes a row of Unknown.
 	err := state.Err(health.PartConsumers, health.PartActivity, health.PartLetters, health.PartEvents, health.PartMessages)
 	if err != nil {
 		return nil, err
@@ -60,7 +63,7 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	if groups.Incomplete {
 		h.catchUp()
 	}
-	if r.ID == "" {
+	if r.ID == "" { // the operator has chosen no range for the charts
 		r = fittingRange(overview.At, startOf(overview.Concerns))
 	}
 	s := &snapshot{clock: clock{groups.At}, Axis: axisAt(groups.At, r), read: time.Now(), Groups: groups, Accounts: state.Accounts()}
@@ -103,8 +106,8 @@ func (s *snapshot) Consumer(name string) *consumer {
 	return &consumer{Summary: &health.Summary{Consumer: &health.Consumer{Name: name}}}
 }
 
-// catchUp sorts the dead letters from before the migration into groups. After a
-// failure it does not try again: the role may be read-only.
+// catchUp groups the dead letters that are older than the migration which added groups. It runs only once,
+// even after a failure, because the database role may be read-only.
 func (h *Handler) catchUp() {
 	if !h.catchingUp.CompareAndSwap(false, true) {
 		return

@@ -8,6 +8,9 @@ import (
 	"github.com/semel-go/semel/story"
 )
 
+// This file draws a story, the history of one id or key, as a timeline. Each consumer has a lane: the column
+// in which the markers of its rows stand.
+
 // maxLanes is the number of lanes that the stylesheet draws. Further consumers
 // share the last one.
 const maxLanes = 6
@@ -103,8 +106,8 @@ func momentsOf(s *story.Story) (moments []*moment, lanes int) {
 		moments = append(moments, m)
 		return m
 	}
-	failing := map[*story.Message]*moment{}
-	writers := map[*story.Event]*story.Message{}
+	failing := map[*story.Message]*moment{}      // the row that collects a message's further failed attempts
+	writers := map[*story.Event]*story.Message{} // the message whose handler wrote an event
 	for _, e := range s.Timeline() {
 		switch run := failing[e.Message]; {
 		case e.Kind == story.AttemptFailed && run != nil:

@@ -21,7 +21,8 @@ import (
 	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
-// timer is a row of a list. A timer that a worker has taken is a stored message, and no longer listed.
+// timer is a message that its consumer handles later, as a row of a list. When a worker takes a timer, the
+// timer moves to the inbox, and is no longer listed.
 type timer struct {
 	Consumer, ID, Type string
 	Key                []byte
@@ -41,6 +42,7 @@ func (h *Handler) readTimers(ctx context.Context, f *frame, filter listFilter, l
 	var due pgtype.Timestamptz
 	text := filter.Text
 	args := []any{pgx.QueryExecModeExec, filter.Consumer, text, dedup.MessageID(text).String(), keyhash.Of([]byte(text)), filter.Skip, limit + 1}
+	// The query must take its order from an index, instead of sorting all timers; see queries/timers.sql.
 	onIndexes := pgx.TxOptions{BeginQuery: "BEGIN READ ONLY; SET LOCAL jit = off; SET LOCAL enable_sort = off"}
 	err := pgx.BeginTxFunc(ctx, h.pool, onIndexes, func(tx pgx.Tx) error {
 		return pgscan.Each(ctx, tx, []any{&t.Consumer, &t.ID, &t.Type, pgscan.Bytes(&t.Key), pgscan.Time(&due)}, func() {
@@ -71,7 +73,7 @@ func (h *Handler) timersPage(ctx context.Context, r *request) error {
 	return r.show("timers", v)
 }
 
-// timerView is the preview of both decisions on one timer.
+// timerView is the page on which an operator runs one timer now, or removes it.
 type timerView struct {
 	*frame
 	*inbox.Record
@@ -96,7 +98,7 @@ func (h *Handler) loadTimer(ctx context.Context, r *request) (*timerView, error)
 	if err != nil {
 		return nil, err
 	}
-	var isListed bool
+	var isListed bool // Load also finds the messages in the inbox
 	if err := h.pool.QueryRow(ctx, h.sql("is_timer"), found.ConsumerID, dedup.MessageID(id)).Scan(&isListed); err != nil || !isListed {
 		return nil, cmp.Or(err, inbox.ErrNotFound)
 	}

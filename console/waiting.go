@@ -13,11 +13,12 @@ import (
 )
 
 const (
-	// messagesPerCause is the number of messages that a cause lists beside other causes.
+	// messagesPerCause is the number of messages that each cause lists on the page of all causes. Here a cause
+	// is a group of messages that wait for a retry after similar errors.
 	messagesPerCause = 3
 
-	// From manyWaiting messages on, the page loads again only after refreshRarely seconds.
-	// Their causes cost the database up to a second each time.
+	// From manyWaiting messages on, the page loads again only after refreshRarely seconds. Grouping so many
+	// messages costs the database up to a second each time.
 	manyWaiting   = 2000
 	refreshRarely = 30
 )
@@ -30,7 +31,7 @@ type waitingView struct {
 	// Group is the id of the only cause to show, or "".
 	Group string
 
-	// Survey is nil if the search gave up.
+	// Survey has the matching messages, grouped by cause. It is nil if a search ran out of time.
 	Survey *retrying.Survey
 	Causes []waitingCause
 
@@ -40,7 +41,8 @@ type waitingView struct {
 
 	Consumers []string
 
-	// Ran is the result of the action that led to this page, or nil. With Running, it has no result yet.
+	// Ran is the result of the "Run now" that led to this page, or nil. Running is set instead if that action
+	// had not ended.
 	Ran     *retrying.Result
 	Running bool
 }
@@ -60,7 +62,9 @@ func (waitingCause) MaxBehind() int64 { return retrying.MaxBehind }
 // Filtered reports whether the page may omit messages.
 func (v *waitingView) Filtered() bool { return v.Filter.Consumer+v.Filter.Search+v.Group != "" }
 
-// Held returns the accounts of the matching consumers, or nil. Their messages have no cause or error to match.
+// Held returns the accounts whose circuit breakers keep messages of the chosen consumers waiting, or nil. It
+// is also nil on the page of a search or of one cause, because such messages have no cause or error to
+// match.
 func (v *waitingView) Held() *accountList {
 	held := v.accounts(listFilter{Consumer: v.Filter.Consumer}, rowsPerList)
 	if v.Filter.Search != "" || v.Group != "" || held.Total == 0 {
@@ -77,7 +81,7 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	if r.Snapshot == nil {
+	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", overview{frame: r.frame})
 	}
 	if v.Filter.Search != "" { // a search may read the whole inbox, so it must not repeat by itself
@@ -143,8 +147,9 @@ func (h *Handler) addWaitingCauses(ctx context.Context, v *waitingView) error {
 	return nil
 }
 
-// runNow works in the background, because a large inbox takes longer than a proxy waits.
-// It waits briefly, so that the next page already shows the result for a small one.
+// runNow ends the retry delays of one cause. It works in the background, because a large inbox takes longer
+// than a proxy waits. The request waits briefly, so that the next page already shows the result for a small
+// inbox.
 func (h *Handler) runNow(ctx context.Context, r *request) error {
 	selection, err := waitingSelectionOf(r)
 	if err != nil {
