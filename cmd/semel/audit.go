@@ -12,6 +12,8 @@ import (
 	"github.com/semel-go/semel/dedup"
 )
 
+// The audit is the record of decisions: the acts of operators, such as a replay or a pause.
+
 func auditCommands() []command {
 	return []command{
 		{name: "list", synopsis: " [flags]", summary: "List decisions, newest first.", declare: auditList},
@@ -101,7 +103,7 @@ func decisionObject(d *audit.Decision) output.Object {
 
 func auditPurge(c *invocation) runFunc {
 	c.needsDatabase()
-	p := &purge{batch: 1} // the store chooses its batches
+	p := &purge{batch: 1} // only to pass p.check: the store chooses its own batch size
 	c.flags.Var((*age)(&p.older), "older", "delete decisions older than this `age`: 400d")
 	confirmed := c.confirmFlags("age")
 	return func(ctx context.Context) error {

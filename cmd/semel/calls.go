@@ -17,6 +17,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
+// A call is a request that a handler sends to an external provider. The ledger, package calls, records it
+// under its message and its step, which is the handler's name for that call.
+
 func callsCommands() []command {
 	return []command{
 		{name: "list", synopsis: " [flags]", summary: "List calls, newest first.", declare: callsList},
@@ -55,7 +58,7 @@ func callsList(c *invocation) runFunc {
 		case *state == openCalls:
 			f.Open = true
 		case *state != allStates:
-			f.State = calls.State(at)
+			f.State = calls.State(at) // the index in states equals the value of the state
 		}
 		return withCalls(ctx, c, f.Consumer, func(conn *pgx.Conn, store calls.Store) error {
 			records, err := store.List(ctx, conn, f)

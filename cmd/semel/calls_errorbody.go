@@ -14,6 +14,9 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
+// An error body, or "provider's reason", is the beginning of a provider's answer to a failed call. As for a
+// payload, the audit records each look: who has seen the body, and when.
+
 // lookAtErrorBodies loads those calls of a letter's message that have an error body, and records the looks.
 func lookAtErrorBodies(ctx context.Context, c *invocation, conn *pgx.Conn, l *dlq.Letter) (found []*calls.Record, err error) {
 	store := calls.NewStore(c.schema)

@@ -79,6 +79,8 @@ func callsResolve(c *invocation) runFunc {
 				if err != nil {
 					return err
 				}
+				// Prefer the calls that need a resolution. Without any, keep the others, so that the report can say why
+				// nothing changed.
 				open := slices.DeleteFunc(slices.Clone(records), func(r calls.Record) bool { return isKnown(&r) })
 				if len(open) > 0 {
 					records = open

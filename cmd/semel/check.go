@@ -22,7 +22,8 @@ import (
 // errOver means that a limit is exceeded. The details are already printed.
 var errOver = errors.New("over a limit")
 
-// check judges all concerns, or compares the backlog with limits.
+// check is semel check. With a -max flag, it compares the backlog with those limits. Otherwise it judges all
+// concerns: the problems that package health finds, such as a stopped consumer.
 func check(c *invocation) runFunc {
 	c.needsDatabase()
 	var maxAge age
@@ -43,10 +44,10 @@ func check(c *invocation) runFunc {
 			return c.usage("-max-quarantined, -max-dead, -max-unowned and -max-unknown-calls must not be negative")
 		}
 		return c.withSchema(ctx, func(conn *pgx.Conn) error {
-			if publisher.slot != "" {
+			if publisher.slot != "" { // Debezium publishes the events; see publisherFlags
 				_, err := markPublished(ctx, c, conn, publisher)
 				if errors.Is(err, outbox.ErrSlotBehind) {
-					fmt.Fprintln(c.stderr, display.Escape(err.Error())) // the age of the unmarked events decides
+					fmt.Fprintln(c.stderr, display.Escape(err.Error())) // go on: the unmarked events are judged by their age
 				} else if err != nil {
 					return err
 				}
@@ -187,7 +188,7 @@ func printConcern(w io.Writer, found *health.Concern) {
 		fmt.Fprint(w, output.Wrapped(fmt.Sprintf("%*s%-7s", indent, "", name+":"), text))
 	}
 	fmt.Fprint(w, output.Wrapped(fmt.Sprintf("%-*s", indent, label[found.Severity]), found.Summary))
-	if found.Kind == health.Held { // that time moves with the line
+	if found.Kind == health.Held { // messages wait for an account; Since advances as the oldest are handled
 		detail("wait", "the longest began at "+output.Time(found.Since))
 	} else if !found.Since.IsZero() {
 		detail("since", output.Time(found.Since))

@@ -59,6 +59,7 @@ func consumerList(c *invocation) runFunc {
 			if err := cmp.Or(context.Cause(ctx), o.Err(health.PartConsumers)); err != nil {
 				return err
 			}
+			// Operator is the state of an operator's pause. It has a name for each registered consumer, paused or not.
 			registered := slices.DeleteFunc(o.Summaries, func(s *health.Summary) bool { return s.Operator.Consumer == "" })
 			if *asJSON {
 				return output.JSON(c.stdout, output.Objects(registered, func(s *health.Summary) output.Object { return summaryObject(o, s) }))
@@ -72,8 +73,8 @@ func consumerList(c *invocation) runFunc {
 	}
 }
 
-// listPauses prints only the released columns, because scripts read them. It counts no backlog,
-// so a large or locked table cannot delay those scripts.
+// listPauses prints the list for a pipe or a file. Scripts read it, so it must get no new columns. It counts
+// no backlog, so a large or locked table cannot delay those scripts.
 func listPauses(ctx context.Context, c *invocation, pool *pgxpool.Pool) error {
 	pauses, err := consumerpause.NewStore(c.schema).List(ctx, pool)
 	if err != nil {

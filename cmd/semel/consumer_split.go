@@ -22,6 +22,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
+// Several databases can share one Kafka topic. Each message falls into one of a fixed number of buckets, and
+// each database handles a range of them, with a consumer group of its own. A split gives a part of a
+// database's range to its clone; see docs/guides/databases.md.
+
 const splitNote = "Stop all consumers of the database, and run this without -clone to see whether it can be split. Then clone the database, " +
 	"and run it with -clone and -yes. The clone gets the buckets after those of -keep, and each half gets a copy of the consumer group. " +
 	"If the command fails, repeat it before you start a consumer.\n\n" +
@@ -75,7 +79,7 @@ func (s *splitCommand) run(ctx context.Context) error {
 		return s.withClone(ctx, func(clone inbox.DB) (err error) {
 			plan, err = actions.NewStore(s.schema).Split(ctx, conn, clone, kafkaGroups{kadm.NewClient(client)}, req)
 			if errors.Is(err, actions.ErrUnchanged) {
-				changed, req.Confirmed = false, true
+				changed, req.Confirmed = false, true // already split: succeed even without -yes
 				return nil
 			}
 			return err
@@ -147,11 +151,13 @@ func (s *splitCommand) print(req actions.Split, plan actions.SplitPlan, changed 
 // kafkaGroups implements [actions.Groups].
 type kafkaGroups struct{ admin *kadm.Client }
 
-// copiedSuffixes name a group's checkpoints, and the group itself.
+// copiedSuffixes turn a group's name into the names of the two groups that a split copies. The first holds
+// the checkpoints, which are Kafka's copies of the offsets in the database. The second is the group itself.
 var copiedSuffixes = [...]string{lostcommits.CheckpointSuffix, ""}
 
-// CheckKnown notices another cluster, expired commits, and a topic that the ACLs hide.
-// The new groups would then start without offsets, and repeat or skip messages.
+// CheckKnown fails unless Kafka has the group's commits for each topic in offsets. They are missing on the
+// wrong cluster, after they have expired, and if the ACLs hide the topic. The new groups would then start
+// without offsets, and repeat or skip messages.
 func (k kafkaGroups) CheckKnown(ctx context.Context, group string, offsets []actions.Offset) error {
 	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
 	defer cancel()
@@ -220,7 +226,7 @@ func (k kafkaGroups) checkEmpty(ctx context.Context, names []string) error {
 	return nil
 }
 
-// checkNotAhead compares a group with the rows that prove its commits.
+// checkNotAhead fails if the group has committed a higher offset in Kafka than the database has stored.
 func (k kafkaGroups) checkNotAhead(ctx context.Context, group string, offsets []actions.Offset) error {
 	commits, err := k.commits(ctx, group)
 	if err != nil {
@@ -241,7 +247,8 @@ func (k kafkaGroups) checkNotAhead(ctx context.Context, group string, offsets []
 	return nil
 }
 
-// checkUnused accepts only the commits that an interrupted copy has left.
+// checkUnused fails if the new group has a commit that differs from the old group's. Equal commits are
+// allowed, because an interrupted Copy leaves them.
 func (k kafkaGroups) checkUnused(ctx context.Context, from, to string) error {
 	original, err := k.commits(ctx, from)
 	if err != nil {

@@ -89,8 +89,8 @@ func unreachable(config *pgx.ConnConfig, from string, err error) error {
 	return fmt.Errorf("connect to database %q on %s:%d as %q (from %s): %w", config.Database, config.Host, config.Port, config.User, from, cause)
 }
 
-// withDatabase runs do on a connection. A command that changes rows succeeds only
-// after a synchronous standby has them.
+// withDatabase runs do on a connection. If [invocation.changesRows] is true, it succeeds only after a
+// synchronous standby, if there is one, has the changes.
 func (c *invocation) withDatabase(ctx context.Context, do func(conn *pgx.Conn) error) error {
 	conn, err := c.connect(ctx)
 	if err != nil {
@@ -107,8 +107,9 @@ func (c *invocation) withDatabase(ctx context.Context, do func(conn *pgx.Conn) e
 	return do(conn)
 }
 
-// replicated runs do, and then waits for a synchronous standby. The commits of do prove
-// nothing: their waits may be cancelled, and do may have found its work already done.
+// replicated runs do, and then waits for a synchronous standby. The success of do does not prove that the
+// standby has the change. PostgreSQL reports a commit even if its wait for the standby was cancelled, and do
+// may have found its work already done.
 func replicated(ctx context.Context, conn *pgx.Conn, do func(conn *pgx.Conn) error) error {
 	var server durable.Server
 	if err := conn.QueryRow(ctx, `SELECT `+durable.Columns).Scan(server.Targets()...); err != nil {

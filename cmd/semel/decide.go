@@ -199,8 +199,8 @@ func systemLogin() string {
 	return name
 }
 
-// warnUnrecorded takes the result of recording a look at a payload. A failure, as on a standby
-// server, only causes a warning: the role can read the payload with SQL too.
+// warnUnrecorded warns if the audit could not record that the operator has seen a payload, as on a read-only
+// standby. The command still shows the payload, because the database role could read it with SQL too.
 func warnUnrecorded(c *invocation, err error) {
 	if err != nil {
 		fmt.Fprintf(c.stderr, "this look at a payload is not recorded: %s\n", display.Escape(err.Error()))

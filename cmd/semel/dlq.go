@@ -94,9 +94,10 @@ func dlqList(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
-			// Cells have spaces, so scripts count fields from both ends: a new column would break some in any position.
+			// In a pipe, KEY needs a flag. Cells contain spaces, so scripts count fields from either end of a line, and
+			// a new column in any position would break some scripts.
 			columns := letterColumns{wide: *wide, key: *keys || output.IsTerminal(c.stdout)}
-			if output.IsTerminal(c.stdout) { // an id can have spaces too
+			if output.IsTerminal(c.stdout) { // in a pipe, an id with spaces would shift the fields too
 				fillRecordedIDs(ctx, conn, c.schema, letters...)
 			}
 			return printLetterList(c.stdout, letters, total, f.Before, columns)

@@ -49,7 +49,7 @@ func checkBulk(ctx context.Context, c *invocation, b *bulk) (err error) {
 	b.filter.State = dlq.Open
 	b.filter.Reason = dlq.Reason(*b.reason)
 	b.Rate = float64(b.rate)
-	chosen := b.filter != dlq.Filter{State: dlq.Open, Limit: b.filter.Limit}
+	chosen := b.filter != dlq.Filter{State: dlq.Open, Limit: b.filter.Limit} // a filter other than -limit is set
 	switch {
 	case len(c.args) > 0 && (chosen || b.filter.Limit != 0):
 		return c.usage("name dead letters by their ids or choose them by flags, not both")
@@ -66,6 +66,7 @@ func checkBulk(ctx context.Context, c *invocation, b *bulk) (err error) {
 }
 
 // decideChosen runs a job on the dead letters that match the filter at the start.
+// A job stores that list and its progress, so that it can be stopped and continued; see dlq_jobs.go.
 func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 	return withLetters(ctx, c, func(conn *pgx.Conn, letters dlq.Store) error {
 		if b.filter.Consumer != "" {

@@ -226,6 +226,7 @@ func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *c
 		}
 		p.noun, p.chosen, p.why = "dead letters", ids, map[int64]string{}
 		p.print = func() error { return printLetters(c.stdout, letters) }
+		// AsSeen makes the action fail if the letter has changed since applyToLetter loaded it.
 		asSeen := func(db inbox.DB, l *dlq.Letter) error { return action(actions.NewStore(c.schema).AsSeen(db, l), l) }
 		p.apply = func(id int64) (err error) {
 			p.why[id], err = applyToLetter(ctx, conn, store, id, asSeen)

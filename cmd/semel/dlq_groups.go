@@ -19,6 +19,8 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
+// A group is the open dead letters with one consumer, reason, type and error pattern.
+
 // chartSpan is the age of the oldest minute in the description of a group.
 const chartSpan = 6 * time.Hour
 
@@ -62,6 +64,7 @@ func dlqGroups(c *invocation) runFunc {
 			return err
 		}
 		return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
+			// Without the right to write, go on: groups.Incomplete causes a warning below.
 			if err := catchUpGroups(ctx, c.stderr, conn, store); err != nil && !sqlstate.Is(err, sqlstate.ReadOnly, sqlstate.Forbidden) {
 				return err
 			}

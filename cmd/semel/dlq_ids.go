@@ -9,8 +9,9 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
-// fillRecordedIDs gives each message that arrived without an id the one of its record, such as the
-// result of Config.ID. It only helps a reader, so an error leaves the ids empty.
+// fillRecordedIDs sets the id of each message that arrived without one. It uses the id under which the
+// consumer has recorded the message, such as the result of inbox.Config.ID. The ids are only for display, so
+// an error leaves them empty.
 func fillRecordedIDs(ctx context.Context, conn *pgx.Conn, schemaName string, letters ...dlq.Letter) {
 	b, sql := &pgx.Batch{}, sqlfiles.Load(queryFiles, schemaName)
 	for i := range letters {

@@ -21,6 +21,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 )
 
+// A job replays, discards or assigns a fixed list of dead letters. Its progress is stored, and it advances
+// only while a process, its driver, works on it. Another process can continue the job.
+
 // abandonedAfter is how long a running job may be without a sign of its driver.
 const abandonedAfter = time.Minute
 
@@ -210,6 +213,7 @@ func driveJob(ctx context.Context, c *invocation, conn *pgx.Conn, job repair.Job
 	case ctx.Err() == nil:
 		return fmt.Errorf("%w; to continue: semel dlq resume %d -yes", err, job.ID)
 	}
+	// The command was interrupted.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
 	return c.withDatabase(ctx, func(conn *pgx.Conn) error { // the interruption may have closed the first connection

@@ -29,7 +29,8 @@ func checkSearch(c *invocation, search *control.LetterSearch, group string) erro
 	return nil
 }
 
-// withSearch returns a connection on which a store finds only the letters of the search.
+// withSearch returns a connection on which a [dlq.Store] finds only the letters of the search. The public
+// [dlq.Filter] has no fields for the search, so the store asks the connection for it.
 func withSearch(conn *pgx.Conn, search control.LetterSearch) dlq.Querier {
 	if search == (control.LetterSearch{}) {
 		return conn

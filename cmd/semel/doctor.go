@@ -182,7 +182,9 @@ func (d *doctorCommand) examineConcerns(ctx context.Context) []doctor.Finding {
 	return doctor.Concerns(o.Concerns, d.consumer)
 }
 
-// examineBuckets judges only if all databases answer, because a silent one would look like a missing owner.
+// examineBuckets checks that each bucket, a fixed share of a topic's messages, belongs to exactly one
+// database. It judges only if all databases answer, because the buckets of a silent one would seem to have
+// no owner.
 func (d *doctorCommand) examineBuckets(ctx context.Context, conn *pgx.Conn) []doctor.Finding {
 	var owners []doctor.Owner
 	read := func(conn *pgx.Conn) error {
@@ -201,6 +203,7 @@ func (d *doctorCommand) examineBuckets(ctx context.Context, conn *pgx.Conn) []do
 	return doctor.Buckets(owners, d.consumer)
 }
 
+// examineCallKeys checks on a sample that different calls to providers do not share an idempotency key.
 func (d *doctorCommand) examineCallKeys(ctx context.Context, conn *pgx.Conn) []doctor.Finding {
 	sample, err := doctor.SampleCallKeys(ctx, conn, d.schema)
 	if err != nil {
@@ -224,8 +227,8 @@ func databaseName(conn *pgx.Conn) string {
 	return fmt.Sprintf("%s:%d/%s", config.Host, config.Port, config.Database)
 }
 
-// examinePooler uses separate connections, because the check may leave them
-// unusable.
+// examinePooler looks for a connection pooler such as PgBouncer. It opens two connections of its own,
+// because the check may leave them unusable.
 func (d *doctorCommand) examinePooler(ctx context.Context) (doctor.Pooler, doctor.Finding, error) {
 	config, _, err := d.config()
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
-// dropWarnings counts the messages of a preview by their [actions.DropWarning].
+// dropWarnings has the warnings for the preview of a discard or a removal, each with its number of messages.
+// Only timers cause one: dropping a timer can end a recurring series. [actions.DropWarning] has the texts.
 type dropWarnings map[string]int
 
 func (d dropWarnings) add(consumer string, msg *handler.Message) {

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// section groups the commands of the program. Those of other groups have none.
+// section is a heading in the output of "semel -h". Subcommands, such as those of "semel dlq", have none.
 type section string
 
 const (

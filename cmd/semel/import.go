@@ -45,7 +45,7 @@ func importIDs(c *invocation) runFunc {
 			return c.usage("-case %q: must be upper or lower", cfg.Case)
 		case cfg.Batch < 1:
 			return c.usage("-batch must be at least 1")
-		case dedup.CheckID(cfg.Prefix+"1") != nil:
+		case dedup.CheckID(cfg.Prefix+"1") != nil: // the prefix must leave room for the shortest id
 			return c.usage("-prefix must be UTF-8, and shorter than %d bytes", dedup.MaxIDBytes)
 		}
 		if err := dedup.CheckConsumer(cfg.Consumer); err != nil {

@@ -20,6 +20,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
+// The inbox is the table of stored messages, which wait for a worker, a retry or an operator. An
+// [inbox.Record] is one of them, and its seq is its sequence number. docs/reference/states.md explains the
+// states.
+
 func inboxCommands() []command {
 	return []command{
 		{name: "status", synopsis: " [flags]", summary: "Count stored messages by consumer and state.", declare: inboxStatus},
@@ -178,7 +182,8 @@ func printStored(w io.Writer, records []inbox.Record) error {
 	return t.Flush()
 }
 
-// errorText returns the damage of a row, or else the wait and the last error of its message.
+// errorText returns the cell ERROR. For a damaged row, it says what is wrong with the row. Otherwise it has
+// the circuit breaker that the message waits for, if any, and the last error.
 func errorText(r *inbox.Record) string {
 	if len(r.Damage) > 0 {
 		return "DAMAGED: " + strings.Join(r.Damage, "; ")

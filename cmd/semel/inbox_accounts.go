@@ -15,6 +15,8 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 )
 
+// The line of an account is the stored messages that wait for its circuit breaker, or for its rate limit.
+
 const accountsNote = `An account is the name of a circuit breaker, so it can also be a whole provider. It is down while
 that breaker is open, and otherwise limited. Its state is unknown unless a process of its consumer reports.
 A consumer that waits as a whole, as behind a gate, has no lines: "semel status" shows it.`
@@ -57,7 +59,8 @@ func inboxAccounts(c *invocation) runFunc {
 	}
 }
 
-// readTwice returns a state whose lines have their growth. Without a line, it does not wait.
+// readTwice reads the state, waits for the duration over, and reads it again to learn how much each line has
+// grown. It reads only once if over is 0 or there is no line.
 func readTwice(ctx context.Context, store health.Store, conn *pgx.Conn, over time.Duration) (*health.State, error) {
 	read := func() (*health.State, error) {
 		ctx, cancel := context.WithTimeout(ctx, overviewTimeout)

@@ -15,6 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/responses"
 )
 
+// A record is the row by which a consumer recognises a copy of a message that it has handled. After the
+// record is purged, a copy takes effect again.
+
 const aboutInboxPurge = `Without -older, each consumer keeps its records for its own retention, or longer if
 its webhook provider needs that. -older overrides both.
 Without -consumer, it also deletes the expired responses of your own API. -older does not apply to them.
@@ -126,6 +129,7 @@ func purgeRecords(ctx context.Context, conn *pgx.Conn, store dedup.Store, retent
 	if len(limited) == 0 {
 		return []tally{records}, nil
 	}
+	// One call purges all consumers. It takes one retention as an argument, and the rest in Others.
 	first, others := limited[0], make(map[string]time.Duration)
 	for _, r := range limited[1:] {
 		others[r.consumer] = r.age

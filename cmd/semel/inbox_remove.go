@@ -86,7 +86,8 @@ func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbo
 		page, err := store.List(ctx, conn, f)
 		if i := slices.IndexFunc(page, func(r inbox.Record) bool { return r.State == inbox.StateScheduled }); i >= 0 && !withTimers {
 			records = append(records, page[:i]...)
-			f.State, f.After = inbox.StateReady, page[i].Seq // only timers follow
+			// List returns timers last. Of the remaining ones, take only those that are already due.
+			f.State, f.After = inbox.StateReady, page[i].Seq
 			continue
 		}
 		records = append(records, page...)

@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 )
 
-// This file shows the messages that wait in the line of a breaker.
+// This file shows lines. A line is the stored messages that wait for one circuit breaker, or for its rate limit.
 
 // printLines prints a table for each consumer that has lines.
 func printLines(w io.Writer, o *health.Overview) error {
@@ -65,7 +65,8 @@ func waitText(breaker string, since time.Time) string {
 	return fmt.Sprintf("waits for %q since %s", breaker, output.Time(since))
 }
 
-// waitsForItsTurn reports whether the ready time of a message is only the latest one.
+// waitsForItsTurn reports whether a message is delayed in a line. It runs when its turn comes, so its
+// ReadyAt is only an upper bound.
 func waitsForItsTurn(r *inbox.Record) bool {
 	return r.State == inbox.StateDelayed && !r.WaitsSince.IsZero()
 }

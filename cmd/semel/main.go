@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// signalGrace is how long further signals are ignored after the first one. A supervisor
-// and a wrapper script often both send one, and a relay must still release its shards.
+// signalGrace is how long further signals are ignored after the first one. A supervisor and a wrapper script
+// often both send one, and a relay still needs time to hand its share of the outbox to other relays.
 const signalGrace = 2 * time.Second
 
 func main() {

@@ -50,7 +50,8 @@ type monitor struct {
 	// watched is nil until the command has reached its database.
 	watched atomic.Pointer[watched]
 
-	// checking lets concurrent probes share one check. That check owns unready.
+	// checking lets concurrent probes share one check. Only that check uses unready, the last result, so it
+	// needs no lock.
 	checking singleflight.Group
 	unready  bool
 }

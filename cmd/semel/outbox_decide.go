@@ -58,7 +58,9 @@ func decideEvents(c *invocation, p proposal[string], action eventAction) runFunc
 			if err != nil {
 				return err
 			}
-			seen := make(map[string]*actions.Seen) // an event that is named by its id may have any state
+			// With -quarantined, the action applies only if the event is still as the preview showed it. An event that
+			// is named by its id gets no entry, and so no such condition.
+			seen := make(map[string]*actions.Seen)
 			for i := range records {
 				p.chosen = append(p.chosen, records[i].ID)
 				if *quarantined {

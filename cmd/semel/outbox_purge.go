@@ -81,7 +81,9 @@ func (f *archiveFlags) store() outbox.ArchiveStore {
 	return outbox.DirectoryArchive(f.dir)
 }
 
-// publisherFlags are the flags of the commands that can mark the events of a slot.
+// publisherFlags are for an outbox that Debezium publishes, instead of Semel's relay. Debezium reads a
+// replication slot of PostgreSQL, and never marks an event as published. With these flags, a command marks
+// the events that the slot has confirmed.
 type publisherFlags struct {
 	// slot is empty if relays publish the events.
 	slot string

@@ -39,7 +39,7 @@ func outboxRestore(c *invocation) runFunc {
 		if *list {
 			return listArchived(c.stdout, files, *asJSON)
 		}
-		c.needsNoYes = true
+		c.needsNoYes = true // makes withSchema wait for a synchronous standby
 		return c.withSchema(ctx, func(conn *pgx.Conn) error {
 			progress := func(done int) { showFiles(line, done, len(files), "restored") }
 			progress(0)

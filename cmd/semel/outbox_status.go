@@ -26,7 +26,7 @@ func outboxStatus(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
-			st.Rows = -1 // the estimate can be far off after a purge or a burst
+			st.Rows = -1 // unknown: the estimate from Status can be far off after a purge or a burst
 			if st.Bytes <= maxCountedBytes {
 				st.Rows, err = store.Count(ctx, conn)
 				if err != nil {

@@ -57,7 +57,8 @@ func (p *purge) checkBatch(c *invocation) error {
 	return nil
 }
 
-// run prints the description will and, with -yes, runs do.
+// run prints the plan and, with -yes, calls do. Each line of the parameter will is one step of the plan,
+// such as "delete events".
 func (p *purge) run(c *invocation, will string, do func(line *output.Progress) ([]tally, error)) error {
 	if !p.asJSON {
 		for line := range strings.Lines(will) {

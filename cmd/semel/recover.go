@@ -16,6 +16,11 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
+// A failover or a restore can lose the commits of messages that were already acknowledged. A consumer that
+// notices this stores a loss. For Kafka, the loss is a gap: a range of offsets that the consumer can read
+// again, or "go back" to. For other sources it is a span of time, whose messages must be sent again. A topic
+// is "in doubt" if it has a new id, and so may have been recreated. See [lostcommits.State].
+
 const recoverNote = `Consumers notice a loss when they run on the new or restored database. Start them first.
 The command also lists the records that Kafka has deleted unread. Only -accept closes their loss.
 Without -yes or -accept, the command only shows the losses.
@@ -91,7 +96,7 @@ func (r *recoverCommand) run(ctx context.Context, conn *pgx.Conn) error {
 
 // choose returns the losses to which the flags apply.
 func (r *recoverCommand) choose(open []lostcommits.Loss) []lostcommits.Loss {
-	// The usual answers to lost commits must not decide on a topic in doubt, which could double or skip its records.
+	// Only -topic decides on a topic in doubt, because the wrong answer would double or skip its records.
 	open = slices.DeleteFunc(slices.Clone(open), func(l lostcommits.Loss) bool {
 		if r.topic == "" {
 			return l.State() == lostcommits.TopicInDoubt
@@ -107,20 +112,20 @@ func (r *recoverCommand) choose(open []lostcommits.Loss) []lostcommits.Loss {
 		return nil
 	}
 	first, _ := acceptedFirst(open)
-	if len(first) == 0 && r.consumer != "" {
+	if len(first) == 0 && r.consumer != "" { // with -consumer, -accept also closes gaps that are being read again
 		return open
 	}
 	return first
 }
 
-// acceptedFirst returns the undecided losses that one -accept closes, and whether it leaves others.
-// It takes one state for each consumer, because an operator who has dealt with one must not close
-// another by accident. A gap is last, because it can still be read.
+// acceptedFirst returns the undecided losses that one -accept closes, and whether it leaves others. For each
+// consumer it takes the losses of only one state, so that an operator does not close another kind of loss by
+// accident. Paused gaps come last, because their records can still be read.
 func acceptedFirst(open []lostcommits.Loss) (first []lostcommits.Loss, leavesOthers bool) {
 	order := []lostcommits.State{lostcommits.Deleted, lostcommits.Resend, lostcommits.Paused}
 	undecided := inState(open, order...)
 	states := make(map[string]lostcommits.State)
-	for _, state := range slices.Backward(order) {
+	for _, state := range slices.Backward(order) { // an earlier state overwrites a later one
 		for _, l := range inState(undecided, state) {
 			states[l.Consumer] = state
 		}

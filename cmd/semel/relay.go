@@ -13,6 +13,9 @@ import (
 	"github.com/semel-go/semel/outbox/replication"
 )
 
+// A relay publishes the events of the outbox. Several relays divide the events into shards, and each
+// reserves its shards for a limited time, the lease. An attempt to publish must end within that lease.
+
 // target is the broker or HTTP endpoint that a relay publishes to.
 type target struct {
 	// name appears in the log.
@@ -53,7 +56,8 @@ func relay(c *invocation) runFunc {
 		if retention == 0 {
 			cfg.Retention = outbox.KeepForever
 		}
-		cfg.Lease = max(time.Minute, 2*cfg.AttemptTimeout, http.timeout*5/2) // The default makes room for the timeouts.
+		// The timeouts are checked against cfg.Lease. Without -lease, use a stand-in that is long enough for them.
+		cfg.Lease = max(time.Minute, 2*cfg.AttemptTimeout, http.timeout*5/2)
 		if c.givenFlags()["lease"] {
 			cfg.Lease = *lease
 		}
@@ -86,7 +90,7 @@ func relay(c *invocation) runFunc {
 			return err
 		}
 		defer pool.Close()
-		cfg.Lease = *lease // Without the flag, the relay chooses.
+		cfg.Lease = *lease // Drop the stand-in. Without the flag this is 0, and the relay chooses.
 		r, err := outbox.NewRelay(pool, t.publisher, cfg)
 		if err != nil {
 			return c.usage("%s", err)

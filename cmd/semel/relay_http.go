@@ -46,6 +46,7 @@ func (f *httpFlags) given() bool { return *f != httpFlags{} }
 
 // httpTarget keeps the attempt timeout a quarter above the request timeout, so
 // that a slow request is reported as a request timeout.
+// An attempt may take half of the relay's lease (see relay.go), so a request may take two fifths.
 func httpTarget(c *invocation, f *httpFlags, cfg *outbox.RelayConfig) (*target, error) {
 	endpoint, from := input.Address("http", f.url, webhookVariable)
 	secrets := strings.Fields(os.Getenv(webhookSecretVariable))

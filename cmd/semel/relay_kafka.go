@@ -111,6 +111,7 @@ func (f *producerFlags) publisher(client *kgo.Client) *kafka.Publisher {
 		return kafka.NewPublisher(client).To(f.topic)
 	}
 	publisher := kafka.NewPublisher(client).Route(f.topicOf)
+	// The topic differs by event, so a pattern names the relay's destination.
 	relayhint.DestinationOf(publisher).Name.Target = f.prefix + "*"
 	return publisher
 }

@@ -73,6 +73,7 @@ func rabbitMQTarget(c *invocation, f *rabbitMQFlags, cfg outbox.RelayConfig) (*t
 		config.ExchangeOf = func(msg *handler.Message) string { return f.prefix + outbox.AggregateType(msg) }
 	}
 	publisher := rabbitmq.NewPublisher(config)
+	// Give the relay's destination a name where config.Exchange is empty.
 	name := &relayhint.DestinationOf(publisher).Name
 	switch {
 	case byType:

@@ -24,8 +24,8 @@ func (e *usageError) Error() string {
 	return fmt.Sprintf("%s\nRun \"%s -h\" for help.", e.text, e.path)
 }
 
-// exitCode returns 0 for success or requested help. It returns 2 for a usage
-// error, an exceeded limit or a problem that doctor found, and 1 otherwise. Only erase has a code 3.
+// exitCode returns 0 for success or requested help. It returns 2 for a usage error, or for a problem that
+// check, doctor or erase has found, and 1 for other errors. Only erase has a code 3.
 func exitCode(err error) int {
 	var usage *usageError
 	switch {

@@ -19,6 +19,8 @@ import (
 	"github.com/semel-go/semel/story"
 )
 
+// semel show prints a story: the history of one id or key at all consumers.
+
 const storyNote = `ID is a message id, an event id, a key, an aggregate id, a correlation id, a timer's name
 or the Idempotency-Key of a request. A webhook is also found without the prefix of its preset.
 Put -- before an ID that begins with a dash.
@@ -273,8 +275,9 @@ func printSteps(w io.Writer, steps []story.Step, calls []story.Call) {
 	}
 }
 
-// laterResultText dates the result of a call that needed a retry or an operator. Its step has the
-// time of the first request, so "done" alone would read as a charge that further ones followed.
+// laterResultText adds the time of the result to a call that needed a retry or an operator. The call's step
+// is printed at the time of the first request. With only "done", a reader would think that this request
+// succeeded, and that the later attempts charged again.
 func laterResultText(s story.Step, calls []story.Call) string {
 	for _, c := range calls {
 		if s.Kind == story.Called && s.Detail == c.Step+": done" && (c.Attempts > 1 || c.ResolvedBy != "") {

@@ -19,6 +19,9 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
+// Package health reads the state of an installation in parts, such as the dead letters or the events, and
+// each part can fail alone. The overview adds the concerns: the problems found in that state.
+
 const statusNote = "It shows the overview of the console: concerns, causes of dead letters, running jobs, consumers and unpublished events. " +
 	"For an exit code that tells whether a person is needed, use \"semel check\". For the settings, use \"semel doctor\"."
 
@@ -41,7 +44,7 @@ func readOverview(ctx context.Context, c *invocation) (*health.Overview, error) 
 	return health.Summarize(health.NewStore(c.schema).Read(timed, pool)), context.Cause(ctx)
 }
 
-// partJobs is the part of the overview that the state lacks.
+// partJobs names the running jobs as a further part. Package health does not read them, so readStatus does.
 const partJobs health.Part = "jobs"
 
 // withSchemaPool is like withSchema, but gives do a pool. A command that reads only the
@@ -229,7 +232,8 @@ func overviewObject(o *health.Overview, jobs []repair.Job) output.Object {
 	return out
 }
 
-// summaryObject adds to the released object of a consumer.
+// summaryObject returns the JSON form of a consumer: the fields of [consumerObject], with its condition and
+// its counts.
 func summaryObject(o *health.Overview, c *health.Summary) output.Object {
 	pause := c.Operator
 	pause.Consumer = c.Name // one that is not registered has no pause

@@ -10,6 +10,7 @@ func (c command) similarTo(path, name string) (found []string) {
 	name = strings.ToLower(name)
 	for _, sub := range c.group {
 		isPrefix := len(name) > 1 && strings.HasPrefix(sub.name, name)
+		// Allow one typing error, and one more for every seven letters.
 		if isPrefix || differsBy(name, sub.name, 1+len(sub.name)/7) {
 			found = append(found, path+" "+sub.name)
 		}

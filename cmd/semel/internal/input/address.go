@@ -62,7 +62,7 @@ func IsHost(text string) bool { return hostName.MatchString(text) }
 func IsMisreadURL(text string) bool {
 	u, err := url.Parse(text)
 	if err != nil {
-		return false // the URL's user reports this
+		return false // the code that uses the URL reports this error
 	}
 	return !hostName.MatchString(u.Host) || strings.Contains(u.Fragment, "@") || credentials.MatchString(u.Path) || strings.Contains(text, " #")
 }

@@ -98,7 +98,8 @@ func (k *Cluster) NewClient(opts ...kgo.Opt) (*kgo.Client, error) {
 	return client, nil
 }
 
-// Explain adds the likely cause and the remedy to a publisher's error. It keeps the error's class.
+// Explain adds the likely cause and the remedy to a publisher's error. It wraps err, so an outage still
+// counts as one.
 func (k *Cluster) Explain(err error) error { return k.failure.explain(err) }
 
 func (f *Flags) seeds() (seeds []string, err error) {

@@ -83,7 +83,7 @@ func (t *Table) Flush() error {
 	mustFit := t.onScreen && t.shares != nil
 	if mustFit && lineWidth(widths) > screen {
 		t.dropEmptyColumns()
-		for room := screen; ; room += screen {
+		for room := screen; ; room += screen { // allow a row one more line of the screen, until it fits
 			widths = t.widths(screen)
 			if t.narrow(widths, room) {
 				break
