@@ -67,7 +67,7 @@ func (s *Service) Ready(ctx context.Context) error {
 	for checks := r.checks; ; {
 		select {
 		case checks <- answer:
-			checks = nil
+			checks = nil // the request is sent; now wait only for its answer
 		case err := <-answer:
 			return err
 		case <-onlyBusy:
@@ -100,7 +100,7 @@ func (r *run) askOutsidePool(ctx context.Context) error {
 // answerChecks makes the checks of [Service.Ready] until ctx ends. A check outlasts an impatient
 // caller, because pgx closes the connection of a cancelled statement.
 func (r *run) answerChecks(ctx context.Context) error {
-	asked := r.tenants[0]
+	asked := r.tenants[0] // the schema to check first; later the one that passed last
 	for {
 		var waiting []chan<- error
 		select {
@@ -133,8 +133,8 @@ func (r *run) otherChecks() (waiting []chan<- error) {
 	}
 }
 
-// findReady returns a tenant that is ready, or first with its error. If first fails, it checks all
-// others at once, because their timeouts would add up.
+// findReady returns a [tenant] that is ready. If none is, it returns first with the error of first. It tries
+// first alone, and then all others at once, because their timeouts would add up.
 func (r *run) findReady(ctx context.Context, first *tenant) (*tenant, error) {
 	err := first.ready(ctx)
 	if err == nil || affectsAll(err) {

@@ -67,12 +67,15 @@ type run struct {
 	*Service
 	log *slog.Logger
 
-	// The stages stop in this order. Intake has the servers, the tasks and the sources.
+	// The stages stop in this order. intake has the servers, the tasks and the sources. working handles the
+	// stored messages, relaying has the relays, and closing closes the publishers.
 	intake, working, relaying, closing *stage
 
+	// tenants groups the consumers and relays by schema.
 	tenants tenants
 
-	// started is closed when the available tenants have passed their start checks. Starter makes them.
+	// started is closed when the available tenants have passed their start checks. starter is the goroutine that
+	// runs these checks.
 	started chan struct{}
 	starter *member
 
@@ -82,7 +85,8 @@ type run struct {
 	// checkFailed reports that the last of these checks has failed.
 	checkFailed atomic.Bool
 
-	// outsidePool has capacity 1. The caller of Ready that has a temporary connection holds it.
+	// outsidePool is a lock, as a channel of capacity 1. It lets one caller of Ready at a time open a connection
+	// outside the pool.
 	outsidePool chan struct{}
 
 	mu   sync.Mutex // guards errs
@@ -94,7 +98,7 @@ func (s *Service) newRun(ctx context.Context) *run {
 		Service: s, log: s.cfg.Logger, tenants: s.newTenants(),
 		started: make(chan struct{}), checks: make(chan chan<- error), outsidePool: make(chan struct{}, 1),
 	}
-	lasting := context.WithoutCancel(ctx)
+	lasting := context.WithoutCancel(ctx) // the end of ctx stops only intake; shutDown stops the rest
 	r.intake = newStage(control.WithPermits(control.WithAPIs(ctx, s.apis), s.pool, s.permits), r.fail)
 	r.working = newStage(lasting, r.fail)
 	r.relaying = newStage(lasting, r.fail)

@@ -29,7 +29,7 @@ func (p Period) Validate() error {
 // The result is safe for concurrent use.
 func Daily(hour, minute int, zone *time.Location) func(after time.Time) time.Time {
 	if hour < 0 || hour > 23 || minute < 0 || minute > 59 || zone == nil {
-		return func(after time.Time) time.Time { return after }
+		return func(after time.Time) time.Time { return after } // New refuses a schedule that does not advance
 	}
 	return func(after time.Time) time.Time {
 		year, month, today := after.In(zone).Date()

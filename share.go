@@ -10,9 +10,13 @@ import (
 	"github.com/semel-go/semel/internal/control"
 )
 
-// divisible returns the connections to divide, and the consumers that get them. Schedules are idle most
-// of the time, so those without their own Workers are left out, and together reserve one connection.
-// It needs the Config without its defaults.
+// All consumers of a service use one pool, so a slow one could hold every connection. This file divides the
+// connections that handlers may use. A handler needs a permit, one unit of a shared semaphore, to hold a
+// connection.
+
+// divisible returns the number of connections to divide, and the consumers that get a share. Consumers with
+// a Schedule are idle most of the time. Unless they set Workers, they get no share, and together reserve one
+// connection. Call it before the defaults are applied, which fill in Workers.
 func (c Config) divisible(maxConns int32) (conns int, among []Consumer) {
 	among = slices.DeleteFunc(slices.Clone(c.Consumers), func(consumer Consumer) bool {
 		return consumer.Schedule != nil && consumer.Config.Workers == 0
@@ -24,7 +28,8 @@ func (c Config) divisible(maxConns int32) (conns int, among []Consumer) {
 	return conns, among
 }
 
-// defaultWorkers divides the connections, so that a slow consumer cannot hold those of the others.
+// defaultWorkers returns an equal share of the connections that remain after the consumers with their own
+// Workers. A consumer with more Workers than there are connections for handlers also gets only a share.
 func (c Config) defaultWorkers(maxConns int32) int {
 	left, among := c.divisible(maxConns)
 	sharing := 0
@@ -40,7 +45,8 @@ func (c Config) defaultWorkers(maxConns int32) int {
 
 // sharePool gives the consumers their permits. It needs the Config without its defaults.
 func (s *Service) sharePool(cfg Config, maxConns int32) {
-	// The Workers of the other consumers may leave nothing. All then take turns.
+	// The Workers of the other consumers may leave no connection. So the share is at least an equal part of all
+	// divisible connections, and the consumers then take turns for the permits.
 	divisible, among := cfg.divisible(maxConns)
 	s.share = max(cfg.defaultWorkers(maxConns), divisible/max(len(among), 1))
 
@@ -55,7 +61,8 @@ func (s *Service) sharePool(cfg Config, maxConns int32) {
 	}
 }
 
-// logShares names the consumers for which more Workers can mean fewer handlers at once.
+// logShares names the consumers that sharePool has limited to a share. The limit can surprise: with fewer
+// Workers, such a consumer might run more handlers at once.
 func (s *Service) logShares(ctx context.Context) {
 	conns := control.HandlerConns(s.pool.Config().MaxConns)
 	for _, c := range s.cfg.Consumers {

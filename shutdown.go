@@ -27,8 +27,9 @@ const (
 	shutdownEnd = 100
 )
 
-// stepLength limits one flush, and the closing of a publisher. Without it, each shutdown
-// with a backlog or in an outage would take the whole timeout.
+// stepLength is also a percentage. It limits the closing of a publisher, and one flush: the wait until
+// stored messages are handled, or events are published. Without this limit, each shutdown with a backlog or
+// in an outage would take the whole timeout.
 const stepLength = 20
 
 // shutDown stops the stages in order. [Service.Run] has the contract.
@@ -61,8 +62,9 @@ func (r *run) shutDown(ctx context.Context) {
 	r.awaitAll(until(shutdownEnd))
 }
 
-// finishStart waits for a start in progress if an inbox has already accepted a message. A
-// webhook can do that as soon as the tables exist, and its events must be published too.
+// finishStart waits for a start in progress if an inbox has already accepted a message. A webhook can arrive
+// as soon as the tables exist. The events of its handler must be published too, but [run.flush] does nothing
+// before the start has ended.
 func (r *run) finishStart(ctx context.Context) {
 	hasAccepted := func(in *inbox.Inbox) bool {
 		stats := in.Stats()

@@ -30,7 +30,8 @@ const (
 	logOutageEvery = time.Minute
 )
 
-// start migrates and waits until a tenant is ready. Then it lets all ready tenants run.
+// start migrates, and waits until at least one [tenant] is ready: the consumers and relays of one schema.
+// Then it lets all ready tenants run. [run.startLate] waits for the others.
 func (r *run) start(ctx context.Context) error {
 	var ready tenants
 	err := r.retryInOutage(ctx, func(ctx context.Context) (err error) {
@@ -86,8 +87,9 @@ func (r *run) startLate(ctx context.Context, t *tenant) error {
 	return nil
 }
 
-// checkSources runs before any part does. A database that refuses the buckets of a source may be
-// the wrong one, and hold the timers and events of another service.
+// checkSources checks the ordering of each source, and that the database owns the source's buckets: its
+// share of a topic that several databases divide. A database with other buckets may belong to another
+// service, whose timers and events this one must not touch. So the check runs before any consumer or relay.
 func (r *run) checkSources(ctx context.Context) error {
 	for i, in := range r.inboxes {
 		source := r.cfg.Consumers[i].Source

@@ -50,7 +50,8 @@ func traced(publisher handler.Publisher, t Telemetry) handler.Publisher {
 	return wrapper.Publisher(publisher)
 }
 
-// addParts passes all consumers and relays to t, which may be nil. Through them, t finds the APIs.
+// addParts passes all consumers and relays to t, which may be nil. Each one carries s.apis, the counts of
+// requests with idempotency keys, because [Telemetry] has no method that takes these counts.
 func (s *Service) addParts(t Telemetry) {
 	if t == nil {
 		return

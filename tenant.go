@@ -12,7 +12,8 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// tenant holds the parts of one schema. They start together, and are ready together.
+// tenant holds the parts, meaning the consumers and relays, that use one schema. These parts start together,
+// and are ready together.
 type tenant struct {
 	schema string
 
@@ -66,7 +67,8 @@ func (t *tenant) ready(ctx context.Context) error {
 	return t.check(ctx)
 }
 
-// affectsAll reports whether a check has failed for the server, so that no other tenant needs one.
+// affectsAll reports whether a check has failed because of the whole database server. Checking the other
+// tenants is then pointless.
 func affectsAll(err error) bool {
 	return sqlstate.IsFailedConnect(err) || errors.Is(err, primary.ErrReadOnly) || errors.Is(err, durable.ErrUnconfirmed)
 }
