@@ -46,6 +46,7 @@ func dlqJobs(c *invocation) runFunc {
 }
 
 func dlqStop(c *invocation) runFunc {
+	c.needsNoYes = true
 	c.needsDatabase()
 	c.takesArguments()
 	asJSON := c.flags.Bool("json", false, "print JSON")

@@ -68,6 +68,20 @@ func TestSynchronousStandby(t *testing.T) {
 		require.Contains(t, r.stderr, "a failover can still undo this change")
 	})
 
+	// semel dlq stop has no -yes, and so reported a stop that a failover could undo.
+	t.Run("StopJob", func(t *testing.T) {
+		pair.Primary.Exec(t, `INSERT INTO semel.dead_letter_jobs
+			(action, filter, filter_hash, selection_hash, decided_by, owner, rate, max_failures, try, try_wait, trying)
+			VALUES ('replay', '{}', '', '', 'ann', '', 1, 1, 0, '1 minute', false)`)
+		pair.Standby.Stop()
+
+		r := cancellingWaits(t, pair, "dlq", "stop", "1", "-by", "ben")
+
+		pair.StartStandby(t)
+		require.Equal(t, 1, r.code, r.stdout)
+		require.Contains(t, r.stderr, "a failover can still undo this change")
+	})
+
 	// The standby is unavailable, and the waits of an import and of its repeat are cancelled.
 	// Neither run succeeds, because the failover removes the records and their messages would run again.
 	t.Run("Import", func(t *testing.T) {
