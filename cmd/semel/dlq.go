@@ -150,7 +150,7 @@ func (c letterColumns) titles() []string {
 		titles = []string{"ID", "CONSUMER", "REASON", "STATE", "OWNER", "COPIES", "ATTEMPTS", "LAST FAILED", "TYPE", "MESSAGE", "ERROR"}
 	}
 	if c.key {
-		return append(titles, "KEY")
+		titles = append(titles, "KEY")
 	}
 	return titles
 }
@@ -161,7 +161,7 @@ func (c letterColumns) cells(l *dlq.Letter) []any {
 		cells = []any{l.ID, consumerName(l), l.Reason, l.State, l.Owner, l.Count, l.Attempts, output.Time(l.LastFailedAt), l.Message.Type, l.Message.ID, firstOf(l.Errors)}
 	}
 	if c.key {
-		return append(cells, string(l.Message.Key))
+		cells = append(cells, string(l.Message.Key))
 	}
 	return cells
 }

@@ -125,3 +125,16 @@ func TestMigrateStatus_NewerSchema(t *testing.T) {
 		})
 	}
 }
+
+// The preview of semel migrate down reads the SQL by its lines. It would omit a column that is dropped in another layout.
+func TestMigrate_EachDropHasItsOwnLine(t *testing.T) {
+	t.Parallel()
+
+	var sql strings.Builder
+	require.NoError(t, schema.Print(&sql, "semel", schema.Version, 0))
+
+	require.Contains(t, sql.String(), "DROP COLUMN")
+	for line := range strings.Lines(sql.String()) {
+		require.NotContains(t, strings.TrimPrefix(line, "    DROP COLUMN "), "DROP COLUMN", "give it its own line, indented by four spaces")
+	}
+}

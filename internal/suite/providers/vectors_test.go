@@ -3,6 +3,9 @@ package providers_test
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/internal/testkit/vectors"
@@ -44,8 +47,10 @@ func TestProviders_Vectors(t *testing.T) {
 			t.Parallel()
 
 			file := vectors.Read(t, "../../../transports/webhook/testdata/vectors/"+tt.file+".json")
+			preset := tt.preset(file)
 
-			file.Check(t, newInbox(t, pgtest.New(t)), tt.preset(file))
+			file.Check(t, newInbox(t, pgtest.New(t)), preset)
+			require.Contains(t, producers.WebhookPresets(), preset.Name(), "the search by a provider's id needs this name")
 		})
 	}
 }
