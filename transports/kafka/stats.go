@@ -8,7 +8,7 @@ import (
 // SourceStats holds the state and counters of a [Source].
 type SourceStats struct {
 	Partitions  int  // assigned to this member
-	Held        int  // of these, not fetched because their window is full
+	Held        int  // of these, not fetched because their window is full or they await a restart
 	Paused      bool // by [Source.Pause]
 	Waiting     int  // records fetched and not delivered
 	InFlight    int  // deliveries neither settled nor returned

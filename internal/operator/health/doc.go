@@ -42,8 +42,8 @@
 //   - going_back: never. The consumer reads lost records again.
 //   - duplicates: never. It is shown from 60 a minute, if they are a fifth of the messages.
 //
-// The kinds failing, held, held_in_memory, paused, outage, unwatched, no_broker and failing_events are listed as soon
-// as they begin. While a whole consumer is stopped, paused or in an outage, its waiting messages
+// The kinds failing, held, held_in_memory, paused, outage, unwatched, unscheduled, no_broker and failing_events are
+// listed as soon as they begin. While a whole consumer is stopped, paused or in an outage, its waiting messages
 // raise no concern of their own. When it continues, its workers get 5 minutes to catch up.
 //
 // A consumer that calls neither Run nor Work never counts as stopped, but its stored messages
