@@ -4,16 +4,22 @@ import "context"
 
 // This file lists the background loops of an inbox.
 //
-// The one poller of a process has these. [Inbox.runPoller] starts them:
+// A row is a message that is stored in the inbox's table, for example until its retry. To ready a row is to
+// make it due. The poller takes due rows under a lease. By default the first lease is short, so that another
+// process soon takes over after a crash. A line is the rows that wait for one breaker or its rate limit.
+// A key is stuck if its rows wait for a predecessor that is gone.
+//
+// An inbox has one poller in each process. [Inbox.runPoller] starts its loops:
 //
 //	poller.pollUntilEnd     takes ready rows and timers    every second, and when this process readies one
 //	poller.renewAll         renews their leases            three times in a first lease
-//	poller.checkDates       readies rows dated too late    every minute, or less often
-//	Inbox.watchHeldKeys     sees lines advance             ten times a second, while keys wait in lines
+//	poller.checkDates       corrects a fast clock's dates  every minute, or less often
+//	Inbox.watchHeldKeys     checks the keys in lines       ten times a second, while keys wait in lines
 //	retention.Purge         deletes expired rows           every 6 hours, in one of the processes
 //	retention.CatchUp       records the settings           every StatementTimeout, if a write has failed
 //	scheduler.keepClockSet  repairs a schedule's timer     every minute
 //	losses.Run              checks for lost commits        every second
+//	Inbox.warnOfLeftTimers  warns of abandoned timers      every 15 seconds, at most 60 times
 //
 // The loop of polls also runs these, when they are due:
 //
@@ -27,7 +33,7 @@ import "context"
 //	pause.Run               reads the operator's pause     every second
 //	run.limitDrain          cancels handlers at shutdown   once, after DrainTimeout
 //
-// Two parts start their own, for as long as they have a source or a poller:
+// Two components start their own loops, which can run as long as a source or the poller does:
 //
 //	availability.Monitor    probes during an outage        with a backoff, up to OutageMaxDelay
 //	activity.Recorder       writes counts and alarms       every 10 seconds

@@ -18,14 +18,15 @@ import (
 
 // exchange is one request and its response. Its breaker call ends with the
 // response body, so that a host that stalls after the headers counts as
-// failing.
+// failing. A status such as 503 ends the call earlier. The breaker counts only
+// the first call.Done, so a later one is harmless.
 type exchange struct {
 	// caller is the caller's request, unmodified.
 	caller *http.Request
 
 	breaker *breaker.Breaker
 	call    *breaker.Call
-	slot    *ticket
+	slot    *ticket // the request's place under MaxConcurrent, or nil without that limit
 
 	// upload is nil if reading the request's body cannot fail.
 	upload *upload
@@ -43,7 +44,8 @@ type exchange struct {
 	// the body is in progress.
 	answered, reading atomic.Bool
 
-	// failed, refused and limited classify the response's status, for [Check].
+	// These classify the response for [Check]: the host has failed, has refused the credentials (401
+	// or 403), or has limited the rate. signal holds the status, and the delay that the host asked for.
 	failed, refused, limited bool
 	signal                   signal
 
@@ -173,9 +175,9 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 
 // mayBeLimit reports whether a 429 may be treated as a rate limit, and not as a failure.
 //
-// For some calls of the ledger, each 429 leaves the outcome unknown and makes a dead letter. For those,
-// the provider must have named the wait. Otherwise it is cheaper to let the breaker open, because an open
-// breaker risks only one call at a time.
+// For some calls of the ledger, each 429 leaves the outcome unknown and makes a dead letter. Their 429 is
+// a rate limit only if it has a Retry-After, or [Config.RateLimit] has recognised it. Otherwise it is
+// cheaper to let the breaker open, because an open breaker risks only one call at a time.
 func (x *exchange) mayBeLimit(ctx context.Context, resp *http.Response) bool {
 	if x.call.Trial() || statusError(resp).isStoredReply {
 		return false
@@ -186,14 +188,15 @@ func (x *exchange) mayBeLimit(ctx context.Context, resp *http.Response) bool {
 }
 
 // countFailure reports a failure status to the breaker. It returns false if the breaker
-// took it for a stored reply, which concerns one key and not the host.
+// took it for a stored reply: an old error that the provider resends for a repeated
+// idempotency key. Such a reply concerns that key, and not the host.
 func (x *exchange) countFailure(ctx context.Context, resp *http.Response) bool {
 	statusErr := statusError(resp)
 	if x.signal.asked && !statusErr.isStoredReply {
 		x.breaker.HoldUntil(time.Now().Add(x.signal.delay))
 	}
 	stored := statusErr.isStoredReply || storedreply.Suspected(ctx, statusErr)
-	return breaker.Of(x.call.Done(ctx, statusErr)) != nil || !stored
+	return breaker.Of(x.call.Done(ctx, statusErr)) != nil || !stored // Of is not nil if Done counted a failure
 }
 
 // finish ends the exchange. err is nil if the body was read completely or
@@ -217,6 +220,7 @@ func (x *exchange) finish(err error) error {
 func (x *exchange) recordError(e *RequestError) error {
 	err := x.call.Done(x.caller.Context(), e)
 	if breaker.Of(err) == x.breaker {
+		// Give returns the error, and notes it so that the inbox can recognise it even by its text.
 		return ratelimit.Give(x.caller.Context(), handler.Unavailable(err))
 	}
 	return err

@@ -57,6 +57,8 @@ func checkPositions(t *testing.T, b *bundle) {
 	const n = 6
 	for i := range n {
 		msg := &handler.Message{ID: "evt_1"} // one id for all: a position tells copies apart
+		// Identical messages would be dropped by a broker that deduplicates, or hidden by the suite's
+		// copyFilter. In those cases the payloads must differ.
 		if b.features.Deduplicates || b.features.Duplicates {
 			msg.Payload = []byte(strconv.Itoa(i))
 		}
@@ -72,7 +74,7 @@ func checkPositions(t *testing.T, b *bundle) {
 	for _, msg := range m.collect(t, n) {
 		again = appendPosition(t, again, msg)
 	}
-	require.Subset(t, again, first)
+	require.Subset(t, again, first) // first may have fewer than n, if the transport limits the messages in flight
 }
 
 // appendPosition requires that msg has a new position, and appends it to seen.

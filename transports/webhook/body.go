@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// read returns the raw body, or the reason to reject the request.
+// read returns the raw body and pending, or else the reason to reject the request. room is the request's
+// share of the [memory] that bounds all bodies together.
 func (h *Handler) read(ctx context.Context, w http.ResponseWriter, r *http.Request, room *room) ([]byte, disposition) {
 	// Set the deadline first: net/http drains the body even of a rejected request,
 	// and would wait for a slow sender. The server clears the deadline after the
@@ -26,6 +27,7 @@ func (h *Handler) read(ctx context.Context, w http.ResponseWriter, r *http.Reque
 	case errors.As(err, &over):
 		return nil, tooLarge
 	case errors.Is(err, errNoRoom), errors.Is(err, os.ErrDeadlineExceeded) && room.whole > 0:
+		// If room.whole is set, the request has queued for memory, so a timeout is not blamed on the sender.
 		return nil, h.notStored(ctx, "", "", fmt.Errorf("read the body: %w", errNoRoom))
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, slow
@@ -35,7 +37,8 @@ func (h *Handler) read(ctx context.Context, w http.ResponseWriter, r *http.Reque
 	return body, pending
 }
 
-// readWithin reads the body into a buffer that doubles within the handler's memory.
+// readWithin reads the body into a buffer that doubles, and reserves each new size in room. If that
+// fails, it waits until it can reserve enough for the whole body.
 func (h *Handler) readWithin(ctx context.Context, w http.ResponseWriter, r *http.Request, room *room) ([]byte, error) {
 	began, from := time.Now(), http.MaxBytesReader(w, r.Body, h.cfg.MaxBody)
 	whole := h.cfg.MaxBody + 1 // the last read needs a byte to find the end
@@ -66,7 +69,8 @@ func (h *Handler) readWithin(ctx context.Context, w http.ResponseWriter, r *http
 	}
 }
 
-// awaitRoom waits until ctx ends. That is not the sender's time, so afterwards the sender still has left.
+// awaitRoom waits for size bytes of memory, or until ctx ends. left is the unused part of ReadTimeout.
+// The wait is not the sender's fault, so the sender gets that time afterwards, up to the deadline of ctx.
 func awaitRoom(ctx context.Context, w http.ResponseWriter, room *room, size int64, left time.Duration) error {
 	deadline, _ := ctx.Deadline()
 	connection := http.NewResponseController(w)

@@ -31,6 +31,8 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 		Payload:    body,
 		Origin:     handler.Origin{Transport: "webhook", Topic: h.cfg.Endpoint, Time: signed.UTC()},
 	}
+	// A provider may change parts of the body when it resends, so copies are compared by Stable.
+	// If that stays nil, the whole body is compared.
 	if c.stable != nil {
 		msg.Stable = c.stable
 	} else if part := h.scheme.stable(body); len(part) != len(body) {
@@ -56,13 +58,14 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 	} else if e.keyLacksAccount {
 		h.warnedOfAccount.Do(h.logKeyLacksAccount)
 	}
-	if c.envelope != nil {
+	if c.envelope != nil { // c is an unwrapped CloudEvent, and an inbox may need the form in which it arrived
 		msg.Envelope = h.message(*c.envelope, signed)
 	}
 	return msg
 }
 
-// mayKeep reports whether a message may hold this value of a header.
+// mayKeep reports whether a header's value may be stored with the message. It must be short, and hold
+// no secret token of the endpoint's URL, because a proxy may copy that URL into a header.
 func (h *Handler) mayKeep(value string) bool {
 	holds := func(token string) bool { return strings.Contains(value, token) }
 	return len(value) <= maxHeaderValue && !slices.ContainsFunc(h.traits.tokens, holds)

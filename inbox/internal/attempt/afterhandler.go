@@ -30,12 +30,13 @@ func (tx *transaction) afterHandler(ctx context.Context, p *part) result.Result 
 	err := record(context.WithoutCancel(ctx), p)
 	switch {
 	case err == nil && p.Row != nil && !p.removed && !p.leavesWithBatch:
+		// The DELETE found no inbox row, usually because another process has taken the message over.
 		return result.Result{Kind: result.Gone}
 	case err == nil:
 		return result.Result{}
 	case sqlstate.Of(err) == sqlstate.ReadOnly: // the claim has written, so the server is not the cause
 		return result.Result{Kind: result.HandlerFailed, Err: fmt.Errorf("%w: the handler made it read-only, and the engine must write after the handler: %w", result.ErrTxBroken, err)}
-	case tx.isBatch(): // its lock_timeout may be the cause, so the single runs decide
+	case tx.isBatch(): // a batch's own short lock_timeout may be the cause, so do not blame the handler's settings
 	case !swapped && mayBeDueToSettings(err):
 		tx.runner.swapsSettings.Store(true)
 		return result.Result{Kind: result.Repeat, Err: err}
@@ -87,9 +88,10 @@ func (tx *transaction) recordOutcome(ctx context.Context, p *part) error {
 	return nil
 }
 
-// hadNoEffect reports whether the message was superseded or skipped. It is also true if middleware
-// returned nil without calling a [handler.Prepared] whose step may have run, in this attempt or an
-// earlier one. The result of that step is then unused.
+// hadNoEffect reports whether the message was superseded or skipped, or may have left a step unused.
+//
+// A step is the prepare function of a [handler.Prepared], which calls a provider outside the transaction.
+// Its result is unused if middleware afterwards returns nil without calling that handler.
 func (r *Runner) hadNoEffect(p *part) bool {
 	if p.cause.Outcome() != handler.Processed {
 		return true
@@ -97,6 +99,8 @@ func (r *Runner) hadNoEffect(p *part) bool {
 	if step := p.state.pass.Finished; step != nil {
 		return !step.Used()
 	}
+	// No step ran in this attempt, but one may have run in an earlier attempt, if this type of message has
+	// steps. That is not assumed if Config.Prepare or the handler itself accounts for the message's calls.
 	isRepeat := p.Failures.Attempts > 0 || p.Replay != nil
 	callsWithoutStep := r.cfg.Prepare != nil || p.state.pass.Called()
 	return isRepeat && !callsWithoutStep && r.MayAskForStep(p.Message.Type)

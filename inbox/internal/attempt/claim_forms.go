@@ -10,13 +10,16 @@ import (
 // claimForm selects a version of the statement that claims a message for its handler. Each field adds
 // work to that statement, which would otherwise need a statement of its own.
 type claimForm struct {
-	// hasRow is set for a stored message. It has a record already, which the claim updates.
+	// hasRow is set for a message that is stored in inbox_messages. Its id is already in
+	// processed_messages, so the claim updates that record.
 	hasRow bool
 
-	// removesRow prepares the removal of the message's inbox row, which follows in the same round trip.
+	// removesRow is set if the DELETE of the message's inbox row follows in the same round trip.
+	// The claim then turns enable_seqscan off, so that the DELETE does not scan the whole table.
 	removesRow bool
 
-	// checksLine adds the check of line.go as the last column. [receiptReader] reads it.
+	// checksLine adds a last column, which tells whether an earlier message of the same key waits for a
+	// breaker or a rate limit (see line.go). [receiptReader] reads it.
 	checksLine bool
 }
 
@@ -26,6 +29,8 @@ func (it *Item) removesRowAtClaim() bool { return it.Row != nil && !it.Ordered }
 // claimForms has the SQL of each form.
 type claimForms map[claimForm]string
 
+// newClaimForms gets the SQL of package dedup by queuing a dummy claim on a batch that is never sent.
+// That SQL uses $1 to $8, so the two arguments that [claimForms.apply] appends are $9 and $10.
 func newClaimForms(claims dedup.Store, rows *stored.Table) claimForms {
 	forms := claimForms{}
 	for _, form := range []claimForm{{}, {hasRow: true}, {hasRow: true, removesRow: true}} {

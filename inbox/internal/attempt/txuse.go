@@ -1,6 +1,7 @@
 package attempt
 
-// TxUse says whether a handler has used its transaction.
+// TxUse says whether a handler has used its transaction. The inbox warns of a handler that never does:
+// it may write through a pool of its own, and such writes can happen twice.
 type TxUse uint8
 
 const (
@@ -18,7 +19,11 @@ const (
 // TxUse describes the handler whose transaction has committed.
 func (it *Item) TxUse() TxUse { return it.txUse }
 
-// judgeTxUse must run after the handler and its postponed function have returned.
+// judgeTxUse must run after the handler has returned, and after any work that handler.Batch or
+// handler.Queued has postponed to the end of the batch.
+//
+// A handler needs no statement if its effect may be an external call, in a prepare step or through the
+// ledger. Nor does a handler.Queued that chose to queue nothing.
 func (p *part) judgeTxUse() TxUse {
 	isPrepared := p.secondPass || p.prepared != nil
 	switch postponed := p.state.collection; {

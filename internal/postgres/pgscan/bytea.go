@@ -18,8 +18,10 @@ func Bytes(b *[]byte) any { return (*bytea)(b) }
 // BytesArray returns the target for a bytea[] column. NULL is nil, also as an element.
 func BytesArray(a *[][]byte) any { return byteaArray{(*pgtype.FlatArray[[]byte])(a)} }
 
-// bytea is not a [pgtype.BytesScanner]: in an array, pgx would decode its text
-// as hex. pgx scans the binary format into the underlying type.
+// bytea reads both text formats that a session's bytea_output can select: hex and escape. pgx itself
+// reads only hex. The binary format needs no method, because pgx scans it into the underlying []byte.
+//
+// bytea must not implement [pgtype.BytesScanner]. In an array, pgx would then skip ScanText and expect hex.
 type bytea []byte
 
 func (b *bytea) ScanText(text pgtype.Text) (err error) {

@@ -6,12 +6,15 @@ import (
 	"time"
 )
 
-// State says what an open loss waits for. Commands print the texts.
+// State says what an open [Loss] waits for. Commands print its values.
+//
+// A loss is usually a stretch of acknowledged messages whose commits a restore or a failover has undone.
+// On Kafka it has a [Gap]: the offsets that consumers can go back to and read again.
 type State string
 
 // The states.
 const (
-	// Paused is a gap without a decision. Its consumers take no messages.
+	// Paused is a gap that awaits the decision whether to read it again. Its consumers take no messages.
 	Paused State = "paused"
 
 	// TopicInDoubt is Paused for a topic with a new id; see [Loss.NewTopicID].
