@@ -25,7 +25,6 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/inbox/inboxtest/embedded"
-	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -88,8 +87,8 @@ func TestCheckout_Downtime(t *testing.T) {
 	require.Equal(t, http.StatusServiceUnavailable, shop.post(t, testToken, "key-2", "good").Code)
 	require.Equal(t, http.StatusServiceUnavailable, shop.postWebhook(t, "evt_1", first))
 	shop.unreachable.Store(false)
-	testkit.Await(t, "an accepted order", func() bool { return shop.post(t, testToken, "key-2", "good").Code == http.StatusCreated })
-	testkit.Await(t, "an accepted webhook", func() bool { return shop.postWebhook(t, "evt_1", first) == http.StatusOK })
+	retryUntil(t, "an accepted order", func() bool { return shop.post(t, testToken, "key-2", "good").Code == http.StatusCreated })
+	retryUntil(t, "an accepted webhook", func() bool { return shop.postWebhook(t, "evt_1", first) == http.StatusOK })
 	require.Empty(t, shop.provider.charges())
 
 	resumeCharges()
@@ -289,4 +288,12 @@ func (p *fakeProvider) charges() map[string]int {
 		counts[orderID]++
 	}
 	return counts
+}
+
+// retryUntil calls succeeds on the test's goroutine until it returns true, for at most a minute.
+func retryUntil(t *testing.T, what string, succeeds func() bool) {
+	t.Helper()
+	for began := time.Now(); !succeeds(); time.Sleep(20 * time.Millisecond) {
+		require.Less(t, time.Since(began), time.Minute, "not reached: %s", what)
+	}
 }
