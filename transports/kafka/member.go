@@ -66,10 +66,6 @@ type member struct {
 	polls        pollSync
 	filter       filter
 
-	// handover is held while assignments restart, and while a rebalance ends them. Otherwise a restart
-	// could create an assignment for a partition that the member has just given up.
-	handover sync.Mutex
-
 	// shares is the number of assignments. Writers hold mu, but readers do not.
 	shares atomic.Int64
 
@@ -148,11 +144,11 @@ func (m *member) run(ctx context.Context) {
 	m.mu.Unlock()
 	m.deliverLoops.Wait()
 	m.inFlight.Wait()
-	m.handover.Lock()
-	for _, a := range m.all() {
-		a.end() // the last commit then has ownerDrained
-	}
-	m.handover.Unlock()
+	m.polls.without(func() {
+		for _, a := range m.all() {
+			a.end() // the last commit then has ownerDrained
+		}
+	})
 	m.proofs.flush(shutdownTimeout)
 	m.leave(ctx, stopCommitting)
 }

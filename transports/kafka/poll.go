@@ -112,7 +112,8 @@ func (s *pollSync) wait() {
 	<-done
 }
 
-// without runs f between two polls.
+// without runs f between two polls, and never beside another such call. Polls and restarts replace
+// assignments. So a rebalance ends its assignments in f, or it could miss a replacement.
 func (s *pollSync) without(f func()) {
 	s.gate.Lock()
 	defer s.gate.Unlock()

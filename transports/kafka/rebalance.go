@@ -64,12 +64,13 @@ func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kms
 // releases them.
 func (m *member) revoked(partitions map[string][]int32) {
 	m.logRebalance("revoked", partitions)
-	m.handover.Lock()
-	ended := m.assignmentsOf(partitions)
-	for _, a := range ended {
-		a.end() // it stays in m.assignments for the commit below
-	}
-	m.handover.Unlock()
+	var ended []*assignment
+	m.polls.without(func() {
+		ended = m.assignmentsOf(partitions)
+		for _, a := range ended {
+			a.end() // it stays in m.assignments for the commit below
+		}
+	})
 	deadline := time.NewTimer(m.drain)
 	defer deadline.Stop()
 	abandoned := 0
@@ -99,13 +100,13 @@ func (m *member) revoked(partitions map[string][]int32) {
 // assignments before it ends them, so that no commit marks them as drained.
 func (m *member) lost(partitions map[string][]int32) {
 	m.logRebalance("lost", partitions)
-	m.handover.Lock()
-	defer m.handover.Unlock()
-	lost := m.assignmentsOf(partitions)
-	m.remove(lost)
-	for _, a := range lost {
-		a.end()
-	}
+	m.polls.without(func() {
+		lost := m.assignmentsOf(partitions)
+		m.remove(lost)
+		for _, a := range lost {
+			a.end()
+		}
+	})
 }
 
 func (m *member) logRebalance(change string, partitions map[string][]int32) {
@@ -136,11 +137,10 @@ func (m *member) assign(ctx context.Context, p partition) *assignment {
 }
 
 // replace ends an assignment without a commit and starts another of the same
-// partition, unless the partition was taken away meanwhile.
+// partition. It returns nil when the Run is ending. The caller is a poll, or runs in
+// [pollSync.without], so no rebalance takes the partition away meanwhile.
 func (m *member) replace(ctx context.Context, a *assignment) *assignment {
-	if !m.remove([]*assignment{a}) {
-		return nil
-	}
+	m.remove([]*assignment{a})
 	a.end()
 	return m.assign(ctx, a.partition)
 }
@@ -158,21 +158,16 @@ func (m *member) assignmentsOf(partitions map[string][]int32) []*assignment {
 	return found
 }
 
-// remove removes assignments, if they are still the current ones, and reports
-// whether all were.
-func (m *member) remove(assignments []*assignment) (all bool) {
+// remove removes assignments, if they are still the current ones.
+func (m *member) remove(assignments []*assignment) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	all = true
 	for _, a := range assignments {
 		if m.assignments[a.partition] == a {
 			delete(m.assignments, a.partition)
-		} else {
-			all = false
 		}
 	}
 	m.shares.Store(int64(len(m.assignments)))
-	return all
 }
 
 func (m *member) assignment(p partition) *assignment {

@@ -23,31 +23,45 @@ func (a *assignment) interrupt() {
 	a.member.proofs.proveSoon()
 }
 
-// restartInterrupted replaces each interrupted assignment that has no delivery in flight. A delivery
-// in flight could still commit on the former server. The new assignment's copy of that record could
-// then be acknowledged as a duplicate, although the new server lacks its effect.
-func (m *member) restartInterrupted(ctx context.Context) {
-	m.handover.Lock()
-	defer m.handover.Unlock()
-	var ready []*assignment
-	offsets := map[string]map[int32]kgo.EpochOffset{}
+// restartOffset returns where an interrupted assignment restarts. It is due once no delivery is in
+// flight, because that could still commit on the former server. The new assignment's copy of its record
+// could then be acknowledged as a duplicate, although the new server lacks its effect.
+func (a *assignment) restartOffset() (offset int64, isDue bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.proof.offset, a.proof.interrupted && a.inFlight == 0
+}
+
+// dueRestarts returns the assignments that must restart now, and their offsets for the client.
+func (m *member) dueRestarts() (due []*assignment, offsets map[string]map[int32]kgo.EpochOffset) {
+	offsets = map[string]map[int32]kgo.EpochOffset{}
 	for _, a := range m.all() {
-		a.mu.Lock()
-		if p := a.partition; a.proof.interrupted && a.inFlight == 0 {
-			if offsets[p.topic] == nil {
-				offsets[p.topic] = map[int32]kgo.EpochOffset{}
-			}
-			offsets[p.topic][p.id] = kgo.EpochOffset{Epoch: -1, Offset: a.proof.offset}
-			ready = append(ready, a)
+		offset, isDue := a.restartOffset()
+		if !isDue {
+			continue
 		}
-		a.mu.Unlock()
+		p := a.partition
+		if offsets[p.topic] == nil {
+			offsets[p.topic] = map[int32]kgo.EpochOffset{}
+		}
+		offsets[p.topic][p.id] = kgo.EpochOffset{Epoch: -1, Offset: offset}
+		due = append(due, a)
 	}
-	if len(ready) == 0 || ctx.Err() != nil {
+	return due, offsets
+}
+
+// restartInterrupted replaces the assignments that are due. If none is, it leaves the poll undisturbed.
+func (m *member) restartInterrupted(ctx context.Context) {
+	if due, _ := m.dueRestarts(); len(due) == 0 {
 		return
 	}
 	m.polls.without(func() {
+		due, offsets := m.dueRestarts() // a poll or a rebalance may have ended some meanwhile
+		if len(due) == 0 || ctx.Err() != nil {
+			return
+		}
 		m.client.SetOffsets(offsets)
-		for _, old := range ready {
+		for _, old := range due {
 			if a := m.replace(ctx, old); a != nil {
 				a.continueFrom(old)
 			}
