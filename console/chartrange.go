@@ -38,6 +38,9 @@ func (r timeRange) Last() string { return "last " + strings.TrimPrefix(r.Name, "
 // usualRange is the range of an operator who has not chosen one, unless an incident is fresh.
 const usualRange = "6h"
 
+// automaticRange undoes a choice. It names no range, so each page fits its charts again.
+const automaticRange = "auto"
+
 // timeRanges returns the choices. The longest is the default retention of the activity.
 func timeRanges() []timeRange {
 	return []timeRange{
@@ -127,8 +130,8 @@ func (c snapshotCaches) expire() {
 // Otherwise each refresh of that page would undo a later choice in another tab.
 func (h *Handler) chooseRange(r *request, segment string) error {
 	query := r.http.URL.Query()
-	id := rangeID(query.Get(rangeParameter))
-	if id == "" {
+	id := query.Get(rangeParameter)
+	if rangeID(id) == "" && id != automaticRange {
 		return invalid("The charts have no such range.")
 	}
 	query.Del(rangeParameter)
@@ -145,8 +148,12 @@ type rangeLink struct {
 
 // Ranges returns the choices for the charts of the page.
 func (f *frame) Ranges() []rangeLink {
+	choices := timeRanges()
+	if f.chosenRange != "" {
+		choices = append(choices, timeRange{ID: automaticRange, Name: "automatic"})
+	}
 	var links []rangeLink
-	for _, r := range timeRanges() {
+	for _, r := range choices {
 		links = append(links, rangeLink{r, f.Self + "&" + rangeParameter + "=" + r.ID})
 	}
 	return links

@@ -110,3 +110,34 @@ func TestCharts_RatesOfAConsumer(t *testing.T) {
 	require.Equal(t, 6, strings.Count(charts[1][1], "M"))
 	p.says(http.StatusOK, "Handled: 2 a minute", "Failed attempts: 18 a minute", "Duplicates: 0 a minute none reported in the last 15 minutes")
 }
+
+// After one choice of a range, no page could fit its charts again.
+func TestCharts_BackToAutomatic(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.Exec(t, failingMinutes)
+	p := b.visit(t, "ann").get("consumer?name=shipping").follow("7 days")
+
+	p = p.follow("automatic")
+
+	require.Equal(t, "15 minutes", p.chartRange())
+	require.Equal(t, "15 minutes", p.follow("Overview").chartRange())
+}
+
+// A sample includes the dead messages that block their keys. The chart called them waiting.
+func TestCharts_BacklogWithParkedMessages(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.Exec(t, failingMinutes+`; UPDATE activity_figures SET waiting = 7; UPDATE consumers SET paused_at = now()`)
+	p := b.visit(t, "ann").get("").says(http.StatusOK, "peak: 7 waiting in all")
+
+	b.Exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason) VALUES (consumer_id('shipping'), gen_random_uuid(), 'permanent');
+		INSERT INTO inbox_messages (consumer_id, message_id, key, parked_at, dead_letter_id)
+		SELECT consumer_id, message_id, 'order-1', now(), id FROM dead_letters`)
+
+	p.await("peak: 7 waiting or dead")
+}

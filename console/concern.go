@@ -71,7 +71,7 @@ func (s *snapshot) addRows(concerns []health.Concern) {
 		rows = append(rows, s.rowsOf(c)...)
 	}
 	slices.SortStableFunc(rows, func(a, b *row) int { return health.Compare(&a.Concern, &b.Concern) })
-	for _, r := range rows {
+	for _, r := range mergeRejections(rows) {
 		switch {
 		case r.NeedsPerson():
 			s.Mine = append(s.Mine, r)
@@ -87,6 +87,25 @@ func (s *snapshot) addRows(concerns []health.Concern) {
 		s.HasLosses = s.HasLosses || r.IsLoss()
 	}
 	s.Mine, s.Paused, s.Held, s.Recovering = bySubject(s.Mine), bySubject(s.Paused), bySubject(s.Held), bySubject(s.Recovering)
+}
+
+// mergeRejections drops the row of rejected credentials if a row of dead letters tells of them too.
+// That row gets the higher of both ranks, because its few old letters would bury a lasting outage.
+func mergeRejections(rows []*row) []*row {
+	for _, r := range slices.Clone(rows) {
+		if r.Kind != health.Rejected || len(r.Lines.List) > 1 { // only its own row names several accounts
+			continue
+		}
+		letters := slices.IndexFunc(rows, func(o *row) bool { return o.hasSubjectOf(r) && o.Cause != nil && o.Cause.Rejected() })
+		if letters < 0 {
+			continue
+		}
+		outage := slices.Index(rows, r)
+		higher, lower := min(outage, letters), max(outage, letters)
+		rows[higher] = rows[letters]
+		rows = slices.Delete(rows, lower, lower+1)
+	}
+	return rows
 }
 
 // bySubject gathers the rows of each subject at the place of its most urgent one.
@@ -146,11 +165,6 @@ func (s *snapshot) rowsOf(c health.Concern) []*row {
 		if len(ofCalls) > 0 {
 			r.Chart = ofCalls[0].Chart
 		}
-	case health.Rejected:
-		if slices.ContainsFunc(others, func(o *row) bool { return o.Cause.Rejected() }) && len(c.Lines.List) <= 1 {
-			return nil // the row of the rejected dead letters also tells of this concern
-		}
-		r.Chart = &r.State.BacklogChart
 	case health.Failing:
 		r.Chart = &r.State.BacklogChart
 		if r.CountsAttempts() {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -130,4 +131,40 @@ func TestOverview_UnreadablePartIsNotCalm(t *testing.T) {
 	b.Exec(t, `ALTER TABLE losses RENAME TO gone`)
 
 	b.visit(t, "ann").get("").says(http.StatusOK, "Not everything could be checked", "The losses of commits cannot be read")
+}
+
+// Rejected credentials stopped a consumer. Its row had the rank of its one old dead letter, and looked finished.
+func TestOverview_RejectionKeepsItsRank(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.KillOrders(t, 1, 3)
+	b.Exec(t, `INSERT INTO consumers (id, name) VALUES (consumer_id('mail'), 'mail');
+		INSERT INTO dead_letters (consumer_id, message_id, reason, errors) VALUES (consumer_id('mail'), gen_random_uuid(), 'permanent', '{status 401}');
+		UPDATE dead_letters SET created_at = now() - interval '2 h', last_failed_at = now() - interval '2 h';
+		INSERT INTO activity_processes (id, consumer_id, name, started_at, seen_at)
+		VALUES (gen_random_uuid(), consumer_id('mail'), 'host/1', now() - interval '3 h', now() + interval '1 h');
+		INSERT INTO activity_pauses (process_id, number, began_at, dependency, cause, error)
+		SELECT id, 1, now() - interval '2 h', 'smtp.example', 'gate', 'status 401' FROM activity_processes WHERE name = 'host/1'`)
+
+	p := b.visit(t, "ann").get("")
+
+	titles := rowTitle.FindAllString(p.html, -1)
+	require.Len(t, titles, 2)
+	require.Contains(t, textOf(titles[0]), "smtp.example rejects our credentials")
+	p.says(http.StatusOK, "still rejected", "replay the dead ones")
+}
+
+// Only the last hour is judged, so longer failures always seemed to have begun an hour ago.
+func TestOverview_FailuresOlderThanTheHistory(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	for minutes, want := range map[string]string{"30": " for 3", "90": " or earlier"} {
+		b := setup(t)
+		b.Exec(t, strings.Replace(failingMinutes, "(0, 5)", "(0, "+minutes+")", 1))
+
+		b.visit(t, "ann").get("").says(http.StatusOK, "keep failing", want)
+	}
 }

@@ -46,6 +46,15 @@ func (c *consumer) Rates() []consumerRate {
 	}
 }
 
+// backlogUnit names the samples of the backlog. They count every stored message, so also a dead
+// one that is parked in the inbox to block its key.
+func (c *consumer) backlogUnit() string {
+	if c.Stored.Parked > 0 {
+		return "waiting or dead"
+	}
+	return "waiting in all"
+}
+
 // readConsumers returns all consumers, those with the most dead letters first.
 func (h *Handler) readConsumers(ctx context.Context, s *snapshot, o *health.Overview) ([]*consumer, error) {
 	minutes, err := h.stories.Figures(ctx, h.pool, s.Axis.start, time.Minute)
@@ -72,7 +81,7 @@ func (h *Handler) readConsumers(ctx context.Context, s *snapshot, o *health.Over
 		c.FailedChart.raise(s.Axis, m.At, m.FailedAttempts, "a minute")
 		c.DuplicatesChart.raise(s.Axis, m.At, m.Duplicates, "a minute")
 		// Waiting and InBroker are -1 if they are unknown.
-		c.BacklogChart.raise(s.Axis, m.At, max(m.Waiting, 0)+max(m.InBroker, 0), "waiting in all")
+		c.BacklogChart.raise(s.Axis, m.At, max(m.Waiting, 0)+max(m.InBroker, 0), c.backlogUnit())
 	}
 	slices.SortStableFunc(all, func(a, b *consumer) int { return cmp.Compare(b.Dead, a.Dead) })
 	return all, nil

@@ -104,6 +104,9 @@ type Concern struct {
 	// Since is zero if the start is unknown.
 	Since time.Time
 
+	// MayBeOlder is set if Since is only the first of the minutes that were read.
+	MayBeOlder bool
+
 	// Count is the size of the concern, and Unit is the text after that number, as in "12 waiting".
 	Count Count
 	Unit  string

@@ -299,7 +299,9 @@ func (j *judge) failures(c *Consumer) {
 	case f.Panics >= panicsAtLeast:
 		j.add(NeedsPerson, panicking(c))
 	case !streak.IsZero() && (f.Since.IsZero() || f.Since.Sub(streak) >= time.Minute):
-		j.add(NeedsPerson, failing(c, streak))
+		found := failing(c, streak)
+		found.MayBeOlder = j.hasLasted(streak, history)
+		j.add(NeedsPerson, found)
 	case !streak.IsZero(), (repeats || isWidespread) && !c.hasRecovered():
 		j.add(NeedsPerson, failing(c, f.Since))
 	case j.hasLasted(f.PostponedSince, failingAfter) && !j.hadOutageWithin(c, failingAfter):

@@ -138,7 +138,7 @@ const sumFigures = `
 		(SELECT count(*) / 5 FROM semel.activity_messages WHERE consumer_id = c.id AND outcome = 'processed' AND at BETWEEN m - interval '5 min' AND m),
 		(SELECT count(*) / 5 FROM semel.activity_messages WHERE consumer_id = c.id AND outcome = 'duplicate' AND at BETWEEN m - interval '5 min' AND m),
 		(SELECT coalesce(sum(attempts), 0) / 5 FROM semel.dead_letters WHERE consumer_id = c.id AND created_at BETWEEN m - interval '5 min' AND m),
-		(SELECT count(*) FROM semel.inbox_messages WHERE consumer_id = c.id AND parked_at IS NULL AND stored_at <= m)
+		(SELECT count(*) FROM semel.inbox_messages WHERE consumer_id = c.id AND stored_at <= m)
 	FROM semel.consumers AS c, generate_series(date_trunc('minute', now()) - interval '2 h', now(), '1 min') AS m;
 	INSERT INTO semel.activity_outbox (minute, aggregatetype, waiting)
 	SELECT m, aggregatetype, count(*)
