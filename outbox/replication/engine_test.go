@@ -3,6 +3,7 @@ package replication_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"syscall"
@@ -17,6 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/outbox/replication"
 )
 
 // Two relays that never poll share the events of the log. Each computes the shards
@@ -117,6 +119,44 @@ func TestEngine_KilledDuringALongTransaction(t *testing.T) {
 	b.publish(t, "long")
 
 	b.requirePublished(t)
+}
+
+// A timer warns of a slot that waits. It read a variable that the session then changed, which -race reports.
+func TestEngine_SlowSlot(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t, "")
+	long := b.begin(t)
+	require.NoError(t, outbox.Write(t.Context(), long, order("long")))
+	cfg := shortLease()
+	cfg.Engine = heldWarnings{slog.DiscardHandler, t.Context().Done()}
+	r := b.relay(t, cfg)
+	b.await(t, `SELECT EXISTS (SELECT FROM pg_locks WHERE locktype = 'transactionid' AND waitstart < now() - $1::interval)`, 2*cfg.StatementTimeout)
+
+	require.NoError(t, long.Commit(t.Context()))
+
+	b.requireFollows(t, r)
+	b.requirePublished(t)
+}
+
+// heldWarnings is an engine whose warnings block until the test ends. The race detector misses
+// a goroutine that has long ended, or that a real log's lock has ordered.
+type heldWarnings struct {
+	slog.Handler
+	until <-chan struct{}
+}
+
+func (e heldWarnings) Follow(ctx context.Context, source commitlog.Source) {
+	source.Logger = slog.New(e)
+	replication.Engine{}.Follow(ctx, source)
+}
+
+func (e heldWarnings) Enabled(_ context.Context, level slog.Level) bool {
+	if level == slog.LevelWarn {
+		<-e.until
+	}
+	return false
 }
 
 // awaitConfirmed waits until the slot has confirmed the current end of the log.

@@ -58,7 +58,10 @@ func (s *session) run(ctx context.Context, config *pgx.ConnConfig) error {
 	if err != nil {
 		return err
 	}
-	if err := s.start(ctx); err != nil {
+	if err := s.createSlot(ctx); err != nil {
+		return err
+	}
+	if err := s.startStream(ctx); err != nil {
 		return err
 	}
 	s.opened = time.Now()
@@ -125,9 +128,8 @@ func (s *session) settings(ctx context.Context, given *pgx.ConnConfig) (*pgx.Con
 	return pool.ConnConfig, nil
 }
 
-// start creates the slot and starts the stream. The creation has no time limit: it
-// waits for the writing transactions of the whole server.
-func (s *session) start(ctx context.Context) error {
+// createSlot has no time limit: it waits for the writing transactions of the whole server.
+func (s *session) createSlot(ctx context.Context) error {
 	waiting := time.AfterFunc(s.Timeout, func() {
 		s.Logger.WarnContext(ctx, "relay waits for open transactions to create its slot: polling meanwhile", slog.String("slot", s.slot))
 	})
@@ -138,11 +140,15 @@ func (s *session) start(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("create a replication slot (a pooler must pass replication connections): %w", err)
 	}
+	return nil
+}
+
+func (s *session) startStream(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	// Position 0 is the slot's own. Without streaming, the server would decode a
 	// large transaction only at its commit, and delay all later ones.
-	err = pglogrepl.StartReplication(ctx, s.conn, s.slot, 0, pglogrepl.StartReplicationOptions{
+	err := pglogrepl.StartReplication(ctx, s.conn, s.slot, 0, pglogrepl.StartReplicationOptions{
 		Mode:       pglogrepl.LogicalReplication,
 		PluginArgs: []string{"proto_version '2'", "streaming 'on'", "binary 'true'", "publication_names '" + s.publication + "'"},
 	})
