@@ -1,9 +1,15 @@
 package linemodel_test
 
 import (
+	"time"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 )
+
+// drainWait is how long new messages wait for a draining line before they may join it.
+// The guide to accounts states it under "After a recovery".
+const drainWait = 2 * time.Second
 
 // counts is all that the judge knows of a side.
 type counts struct {
@@ -38,6 +44,9 @@ type counts struct {
 	// LateStored counts those of them that went into the inbox.
 	Late, LateStored int
 
+	// StoredAfterWait counts those of LateStored that were stored more than drainWait after the recovery.
+	StoredAfterWait int
+
 	// Batched counts the messages in batches. After the recovery, it counts from there.
 	Batched int
 }
@@ -52,6 +61,9 @@ func (s *side) count() counts {
 		Late:           s.journal.count(func(e entry) bool { return e.isLate }),
 		LateStored:     s.journal.count(func(e entry) bool { return e.isLate && e.wasStored }),
 	}
+	c.StoredAfterWait = s.journal.count(func(e entry) bool {
+		return e.isLate && e.storedAt.After(s.recoveredAt.Add(drainWait))
+	})
 	c.Refused, c.Repeated = s.provider.totals()
 	c.Needless = max(0, c.Repeated-c.Refused*s.history.requestsPerMessage())
 	for _, in := range s.replicas {

@@ -35,6 +35,9 @@ type history struct {
 
 	// PerRound further messages arrive in each round, during the episode and after it.
 	PerRound, EpisodeRounds, LaterRounds int
+
+	// MayDrainSlowly means that a line may outlast drainWait. A random history can fill all processors.
+	MayDrainSlowly bool
 }
 
 // silence is the status of a provider that does not answer.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
@@ -39,6 +40,9 @@ type entry struct {
 	wasHeld bool
 
 	wasStored, hasEnded bool
+
+	// storedAt is the time at which it first went into the inbox.
+	storedAt time.Time
 }
 
 func newJournal() *journal { return &journal{entries: map[string]*entry{}} }
@@ -64,6 +68,9 @@ func (j *journal) Observe(_ context.Context, event inbox.Event) {
 	case event.Kind == inbox.AttemptFailed && event.Attempt >= quickAttempts:
 		e.hasFailed = true
 	case event.Kind == inbox.Settled && event.Outcome == handler.Stored:
+		if !e.wasStored {
+			e.storedAt = time.Now()
+		}
 		e.wasStored, e.wasHeld = true, e.wasHeld || !e.hasFailed
 	case event.Kind == inbox.Settled:
 		e.hasEnded = true

@@ -131,7 +131,20 @@ func (j judge) maxUndone() int { return j.notClearlyMore(j.memory.Undone) + j.tr
 // maxLateStored lets messages join a line while it drains, so that other keys go on. If one joins
 // for every two that leave, as on a half-busy consumer, their total is the line's first length.
 // A further quarter of the late messages allows for a backlog, which arrives faster than that.
-func (j judge) maxLateStored() int { return j.memory.LateStored + j.lines.Lag + j.lines.Late/4 }
+// Behind a slow line, all messages may join once they have waited, so that their source goes on.
+func (j judge) maxLateStored() int {
+	limit := j.memory.LateStored + j.lines.Lag + j.lines.Late/4
+	if j.MayDrainSlowly && j.lateMessagesWaited() {
+		limit += j.lines.StoredAfterWait
+	}
+	return limit
+}
+
+// lateMessagesWaited tells a slow line from slow storing, which also goes on after the wait.
+// It allows a tenth of the messages to be stored before their replica sees the line advance.
+func (j judge) lateMessagesWaited() bool {
+	return j.lines.LateStored-j.lines.StoredAfterWait <= j.lines.Late/10
+}
 
 // minBatched is a quarter of the count in memory, because each undone batch halves the size, and two
 // more of them are chance. The messages that waited at the recovery may leave their line one by one.

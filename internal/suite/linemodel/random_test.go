@@ -53,7 +53,9 @@ func TestRandom_FreshSeeds(t *testing.T) {
 						seed, services.AllVariable, seedVariable, seedsVariable)
 				}
 			})
-			compare(t, draw(seed))
+			h := draw(seed)
+			h.MayDrainSlowly = true
+			compare(t, h)
 		})
 	}
 }
