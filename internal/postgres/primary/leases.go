@@ -20,8 +20,8 @@ const (
 )
 
 // ForLeases returns a view of p for renewing leases. A healthy process must not lose its leases
-// because its own slow statements hold all connections. So the view's Acquire, Exec and QueryRow may
-// use one connection beyond the schema's limit (see share.go). If the pool is busy, they use the
+// because its own slow statements hold all connections. So the view's Acquire, Exec, QueryRow and SendBatch
+// may use one connection beyond the schema's limit (see share.go). If the pool is busy, they use the
 // spare: a temporary connection outside of the pool, which all consumers and relays on the pool share.
 func (p *Pool) ForLeases() *Pool {
 	return &Pool{Pool: p.Pool, common: p.common, share: p.share, forLeases: true}

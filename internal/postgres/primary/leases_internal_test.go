@@ -82,6 +82,18 @@ func TestForLeases_TenantsShareOneConnection(t *testing.T) {
 	require.EqualValues(t, 1, b.closed.Load())
 }
 
+// A batch took a shortcut to the busy pool. The inbox renews in a batch, so its leases expired.
+func TestForLeases_BatchGetsTheSpare(t *testing.T) {
+	t.Parallel()
+
+	b, batch := newBusyPool(t), &pgx.Batch{}
+	batch.Queue("SELECT 1")
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+
+	require.NoError(t, b.ForLeases().SendBatch(ctx, batch).Close())
+}
+
 func TestForLeases_WaitsForThePoolIfTheServerIsFull(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

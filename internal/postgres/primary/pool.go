@@ -184,26 +184,29 @@ type rowFunc func(targets ...any) error
 func (f rowFunc) Scan(targets ...any) error { return f(targets...) }
 
 // SendBatch is [pgxpool.Pool.SendBatch]. The batch must end any transaction that it begins.
+// On a watched, limited or [Pool.ForLeases] pool, it ends with [Conn.ReleaseAfter].
 func (p *Pool) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
-	if !p.watches() && !p.IsLimited() {
+	if !p.watches() && !p.IsLimited() && !p.forLeases {
 		return p.Pool.SendBatch(ctx, b)
 	}
 	c, err := p.Acquire(ctx)
 	if err != nil {
 		return unsentBatch{err}
 	}
-	return sentBatch{c.SendBatch(ctx, b), c}
+	return sentBatch{c.SendBatch(ctx, b), func(err error) error {
+		defer c.ReleaseAfter(ctx, err)
+		return c.Explain(err)
+	}}
 }
 
 type sentBatch struct {
 	pgx.BatchResults
-	conn *Conn
+
+	// end releases the connection, and explains the batch's error.
+	end func(error) error
 }
 
-func (b sentBatch) Close() error {
-	defer b.conn.Release()
-	return b.conn.Explain(b.BatchResults.Close())
-}
+func (b sentBatch) Close() error { return b.end(b.BatchResults.Close()) }
 
 type unsentBatch struct{ err error }
 

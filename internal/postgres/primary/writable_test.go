@@ -3,6 +3,7 @@ package primary_test
 import (
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/postgres/primary"
@@ -27,6 +28,13 @@ func TestPool_DropsAReadOnlyConnection(t *testing.T) {
 
 	demote()
 	_, err := pool.Exec(t.Context(), `DELETE FROM consumers`)
+	require.True(t, sqlstate.Is(err, sqlstate.ReadOnly), err)
+	require.NoError(t, pool.RequireWritable(t.Context()))
+
+	demote()
+	renewal := &pgx.Batch{}
+	renewal.Queue(`DELETE FROM consumers`)
+	err = pool.ForLeases().SendBatch(t.Context(), renewal).Close()
 	require.True(t, sqlstate.Is(err, sqlstate.ReadOnly), err)
 	require.NoError(t, pool.RequireWritable(t.Context()))
 }
