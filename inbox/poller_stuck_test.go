@@ -126,8 +126,8 @@ func TestWork_PollsDuringTheDateCheck(t *testing.T) {
 	config, err := pgxpool.ParseConfig(b.URL)
 	require.NoError(t, err)
 	config.MaxConns = 6
-	config.ConnConfig.Tracer = pgtest.Tracer{BeforeQuery: func(s pgtest.Statement) {
-		if strings.Contains(s.SQL, "WITH misdated") {
+	config.ConnConfig.Tracer = pgtest.Tracer{BeforeBatch: func(batch []pgtest.Statement) {
+		if strings.Contains(batch[len(batch)-1].SQL, "WITH misdated") {
 			began.Store(true)
 			<-release
 		}

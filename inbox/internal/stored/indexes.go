@@ -1,9 +1,11 @@
 package stored
 
 import (
+	"context"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // PostgreSQL caches the plans of a session. A plan that was made while the inbox was small scans the whole
@@ -38,4 +40,32 @@ func ClaimWithIndexes(claim string) string {
 // the setting only if it removes the row. Otherwise the caller must roll back.
 func (t *Table) QueueRemoveClaimed(b *pgx.Batch, r *Row, removed *bool) {
 	setFound(b.Queue(t.removeClaimed, t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
+}
+
+// sendWithIndexes sends the statement that queue adds, in one round trip. It is for the poller's statements
+// that look up many rows. With a plan for a small table, each of those lookups would read the whole backlog.
+//
+// The settings last until the transaction ends, so db must not be a handler's transaction.
+func (t *Table) sendWithIndexes(ctx context.Context, db DB, queue func(*pgx.Batch)) error {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	b := &pgx.Batch{}
+	b.Queue(t.sql("indexes_only"))
+	queue(b)
+	return db.SendBatch(ctx, b).Close()
+}
+
+// execWithIndexes is [Table.exec] through [Table.sendWithIndexes].
+func (t *Table) execWithIndexes(ctx context.Context, db DB, sql string, args ...any) (int64, error) {
+	var rows int64
+	err := t.sendWithIndexes(ctx, db, func(b *pgx.Batch) {
+		b.Queue(sql, append([]any{t.consumer}, args...)...).Exec(func(tag pgconn.CommandTag) error {
+			rows = tag.RowsAffected()
+			return nil
+		})
+	})
+	if err != nil { // the commit may have failed after the statement's result
+		return 0, err
+	}
+	return rows, nil
 }

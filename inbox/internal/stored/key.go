@@ -63,7 +63,7 @@ func (t *Table) QueueNext(b *pgx.Batch, key pgtype.Int8, readied *bool) {
 
 // Unpark deletes parked rows whose dead letter is settled or missing.
 func (t *Table) Unpark(ctx context.Context, db DB) (int64, error) {
-	return t.exec(ctx, db, t.sql("unpark_settled"))
+	return t.execWithIndexes(ctx, db, t.sql("unpark_settled"))
 }
 
 // Search is the position of a walk through all keys. The zero value is before the first key.
@@ -78,14 +78,15 @@ const keysPerStep = 1000
 // ResumeFirst takes one step of s. It makes the first row of each key in that step ready,
 // if the row waits for a predecessor that is gone. After an error, s is unchanged.
 func (t *Table) ResumeFirst(ctx context.Context, db DB, s *Search) (readied int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, t.timeout)
-	defer cancel()
 	from := s.reached.Int64
 	if s.AtStart() {
 		from = math.MinInt64
 	}
 	var reached pgtype.Int8
-	if err := db.QueryRow(ctx, t.sql("resume_stuck"), t.consumer, from, keysPerStep).Scan(&readied, &reached); err != nil {
+	err = t.sendWithIndexes(ctx, db, func(b *pgx.Batch) {
+		b.Queue(t.sql("resume_stuck"), t.consumer, from, keysPerStep).QueryRow(func(row pgx.Row) error { return row.Scan(&readied, &reached) })
+	})
+	if err != nil {
 		return 0, err
 	}
 	s.reached = reached
@@ -106,7 +107,7 @@ func (t *Table) ResumeFuture(ctx context.Context, db DB) (int64, error) {
 func (t *Table) resumeInBatches(ctx context.Context, db DB, sql string) (total int64, err error) {
 	const atOnce = 5000
 	for n := int64(atOnce); n == atOnce && err == nil; total += n {
-		n, err = t.exec(ctx, db, sql, atOnce)
+		n, err = t.execWithIndexes(ctx, db, sql, atOnce)
 	}
 	t.noteReadied(total)
 	return total, err

@@ -1,6 +1,8 @@
 package stored
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"strconv"
 	"testing"
@@ -158,6 +160,76 @@ func TestPlans_UpdatesOfANewConsumer(t *testing.T) {
 	require.NoError(t, table.Renew(t.Context(), tx, owner, 48*time.Hour, ids...))
 	require.Less(t, count(rowsRead)-before, 100, "a renewal")
 	require.Equal(t, len(ids), count(`SELECT count(*) FROM inbox_messages WHERE ready_at > now() + interval '1 day'`))
+}
+
+// A session kept the plans that it had made for an empty inbox. After a burst, a step of the search for stuck
+// keys read the whole table for each key. The poller took no message until that statement timed out.
+func TestPlans_UpkeepMadeForAnEmptyInbox(t *testing.T) {
+	t.Parallel()
+
+	const backlog, affected = 1000, 10
+	owner := NewOwner()
+	leased := make([]dedup.ID, affected)
+	for i := range leased {
+		leased[i][15] = byte(i + 1)
+	}
+	tests := []struct {
+		name string
+		// change is the state of the first rows, which the statement must find.
+		change string
+		run    func(context.Context, *Table, DB) (int64, error)
+	}{
+		{name: "Search", change: `ready_at = NULL`, run: func(ctx context.Context, table *Table, db DB) (int64, error) {
+			return table.ResumeFirst(ctx, db, &Search{})
+		}},
+		{name: "Sweep", change: `ready_at = NULL`, run: func(ctx context.Context, table *Table, db DB) (int64, error) {
+			return table.ResumeAll(ctx, db)
+		}},
+		{name: "Dates", change: `ready_at = now() + '1 day', stored_at = now() + '1 day'`, run: func(ctx context.Context, table *Table, db DB) (int64, error) {
+			return table.ResumeFuture(ctx, db)
+		}},
+		{name: "Unpark", change: `ready_at = NULL, parked_at = now(), dead_letter_id = key_hash`, run: func(ctx context.Context, table *Table, db DB) (int64, error) {
+			return table.Unpark(ctx, db)
+		}},
+		{name: "Renew", change: `lease_owner = '` + owner.String() + `'`, run: func(ctx context.Context, table *Table, db DB) (int64, error) {
+			return affected, table.Renew(ctx, db, owner, time.Hour, leased...)
+		}},
+	}
+	db := pgtest.New(t)
+	table := New(db.Schema, time.Minute).Of(1)
+	_, err := db.Pool.Exec(t.Context(), `ALTER TABLE inbox_messages SET (autovacuum_enabled = false)`)
+	require.NoError(t, err)
+	for _, tt := range tests { // sequential, because they share the table
+		_, err := db.Pool.Exec(t.Context(), `TRUNCATE inbox_messages; ANALYZE inbox_messages`)
+		require.NoError(t, err)
+		err = pgx.BeginFunc(t.Context(), db.Pool, func(tx pgx.Tx) error {
+			exec := func(sql string) {
+				_, err := tx.Exec(t.Context(), sql)
+				require.NoError(t, err, tt.name)
+			}
+			scans := func() (n int) {
+				const query = `SELECT seq_scan FROM pg_stat_xact_user_tables WHERE relid = 'inbox_messages'::regclass`
+				require.NoError(t, tx.QueryRow(t.Context(), query).Scan(&n))
+				return n
+			}
+			exec(`SET LOCAL plan_cache_mode = force_generic_plan`)
+			_, err := tt.run(t.Context(), table, tx)
+			require.NoError(t, err, tt.name)
+			exec(fmt.Sprintf(`INSERT INTO inbox_messages (consumer_id, message_id, key_hash, ready_at)
+				SELECT 1, lpad(to_hex(n), 32, '0')::uuid, n, now() FROM generate_series(1, %d) AS n;
+				UPDATE inbox_messages SET %s WHERE key_hash <= %d`, backlog, tt.change, affected))
+			before := scans()
+
+			found, err := tt.run(t.Context(), table, tx)
+
+			require.EqualValues(t, affected, found, tt.name)
+			if n := scans() - before; n > 0 {
+				t.Errorf("%s scans the inbox %d times", tt.name, n)
+			}
+			return err
+		})
+		require.NoError(t, err, tt.name)
+	}
 }
 
 // A poller may read only the timers that it moves, also with plans from the time of an empty table.
