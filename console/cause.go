@@ -19,6 +19,10 @@ const restartWindow = 15 * time.Minute
 // restartMemory is how long ago such a restart may be, whatever range the charts have.
 const restartMemory = 6 * time.Hour
 
+// rejectionWindow is how long before a rejection its last dead letter may have failed. The first refusals
+// make dead letters, and only then does the breaker open.
+const rejectionWindow = 15 * time.Minute
+
 // cause is the open dead letters with one consumer, reason, type and error pattern, and the data that
 // explains them. A message "dies" when it becomes a dead letter.
 type cause struct {
@@ -63,6 +67,12 @@ func (c *cause) FailedJustNow() bool { return c.Now.Sub(c.Last) < time.Minute }
 // Rejected reports whether the letters died of rejected credentials.
 func (c *cause) Rejected() bool {
 	return (c.Reason == dlq.Permanent || c.Reason == dlq.Exhausted) && health.IsRejection(headline(c.SampleErrors))
+}
+
+// StillRejected reports whether the latest letter died of the rejection that holds its consumer up now.
+// A letter does not name its dependency, so its time decides.
+func (c *cause) StillRejected() bool {
+	return c.Rejected() && c.State.Rejected() && c.State.Outage().BeganAt.Sub(c.Last) <= rejectionWindow
 }
 
 // PanicsIn returns the function in which the handler panicked, or "".

@@ -55,11 +55,15 @@ func (r *row) isEffectOfDeaths() bool {
 }
 
 func rowOf(c *cause) *row {
+	since := c.Began
+	if c.StillRejected() { // its first letters may come from an earlier rejection
+		since = c.State.Outage().BeganAt
+	}
 	return &row{
 		clock: c.clock, Chart: &c.Chart, Cause: c,
 		Concern: health.Concern{
 			Kind: health.DeadLetters, Severity: health.NeedsPerson, Consumer: c.Consumer,
-			Count: health.Count{N: c.Count}, Unit: "dead", Since: c.Began, Growing: c.Growing(),
+			Count: health.Count{N: c.Count}, Unit: "dead", Since: since, Growing: c.Growing(),
 		},
 	}
 }
@@ -96,7 +100,7 @@ func mergeRejections(rows []*row) []*row {
 		if r.Kind != health.Rejected || len(r.Lines.List) > 1 { // only its own row names several accounts
 			continue
 		}
-		letters := slices.IndexFunc(rows, func(o *row) bool { return o.hasSubjectOf(r) && o.Cause != nil && o.Cause.Rejected() })
+		letters := slices.IndexFunc(rows, func(o *row) bool { return o.hasSubjectOf(r) && o.Cause != nil && o.Cause.StillRejected() })
 		if letters < 0 {
 			continue
 		}

@@ -133,6 +133,15 @@ func TestOverview_UnreadablePartIsNotCalm(t *testing.T) {
 	b.visit(t, "ann").get("").says(http.StatusOK, "Not everything could be checked", "The losses of commits cannot be read")
 }
 
+// rejectedForTwoHours is the consumer "mail", whose credentials are rejected. One dead letter tells of that too.
+const rejectedForTwoHours = `INSERT INTO consumers (id, name) VALUES (consumer_id('mail'), 'mail');
+	INSERT INTO dead_letters (consumer_id, message_id, reason, errors) VALUES (consumer_id('mail'), gen_random_uuid(), 'permanent', '{status 401}');
+	UPDATE dead_letters SET created_at = now() - interval '2 h', last_failed_at = now() - interval '2 h';
+	INSERT INTO activity_processes (id, consumer_id, name, started_at, seen_at)
+	VALUES (gen_random_uuid(), consumer_id('mail'), 'host/1', now() - interval '3 h', now() + interval '1 h');
+	INSERT INTO activity_pauses (process_id, number, began_at, dependency, cause, error)
+	SELECT id, 1, now() - interval '2 h', 'smtp.example', 'gate', 'status 401' FROM activity_processes WHERE name = 'host/1'`
+
 // Rejected credentials stopped a consumer. Its row had the rank of its one old dead letter, and looked finished.
 func TestOverview_RejectionKeepsItsRank(t *testing.T) {
 	t.Parallel()
@@ -140,13 +149,7 @@ func TestOverview_RejectionKeepsItsRank(t *testing.T) {
 
 	b := setup(t)
 	b.KillOrders(t, 1, 3)
-	b.Exec(t, `INSERT INTO consumers (id, name) VALUES (consumer_id('mail'), 'mail');
-		INSERT INTO dead_letters (consumer_id, message_id, reason, errors) VALUES (consumer_id('mail'), gen_random_uuid(), 'permanent', '{status 401}');
-		UPDATE dead_letters SET created_at = now() - interval '2 h', last_failed_at = now() - interval '2 h';
-		INSERT INTO activity_processes (id, consumer_id, name, started_at, seen_at)
-		VALUES (gen_random_uuid(), consumer_id('mail'), 'host/1', now() - interval '3 h', now() + interval '1 h');
-		INSERT INTO activity_pauses (process_id, number, began_at, dependency, cause, error)
-		SELECT id, 1, now() - interval '2 h', 'smtp.example', 'gate', 'status 401' FROM activity_processes WHERE name = 'host/1'`)
+	b.Exec(t, rejectedForTwoHours)
 
 	p := b.visit(t, "ann").get("")
 
@@ -154,6 +157,53 @@ func TestOverview_RejectionKeepsItsRank(t *testing.T) {
 	require.Len(t, titles, 2)
 	require.Contains(t, textOf(titles[0]), "smtp.example rejects our credentials")
 	p.says(http.StatusOK, "still rejected", "replay the dead ones")
+}
+
+// A dead letter of an earlier rejection was still open when a new rejection began. Both had one row,
+// which dated the new rejection back to that letter, and blamed its dependency for the letter.
+func TestOverview_RejectionBesideAnOldLetter(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	for _, tt := range []struct {
+		afterLetter string
+		wantTitles  []string
+	}{
+		{afterLetter: "14 min", wantTitles: []string{"smtp.example rejects our credentials"}},
+		{afterLetter: "16 min", wantTitles: []string{"smtp.example rejects our credentials", "a service rejects our credentials"}},
+	} {
+		b := setup(t)
+		b.Exec(t, rejectedForTwoHours)
+		b.Exec(t, `UPDATE activity_pauses SET began_at = began_at + $1::text::interval`, tt.afterLetter)
+
+		p := b.visit(t, "ann").get("")
+
+		titles := rowTitle.FindAllString(p.html, -1)
+		require.Len(t, titles, len(tt.wantTitles), tt.afterLetter)
+		for i, want := range tt.wantTitles {
+			require.Contains(t, textOf(titles[i]), want, tt.afterLetter)
+		}
+		require.Equal(t, len(titles) == 1, strings.Contains(p.html, "still rejected"), tt.afterLetter)
+	}
+}
+
+// A new rejection added its dead letters to those of an earlier one. Their row dated it back to the oldest letter.
+func TestOverview_RejectionHasItsOwnStart(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.Exec(t, rejectedForTwoHours)
+	since := regexp.MustCompile(`<p class="s">.*\s+still rejected`)
+	want := since.FindString(b.visit(t, "ann").get("").html)
+	require.NotEmpty(t, want)
+	b.Exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, errors, created_at, first_failed_at, last_failed_at)
+		SELECT consumer_id('mail'), gen_random_uuid(), 'permanent', '{status 401}', at, at, at FROM (SELECT now() - interval '3 days') AS earlier (at)`)
+
+	p := b.visit(t, "ann").get("").says(http.StatusOK, "2 dead")
+
+	require.Len(t, rowTitle.FindAllString(p.html, -1), 1)
+	require.Equal(t, want, since.FindString(p.html))
 }
 
 // Only the last hour is judged, so longer failures always seemed to have begun an hour ago.
