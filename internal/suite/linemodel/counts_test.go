@@ -44,7 +44,7 @@ type counts struct {
 	// LateStored counts those of them that went into the inbox.
 	Late, LateStored int
 
-	// StoredAfterWait counts those of LateStored that were stored more than drainWait after the recovery.
+	// StoredAfterWait counts those of LateStored that were stored after their partition had waited for drainWait.
 	StoredAfterWait int
 
 	// Batched counts the messages in batches. After the recovery, it counts from there.
@@ -53,17 +53,15 @@ type counts struct {
 
 func (s *side) count() counts {
 	c := counts{
-		Sent:           s.journal.count(func(entry) bool { return true }),
-		HealthyStored:  s.journal.count(func(e entry) bool { return e.isHealthy && e.wasStored }),
-		HeldThenFailed: s.journal.count(func(e entry) bool { return e.wasHeld && e.hasFailed }),
-		Unfinished:     s.unfinished(),
-		Lag:            s.atRecovery.Unfinished,
-		Late:           s.journal.count(func(e entry) bool { return e.isLate }),
-		LateStored:     s.journal.count(func(e entry) bool { return e.isLate && e.wasStored }),
+		Sent:            s.journal.count(func(entry) bool { return true }),
+		HealthyStored:   s.journal.count(func(e entry) bool { return e.isHealthy && e.wasStored }),
+		HeldThenFailed:  s.journal.count(func(e entry) bool { return e.wasHeld && e.hasFailed }),
+		Unfinished:      s.unfinished(),
+		Lag:             s.atRecovery.Unfinished,
+		Late:            s.journal.count(func(e entry) bool { return e.isLate }),
+		LateStored:      s.journal.count(func(e entry) bool { return e.isLate && e.wasStored }),
+		StoredAfterWait: s.storedAfterWait(),
 	}
-	c.StoredAfterWait = s.journal.count(func(e entry) bool {
-		return e.isLate && e.storedAt.After(s.recoveredAt.Add(drainWait))
-	})
 	c.Refused, c.Repeated = s.provider.totals()
 	c.Needless = max(0, c.Repeated-c.Refused*s.history.requestsPerMessage())
 	for _, in := range s.replicas {
@@ -80,6 +78,16 @@ func (s *side) count() counts {
 
 func (s *side) unfinished() int {
 	return s.journal.count(func(e entry) bool { return !e.hasEnded })
+}
+
+// storedAfterWait starts the clock of each partition when its replica sees the recovery, because a slow machine
+// can delay that by seconds. The wait may begin one hold earlier, if another replica drains the line first.
+func (s *side) storedAfterWait() int {
+	recoveredAt := s.provider.recoveries()
+	return s.journal.count(func(e entry) bool {
+		waitBegan := recoveredAt[s.history.partition(e.key)].Add(-hold)
+		return e.isLate && e.storedAt.After(waitBegan.Add(drainWait))
+	})
 }
 
 func (s *side) countEffects(c *counts) {

@@ -21,6 +21,18 @@ func TestFixed_BacklogAfterRateLimit(t *testing.T) {
 	})
 }
 
+// Two replicas with batches meet the same backlog. A random history may store it if its line drains slowly.
+// This line is short enough for a busy machine, so here a stored backlog reveals a slow drain.
+func TestFixed_BacklogOnTwoReplicasInBatches(t *testing.T) {
+	services.Slow(t)
+
+	compare(t, history{
+		Replicas: 2, Partitions: 2, Workers: 4, MaxBatch: 50, Window: 1000, Client: wraps,
+		Keys: 20, Accounts: 1, Troubled: 1, Status: http.StatusTooManyRequests,
+		Backlog: 80, LateBacklog: 800, PerRound: 5, EpisodeRounds: 5, LaterRounds: 10,
+	})
+}
+
 // A second replica found the lines of an outage, and tried them with its own closed breakers.
 // A 500 for a repeated call opens no breaker, so the messages used up their quick attempts,
 // left the lines, and were overtaken.

@@ -1,6 +1,7 @@
 package linemodel_test
 
 import (
+	"maps"
 	"net/http"
 	"strconv"
 	"sync"
@@ -30,6 +31,9 @@ type provider struct {
 	accepted     map[caller]bool
 	refused      int
 	repeated     int
+
+	// recoveredAt holds the time at which each replica first got a success for a troubled account.
+	recoveredAt map[int]time.Time
 }
 
 // request is equal for all repeats of a request.
@@ -39,7 +43,7 @@ type request struct{ host, message string }
 type caller struct{ replica, account int }
 
 func newProvider(h history) *provider {
-	return &provider{history: h, seen: map[request]bool{}, accepted: map[caller]bool{}}
+	return &provider{history: h, seen: map[request]bool{}, accepted: map[caller]bool{}, recoveredAt: map[int]time.Time{}}
 }
 
 func (p *provider) endEpisode() {
@@ -54,6 +58,13 @@ func (p *provider) serves(key int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.accepted[caller{p.history.partition(key), p.history.account(key)}]
+}
+
+// recoveries returns the time at which each replica saw the end of the episode.
+func (p *provider) recoveries() map[int]time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return maps.Clone(p.recoveredAt)
 }
 
 func (p *provider) totals() (refused, repeated int) {
@@ -78,6 +89,9 @@ func (p *provider) answer(replica, key int, r request) int {
 		return p.history.Status
 	}
 	p.accepted[caller{replica, p.history.account(key)}] = true
+	if p.history.isTroubled(key) && p.recoveredAt[replica].IsZero() {
+		p.recoveredAt[replica] = time.Now()
+	}
 	return http.StatusOK
 }
 

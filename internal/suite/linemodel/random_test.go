@@ -2,7 +2,7 @@
 // a consumer with HeldInMemory and on one with the default, through the exported API.
 //
 //	random_test.go    the seeds
-//	fixed_test.go     histories in which lines once did worse
+//	fixed_test.go     histories with known traps
 //	history_test.go   a history as plain data
 //	draw_test.go      from a seed to a history
 //	play_test.go      plays a history on both sides

@@ -38,9 +38,6 @@ type side struct {
 
 	// atRecovery holds the counts at the end of the episode.
 	atRecovery counts
-
-	// recoveredAt is the time of that end.
-	recoveredAt time.Time
 }
 
 func newSide(t *testing.T, h history, held inbox.HeldPolicy) *side {
@@ -79,7 +76,6 @@ func (s *side) endEpisode() {
 	for i := range s.history.LateBacklog {
 		s.lateBacklog[i%s.history.Keys]++
 	}
-	s.recoveredAt = time.Now()
 	s.provider.endEpisode()
 }
 
