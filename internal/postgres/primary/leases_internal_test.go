@@ -94,6 +94,18 @@ func TestForLeases_BatchGetsTheSpare(t *testing.T) {
 	require.NoError(t, b.ForLeases().SendBatch(ctx, batch).Close())
 }
 
+// A service recovers from a panic. A connection that its batch kept would block the pool's Close.
+func TestForLeases_PanicInABatchReleasesItsConnection(t *testing.T) {
+	t.Parallel()
+
+	pool, batch := Watch(pgtest.New(t).NewPool(t, 1)), &pgx.Batch{}
+	batch.Queue("SELECT 1").QueryRow(func(pgx.Row) error { panic("callback") })
+
+	require.Panics(t, func() { _ = pool.ForLeases().SendBatch(t.Context(), batch).Close() })
+
+	testkit.AwaitWithin(t, "the release", 20*time.Second, func() bool { return pool.Stat().AcquiredConns() == 0 })
+}
+
 func TestForLeases_WaitsForThePoolIfTheServerIsFull(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

@@ -206,7 +206,10 @@ type sentBatch struct {
 	end func(error) error
 }
 
-func (b sentBatch) Close() error { return b.end(b.BatchResults.Close()) }
+func (b sentBatch) Close() (err error) {
+	defer func() { err = b.end(err) }() // also if a callback panics
+	return b.BatchResults.Close()
+}
 
 type unsentBatch struct{ err error }
 
