@@ -19,7 +19,7 @@ const restartWindow = 15 * time.Minute
 // restartMemory is how long ago such a restart may be, whatever range the charts have.
 const restartMemory = 6 * time.Hour
 
-// rejectionWindow is how long before a rejection its last dead letter may have failed. The first refusals
+// rejectionWindow is how long before a rejection its dead letters may have failed. The first refusals
 // make dead letters, and only then does the breaker open.
 const rejectionWindow = 15 * time.Minute
 
@@ -72,7 +72,12 @@ func (c *cause) Rejected() bool {
 // StillRejected reports whether the latest letter died of the rejection that holds its consumer up now.
 // A letter does not name its dependency, so its time decides.
 func (c *cause) StillRejected() bool {
-	return c.Rejected() && c.State.Rejected() && c.State.Outage().BeganAt.Sub(c.Last) <= rejectionWindow
+	return c.Rejected() && c.State.Rejected() && !c.predatesRejection(c.Last)
+}
+
+// predatesRejection reports whether a failure is too old for the consumer's present rejection, which must exist.
+func (c *cause) predatesRejection(failed time.Time) bool {
+	return c.State.Outage().BeganAt.Sub(failed) > rejectionWindow
 }
 
 // PanicsIn returns the function in which the handler panicked, or "".

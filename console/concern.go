@@ -56,7 +56,7 @@ func (r *row) isEffectOfDeaths() bool {
 
 func rowOf(c *cause) *row {
 	since := c.Began
-	if c.StillRejected() { // its first letters may come from an earlier rejection
+	if c.StillRejected() && c.predatesRejection(c.Began) { // its first letters come from an earlier rejection
 		since = c.State.Outage().BeganAt
 	}
 	return &row{

@@ -194,16 +194,16 @@ func TestOverview_RejectionHasItsOwnStart(t *testing.T) {
 
 	b := setup(t)
 	b.Exec(t, rejectedForTwoHours)
-	since := regexp.MustCompile(`<p class="s">.*\s+still rejected`)
-	want := since.FindString(b.visit(t, "ann").get("").html)
-	require.NotEmpty(t, want)
+	starts := regexp.MustCompile(`It started at [^.]*|<p class="s">.*\s+still rejected`)
+	want := starts.FindAllString(b.visit(t, "ann").get("").html, -1)
+	require.Len(t, want, 2, "the lead and the row")
 	b.Exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason, errors, created_at, first_failed_at, last_failed_at)
 		SELECT consumer_id('mail'), gen_random_uuid(), 'permanent', '{status 401}', at, at, at FROM (SELECT now() - interval '3 days') AS earlier (at)`)
 
 	p := b.visit(t, "ann").get("").says(http.StatusOK, "2 dead")
 
 	require.Len(t, rowTitle.FindAllString(p.html, -1), 1)
-	require.Equal(t, want, since.FindString(p.html))
+	require.Equal(t, want, starts.FindAllString(p.html, -1))
 }
 
 // Only the last hour is judged, so longer failures always seemed to have begun an hour ago.
