@@ -61,6 +61,25 @@ func (c *consumer) examine(ctx context.Context, conn *connection) error {
 	return nil
 }
 
+// argConsumerPriority is an argument of a consumer. Classic and quorum queues accept it, and a stream does not.
+const argConsumerPriority = "x-priority"
+
+// consumerArguments spells out the default priority, so that the broker refuses the consumer on a stream.
+// [consumer.examine] alone is not enough: a stream can replace the queue afterwards, as during a pause.
+func (q queueInfo) consumerArguments(conn *connection) amqp.Table {
+	isPluginType := q.kind != "" && q.kind != typeClassic && q.kind != typeQuorum // it may refuse the argument too
+	if isPluginType || !conn.isAtLeast(3, 9) {
+		return nil
+	}
+	return amqp.Table{argConsumerPriority: int32(0)}
+}
+
+// refusedByStream reports whether err answers [queueInfo.consumerArguments]. The text ends with the
+// queue's type, but a long queue name cuts that off.
+func refusedByStream(err error) bool {
+	return strings.HasPrefix(preconditionReason(err), "invalid arg '"+argConsumerPriority+"'")
+}
+
 // kind returns the type of a queue after a complete inspection.
 func (i *inspection) kind() string {
 	if kind, ok := i.found[argQueueType].(string); ok {

@@ -3,11 +3,14 @@ package rabbitmq_test
 import (
 	"errors"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
@@ -58,4 +61,50 @@ func TestSource_QueueReplacedByStream(t *testing.T) {
 	b.redeclare(t, false, false, nil)
 	b.publish(t, text("a"))
 	r.next(t, "a").Settled()
+}
+
+// Without a consumer that the broker could cancel, the source missed the replacement and consumed
+// the stream. So did a source that found no queue just before the stream was declared.
+func TestSource_QueueReplacedByStreamBetweenChannels(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	tests := []struct {
+		name, suffix string
+		exclusive    bool
+	}{
+		{name: "Shared"},
+		{name: "InOrder", exclusive: true},
+		{name: "ArgumentsUnreadable", suffix: strings.Repeat("x", 150)},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			b.remove(t)
+			b.queue += tt.suffix
+			b.declare(t, nil)
+			var first atomic.Pointer[amqp.Channel]
+			config := b.sourceConfig()
+			config.Exclusive = tt.exclusive
+			replaced := make(chan struct{})
+			release := sync.OnceFunc(func() { close(replaced) })
+			defer release()
+			config.Declare = func(ch *amqp.Channel) error {
+				if !first.CompareAndSwap(nil, ch) {
+					<-replaced
+				}
+				return nil
+			}
+			r := run(t, config, transporttest.SinkConfig{})
+			r.await(t, rabbitmq.Consuming)
+
+			require.NoError(t, first.Load().Close())
+			b.redeclare(t, false, false, amqp.Table{"x-queue-type": "stream"})
+			release()
+
+			testkit.Await(t, "the refusal", func() bool { return errors.Is(r.source.Stats().LastError, rabbitmq.ErrStream) })
+		})
+	}
 }
