@@ -206,6 +206,34 @@ func TestOverview_RejectionHasItsOwnStart(t *testing.T) {
 	require.Equal(t, want, starts.FindAllString(p.html, -1))
 }
 
+// The lead names a restart only if it preceded the start that the lead names.
+func TestOverview_RestartBeforeARejection(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	for name, tt := range map[string]struct {
+		rejectedAfter string
+		named         bool
+	}{"ThisRejection": {"6 min", true}, "EarlierRejection": {"1 h", false}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			b.Exec(t, rejectedForTwoHours)
+			b.Exec(t, `INSERT INTO activity_processes (id, consumer_id, name, started_at, seen_at)
+				VALUES (gen_random_uuid(), consumer_id('mail'), 'host/0', now() - interval '5 h', now() - interval '3 h');
+				INSERT INTO dead_letters (consumer_id, message_id, reason, errors, created_at, first_failed_at, last_failed_at)
+				SELECT consumer_id('mail'), gen_random_uuid(), 'permanent', '{status 401}', at, at, at FROM (SELECT now() - interval '175 min') AS first (at)`)
+			b.Exec(t, `UPDATE activity_pauses SET began_at = now() - interval '3 h' + $1::text::interval`, tt.rejectedAfter)
+
+			lead := regexp.MustCompile(`It started at [^.]*`).FindString(b.visit(t, "ann").get("").html)
+
+			require.NotEmpty(t, lead)
+			require.Equal(t, tt.named, strings.Contains(lead, "was restarted"), lead)
+		})
+	}
+}
+
 // Only the last hour is judged, so longer failures always seemed to have begun an hour ago.
 func TestOverview_FailuresOlderThanTheHistory(t *testing.T) {
 	t.Parallel()
