@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"log/slog"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
@@ -88,9 +91,9 @@ func TestBatch_GuardByKeyStaysBatched(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			var calls []int
+			var sizes []int
 			h := dedup.NewStore(b.Schema).VersionGuard(dedup.GuardConfig{})(handler.Batch(func(_ context.Context, _ pgx.Tx, msgs []*handler.Message) error {
-				calls = append(calls, len(msgs))
+				sizes = append(sizes, len(msgs))
 				return nil
 			}))
 			in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
@@ -103,7 +106,7 @@ func TestBatch_GuardByKeyStaysBatched(t *testing.T) {
 
 			processAll(t, in, distinctKeys(3)...)
 
-			require.Equal(t, tt.wantCalls, calls)
+			require.Equal(t, tt.wantCalls, sizes)
 		})
 	}
 }
@@ -188,6 +191,65 @@ func TestBatch_OptionalWriteWaitsForALock(t *testing.T) {
 			processAll(t, in, distinctKeys(2)...)
 
 			require.Equal(t, 2, b.Count(t, `SELECT amount FROM balances`))
+		})
+	}
+}
+
+// A handler calls a provider without idempotency keys. When its batch took too long, the request
+// was cancelled, and the message became a dead letter call_unknown.
+func TestBatch_CallRunsAlone(t *testing.T) {
+	t.Parallel()
+
+	tests := map[string]func(call handler.Func) handler.Func{
+		"Handler": func(call handler.Func) handler.Func { return call },
+		"IgnoresTheError": func(call handler.Func) handler.Func {
+			return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+				_ = call(ctx, tx, msg)
+				return nil
+			}
+		},
+		"Postponed": func(call handler.Func) handler.Func {
+			return handler.Batch(func(ctx context.Context, tx pgx.Tx, msgs []*handler.Message) (err error) {
+				for _, msg := range msgs {
+					err = errors.Join(err, call(handler.ContextOf(ctx, msg), tx, msg))
+				}
+				return err
+			})
+		},
+	}
+	for name, around := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, msgs := setup(t), distinctKeys(6)
+			ledger, err := calls.New(b.Pool, calls.Config{Schema: b.Schema, Logger: slog.New(slog.DiscardHandler)})
+			require.NoError(t, err)
+			var charged []string
+			in := b.Inbox(t, around(func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+				var claims int
+				if err := tx.QueryRow(ctx, `SELECT count(*) FROM processed_messages WHERE xmin = pg_current_xact_id()::xid`).Scan(&claims); err != nil {
+					return err
+				}
+				_, err := ledger.Do(ctx, msg, "charge", func(ctx context.Context, _ string) ([]byte, error) {
+					charged = append(charged, msg.ID)
+					if claims > 1 { // the provider is slower than the batch
+						<-ctx.Done()
+					}
+					return nil, ctx.Err()
+				}, calls.Options{KeyTTL: -1})
+				if err != nil {
+					return err
+				}
+				return effect(ctx, tx, msg)
+			}), inbox.Config{MaxBatch: 10, Workers: 1})
+			inbox.BatchTime(in, time.Second)
+
+			outcomes := append(processAll(t, in, msgs[:3]...), processAll(t, in, msgs[3:]...)...)
+
+			require.Equal(t, slices.Repeat([]handler.Outcome{handler.Processed}, len(msgs)), outcomes)
+			require.ElementsMatch(t, []string{"m0", "m1", "m2", "m3", "m4", "m5"}, charged)
+			require.Equal(t, len(msgs), b.Count(t, `SELECT count(*) FROM effects`))
+			require.Equal(t, inbox.Stats{Processed: 6, Batches: 1, Batched: 3, BatchesUndone: 1}, in.Stats(), "the type joins no second batch")
 		})
 	}
 }

@@ -28,8 +28,8 @@ import (
 // Call it outside any transaction: from the prepare function of [handler.Prepared],
 // as [Step] does, or from the inbox's Config.Prepare. In a handler it still works, and
 // logs one warning for each consumer. The handler then holds its connection and its locks
-// during the call, and Do needs a second connection. For a Kafka record with "ce-" headers, it
-// first returns [handler.ErrNotPrepared] there, and the inbox runs the handler again.
+// during the call, and Do needs a second connection. In a batch, and for a Kafka record with "ce-" headers,
+// it first returns [handler.ErrNotPrepared] there without calling, and the inbox runs the handler again.
 //
 // The error determines how the inbox treats the message; see the package
 // documentation. If ctx ends during the call, the outcome is unknown.

@@ -156,7 +156,7 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 // call runs user code with its view of the transaction.
 func (tx *transaction) call(ctx context.Context, p *part, f handler.Func, view *handlerTx) result.Result {
 	own, msg := handler.WithCause(&p.txEnd, &p.cause), p.ownMessage()
-	view.closed, view.pass.Unreserved = tx.runner.closedTx, tx.unreserved
+	view.closed, view.pass.PostponesCalls = tx.runner.closedTx, tx.unreserved || tx.isBatch()
 	if p.Row.HasShortLease() {
 		view.pass.MissingLease = p.Row.Terms.Full
 	}

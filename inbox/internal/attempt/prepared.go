@@ -159,7 +159,7 @@ func (s *preparedTypes) add(messageType string) {
 	}
 }
 
-// MayAskForStep reports whether a message of this type has reached a [handler.Prepared].
+// MayAskForStep reports whether a message of this type has asked for a step, as a [handler.Prepared] does.
 // After too many such types it reports true for all.
 func (r *Runner) MayAskForStep(messageType string) bool {
 	s := r.preparedTypes

@@ -2,12 +2,15 @@ package twopass
 
 import "context"
 
-// A handler may use the ledger of calls directly, inside its transaction. For some messages the inbox's
-// engine must first commit a record, which keeps a process of an earlier release from repeating the calls.
-// The engine does so before it runs any [Step]. So the handler's first run asks for an empty step, and its
-// second run makes the call. twopass.go describes these two passes.
+// A handler may use the ledger of calls directly, inside its transaction. In two cases its first run
+// asks for an empty [Step] instead, and a later run makes the call. twopass.go describes these passes.
+//
+//   - For some messages the inbox's engine must first commit a record, which keeps a process of an earlier
+//     release from repeating the calls. The engine does so before it runs any step.
+//   - A message must first leave its batch, as any message with a step does. A batch could cancel the
+//     request, or roll back a neighbour's write on which the request was based.
 
-// Reservation is the empty step. It only makes the engine commit that record.
+// Reservation is the empty step.
 type Reservation struct{}
 
 // Run implements [Step].
@@ -22,7 +25,7 @@ func (p *Pass) BeforeCall() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.called = true
-	if !p.Unreserved { // the record exists, or this message needs none
+	if !p.PostponesCalls {
 		return nil
 	}
 	if p.request.Step == nil {

@@ -46,8 +46,8 @@ type Pass struct {
 	// Finished is the step that has run before a second pass. It is nil in a first pass.
 	Finished Step
 
-	// Unreserved reports that the engine must commit a record before any call. See [Pass.BeforeCall].
-	Unreserved bool
+	// PostponesCalls reports that a call must wait for another pass. See [Pass.BeforeCall].
+	PostponesCalls bool
 
 	// MissingLease is the full lease of a stored message that has only a short one. See [ExtendLease].
 	MissingLease time.Duration
