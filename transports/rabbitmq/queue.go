@@ -68,7 +68,7 @@ const argConsumerPriority = "x-priority"
 // [consumer.examine] alone is not enough: a stream can replace the queue afterwards, as during a pause.
 func (q queueInfo) consumerArguments(conn *connection) amqp.Table {
 	isPluginType := q.kind != "" && q.kind != typeClassic && q.kind != typeQuorum // it may refuse the argument too
-	if isPluginType || !conn.isAtLeast(3, 9) {
+	if isPluginType || !conn.isAtLeast(3, 10) {
 		return nil
 	}
 	return amqp.Table{argConsumerPriority: int32(0)}
