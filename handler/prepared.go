@@ -11,7 +11,8 @@ import (
 )
 
 // ErrNotPrepared is returned by a [Prepared] handler to its middleware in the first
-// pass. It is no failure: middleware that counts or logs errors should ignore it.
+// pass. Ledger.Do of package calls may return it too, inside a handler's transaction. It is
+// no failure: middleware that counts or logs errors should ignore it.
 var ErrNotPrepared = twopass.ErrPending
 
 // Prepared is like [Validated], and first runs prepare, which holds no transaction and

@@ -221,7 +221,7 @@ func TestBatch_CallRunsAlone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			b, msgs := setup(t), distinctKeys(6)
+			b, msgs := setup(t), distinctKeys(3)
 			ledger, err := calls.New(b.Pool, calls.Config{Schema: b.Schema, Logger: slog.New(slog.DiscardHandler)})
 			require.NoError(t, err)
 			var charged []string
@@ -244,12 +244,71 @@ func TestBatch_CallRunsAlone(t *testing.T) {
 			}), inbox.Config{MaxBatch: 10, Workers: 1})
 			inbox.BatchTime(in, time.Second)
 
-			outcomes := append(processAll(t, in, msgs[:3]...), processAll(t, in, msgs[3:]...)...)
+			outcomes := processAll(t, in, msgs...)
 
 			require.Equal(t, slices.Repeat([]handler.Outcome{handler.Processed}, len(msgs)), outcomes)
-			require.ElementsMatch(t, []string{"m0", "m1", "m2", "m3", "m4", "m5"}, charged)
+			require.ElementsMatch(t, []string{"m0", "m1", "m2"}, charged)
 			require.Equal(t, len(msgs), b.Count(t, `SELECT count(*) FROM effects`))
-			require.Equal(t, inbox.Stats{Processed: 6, Batches: 1, Batched: 3, BatchesUndone: 1}, in.Stats(), "the type joins no second batch")
 		})
+	}
+}
+
+// A type that makes calls would undo each batch that it joins, and so shrink those of the other types.
+func TestBatch_CallingTypeLeavesTheBatches(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	for name, shadow := range map[string]bool{"Plain": false, "Shadow": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, msgs := setup(t), distinctKeys(9)
+			for _, msg := range msgs[:6] {
+				msg.Type = "pay"
+			}
+			in := b.Inbox(t, handler.Mux(map[string]handler.Func{"pay": b.charge(t)}, effect), inbox.Config{MaxBatch: 10, Workers: 1, Shadow: shadow})
+
+			for group := range slices.Chunk(msgs, 3) {
+				processAll(t, in, group...)
+			}
+
+			stats := in.Stats()
+			require.EqualValues(t, 9, stats.Processed)
+			require.EqualValues(t, 1, stats.BatchesUndone)
+			require.Equal(t, 1, b.effectTransactions(t), "the other type shares one transaction")
+		})
+	}
+}
+
+// A retry already knows the result of its call, and skips the ledger. Its effect commits, so the call
+// must not be marked as unused, although its type has left the batches like a prepared one.
+func TestBatch_RetryWithoutItsCallKeepsItDone(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b, msgs := setup(t), distinctKeys(2)
+	charge, charged := b.charge(t), map[string]bool{}
+	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if charged[msg.ID] {
+			return effect(ctx, tx, msg)
+		}
+		charged[msg.ID] = charge(ctx, tx, msg) == nil
+		return errors.New("refused")
+	}, inbox.Config{MaxBatch: 10, Workers: 1, QuickDelay: time.Millisecond})
+
+	require.Equal(t, []handler.Outcome{handler.Processed, handler.Processed}, processAll(t, in, msgs...))
+
+	require.EqualValues(t, 1, in.Stats().BatchesUndone)
+	require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM calls WHERE call_state_name(state) = 'done'`))
+}
+
+// charge returns a handler that only makes a call, inside its transaction.
+func (b *testBundle) charge(t *testing.T) handler.Func {
+	t.Helper()
+	ledger, err := calls.New(b.Pool, calls.Config{Schema: b.Schema, Logger: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	return func(ctx context.Context, _ pgx.Tx, msg *handler.Message) error {
+		_, err := ledger.Do(ctx, msg, "charge", func(context.Context, string) ([]byte, error) { return nil, nil }, calls.Options{})
+		return err
 	}
 }

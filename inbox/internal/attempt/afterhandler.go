@@ -103,7 +103,11 @@ func (r *Runner) hadNoEffect(p *part) bool {
 	// steps. That is not assumed if Config.Prepare or the handler itself accounts for the message's calls.
 	isRepeat := p.Failures.Attempts > 0 || p.Replay != nil
 	callsWithoutStep := r.cfg.Prepare != nil || p.state.pass.Called()
-	return isRepeat && !callsWithoutStep && r.MayAskForStep(p.Message.Type)
+	if !isRepeat || callsWithoutStep {
+		return false
+	}
+	_, prepared := r.stepTypes.find(p.Message.Type)
+	return prepared
 }
 
 // endWithoutEffect records the outcome of a message that had no effect. If the message has completed

@@ -181,7 +181,7 @@ func (tx *transaction) afterCall(ctx context.Context, p *part, view *handlerTx, 
 		return tx.diagnose(p, view.txState, res)
 	}
 	if IsFirstPass(view) {
-		tx.runner.preparedTypes.add(p.Message.Type)
+		tx.runner.stepTypes.add(p.Message.Type, view.pass.Request().Step)
 		return result.Result{Kind: result.Unprepared, Err: result.ErrUnprepared}
 	}
 	return res

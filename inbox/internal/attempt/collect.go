@@ -108,8 +108,7 @@ func (tx *transaction) runCollected(ctx context.Context, p *part) result.Result 
 	run := FailAfterContext(func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
 		return (*c.run)(ctx, tx, c.msgs, c.causes)
 	})
-	run = sealing(allowingSteps(run, tx.runner.cfg.Shadow))
-	return tx.call(ctx, p, run, &handlerTx{Tx: tx.Tx, txState: &c.state, collected: true})
+	return tx.call(ctx, p, sealing(run), &handlerTx{Tx: tx.Tx, txState: &c.state, collected: true})
 }
 
 // Collected returns the causes of a postponed function's messages if tx is the

@@ -3,8 +3,6 @@ package attempt
 import (
 	"context"
 	"errors"
-	"hash/maphash"
-	"sync"
 
 	"github.com/jackc/pgx/v5"
 
@@ -33,12 +31,12 @@ func allowingSteps(h handler.Func, shadow bool) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		pass := &tx.(*handlerTx).pass
 		err := h(ctx, tx, msg)
-		switch conflict := pass.Conflict(); {
+		switch conflict, step := pass.Conflict(), pass.Request().Step; {
 		case conflict != nil:
 			return conflict
-		case pass.Request().Step == nil:
+		case step == nil:
 			return err
-		case shadow:
+		case shadow && step != (twopass.Reservation{}):
 			return errShadowed
 		}
 		return context.Cause(ctx)
@@ -133,37 +131,4 @@ func (c *borrowedValues) Value(key any) any {
 		return value
 	}
 	return c.Context.Value(key)
-}
-
-// maxPreparedTypes bounds the memory, because producers choose the types.
-const maxPreparedTypes = 1000
-
-// preparedTypes holds the message types that have asked for a step. The engine keeps them out of
-// batches, because each would roll its batch back. Correctness does not depend on this set.
-type preparedTypes struct {
-	seed maphash.Seed
-
-	mu     sync.RWMutex // guards hashes
-	hashes map[uint64]bool
-}
-
-func newPreparedTypes() *preparedTypes {
-	return &preparedTypes{seed: maphash.MakeSeed(), hashes: make(map[uint64]bool)}
-}
-
-func (s *preparedTypes) add(messageType string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.hashes) < maxPreparedTypes {
-		s.hashes[maphash.String(s.seed, messageType)] = true
-	}
-}
-
-// MayAskForStep reports whether a message of this type has asked for a step, as a [handler.Prepared] does.
-// After too many such types it reports true for all.
-func (r *Runner) MayAskForStep(messageType string) bool {
-	s := r.preparedTypes
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return len(s.hashes) == maxPreparedTypes || s.hashes[maphash.String(s.seed, messageType)]
 }

@@ -102,9 +102,9 @@ type Runner struct {
 	// engine. See [transaction.afterHandler].
 	swapsSettings atomic.Bool
 
-	room          room
-	preparedTypes *preparedTypes
-	permits       permits
+	room      room
+	stepTypes *stepTypes
+	permits   permits
 }
 
 // New returns a runner. It does no I/O.
@@ -126,7 +126,7 @@ func New(cfg Config, rows *stored.Table) *Runner {
 		limits:      dedup.NewLimits(cfg.LockTimeout, idle),
 		storeLimits: dedup.NewLimits(min(cfg.LockTimeout, 100*time.Millisecond), idle),
 
-		preparedTypes: newPreparedTypes(),
+		stepTypes: newStepTypes(),
 	}
 }
 
