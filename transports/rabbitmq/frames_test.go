@@ -140,7 +140,7 @@ func TestSource_UnreadableHeadersSpareOthers(t *testing.T) {
 			// Two deliveries in flight show that the prefetch is restored.
 			b.publish(t, text("fourth"), text("fifth"))
 			r.next(t, "fourth")
-			r.next(t, "fifth")
+			b.nextAfterResends(t, r, "fifth", "fourth")
 		})
 	}
 }

@@ -46,10 +46,12 @@ func TestSource_ShortPausesHold(t *testing.T) {
 			}
 			d.Settled()
 		}
+		held := []string{"running", "waiting"}
 		for _, id := range []string{"offered", "buffered", "later"} {
-			d := r.next(t, id)
-			require.False(t, d.Message.Origin.Redelivered)
+			d := b.nextAfterResends(t, r, id, held...)
+			require.False(t, d.Message.Origin.Redelivered && !b.resends())
 			d.Settled()
+			held = append(held, id)
 		}
 		r.stop(t)
 		b.requireEmpty(t)

@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -65,6 +67,25 @@ func (b *testBundle) publish(t *testing.T, messages ...amqp.Publishing) {
 	for _, p := range messages {
 		require.NoError(t, b.channel.PublishWithContext(t.Context(), "", b.queue, true, false, p))
 	}
+}
+
+// resends reports that the broker is older than 4.0. When a consumer of a quorum queue registers again,
+// RabbitMQ 3.10 may send messages that the consumer still holds once more, and mark new ones as redelivered.
+func (b *testBundle) resends() bool {
+	version, _ := b.conn.Properties["version"].(string)
+	return strings.HasPrefix(version, "3.")
+}
+
+// nextAfterResends is [running.next]. If the broker resends, it first settles redeliveries of the held messages.
+func (b *testBundle) nextAfterResends(t *testing.T, r *running, id string, held ...string) *handler.Delivery {
+	t.Helper()
+	d := r.sink.Next(t)
+	for b.resends() && d.Message.Origin.Redelivered && slices.Contains(held, d.Message.ID) {
+		d.Settled()
+		d = r.sink.Next(t)
+	}
+	require.Equal(t, id, d.Message.ID)
+	return d
 }
 
 // requireEmpty requires an empty queue. All consumers must have stopped.
