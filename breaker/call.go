@@ -143,8 +143,8 @@ const (
 func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 	cfg := &c.breaker.cfg
 	switch ended := ctx.Err(); {
-	// A handler.Prepared has only asked for its prepare step. It runs again, and that run is judged.
-	case errors.Is(err, twopass.ErrPending):
+	// The handler has only asked for another pass, and that one is judged. Its error may not say so.
+	case errors.Is(err, twopass.ErrPending), twopass.Asked(ctx):
 		return unknown
 	case err == nil:
 		return answered

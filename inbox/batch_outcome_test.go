@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
@@ -300,6 +302,46 @@ func TestBatch_RetryWithoutItsCallKeepsItDone(t *testing.T) {
 
 	require.EqualValues(t, 1, in.Stats().BatchesUndone)
 	require.Equal(t, 2, b.Count(t, `SELECT count(*) FROM calls WHERE call_state_name(state) = 'done'`))
+}
+
+// A breaker around a postponed call must not count that as a failure, even if the error's chain is lost.
+func TestBatch_PostponedCallOpensNoBreaker(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	tests := map[string]func(h handler.Func) handler.Func{
+		"Handler": func(h handler.Func) handler.Func { return h },
+		"Batch": func(h handler.Func) handler.Func {
+			return handler.Batch(func(ctx context.Context, tx pgx.Tx, msgs []*handler.Message) (err error) {
+				for _, msg := range msgs {
+					err = errors.Join(err, h(handler.ContextOf(ctx, msg), tx, msg))
+				}
+				return err
+			})
+		},
+	}
+	for name, around := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, circuit := setup(t), breaker.New("provider", breaker.Config{Failures: 1})
+			charge := b.charge(t)
+			in := b.Inbox(t, around(func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+				return circuit.Do(ctx, func(ctx context.Context) error {
+					if err := charge(ctx, tx, msg); err != nil {
+						return fmt.Errorf("charge: %s", err.Error())
+					}
+					return nil
+				})
+			}), inbox.Config{MaxBatch: 10, Workers: 1})
+
+			outcomes := processAll(t, in, distinctKeys(3)...)
+
+			require.Equal(t, slices.Repeat([]handler.Outcome{handler.Processed}, 3), outcomes)
+			require.EqualValues(t, 1, in.Stats().BatchesUndone)
+			require.Zero(t, circuit.Stats().Failures)
+		})
+	}
 }
 
 // charge returns a handler that only makes a call, inside its transaction.
