@@ -103,11 +103,7 @@ func (r *Runner) hadNoEffect(p *part) bool {
 	// steps. That is not assumed if Config.Prepare or the handler itself accounts for the message's calls.
 	isRepeat := p.Failures.Attempts > 0 || p.Replay != nil
 	callsWithoutStep := r.cfg.Prepare != nil || p.state.pass.Called()
-	if !isRepeat || callsWithoutStep {
-		return false
-	}
-	_, prepared := r.stepTypes.find(p.Message.Type)
-	return prepared
+	return isRepeat && !callsWithoutStep && r.stepTypes.prepared.mayHave(p.Message.Type)
 }
 
 // endWithoutEffect records the outcome of a message that had no effect. If the message has completed

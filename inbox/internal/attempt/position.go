@@ -36,7 +36,7 @@ const (
 // needsReservation reports whether a call must wait for [Runner.reservePosition]. The record that commits
 // with the claim is too late for a call inside the handler: a crash would leave the call without it.
 func (it *Item) needsReservation() bool {
-	return it.ByPosition != nil && !it.reserved && !it.IgnoresLinks // shadow mode cannot run the handler again
+	return it.ByPosition != nil && !it.reserved && !it.IgnoresLinks // shadow mode has overruled its links
 }
 
 // reservePosition commits the record of the position that precedes a call.

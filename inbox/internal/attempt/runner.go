@@ -103,7 +103,7 @@ type Runner struct {
 	swapsSettings atomic.Bool
 
 	room      room
-	stepTypes *stepTypes
+	stepTypes stepTypes
 	permits   permits
 }
 

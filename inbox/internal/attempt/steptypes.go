@@ -10,45 +10,53 @@ import (
 // maxStepTypes bounds the memory, because producers choose the types.
 const maxStepTypes = 1000
 
-// stepTypes holds the message types that have asked for a step. The engine keeps them out of
-// batches, because each would roll its batch back. It is safe for concurrent use.
+// stepTypes holds the message types that have asked for a step. It is safe for concurrent use.
 type stepTypes struct {
-	seed maphash.Seed
+	// asked has all of them. The engine keeps them out of batches, because each would roll its batch back.
+	asked *typeSet
 
-	mu sync.RWMutex // guards prepared
-
-	// prepared has the hash of each type. Its value is false if the type has asked only for a [twopass.Reservation].
-	prepared map[uint64]bool
+	// prepared has those that have reached a [handler.Prepared]. Only their steps can stay unused.
+	prepared *typeSet
 }
 
-func newStepTypes() *stepTypes {
-	return &stepTypes{seed: maphash.MakeSeed(), prepared: make(map[uint64]bool)}
-}
+func newStepTypes() stepTypes { return stepTypes{asked: newTypeSet(), prepared: newTypeSet()} }
 
-func (s *stepTypes) add(messageType string, step twopass.Step) {
-	hash := maphash.String(s.seed, messageType)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.prepared) < maxStepTypes {
-		s.prepared[hash] = s.prepared[hash] || step != twopass.Reservation{}
+func (s stepTypes) add(messageType string, step twopass.Step) {
+	if step != (twopass.Reservation{}) {
+		s.prepared.add(messageType)
 	}
-}
-
-// find reports whether a type has asked for a step, and whether a [handler.Prepared] did so.
-// After too many types, both are true for all.
-func (s *stepTypes) find(messageType string) (asked, prepared bool) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if len(s.prepared) == maxStepTypes {
-		return true, true
-	}
-	prepared, asked = s.prepared[maphash.String(s.seed, messageType)]
-	return asked, prepared
+	s.asked.add(messageType)
 }
 
 // MayAskForStep reports whether a message of this type has asked for a step. After too many such
 // types it reports true for all.
 func (r *Runner) MayAskForStep(messageType string) bool {
-	asked, _ := r.stepTypes.find(messageType)
-	return asked
+	return r.stepTypes.asked.mayHave(messageType)
+}
+
+// typeSet holds up to maxStepTypes message types. It is safe for concurrent use.
+type typeSet struct {
+	seed maphash.Seed
+
+	mu     sync.RWMutex // guards hashes
+	hashes map[uint64]bool
+}
+
+func newTypeSet() *typeSet {
+	return &typeSet{seed: maphash.MakeSeed(), hashes: make(map[uint64]bool)}
+}
+
+func (s *typeSet) add(messageType string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.hashes) < maxStepTypes {
+		s.hashes[maphash.String(s.seed, messageType)] = true
+	}
+}
+
+// mayHave reports whether the type was added. A full set reports true for all.
+func (s *typeSet) mayHave(messageType string) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.hashes) == maxStepTypes || s.hashes[maphash.String(s.seed, messageType)]
 }
