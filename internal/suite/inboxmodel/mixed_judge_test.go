@@ -319,6 +319,9 @@ func (j *judge) mustPrecedePerKey(first, second *fate, waited period) bool {
 	if j.settings.has(twoProcesses) || slices.ContainsFunc(j.disturbances, waited.overlaps) {
 		return false
 	}
+	if j.mayBeSerialReplay(second, waited) {
+		return false
+	}
 	inOneRun := func(h handover) bool { return h.way == "" && h.to == first.handovers[0].to && h.to.to >= waited.to }
 	return all(second, handover.stores) && all(first, handover.stores) || all(first, inOneRun) && all(second, inOneRun)
 }

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -28,6 +29,27 @@ func TestMixed_Serial(t *testing.T) {
 		{Do: send, Messages: []sent{first, d.plainMessage("b"), d.plainMessage("")}},
 		{Do: restart, After: 2},
 		{Do: send, Messages: []sent{d.plainMessage("c")}},
+	}})
+
+	require.Zero(t, v, "PROMISE BROKEN")
+}
+
+// A mismatch becomes a letter while earlier messages of its key are still stored. Its replay has its
+// own lane, and passes them. The judge took that for a broken order.
+func TestMixed_SerialReplayPassesStored(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	d := &drawer{}
+	handled, slow, waits, reuses := d.plainMessage("a"), d.plainMessage("b"), d.plainMessage("c"), d.plainMessage("c")
+	slow.Takes, reuses.ID = 200*time.Millisecond, handled.ID
+
+	v := newTheatre(t, 1).play(history{features{serial, byStoreTx}, []step{
+		{Do: send, Messages: []sent{handled}},
+		{Do: settle},
+		{Do: pause},
+		{Do: send, Messages: []sent{slow, waits, reuses}},
+		{Do: replay, After: 100, All: true},
 	}})
 
 	require.Zero(t, v, "PROMISE BROKEN")
@@ -64,4 +86,10 @@ func (j *judge) overtookSerially(first, second *fate) bool {
 	})
 	lostItsPlace := len(first.reasons) > 0 || first.displaced || j.looksLikeRedelivery(first)
 	return !mayBeStored && !lostItsPlace && j.allLives(period{to: tookEffect}, func(l *life) bool { return l.settings.has(serial) })
+}
+
+// mayBeSerialReplay reports whether a serial process may have replayed m during p. A replay has its own
+// lane there, so it can pass stored messages.
+func (j *judge) mayBeSerialReplay(m *fate, p period) bool {
+	return len(m.reasons) > 0 && !j.allLives(p, func(l *life) bool { return !l.settings.has(serial) })
 }
