@@ -143,8 +143,8 @@ const (
 func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 	cfg := &c.breaker.cfg
 	switch ended := ctx.Err(); {
-	// The handler has only asked for another pass, and that one is judged. Its error may not say so.
-	case errors.Is(err, twopass.ErrPending), twopass.Asked(ctx):
+	// The handler has only asked for another pass, and that one is judged.
+	case errors.Is(err, twopass.ErrPending):
 		return unknown
 	case err == nil:
 		return answered
@@ -154,6 +154,8 @@ func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 		}
 		return unknown
 	case ended != nil, errors.Is(err, ErrOpen): // ErrOpen of another breaker
+		return unknown
+	case twopass.Asked(ctx): // ErrPending may be reworded. This follows the deadline, after which no pass comes.
 		return unknown
 	case storedreply.Marked(err): // the provider works: it has resent the error that it stored for this idempotency key
 		return answered

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 var errDown = errors.New("down")
@@ -82,6 +83,37 @@ func TestDo_CallerCancels(t *testing.T) {
 		cancel()
 		require.ErrorIs(t, b.Do(ctx, func(context.Context) error { panic("called") }), context.Canceled)
 	})
+}
+
+// Middleware calls a provider after its handler has asked for a second pass. That pass is judged instead,
+// but none follows if the call uses up the handler's time.
+func TestDo_InFirstPass(t *testing.T) {
+	t.Parallel()
+
+	tests := map[string]struct {
+		fn   func(context.Context) error
+		want breaker.State
+	}{
+		"Fails": {fn: fails, want: breaker.Closed},
+		"Hangs": {fn: hangs, want: breaker.Open},
+	}
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			synctest.Test(t, func(t *testing.T) {
+				b := breaker.New("audit", breaker.Config{Failures: 1})
+				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+				defer cancel()
+				ctx = new(twopass.Pass).Begin(ctx)
+				require.ErrorIs(t, twopass.Ask(ctx, twopass.Reservation{}), twopass.ErrPending)
+
+				require.Error(t, b.Do(ctx, tt.fn))
+
+				require.Equal(t, tt.want, b.State())
+			})
+		})
+	}
 }
 
 func TestDo_CallersDeadline(t *testing.T) {
