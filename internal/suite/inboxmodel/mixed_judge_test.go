@@ -319,7 +319,7 @@ func (j *judge) mustPrecedePerKey(first, second *fate, waited period) bool {
 	if j.settings.has(twoProcesses) || slices.ContainsFunc(j.disturbances, waited.overlaps) {
 		return false
 	}
-	if j.mayBeSerialReplay(second, waited) {
+	if j.mayBeSerialReplay(second) {
 		return false
 	}
 	inOneRun := func(h handover) bool { return h.way == "" && h.to == first.handovers[0].to && h.to.to >= waited.to }

@@ -88,8 +88,9 @@ func (j *judge) overtookSerially(first, second *fate) bool {
 	return !mayBeStored && !lostItsPlace && j.allLives(period{to: tookEffect}, func(l *life) bool { return l.settings.has(serial) })
 }
 
-// mayBeSerialReplay reports whether a serial process may have replayed m during p. A replay has its own
-// lane there, so it can pass stored messages.
-func (j *judge) mayBeSerialReplay(m *fate, p period) bool {
-	return len(m.reasons) > 0 && !j.allLives(p, func(l *life) bool { return !l.settings.has(serial) })
+// mayBeSerialReplay reports whether m may have taken effect by a replay in a serial process. A replay
+// has its own lane there, so it can pass stored messages.
+func (j *judge) mayBeSerialReplay(m *fate) bool {
+	tookEffect := j.effects[m.Name][0].Moment
+	return len(m.reasons) > 0 && !j.allLives(period{tookEffect, tookEffect}, func(l *life) bool { return !l.settings.has(serial) })
 }
