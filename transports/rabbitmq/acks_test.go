@@ -110,8 +110,8 @@ func TestSource_AcknowledgesBeforeClose(t *testing.T) {
 	r := run(t, config, transporttest.SinkConfig{})
 	slow := r.next(t, "a")
 	later := r.next(t, "b")
+	later.Settled() // first, because the drain does not wait for it
 	r.cancel()
-	later.Settled()
 	require.Error(t, r.ended(t), "a is still in flight")
 	require.Equal(t, 1, b.requeued(t))
 	slow.Settled() // too late, and harmless
