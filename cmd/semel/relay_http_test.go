@@ -96,6 +96,10 @@ func (e *receiver) versions(aggregate string) (versions []string) {
 	return versions
 }
 
+// privateText stands in payloads and response bodies, and must not reach a log. It is no
+// number, because a port, a time or an id in the log can contain any digits.
+const privateText = "private-note"
+
 // writeEach writes n events of each aggregate.
 func writeEach(t *testing.T, db *pgtest.DB, n int, aggregates ...string) {
 	t.Helper()
@@ -103,7 +107,7 @@ func writeEach(t *testing.T, db *pgtest.DB, n int, aggregates ...string) {
 		var events []outbox.Event
 		for version := range n {
 			for _, id := range aggregates {
-				events = append(events, outbox.Event{AggregateType: "order", AggregateID: id, Type: "order.changed", Version: int64(version + 1), Payload: []byte(`{"amount":1999}`)})
+				events = append(events, outbox.Event{AggregateType: "order", AggregateID: id, Type: "order.changed", Version: int64(version + 1), Payload: []byte(`{"note":"` + privateText + `"}`)})
 			}
 		}
 		return outbox.NewWriter(db.Schema).Write(t.Context(), tx, events...)
@@ -182,7 +186,7 @@ func TestRelay_HTTP_Failing(t *testing.T) {
 		second := r.Header.Get("message-version") == "2"
 		switch key := r.Header.Get("message-key"); {
 		case key == "fails" && !repaired.done():
-			http.Error(w, "<html>1999</html>", http.StatusInternalServerError)
+			http.Error(w, "<html>"+privateText+"</html>", http.StatusInternalServerError)
 		case key == "redirects":
 			http.Redirect(w, r, elsewhere.URL+"/login?token=hunter2", http.StatusTemporaryRedirect)
 		case key == "refused" && second:
@@ -231,7 +235,7 @@ func TestRelay_HTTP_Failing(t *testing.T) {
 		}
 	}
 	require.Empty(t, elsewhere.taken())
-	for _, secret := range []string{"hunter2", signingSecret, "1999", "welcome"} {
+	for _, secret := range []string{"hunter2", signingSecret, privateText, "welcome"} {
 		require.NotContains(t, p.stderr.String(), secret)
 	}
 }
