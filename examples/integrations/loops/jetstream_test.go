@@ -54,10 +54,14 @@ func runJetStream(t *testing.T, config jetstream.ConsumerConfig) {
 			_, err := js.PublishMsg(t.Context(), &nats.Msg{Subject: "orders", Header: nats.Header{header: {id}}, Data: []byte(payload)})
 			require.NoError(t, err)
 		},
+		// NumPending would miss a new message: the server counts it only after confirming it.
 		unacknowledged: func() int {
+			stored, err := stream.Info(t.Context())
+			require.NoError(t, err)
 			c, err := stream.Consumer(t.Context(), "shipping")
 			require.NoError(t, err)
-			return c.CachedInfo().NumAckPending + int(c.CachedInfo().NumPending)
+			undelivered := stored.State.LastSeq - c.CachedInfo().Delivered.Stream
+			return int(undelivered) + c.CachedInfo().NumAckPending
 		},
 	}, func(ctx context.Context, s *service) error {
 		running, err := consumer.Consume(natsloop.Handler(ctx, s.open(s.ship)))

@@ -109,7 +109,6 @@ func runScenario(t *testing.T, b broker, loop func(context.Context, *service) er
 		s.failures.Store(0)
 		publish(id)
 		publish(next)
-		// A broker may count a new message late, so only the handler's runs can end this wait.
 		require.Eventually(t, func() bool { return s.failures.Load() >= 2 }, deadline, tick, "an unsettled message did not come again")
 		requireUnacknowledged("an unsettled message was acknowledged")
 	}
