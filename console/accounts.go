@@ -15,12 +15,15 @@ import (
 // or for its rate limit. The pages show whether a line grows, but no table has its past sizes. So the
 // console keeps earlier readings, which are values of [health.State], in memory.
 
-// The readings move on after readingEvery. A reading is too recent to compare before youngestReading. If the
-// newer one has passed oldestReading, both are dropped.
 const (
+	// youngestReading is the age that a reading needs before the console compares with it.
 	youngestReading = 5 * time.Second
-	readingEvery    = time.Minute
-	oldestReading   = 15 * time.Minute
+
+	// readingEvery is the time after which the console keeps a new reading, and drops the older one.
+	readingEvery = time.Minute
+
+	// oldestReading is the age of the newer reading at which the console drops both, and starts again.
+	oldestReading = 15 * time.Minute
 )
 
 // readings keeps two earlier states. Growth is measured against the older one.
@@ -50,11 +53,13 @@ type accountList struct {
 	listFilter
 	Accounts []health.Account
 
-	// Total and Down also count the matches on other pages. AtLeast is set if not all lines were read.
+	// Total counts the matching accounts of all pages, and Down those of them whose breaker is open.
+	// AtLeast is set if not all lines were read, so that both counts are lower bounds.
 	Total, Down int
 	AtLeast     bool
 }
 
+// accounts returns one page of the snapshot's accounts that match filter. The page has at most limit rows.
 func (f *frame) accounts(filter listFilter, limit int) *accountList {
 	v, text := &accountList{frame: f, listFilter: filter}, strings.ToLower(strings.TrimSpace(filter.Text))
 	for _, a := range f.Snapshot.Accounts {
@@ -88,7 +93,7 @@ func (h *Handler) accountsPage(_ context.Context, r *request) error {
 	return r.show("accounts", r.accounts(filter, pageSize))
 }
 
-// accountView is one account with the front of its line.
+// accountView is the page of one account. Waiters holds the first messages of its line.
 type accountView struct {
 	*frame
 	health.Account
@@ -105,7 +110,7 @@ func (h *Handler) accountPage(ctx context.Context, r *request) (err error) {
 	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", overview{frame: r.frame})
 	}
-	if !slices.Contains(r.Snapshot.Consumers, r.Snapshot.Consumer(consumer)) {
+	if !slices.Contains(r.Snapshot.Consumers, r.Snapshot.Consumer(consumer)) { // an unknown name gives a placeholder
 		return noSuchConsumer()
 	}
 	v := accountView{frame: r.frame}

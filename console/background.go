@@ -9,18 +9,21 @@ import (
 // errClosed is the error of work that was requested after [Handler.Close].
 var errClosed = errors.New("the console is shutting down")
 
-// background runs the work that outlives a request. The zero value is ready to
-// use.
+// background runs the work that outlives a request, such as a bulk job or the read of a [cache]. The zero
+// value is ready to use.
 type background struct {
 	running sync.WaitGroup
 
 	// mu guards the fields below.
-	mu      sync.Mutex
+	mu sync.Mutex
+
+	// cancels has an entry for each running goroutine. Its keys are pointers, because Go cannot compare
+	// functions.
 	cancels map[*context.CancelCauseFunc]struct{}
 	closed  bool
 }
 
-// start runs work in a goroutine. It reports false after close.
+// start runs work in a goroutine. After close, it runs nothing and reports false.
 func (b *background) start(work func(ctx context.Context)) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -7,9 +7,11 @@ import (
 )
 
 // cache shares a costly read between all viewers. It reads only on demand, one
-// read at a time, and keeps the last good value for the time of an outage.
+// read at a time. While reads fail, it keeps the last good value.
 type cache[T any] struct {
-	read  func(ctx context.Context) (*T, error)
+	read func(ctx context.Context) (*T, error)
+
+	// start is [background.start]. A read runs there, so it continues when a request stops waiting for it.
 	start func(work func(ctx context.Context)) bool
 
 	// maxAge is how long a value needs no new read.
@@ -17,7 +19,7 @@ type cache[T any] struct {
 
 	mu      sync.Mutex // guards the fields below
 	last    cached[T]
-	expires time.Time
+	expires time.Time // from this time on, get starts a new read
 
 	// changes counts the calls of expire.
 	changes int
@@ -42,11 +44,12 @@ type cached[T any] struct {
 	Late bool
 }
 
-// restPerRead keeps a slow read from occupying the database: the cache rests
-// this many times as long as the read took.
+// restPerRead keeps slow reads from occupying the database. A new value stays valid for maxAge, plus this
+// many times the duration of its read.
 const restPerRead = 3
 
-// get returns the current value, or after the timeout the last one.
+// get returns the current value, and first waits for a read if one is due. If that wait exceeds the timeout,
+// get returns the previous value with Late set.
 func (c *cache[T]) get(ctx context.Context, timeout time.Duration) cached[T] {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -76,7 +79,8 @@ func (c *cache[T]) expire() {
 	c.changes++
 }
 
-// refresh starts a read unless one is in progress. It is called with mu held.
+// refresh starts a read unless one is in progress, and returns a channel that is closed when the read ends.
+// It is called with mu held.
 func (c *cache[T]) refresh() <-chan struct{} {
 	if c.reading != nil {
 		return c.reading

@@ -16,8 +16,10 @@ import (
 // callList is the page of the calls, the requests to external providers, whose outcome is unknown.
 type callList struct {
 	*frame
-	Calls   []calls.Record
-	Total   int64
+	Calls []calls.Record
+	Total int64 // also counts the calls that the page has no room for
+
+	// Decided is the decision that has led the operator to this page, or nil.
 	Decided *audit.Decision
 }
 
@@ -41,6 +43,7 @@ func (h *Handler) callsPage(ctx context.Context, r *request) (err error) {
 	return r.show("calls", v)
 }
 
+// refOf returns the call that the request's parameters name.
 func refOf(r *request) (calls.Ref, error) {
 	consumer, consumerErr := strconv.ParseInt(r.value("consumer"), 10, 32)
 	message, messageErr := uuid.Parse(r.value("message"))
@@ -51,10 +54,13 @@ func refOf(r *request) (calls.Ref, error) {
 	return calls.Ref{ConsumerID: int32(consumer), MessageID: [16]byte(message), Step: step}, nil
 }
 
+// callsOf selects the audit's decisions on the calls of ref's message, whatever their step is.
 func callsOf(ref calls.Ref) subject {
 	return subject{message: ref.MessageID, consumer: ref.ConsumerID, only: audit.ResolveCall}
 }
 
+// resolutionOf reads the operator's answer from the form: the provider has carried out the call, it has not,
+// or the operator cannot tell. Only the first answer may come with the provider's result.
 func resolutionOf(r *request) (calls.Resolution, error) {
 	res := calls.Resolution{Decision: calls.Decision(r.value("found")), By: r.Access.Name}
 	if result := strings.TrimSpace(r.value("result")); result != "" {

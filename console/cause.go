@@ -13,25 +13,26 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 )
 
-// restartWindow is how long after a restart a cause counts as beginning with it.
+// If a [cause] begins at most restartWindow after a restart of its consumer, the pages point to that restart.
 const restartWindow = 15 * time.Minute
 
-// restartMemory is how long ago such a restart may be, whatever range the charts have.
+// restartMemory is the age up to which the pages mention such a restart, whatever range the charts have.
 const restartMemory = 6 * time.Hour
 
-// rejectionWindow is how long before a rejection its dead letters may have failed. The first refusals
-// make dead letters, and only then does the breaker open.
+// A rejection is an outage in which a dependency refuses the consumer's credentials. The first refusals make
+// dead letters, and only then does the circuit breaker open and the outage begin. So a letter still belongs
+// to a rejection if it failed at most rejectionWindow before that start.
 const rejectionWindow = 15 * time.Minute
 
-// cause is the open dead letters with one consumer, reason, type and error pattern, and the data that
-// explains them. A message "dies" when it becomes a dead letter.
+// cause is a group of open dead letters with the same consumer, reason, type and error pattern, together
+// with the data that explains them. A message "dies" when it becomes a dead letter.
 type cause struct {
 	dlq.Group
 	clock
-	Began   time.Time
-	Chart   series
-	Restart *restart
-	State   *consumer
+	Began   time.Time // the first failure of its letters
+	Chart   series    // the new letters over time
+	Restart *restart  // nil unless the cause began shortly after a restart
+	State   *consumer // the current state of the letters' consumer
 
 	// Tried is a replay that suggests that the cause is fixed, or nil.
 	Tried *jobState
@@ -44,9 +45,9 @@ type restart struct {
 	OnAxis bool
 
 	At     time.Time
-	Before time.Duration
+	Before time.Duration // the time from the restart to the start of the cause
 
-	// Version is empty unless it differs from that of the previous process.
+	// Version is the version of the restarted program. It is empty if the previous process had the same one.
 	Version string
 }
 
@@ -70,12 +71,13 @@ func (c *cause) Rejected() bool {
 }
 
 // StillRejected reports whether the latest letter died of the rejection that holds its consumer up now.
-// A letter does not name its dependency, so its time decides.
+// A letter does not name the dependency that refused it, so StillRejected compares their times.
 func (c *cause) StillRejected() bool {
 	return c.Rejected() && c.State.Rejected() && !c.predatesRejection(c.Last)
 }
 
-// predatesRejection reports whether a failure is too old for the consumer's present rejection, which must exist.
+// predatesRejection reports whether a failure is too old to belong to the consumer's current rejection. The
+// caller must have checked that the consumer has one.
 func (c *cause) predatesRejection(failed time.Time) bool {
 	return c.State.Outage().BeganAt.Sub(failed) > rejectionWindow
 }
@@ -93,7 +95,8 @@ func panicsIn(pattern string) string {
 	return function[strings.LastIndexByte(function, '/')+1:]
 }
 
-// Subject names the messages by their type. It mentions a missing type only if that is the cause.
+// Subject names the messages by their type. It mentions a missing type only if the messages died of an
+// unknown type.
 func (c *cause) Subject() string {
 	switch {
 	case c.Type != "":
@@ -106,7 +109,8 @@ func (c *cause) Subject() string {
 	return "messages"
 }
 
-// Errors returns the sample's errors, without those that an earlier one contains.
+// Errors returns the errors of the letter that died last, each on its own line. It omits an error whose text
+// an earlier error contains.
 func (c *cause) Errors() string {
 	var text string
 	for _, e := range c.SampleErrors {
@@ -125,6 +129,8 @@ func headline(errors []string) string {
 	return clip(400, errors[0])
 }
 
+// readCauses returns a [cause] for each group. It takes the time axis, the consumers and their restarts
+// from s.
 func (h *Handler) readCauses(ctx context.Context, s *snapshot, groups []dlq.Group) ([]*cause, error) {
 	ids := make([]string, len(groups))
 	for i := range groups {
@@ -178,9 +184,11 @@ func (c *cause) successfulTry(jobs []jobState) *jobState {
 	return nil
 }
 
-// restartBefore returns the consumer's last start before t, if it was shortly
-// before t and not the consumer's first.
-// The loop finds that start, and goes on to the process before it, to compare their versions.
+// restartBefore returns the consumer's last start before t, or nil if that start was not shortly before t.
+//
+// The loop finds that start, and goes on to the previous process, to compare their versions. It passes over
+// replicas, which started within the minute before and have not stopped. Without a previous process, the
+// start was no restart, and the result is nil.
 func (s *snapshot) restartBefore(consumer string, t time.Time) *restart {
 	var found *restart
 	for _, p := range s.processes { // newest first
@@ -203,7 +211,7 @@ func (s *snapshot) restartBefore(consumer string, t time.Time) *restart {
 	return nil
 }
 
-// reasonText explains a reason in a few words. A custom reason stands for itself.
+// reasonText explains a reason in a few words. It returns a custom reason unchanged.
 func reasonText(reason dlq.Reason) string {
 	return cmp.Or(map[dlq.Reason]string{
 		dlq.Exhausted: "all attempts failed", dlq.Permanent: "error without automatic retry", dlq.Undecodable: "cannot be decoded",

@@ -25,8 +25,8 @@ const (
 type causeView struct {
 	*frame
 	Cause  *cause
-	Facts  dlq.Facts
-	Owners []string
+	Facts  dlq.Facts // the properties that the letters have in common
+	Owners []string  // the persons to whom the letters are assigned
 
 	// OtherTypes lists the other types that have dead letters in the same
 	// consumer.
@@ -36,6 +36,7 @@ type causeView struct {
 	Behind  map[int64]int64 // by letter id: the later messages of its key that wait for it
 	Jobs    []jobState
 
+	// Try has the oldest [tryFirst] letters of the cause, and All has every open one.
 	Try, All offer
 }
 
@@ -47,8 +48,8 @@ type offer struct {
 
 // speed is one choice for the rate of a replay.
 type speed struct {
-	Rate  int64
-	Takes time.Duration
+	Rate  int64         // messages a second
+	Takes time.Duration // the duration of the whole replay at that rate
 }
 
 // Speeds returns the choices. The second is the default.
@@ -114,6 +115,7 @@ func (h *Handler) causePage(ctx context.Context, r *request) error {
 	return r.show("cause", v)
 }
 
+// addFacts fills in the fields Facts, Owners, OtherTypes, Letters and Behind for v.Cause.
 func (h *Handler) addFacts(ctx context.Context, v *causeView) (err error) {
 	c := v.Cause
 	v.Facts, err = h.letters.Facts(ctx, h.pool, c.ID)

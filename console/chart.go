@@ -7,7 +7,10 @@ import (
 	"time"
 )
 
-// All charts of a page share one time axis. A [timeRange] divides it into steps.
+// This file computes the bar charts, which the templates draw as SVG. All charts of a page share one time
+// axis. A [timeRange] divides that axis into steps, and each step has one bar.
+
+// Positions and sizes are in the units of the SVG's viewBox, where y grows downwards.
 const (
 	maxSteps   = 72
 	chartWidth = 288
@@ -25,19 +28,20 @@ const (
 	chartRange = 34
 )
 
-// axis is the range that ends with the current step.
+// axis is a [timeRange] at a fixed place in time. Its last step contains the present.
 type axis struct {
 	timeRange
 	start time.Time
 }
 
-// axisAt counts the steps from 1970, as the database does.
+// axisAt returns the axis whose last step contains now. Steps begin at multiples of their length since 1970,
+// as they do in the database's queries.
 func axisAt(now time.Time, r timeRange) axis {
 	current := now.UTC().Add(-(time.Duration(now.UnixNano()) % r.Step))
 	return axis{r, current.Add(r.Step - r.length())}
 }
 
-// index returns the step that contains t.
+// index returns the step that contains t. It reports false if t is outside the axis.
 func (a axis) index(t time.Time) (i int, ok bool) {
 	since := t.Sub(a.start)
 	return int(since / a.Step), since >= 0 && since < a.length()
@@ -52,10 +56,11 @@ type mark struct {
 // Percent is the position for a chart of any width.
 func (m mark) Percent() string { return fmt.Sprintf("%.1f%%", 100*float64(m.X)/chartWidth) }
 
-// OnLeft reports whether the label has no room on the left of its line.
+// OnLeft reports whether the mark is in the left half of the chart. Its label then stands to the right of it.
 func (m mark) OnLeft() bool { return m.X < chartWidth/2 }
 
-// Labels returns the round times or the days. It omits those whose label would be cut off.
+// Labels returns a mark for each round time, or for each day on a long axis. It omits a label that the left
+// edge would cut off.
 func (a axis) Labels() []mark {
 	layout := "15:04"
 	if a.labelEvery >= 24*time.Hour {
@@ -71,6 +76,7 @@ func (a axis) Labels() []mark {
 }
 
 // Grid returns the CSS class that draws a line at each label, or "" if the lines would miss the labels.
+// The class phaseN puts the first line N steps after the start of the axis.
 func (a axis) Grid() string {
 	if a.labelEvery != gridSteps*a.Step {
 		return ""
@@ -83,7 +89,7 @@ func (a axis) Grid() string {
 type series struct {
 	values []int64
 
-	// Unit follows the largest value on the chart's scale.
+	// Unit is the text after the largest value on the chart's scale, such as "a minute".
 	Unit string
 }
 
@@ -101,8 +107,8 @@ func (s *series) at(a axis, t time.Time, unit string) *int64 {
 
 func (s *series) add(a axis, t time.Time, n int64, unit string) { *s.at(a, t, unit) += n }
 
-// raise keeps the largest n of each step, which is that of its busiest minute. With a sum, the unfinished
-// step would look lower than the others.
+// raise keeps the largest n of each step. Callers pass the count of each minute, so a bar shows its busiest
+// minute. With a sum, the unfinished step would look lower than the others.
 func (s *series) raise(a axis, t time.Time, n int64, unit string) {
 	value := s.at(a, t, unit)
 	*value = max(*value, n)
@@ -128,8 +134,8 @@ func (s *series) Bars() string {
 	return b.String()
 }
 
-// Unfinished returns the shade of the last step. It is as high as the step before, so that a bar
-// which is still filling does not look like a recovery.
+// Unfinished returns the SVG path of a shaded bar for the last step. That bar is at least as high as the one
+// before it, so that a step which is still filling does not look like a recovery.
 func (s *series) Unfinished() string {
 	last := len(s.values) - 1
 	if last < 0 {
@@ -138,11 +144,13 @@ func (s *series) Unfinished() string {
 	return s.bar(last, height(slices.Max(s.values[last-1:]), s.Peak()))
 }
 
+// bar returns the SVG path of the rectangle for step i. It leaves a gap of 1 to the previous bar.
 func (s *series) bar(i, height int) string {
 	width := chartWidth / float64(len(s.values))
 	return fmt.Sprintf("M%.4g %dv-%dh%.4gv%[3]dz", float64(i)*width+1, chartFloor, height, width-1)
 }
 
+// height scales n so that peak fills the chart. A positive n gets at least 2, and so stays visible.
 func height(n, peak int64) int {
 	if n <= 0 {
 		return 0

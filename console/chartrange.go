@@ -11,7 +11,10 @@ import (
 	"github.com/semel-go/semel/internal/operator/web"
 )
 
-// The parameter chooses a range, and the cookie keeps it for all later pages.
+// This file decides how much time the charts show. An operator can choose that range. Without a choice, each
+// page takes a short range that still includes the start of its most urgent problem.
+
+// A parameter in the address chooses a range, and a cookie keeps it for all later pages.
 const (
 	rangeParameter = "range"
 	rangeCookie    = "semel_console_range"
@@ -35,7 +38,7 @@ func (r timeRange) length() time.Duration { return time.Duration(r.steps) * r.St
 // Last names the range in a sentence, such as "last hour" or "last 7 days".
 func (r timeRange) Last() string { return "last " + strings.TrimPrefix(r.Name, "1 ") }
 
-// usualRange is the range of an operator who has not chosen one, unless an incident is fresh.
+// usualRange is the range of an operator who has not chosen one, unless a problem has begun recently.
 const usualRange = "6h"
 
 // automaticRange undoes a choice. It names no range, so each page fits its charts again.
@@ -71,15 +74,16 @@ func chosenRange(r *http.Request) string {
 	return rangeID(cookie.Value)
 }
 
-// fittingRange returns the shortest range that shows began, and some time before it.
+// fittingRange returns the shortest range that shows began, with at least a sixth of the chart before it.
 // For an old or unknown start, it returns the usual range.
 func fittingRange(now, began time.Time) timeRange {
 	ranges := timeRanges()
 	return ranges[slices.IndexFunc(ranges, func(r timeRange) bool { return r.ID == usualRange || now.Sub(began) < r.length()*5/6 })]
 }
 
-// startOf returns the start of the first concern, or zero. A wait for an account counts only
-// if there is no other concern, because the start of its longest wait moves.
+// startOf returns the start of the first concern, or zero. A concern is a problem that package health has
+// found. One of the kind [health.Held] counts only if there is no other kind, because its start keeps moving:
+// it is the start of the longest current wait for a circuit breaker.
 func startOf(concerns []health.Concern) time.Time {
 	if len(concerns) == 0 {
 		return time.Time{}
@@ -96,8 +100,9 @@ func startOfRows(rows []*row) time.Time {
 	return startOf(concerns)
 }
 
-// fitCharts gives a page the snapshot whose range fits the start of the page's own incident,
-// unless the operator has chosen a range. If that snapshot cannot be read, the page keeps its own.
+// fitCharts replaces the page's [snapshot] with the one whose range fits began, the start of the problem that
+// the page shows. The page keeps its snapshot if the operator has chosen a range, or if either snapshot is
+// out of date or cannot be read.
 func (h *Handler) fitCharts(ctx context.Context, f *frame, began time.Time) {
 	id := fittingRange(f.Snapshot.Now, began).ID
 	if f.chosenRange != "" || id == f.Snapshot.Axis.ID || f.Stale() {
@@ -126,8 +131,8 @@ func (c snapshotCaches) expire() {
 	}
 }
 
-// chooseRange stores the range of the address, and leads to the page without it.
-// Otherwise each refresh of that page would undo a later choice in another tab.
+// chooseRange copies the range from the address to the cookie, and redirects to the same page without that
+// parameter. If the parameter stayed, each refresh of the page would undo a later choice in another tab.
 func (h *Handler) chooseRange(r *request, segment string) error {
 	query := r.http.URL.Query()
 	id := query.Get(rangeParameter)

@@ -49,11 +49,13 @@ func (r *row) hasSubjectOf(other *row) bool {
 	return r.Consumer == other.Consumer && r.Outbox == other.Outbox
 }
 
-// isEffectOfDeaths reports whether the row is about several blocked keys, of which the worst waits behind a dead letter.
+// isEffectOfDeaths reports whether the row is about several blocked keys, of which the worst waits behind a
+// dead letter. A key is blocked while its later messages wait behind a failing or dead one.
 func (r *row) isEffectOfDeaths() bool {
 	return r.Kind == health.BlockedKeys && r.State.Blocked.Holding > 1 && r.State.Blocked.Worst[0].DeadLetterID != 0
 }
 
+// rowOf returns the row for one [cause], a group of similar dead letters.
 func rowOf(c *cause) *row {
 	since := c.Began
 	if c.StillRejected() && c.predatesRejection(c.Began) { // its first letters come from an earlier rejection
@@ -93,11 +95,14 @@ func (s *snapshot) addRows(concerns []health.Concern) {
 	s.Mine, s.Paused, s.Held, s.Recovering = bySubject(s.Mine), bySubject(s.Paused), bySubject(s.Held), bySubject(s.Recovering)
 }
 
-// mergeRejections drops the row of rejected credentials if a row of dead letters tells of them too.
-// That row gets the higher of both ranks, because its few old letters would bury a lasting outage.
+// mergeRejections avoids two rows for one problem. When a dependency rejects a consumer's credentials, the
+// consumer may have a row for that outage, and another for the dead letters that it has caused. Only the row
+// of the letters stays. It takes the higher of both places, because a few old letters alone would rank a
+// lasting outage too low.
 func mergeRejections(rows []*row) []*row {
 	for _, r := range slices.Clone(rows) {
-		if r.Kind != health.Rejected || len(r.Lines.List) > 1 { // only its own row names several accounts
+		// The row of an outage with several accounts stays, because no other row names them all.
+		if r.Kind != health.Rejected || len(r.Lines.List) > 1 {
 			continue
 		}
 		letters := slices.IndexFunc(rows, func(o *row) bool { return o.hasSubjectOf(r) && o.Cause != nil && o.Cause.StillRejected() })
@@ -177,6 +182,7 @@ func (s *snapshot) rowsOf(c health.Concern) []*row {
 	case health.Duplicates:
 		r.Chart = &r.State.DuplicatesChart
 	case health.LostCommits, health.Resend, health.GoingBack, health.Deleted, health.Untyped, health.NoEffect, health.Refused, health.Unwatched, health.Unordered:
+		// These kinds have no chart.
 	default:
 		r.Chart = &r.State.BacklogChart
 	}

@@ -46,8 +46,8 @@ func (c *consumer) Rates() []consumerRate {
 	}
 }
 
-// backlogUnit names the samples of the backlog. They count every stored message, so also a dead
-// one that is parked in the inbox to block its key.
+// backlogUnit returns the unit of the backlog's chart. The chart counts every stored message, and so includes
+// a dead one that is parked in the inbox to block its key.
 func (c *consumer) backlogUnit() string {
 	if c.Stored.Parked > 0 {
 		return "waiting or dead"

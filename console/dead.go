@@ -20,21 +20,23 @@ const unowned = " none"
 type deadList struct {
 	*frame
 	Filter   dlq.Filter
-	Filtered bool
-	Total    int64
+	Filtered bool  // set unless the page shows all open letters
+	Total    int64 // the letters that match Filter, on all pages
 
 	// Search is the text to find in errors, or "". Total and the causes ignore it, so the page then omits them.
 	Search string
 
-	// Searched counts the letters that the search has read. With GaveUp, older letters remain.
+	// Searched counts the letters that the search has read. GaveUp is set if its time ran out before it had
+	// read the older ones.
 	Searched int
 	GaveUp   bool
 
+	// These are the entries of the filter's menus.
 	Consumers, Types, Owners []string
 	Reasons                  []dlq.Reason
 
 	Causes    []*row
-	AllCauses int64
+	AllCauses int64 // also counts the causes that the page has no room for
 	Letters   []dlq.Letter
 
 	// Newest and Older are the addresses of other pages. They are empty if there
@@ -87,7 +89,8 @@ func (h *Handler) deadPage(ctx context.Context, r *request) (err error) {
 	return r.show("dead", v)
 }
 
-// listLetters reads one letter more than a page holds, and the causes for the first page.
+// listLetters reads one letter more than a page holds, which shows whether another page follows. For the
+// first page of open letters, it also reads their causes.
 func (h *Handler) listLetters(ctx context.Context, v *deadList) (err error) {
 	if v.Filter.State == dlq.Open && v.Filter.Before == 0 {
 		if err := h.addCauses(ctx, v); err != nil {
@@ -100,6 +103,7 @@ func (h *Handler) listLetters(ctx context.Context, v *deadList) (err error) {
 	return err
 }
 
+// filterOf reads the filter from the request's parameters. Without a state, it selects the open letters.
 func filterOf(r *request) (f dlq.Filter, err error) {
 	for name, field := range map[string]*string{
 		"consumer": &f.Consumer, "reason": (*string)(&f.Reason), "type": &f.Type,
@@ -121,7 +125,8 @@ func filterOf(r *request) (f dlq.Filter, err error) {
 	return f, err
 }
 
-// link returns the address of another page of this list.
+// link returns the address of the page of this list whose letters have ids below before. With "", it returns
+// the address of the first page.
 func (v *deadList) link(before any) string {
 	f := v.Filter
 	if f.Unowned {
@@ -150,6 +155,8 @@ func (h *Handler) addChoices(ctx context.Context, v *deadList) error {
 // maxChoices bounds a menu: producers can invent any number of types.
 const maxChoices = 200
 
+// choices returns the distinct values in order, at most maxChoices, and adds chosen if they lack it. It omits
+// the empty value.
 func choices[T ~string](values []T, chosen T) []T {
 	slices.Sort(values)
 	values = slices.Compact(values)

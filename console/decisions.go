@@ -7,7 +7,9 @@ import (
 	"github.com/semel-go/semel/inbox/repair"
 )
 
-// subject is what an operator has decided on: an event, or a message of one consumer.
+// A decision is an operator's act, such as a replay, which the audit has recorded.
+
+// subject selects the decisions on one object: an event, or a message of one consumer.
 type subject struct {
 	event    string
 	message  [16]byte
@@ -27,8 +29,8 @@ func (s subject) isObjectOf(d *audit.Decision) bool {
 	return sameLetter && d.ConsumerID == s.consumer && d.EventID == s.event
 }
 
-// isChangedBy reports whether action counts as a change of s. Looking and
-// assigning do not change its state.
+// isChangedBy reports whether action counts as a change of s. Viewing a payload and assigning an owner do not
+// change its state.
 func (s subject) isChangedBy(action audit.Action) bool {
 	if s.only != "" {
 		return action == s.only
@@ -52,8 +54,8 @@ type decisionList struct {
 	*frame
 	Jobs      []jobState
 	Decisions []audit.Decision
-	Paged     bool
-	Older     string
+	Paged     bool   // set on every page but the first
+	Older     string // the address of the next page, or ""
 }
 
 func (h *Handler) decisionsPage(ctx context.Context, r *request) error {

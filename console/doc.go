@@ -18,7 +18,7 @@
 //
 // The overview shows a short outage, fresh failures and duplicates under "Recovers without you".
 // If an outage or a failure lasts, it moves to "Needs a person". So does an operator's pause after
-// an hour. A problem may hide in a table that is listed under "Could not be checked".
+// an hour. If a table is listed under "Could not be checked", the page may miss a problem in it.
 //
 // The pages work without JavaScript. Only a running consumer counts the messages in its broker.
 // Without such a count a page says "unknown", and for a stopped consumer it shows the last count.
@@ -34,7 +34,8 @@
 //
 // A search in errors finds a literal text in upper or lower case, also in the stack of a panic.
 // "Run now" then acts only on the matches, and matching dead letters are listed one by one. A search
-// gives up after 5 seconds. One in dead letters can be continued, and "semel inbox groups -search" has no limit.
+// gives up after 5 seconds. An operator can then continue a search in dead letters. For waiting messages,
+// the command "semel inbox groups -search" has no such limit.
 //
 // A JSON payload is shown indented, up to 64 KB and 32 levels. The editor and the download have its
 // original bytes. The charts cover 15 minutes, an hour, 6 hours, 24 hours or 7 days of the recorded activity.

@@ -28,8 +28,8 @@ func parsePages() *template.Template {
 	}).ParseFS(templates, "templates/*.html"))
 }
 
-// serveAsset reports whether segment names an asset, and serves it. Assets hold
-// no data, and the page that refuses a visitor needs them too.
+// serveAsset reports whether segment, the last part of the path, names an asset. If so, it serves the asset
+// without authorization: assets hold no data, and the page that refuses a visitor needs them too.
 func serveAsset(w http.ResponseWriter, r *http.Request, segment string) bool {
 	contentType, ok := map[string]string{
 		"style.css": "text/css; charset=utf-8", "app.js": "text/javascript; charset=utf-8", "icon.svg": "image/svg+xml",

@@ -21,7 +21,7 @@ type errorBodyView struct {
 // callsWithErrorBody returns those calls of a letter's message that have an error body, without the bodies.
 func (h *Handler) callsWithErrorBody(ctx context.Context, l *dlq.Letter) ([]calls.Record, error) {
 	records, err := h.calls.List(ctx, h.pool, calls.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID)})
-	if sqlstate.IsMisinstalled(err) { // the role of a program without calls needs no privilege on them
+	if sqlstate.IsMisinstalled(err) { // if a program makes no calls, its role may lack the privilege to read them
 		return nil, nil
 	}
 	return slices.DeleteFunc(records, func(c calls.Record) bool { return c.LetterID != l.ID || c.ErrorBody.At.IsZero() }), err

@@ -52,7 +52,7 @@ func span(d time.Duration) string {
 	return count(d/day, "day")
 }
 
-// clock formats times for a page that was made at one moment. All are in UTC.
+// clock formats times in UTC for the templates. Now is the moment at which the page's data was current.
 type clock struct{ Now time.Time }
 
 // Minute formats t to the minute, with its date unless t is recent.

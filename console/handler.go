@@ -57,6 +57,7 @@ type Handler struct {
 	public    web.Address
 	publicErr error
 
+	// sql holds the console's own queries. The stores after it read and change Semel's tables.
 	sql       sqlfiles.Set
 	letters   dlq.Store
 	inbox     inbox.Store
@@ -70,14 +71,14 @@ type Handler struct {
 	pauses    consumerpause.Store
 	actions   actions.Store
 
-	barrier    *durable.Barrier
-	background background
-	snapshots  snapshotCaches
-	checkups   cache[checkup]
-	readings   readings
+	barrier    *durable.Barrier // waits for a synchronous standby; see [Handler.confirm]
+	background background       // runs the work that outlives a request
+	snapshots  snapshotCaches   // the state of the installation, which all requests share
+	checkups   cache[checkup]   // the findings of semel doctor, for the overview
+	readings   readings         // earlier states, which show whether the backlog of an account grows
 
-	// countTimeout is how long a page waits for a count before it shows a
-	// placeholder.
+	// countTimeout is how long a page waits for a new snapshot or checkup, before it shows the previous one
+	// or a placeholder.
 	countTimeout time.Duration
 
 	// searchTime is how long a search in error texts may take.
@@ -172,6 +173,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// authorize returns the rights of the sender. The audit records a name with each decision and each viewing
+// of a payload, so a sender without a usable name loses those two rights.
 func (h *Handler) authorize(r *http.Request) Access {
 	if h.cfg.Authorize == nil {
 		return Access{}
@@ -183,6 +186,8 @@ func (h *Handler) authorize(r *http.Request) Access {
 	return a
 }
 
+// serve checks the sender's rights, the method and the form, and then calls the route that segment names.
+// If it returns an error, the caller shows that as a page. An expected refusal is a [problem].
 func (h *Handler) serve(r *request, segment string) error {
 	if !r.Access.View {
 		return notSignedIn(r.Access.Name)
@@ -217,6 +222,7 @@ func (h *Handler) serve(r *request, segment string) error {
 		r.Self, r.Refresh = "./"+segment+"?"+r.http.URL.Query().Encode(), refreshSlowly
 		return serve(ctx, r)
 	}
+
 	if err := h.checkForm(r); err != nil {
 		return err
 	}

@@ -5,7 +5,8 @@ import (
 	"encoding/json"
 )
 
-// Each level indents every line below it, so a small payload could otherwise become gigabytes.
+// These limit the nesting of a JSON payload, and the bytes of its indented form. Each level of nesting
+// indents all lines inside it, so a small payload could otherwise grow to gigabytes.
 const (
 	maxDepth    = 32
 	maxIndented = 8 * maxShown

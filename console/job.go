@@ -19,7 +19,8 @@ const (
 	orphanedAfter = 15 * time.Second
 )
 
-// jobState is a bulk job as a page describes it. A job replays, discards or assigns a fixed list of dead letters.
+// jobState is a bulk job with the figures that pages show.
+// A job replays, discards or assigns a fixed list of dead letters.
 type jobState struct {
 	repair.Job
 	clock
@@ -37,12 +38,12 @@ func (j jobState) Pending() int64 { return j.Waiting - j.Failing }
 // Finished counts the letters with a result.
 func (j jobState) Finished() int64 { return j.Total - j.Left() - j.Pending() }
 
-// InProgress reports whether letters or results are outstanding.
+// InProgress reports whether the job still runs, or is done and some of its replays have no result yet.
 func (j jobState) InProgress() bool {
 	return j.State == repair.Running || j.State == repair.Done && j.Pending() > 0
 }
 
-// Orphaned reports whether the job's process has ended before the job.
+// Orphaned reports whether the job is stored as running, but its process seems to have died.
 func (j jobState) Orphaned() bool {
 	return j.State == repair.Running && j.Now.Sub(j.DrivenAt) > orphanedAfter && j.Now.Sub(j.CreatedAt) > orphanedAfter
 }
@@ -77,7 +78,7 @@ type jobView struct {
 	// cause is open.
 	Cause *cause
 
-	// Rest has the letters of Cause that are still open.
+	// Rest has the letters of Cause that are still open, for the button that replays them.
 	Rest offer
 }
 

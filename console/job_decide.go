@@ -49,7 +49,8 @@ func (h *Handler) startJob(ctx context.Context, r *request) error {
 	return h.drive(r, job.ID)
 }
 
-// jobConfig reads the form of a job on n letters.
+// jobConfig reads the settings of a job on n letters from the form. To confirm a discard, the operator must
+// have typed n.
 func jobConfig(r *request, n int64) (repair.Config, error) {
 	cfg := repair.Config{By: r.Access.Name}
 	switch r.value("do") {
@@ -75,7 +76,8 @@ func jobConfig(r *request, n int64) (repair.Config, error) {
 	return cfg, nil
 }
 
-// stopJob shows the job also if it has already ended: its page says how.
+// stopJob stops a job, and leads to its page. A job that has already ended is no error, because that page
+// says how it ended.
 func (h *Handler) stopJob(ctx context.Context, r *request) error {
 	job, err := h.loadJob(ctx, r)
 	if err != nil {

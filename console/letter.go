@@ -18,10 +18,11 @@ type letterPanel struct {
 	*dlq.Letter
 	Behind int64 // the later messages of its key that wait for this letter
 
-	// Cause is nil unless the letter is open.
+	// Cause is the group of similar dead letters to which this one belongs. It is nil unless the letter is
+	// open.
 	Cause *cause
 
-	// Refused has the calls of its message for which the provider gave a reason.
+	// Refused has the message's calls to a provider that failed with an error body, the provider's reason.
 	Refused []calls.Record
 
 	// Corrected is set if the letter is resolved, and an operator edited its
@@ -34,7 +35,7 @@ type letterPanel struct {
 func versionOf(l *dlq.Letter) string { return fmt.Sprintf("%s-%d", l.State, l.Attempts) }
 
 // findLetter returns a dead letter without its payload, which may be large.
-// Load would read the payload, so it lists the newest letter whose id is at most id.
+// [dlq.Store.Load] would read the payload, so findLetter lists the newest letter whose id is at most id.
 func (h *Handler) findLetter(ctx context.Context, id int64) (*dlq.Letter, error) {
 	letters, err := h.letters.List(ctx, h.pool, dlq.Filter{Before: id + 1, Limit: 1})
 	if err != nil {
@@ -100,7 +101,8 @@ func (h *Handler) decideLetter(ctx context.Context, r *request) error {
 	return h.changeLetter(ctx, r, l, func(db inbox.DB) error { return decide(ctx, db, l.ID, r.Access.Name) })
 }
 
-// changeLetter runs change if the letter is still as the operator saw it.
+// changeLetter runs change if the letter is still as the operator saw it. It first compares the form's
+// version with l. The database that change receives then compares l with the row, under the row's lock.
 func (h *Handler) changeLetter(ctx context.Context, r *request, l *dlq.Letter, change func(inbox.DB) error) error {
 	page := link("message", "letter", l.ID)
 	err := inbox.ErrNoDeadLetter // stays if the operator's page was out of date

@@ -2,13 +2,16 @@ package console
 
 import "errors"
 
-// maxSkip bounds the rows that a page of a list skips, because the database reads them all.
+// maxSkip bounds the rows that a page of a list skips, because the database must read the skipped rows too.
 const maxSkip = 10_000
 
 // listFilter selects a page of accounts or timers. Empty fields match all.
 type listFilter struct {
+	// Text is a part of an account's name, or the whole name, id or key of a timer.
 	Consumer, Text string
-	Skip           int
+
+	// Skip is the number of matching rows before this page.
+	Skip int
 
 	// Next is the address of the following page, or "".
 	Next string

@@ -34,12 +34,12 @@ const (
 // messageView is the story of a message, a key or an event.
 type messageView struct {
 	*frame
-	Subject string
+	Subject string // the id or key whose story is shown
 	Story   *story.Story
 	Summary summary
-	Lanes   int
+	Lanes   int // the number of lanes in the timeline
 	Moments []*moment
-	Panels  []*letterPanel
+	Panels  []*letterPanel // the story's dead letters, with their buttons
 
 	// Guessed is set if Subject is a key that ends in the typed number. Similar
 	// lists further such keys.
@@ -58,12 +58,13 @@ func (v *messageView) IsLong() bool {
 	return len(v.Story.Messages) > 1 && len(v.Moments) > maxOpenMoments
 }
 
-// HasCalls reports whether a message has used the ledger.
+// HasCalls reports whether a message of the story has a recorded call to an external provider.
 func (v *messageView) HasCalls() bool {
 	return slices.ContainsFunc(v.Story.Messages, func(m story.Message) bool { return len(m.Calls) > 0 })
 }
 
-// Accounts counts the waiting accounts whose name contains the search text.
+// Accounts counts the accounts whose name contains the search text. An account is a circuit breaker for
+// which stored messages wait.
 func (v *messageView) Accounts() int {
 	if v.Snapshot == nil || v.Query == "" {
 		return 0
@@ -107,8 +108,9 @@ func (h *Handler) messagePage(ctx context.Context, r *request) (err error) {
 	return r.show("message", v)
 }
 
-// findByLetter prefers the story of the letter's key. The story of a busy key may be cut off before this
-// letter, so it then tries the message's id.
+// findByLetter sets the story that includes a dead letter. It prefers the story of the letter's key. That of
+// a busy key may be cut off before this letter, so findByLetter then tries the message's id. If neither story
+// has the letter, it sets an empty one.
 func (h *Handler) findByLetter(ctx context.Context, v *messageView, l *dlq.Letter) error {
 	for _, subject := range []string{string(l.Message.Key), l.Message.ID} {
 		found, err := h.stories.Find(ctx, h.pool, subject)
@@ -126,6 +128,8 @@ func (h *Handler) findByLetter(ctx context.Context, v *messageView, l *dlq.Lette
 	return nil
 }
 
+// findByQuery sets the story of the search text. It tries the text as typed, then without surrounding
+// spaces, and then as the number at the end of a key.
 func (h *Handler) findByQuery(ctx context.Context, v *messageView) (err error) {
 	for _, subject := range slices.Compact([]string{v.Query, strings.TrimSpace(v.Query)}) {
 		v.Subject = subject
@@ -144,15 +148,18 @@ func (h *Handler) findByQuery(ctx context.Context, v *messageView) (err error) {
 	if !endsInSeparateNumber {
 		return nil
 	}
+	// The number may also be the id of a dead letter. 62 bits leave room for findLetter to add 1.
 	if id, err := strconv.ParseInt(typed, 10, 62); err == nil {
-		if _, err := h.findLetter(ctx, id); err == nil { // only a hint
+		if _, err := h.findLetter(ctx, id); err == nil { // the result is only a hint, so an error is ignored
 			v.Letter = id
 		}
 	}
 	return h.guessKey(ctx, v, strings.ToLower(strings.TrimSpace(word)), typed)
 }
 
-// guessKey tries the number with the prefixes of recent keys that begin with word.
+// guessKey puts the prefixes of recent keys, such as "order-", before the number, and searches for each
+// result. It tries only prefixes that begin with word. The first match becomes the page's story, and further
+// ones are listed as similar.
 func (h *Handler) guessKey(ctx context.Context, v *messageView, word, number string) error {
 	prefixes, err := h.keyPrefixes(ctx)
 	if err != nil {

@@ -20,7 +20,8 @@ const (
 	// maxPanels is the number of events or calls that one page offers for decision.
 	maxPanels = 20
 
-	// maxBehind bounds the pending events that are searched for blocked ones.
+	// maxBehind is the number of pending events that the page examines, the oldest first, to count those that
+	// wait behind a quarantined event.
 	maxBehind = 100_000
 )
 
@@ -28,8 +29,8 @@ const (
 // is in quarantine when the relays have stopped retrying it. Later events of its aggregate wait behind it.
 type outboxState struct {
 	*outbox.Status
-	Total outbox.KindStatus
-	Chart series
+	Total outbox.KindStatus // the sums over all aggregate types
+	Chart series            // the waiting events of all aggregate types over time
 
 	// Charts holds a chart for each aggregate type.
 	Charts map[string]*series
@@ -50,9 +51,11 @@ type outboxState struct {
 // Unpublished counts the events that wait, without those in quarantine.
 func (o *outboxState) Unpublished() int64 { return o.Total.Pending + o.Total.Waiting }
 
-// Is reports whether the trouble is of a kind.
+// Is reports whether Trouble is set, and has this kind.
 func (o *outboxState) Is(kind health.Kind) bool { return o.Trouble != nil && o.Trouble.Kind == kind }
 
+// addConcerns sets Trouble, Outage, Failing and Needing from the problems that package health has found.
+// The most urgent concern must come first.
 func (o *outboxState) addConcerns(concerns []health.Concern) {
 	var waiting int64
 	for i, c := range concerns {
@@ -110,6 +113,7 @@ type outboxView struct {
 	// Partial is set if Behind holds only lower bounds.
 	Partial bool
 
+	// Decided is the decision that has led the operator to this page, or nil.
 	Decided *audit.Decision
 }
 

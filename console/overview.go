@@ -6,18 +6,20 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 )
 
-// overview answers the first questions: what is wrong, and since when.
+// overview is the console's first page. It lists the current problems, and when each began.
 type overview struct {
 	*frame
 
 	// Handled counts the messages that all consumers handle in a minute.
 	Handled health.Count
 
+	// Checkup has the findings of semel doctor. It is nil until the checks have succeeded once. CheckupError
+	// is set if their last run failed.
 	Checkup      *checkup
 	CheckupError string
 }
 
-// Share returns a cause's percentage of all dead letters.
+// Share returns the percentage of all open dead letters that belong to the group c.
 func (v overview) Share(c *cause) int64 { return 100 * c.Count / max(v.Snapshot.Groups.Letters, 1) }
 
 func (h *Handler) overviewPage(ctx context.Context, r *request) error {
@@ -40,7 +42,7 @@ func (h *Handler) overviewPage(ctx context.Context, r *request) error {
 	if s.HasLosses {
 		r.Title = "Lost commits"
 	}
-	if r.Failure != "" {
+	if r.Failure != "" { // the last read of the database failed, so s is from an earlier one
 		r.Title = "No current figures"
 		return r.show("overview", v)
 	}

@@ -22,7 +22,7 @@ type pauseView struct {
 // Version tells one pause from the next, so that an old page cannot end a newer one.
 func (v pauseView) Version() string { return strconv.FormatInt(v.State.Since.UnixMicro(), 10) }
 
-// MaxReason is the limit of the form's field.
+// MaxReason is the maximum length of the reason that an operator gives for a pause.
 func (pauseView) MaxReason() int { return consumerpause.MaxReason }
 
 // PauseOf returns the view for a row of the overview. It is nil for an unregistered
@@ -74,7 +74,8 @@ func (h *Handler) pauseConsumer(ctx context.Context, r *request) error {
 	return r.done(link("pause", "consumer", state.Consumer))
 }
 
-// resumeConsumer shows the consumer also if it was resumed already: its page says so.
+// resumeConsumer ends the pause that the operator's page showed, and no newer one. A consumer that was
+// already resumed is no error, because the next page shows that it is not paused.
 func (h *Handler) resumeConsumer(ctx context.Context, r *request) error {
 	v, err := h.loadPause(ctx, r)
 	if err != nil {
@@ -94,6 +95,7 @@ func (h *Handler) resumeConsumer(ctx context.Context, r *request) error {
 	return r.done(link("pause", "consumer", v.State.Consumer))
 }
 
+// pausedMeanwhile refuses a form whose page did not show the consumer's current pause.
 func pausedMeanwhile(r *request, state consumerpause.State) *problem {
 	return &problem{
 		Status: http.StatusConflict, Title: "Nothing changed: " + clip(maxName, cmp.Or(state.By, "an operator")) + " decided first",

@@ -16,11 +16,11 @@ import (
 	"github.com/semel-go/semel/internal/display"
 )
 
-// Limits in bytes. A download has no limit.
+// These limit the bytes of a dead letter's payload on a page. A download has no limit.
 const (
-	maxShown    = 64 << 10
-	maxDumped   = 1 << 10
-	maxEditable = 256 << 10
+	maxShown    = 64 << 10  // shown as text
+	maxDumped   = 1 << 10   // shown as a hex dump
+	maxEditable = 256 << 10 // edited in a text field
 )
 
 // content is a payload in a form that a page can show.
@@ -140,9 +140,9 @@ func (h *Handler) readPayload(ctx context.Context, r *request, l *dlq.Letter) (*
 	return v, err
 }
 
-// isEditable reports whether a payload comes back from a text field with its meaning unchanged. Mixed line
-// ends do not, because a browser sends each as CRLF. The page shows invisible characters as escapes, which
-// mean the same only in JSON.
+// isEditable reports whether a payload comes back from a text field with its meaning unchanged. A payload
+// with both LF and CRLF does not, because a browser sends every line end as CRLF. The page shows invisible
+// characters as escapes, and only in JSON does an escape mean the same as its character.
 func isEditable(payload []byte) bool {
 	if len(payload) > maxEditable || !display.IsText(payload) {
 		return false

@@ -17,7 +17,7 @@ type problem struct {
 	Status      int
 	Title, Text string
 
-	// Faster is the decision that came first, if it is known.
+	// Faster is set if the action was refused because of an earlier decision, and the audit has that decision.
 	Faster *audit.Decision
 
 	// Next is the address of the page with the current state. It may be empty.
@@ -30,6 +30,7 @@ func invalid(text string) *problem {
 	return &problem{Status: http.StatusBadRequest, Title: "Nothing changed: the input is not valid", Text: text}
 }
 
+// foreignForm refuses a form that may have come from another site.
 func foreignForm(text string) *problem {
 	return &problem{Status: http.StatusForbidden, Title: "Nothing changed: the form is not valid", Text: text}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/web"
 )
 
-// The seconds after which the script loads a page again.
+// These are the seconds after which assets/app.js loads a page again.
 const (
 	refreshSlowly  = 10
 	refreshQuickly = 1
@@ -26,7 +26,9 @@ const freshFor = 15 * time.Second
 // frame is the data that all pages share.
 type frame struct {
 	clock // formats times for the templates; see format.go
-	Site  string
+
+	// Site is [Config.Title].
+	Site string
 
 	// Title names the browser's tab.
 	Title string
@@ -46,9 +48,11 @@ type frame struct {
 
 	Access Access
 
+	// FormToken proves that a form comes from this console; see token.go.
 	FormToken string
 
-	// SignOut is set behind the command's login, which serves the address sign-out.
+	// SignOut shows a button to sign out. It is set behind the password login of the command semel console,
+	// which serves that button's address.
 	SignOut bool
 
 	// Snapshot is the state of the whole installation, which all requests share. It is nil before the first
@@ -71,6 +75,7 @@ func (f *frame) Stale() bool {
 	return f.Snapshot != nil && (f.Failure != "" || !f.Snapshot.isFresh())
 }
 
+// addSnapshot puts the shared snapshot into the request's frame, with the error of its last read.
 func (h *Handler) addSnapshot(ctx context.Context, r *request) {
 	f := r.frame
 	f.chosenRange = chosenRange(r.http)
@@ -84,7 +89,8 @@ func (h *Handler) addSnapshot(ctx context.Context, r *request) {
 	}
 }
 
-// awaitSnapshot returns the shared snapshot for the range with this id.
+// awaitSnapshot returns the shared snapshot whose charts have the [timeRange] with this id. It waits briefly
+// for a new read. It waits longer only if the previous snapshot is missing or out of date.
 func (h *Handler) awaitSnapshot(ctx context.Context, id string) cached[snapshot] {
 	state := h.snapshots[id].get(ctx, h.countTimeout)
 	if state.Late && state.Err == nil && !state.Value.isFresh() {
@@ -100,14 +106,16 @@ type request struct {
 	w     http.ResponseWriter
 	pages *template.Template
 
-	// changed is [Handler.confirm] for this request.
+	// changed is [Handler.confirm] for this request: it expires the shared snapshot, and waits for a
+	// synchronous standby. It is set only for a POST.
 	changed func() error
 }
 
 // value returns a parameter of the form or the address.
 func (r *request) value(name string) string { return r.http.FormValue(name) }
 
-// text is value for a parameter that becomes SQL text.
+// text returns a parameter that a query takes as text. It refuses invalid UTF-8 and the zero byte, which
+// PostgreSQL would reject.
 func (r *request) text(name string) (string, error) {
 	value := r.value(name)
 	if !utf8.ValidString(value) || strings.ContainsRune(value, 0) {
@@ -122,7 +130,7 @@ func (r *request) id(name string) (int64, error) {
 	if value == "" {
 		return 0, nil
 	}
-	n, err := strconv.ParseUint(value, 10, 62) // leaves room to add 1
+	n, err := strconv.ParseUint(value, 10, 62) // 62 bits, so that a caller can add 1 without an overflow
 	if err != nil {
 		return 0, invalid("The parameter " + name + " is not a valid number.")
 	}
@@ -138,7 +146,7 @@ func (r *request) show(name string, data any) error {
 	return r.render(http.StatusOK, name, data)
 }
 
-// render writes nothing if the template fails.
+// render executes the named template in memory, so that it writes nothing if the template fails.
 func (r *request) render(status int, name string, data any) error {
 	if r.Late && r.Refresh != 0 {
 		r.Refresh = refreshQuickly

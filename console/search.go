@@ -33,8 +33,9 @@ func (r *request) search() (string, error) {
 	return text, nil
 }
 
-// searchLetters fills the list with a page of the letters whose errors contain its text.
-// If the time runs out, the list has the matches so far and the address that continues.
+// searchLetters fills v with a page of the letters whose errors contain v.Search. It examines the letters in
+// steps, the newest first. If the time runs out, v has the matches so far, and v.Older is the address at
+// which the search continues.
 func (h *Handler) searchLetters(ctx context.Context, v *deadList) error {
 	f, deadline := v.Filter, time.Now().Add(h.searchTime)
 	f.Limit = searchStep

@@ -21,15 +21,18 @@ type snapshot struct {
 	// clock has the database's time at the read.
 	clock
 
-	Axis axis
+	Axis axis      // the time axis of all charts
 	read time.Time // this machine's time at the read
 
-	Groups       dlq.Groups
-	Causes       []*cause
+	// Groups has the most urgent groups of similar dead letters, and the totals of all groups. Causes has the
+	// listed groups again, with their charts.
+	Groups dlq.Groups
+	Causes []*cause
+
 	Consumers    []*consumer
-	Accounts     []health.Account
+	Accounts     []health.Account // the circuit breakers for which stored messages wait
 	Outbox       *outboxState
-	UnknownCalls int64
+	UnknownCalls int64 // the calls to providers whose outcome is unknown
 
 	// Jobs holds the running jobs.
 	Jobs []jobState
@@ -45,9 +48,11 @@ type snapshot struct {
 	// HasLosses is set if Mine has a concern about lost commits.
 	HasLosses bool
 
+	// processes has the recent processes of consumers and relays, the newest first.
 	processes []story.Process
 }
 
+// readSnapshot reads a new snapshot, whose charts cover r. Pages get it through a [cache].
 func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, error) {
 	if err := schema.Check(ctx, h.pool, h.cfg.Schema); err != nil {
 		return nil, err

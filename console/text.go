@@ -22,7 +22,7 @@ func visible(s string) string {
 
 // visiblePage applies [visible] to all text of a rendered page, so that no
 // template can forget it. Attributes stay unchanged, because forms send them
-// back. Templates escape the brackets in data, so each bracket belongs to a tag.
+// back. Templates escape < and > in data, so each such character in the page belongs to a tag.
 func visiblePage(page string) string {
 	var b strings.Builder
 	b.Grow(len(page))

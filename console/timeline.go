@@ -27,7 +27,8 @@ type moment struct {
 
 const kindNow story.StepKind = "now"
 
-// Shape is the CSS class of the row's marker.
+// Shape is the CSS class of the row's marker: "bad" for a failure, "wait" for a wait, "now" for a state that
+// needs an operator, and otherwise "".
 func (m *moment) Shape() string {
 	switch m.Kind {
 	case story.AttemptFailed, story.Dead, story.EventQuarantined:
@@ -57,7 +58,8 @@ func callShape(state string) string {
 	return "wait"
 }
 
-// Call returns the call of a row of the kind [story.Called].
+// Call returns the call of a row of the kind [story.Called]. It finds the call by the row's Detail, which has
+// the call's step and state.
 func (m *moment) Call() story.Call {
 	calls := m.Message.Calls
 	return calls[slices.IndexFunc(calls, func(c story.Call) bool { return m.Detail == c.Step+": "+c.State })]
@@ -91,7 +93,9 @@ func (m *moment) needsOperator() bool {
 	return m.Message.State == "dead"
 }
 
-// momentsOf returns the rows of a story and the number of its lanes.
+// momentsOf returns the rows of a story and the number of its lanes. The failed attempts of a message share
+// one row, until the message dies or an operator decides on it. At the end, each unfinished message or event
+// gets a row with its current state.
 func momentsOf(s *story.Story) (moments []*moment, lanes int) {
 	var consumers []string
 	add := func(e story.Entry) *moment {
@@ -140,10 +144,11 @@ func isSettled(m *story.Message) bool {
 	return slices.Contains([]string{"processed", "superseded", "skipped", "discarded"}, m.State)
 }
 
-// summary sorts the consumers of a story by the states of their messages.
+// summary sorts the consumers of a story by the states of their messages. A consumer with a dead message is
+// not listed as waiting, and it is listed as handled only if it is in no other list.
 type summary struct {
 	Dead, Waiting, Discarded, Handled []string
-	Unpublished                       int
+	Unpublished                       int // the events that are neither published nor discarded
 }
 
 func summarize(s *story.Story) summary {

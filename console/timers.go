@@ -29,13 +29,15 @@ type timer struct {
 	Due                time.Time
 }
 
-// timerList is a table of timers, those that are due first.
+// timerList is a table of timers, ordered by their due time.
 type timerList struct {
 	*frame
 	listFilter
 	Timers []timer
 }
 
+// readTimers returns at most limit timers that match filter. The filter's text may be a name, an id or a key,
+// so the query also gets the forms in which the table stores ids and keys.
 func (h *Handler) readTimers(ctx context.Context, f *frame, filter listFilter, limit int) (*timerList, error) {
 	v := &timerList{frame: f, listFilter: filter}
 	var t timer
@@ -63,6 +65,7 @@ func (h *Handler) timersPage(ctx context.Context, r *request) error {
 		return err
 	}
 	v, err := h.readTimers(ctx, r.frame, filter, pageSize)
+	// If the exact text finds no timer, try it without its surrounding spaces.
 	if trimmed := strings.TrimSpace(filter.Text); err == nil && len(v.Timers) == 0 && trimmed != filter.Text {
 		filter.Text = trimmed
 		v, err = h.readTimers(ctx, r.frame, filter, pageSize)
@@ -79,7 +82,8 @@ type timerView struct {
 	*inbox.Record
 }
 
-// Version changes when the timer is set again, or is made due.
+// Version changes when the timer is set again, or is made due. A form sends it back, so that an out-of-date
+// page changes nothing.
 func (v *timerView) Version() string {
 	return fmt.Sprint(v.StoredAt.UnixMicro(), "-", v.ReadyAt.UnixMicro())
 }

@@ -8,7 +8,8 @@ import (
 	"net/http"
 )
 
-// The token of a form is derived from a random cookie and the operator's name.
+// Each form carries a token against cross-site request forgery (CSRF).
+// The token is derived from a random cookie and the operator's name.
 // Another site can read neither the cookie nor the page. The server keeps no
 // state, so each replica accepts the forms of the others.
 const (

@@ -39,6 +39,7 @@ type waitingView struct {
 	Total     int64
 	AllCauses int
 
+	// Consumers has the entries of the filter's menu.
 	Consumers []string
 
 	// Ran is the result of the "Run now" that led to this page, or nil. Running is set instead if that action
@@ -73,6 +74,7 @@ func (v *waitingView) Held() *accountList {
 	return held
 }
 
+// MaxScheduled is the number at which the count of a consumer's timers stops.
 func (*waitingView) MaxScheduled() int64 { return control.MaxScheduled }
 
 func (h *Handler) waitingPage(ctx context.Context, r *request) error {
@@ -93,7 +95,7 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 	}
 	v.Consumers = choices(consumers, v.Filter.Consumer)
 	v.Survey, err = h.waiting.Survey(ctx, h.pool, v.Filter)
-	if errors.Is(err, retrying.ErrGaveUp) {
+	if errors.Is(err, retrying.ErrGaveUp) { // the search ran out of time, which the page explains
 		return r.show("waiting", v)
 	} else if err != nil {
 		return err
@@ -107,6 +109,8 @@ func (h *Handler) waitingPage(ctx context.Context, r *request) error {
 	return r.show("waiting", v)
 }
 
+// waitingViewOf reads the page's parameters. [Handler.runNow] passes its result in "ran", "busy" and
+// "running".
 func waitingViewOf(r *request) (*waitingView, error) {
 	v := &waitingView{frame: r.frame, Running: r.value("running") != ""}
 	var ran retrying.Result
