@@ -12,8 +12,9 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// ResolveCall settles a call with an unknown outcome, and returns the call. It does not replay
-// the message. It returns [ErrUnchanged] for a call that [calls.Store.Resolve] skips.
+// ResolveCall records the operator's answer for a call to a provider whose outcome is unknown, and returns
+// the call. It does not replay the message. It returns [ErrUnchanged] for a call that [calls.Store.Resolve]
+// skips, or that has changed since the operator saw it: see [Seen].
 func (s Store) ResolveCall(ctx context.Context, db inbox.DB, ref calls.Ref, r calls.Resolution, seen *Seen) (call *calls.Record, err error) {
 	d := audit.Decision{
 		Action: audit.ResolveCall, By: r.By, ConsumerID: ref.ConsumerID, MessageID: ref.MessageID,

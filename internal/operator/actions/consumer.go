@@ -39,9 +39,12 @@ func (s Store) Retire(ctx context.Context, db inbox.DB, consumer, by string) err
 	return nil
 }
 
-// DecideLoss answers lost commits with [lostcommits.GoBack] or [lostcommits.Accept]. It returns
-// [ErrUnchanged] if another decision came after l was read, or if the answer does not apply:
-// see [lostcommits.Store.Decide].
+// DecideLoss records the operator's answer to a loss, which means that the database no longer has commits
+// whose messages were acknowledged. With [lostcommits.GoBack], the consumer reads those messages again. With
+// [lostcommits.Accept], it continues without them.
+//
+// DecideLoss returns [ErrUnchanged] if another decision came after l was read, or if the answer does not
+// apply: see [lostcommits.Store.Decide].
 func (s Store) DecideLoss(ctx context.Context, db inbox.DB, l lostcommits.Loss, answer lostcommits.Decision, by string) error {
 	d := audit.Decision{Action: audit.GoBack, By: by, ConsumerID: dedup.ConsumerID(l.Consumer), Detail: lossDetail(l)}
 	if answer == lostcommits.Accept {
@@ -59,7 +62,8 @@ func (s Store) DecideLoss(ctx context.Context, db inbox.DB, l lostcommits.Loss, 
 	})
 }
 
-// lossDetail names the times of a loss, or the offsets that are not read again yet.
+// lossDetail describes a loss for the audit. For Kafka it names the offsets that the consumer has not read
+// again yet, and for other sources the period of the loss.
 func lossDetail(l lostcommits.Loss) string {
 	if g := l.Gap; g != nil {
 		place := fmt.Sprintf("group %s, topic %s, partition %d, offsets %d-%d", l.Source, g.Topic, g.Number, g.To-g.Left(), g.To-1)

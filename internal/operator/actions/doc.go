@@ -8,7 +8,8 @@
 // # Dead letters
 //
 //   - Replay, discard or reopen one: [inbox.Store.Replay], [inbox.Store.Discard] and
-//     [inbox.Store.Reopen]. A trigger of the table records them. Views call them on [Store.AsSeen].
+//     [inbox.Store.Reopen]. A trigger of the table records them. To refuse a letter that has changed
+//     since the operator saw it, pass them the database that [Store.AsSeen] returns.
 //   - Edit one: [github.com/semel-go/semel/inbox/repair.Store.Edit].
 //   - Assign one: [Store.Assign].
 //   - Replay, discard or assign many, as a job: Start, Drive and Stop of
@@ -40,8 +41,8 @@
 //
 // # Looks at payloads
 //
-// A view records the look before it shows a payload: [Store.LookAtLetter], [Store.LookAtMessage],
-// [Store.LookAtEvent], [Store.LookAtResult] and [Store.LookAtErrorBody].
+// Before the command or the console shows a payload, it records that look in the audit: [Store.LookAtLetter],
+// [Store.LookAtMessage], [Store.LookAtEvent], [Store.LookAtResult] and [Store.LookAtErrorBody].
 //
 // # Maintenance
 //

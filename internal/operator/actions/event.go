@@ -12,13 +12,14 @@ import (
 )
 
 // RetryEvent makes a waiting or quarantined event due at once. It returns [ErrUnchanged] for any
-// other event. With seen, the event must still be in quarantine.
+// other event. If seen is not nil, the event must still be in quarantine, with the attempts that seen has.
 func (s Store) RetryEvent(ctx context.Context, db inbox.DB, id, by string, seen *Seen) error {
 	return s.decideEvent(ctx, db, &audit.Decision{Action: audit.RetryEvent, By: by, EventID: id}, seen, s.outbox.Retry)
 }
 
 // DiscardEvent gives up an event. It returns [ErrUnchanged] for an event that is published or
-// discarded already. With seen, the event must still be in quarantine.
+// discarded already. If seen is not nil, the event must still be in quarantine, with the attempts that seen
+// has.
 func (s Store) DiscardEvent(ctx context.Context, db inbox.DB, id, by string, seen *Seen) error {
 	return s.decideEvent(ctx, db, &audit.Decision{Action: audit.DiscardEvent, By: by, EventID: id}, seen, s.outbox.Discard)
 }
@@ -26,6 +27,7 @@ func (s Store) DiscardEvent(ctx context.Context, db inbox.DB, id, by string, see
 // eventUpdate is [outbox.Store.Retry] or [outbox.Store.Discard].
 type eventUpdate func(ctx context.Context, q outbox.Querier, ids ...string) (changed []string, err error)
 
+// decideEvent applies update to the event that d names, and records d in the same transaction.
 func (s Store) decideEvent(ctx context.Context, db inbox.DB, d *audit.Decision, seen *Seen, update eventUpdate) error {
 	return s.decide(ctx, db, d, func(tx pgx.Tx) (bool, error) {
 		if seen != nil {
@@ -42,7 +44,7 @@ func (s Store) decideEvent(ctx context.Context, db inbox.DB, d *audit.Decision, 
 	})
 }
 
-// ArchiveFile is a verified file of the archive.
+// ArchiveFile is a verified file of the archive, which keeps events after they are purged from the outbox.
 type ArchiveFile struct {
 	Name     string
 	Archived *outbox.Archived

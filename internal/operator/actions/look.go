@@ -8,10 +8,12 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Payloads may hold personal data, so the audit records each "look": that an operator was shown one.
+// Payloads may hold personal data. So the audit records each time that an operator is shown a payload. Such
+// an entry is called a look.
 
 // LookAtLetter records a look at the payload of a dead letter. The purpose is empty for a plain
-// look, or a word such as "download". Like all looks, it needs only the privileges to read.
+// look, or a word such as "download". Like all looks, it works for a database role that may otherwise only
+// read.
 func (s Store) LookAtLetter(ctx context.Context, db inbox.DB, letter int64, purpose, by string) error {
 	return s.decisions.Record(ctx, db, audit.Decision{Action: audit.Look, By: by, LetterID: letter, Detail: purpose})
 }

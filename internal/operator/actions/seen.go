@@ -17,7 +17,8 @@ import (
 // reliable.
 //
 // The actions on dead letters and bulk jobs are public API, and have no parameter for the version that was
-// shown. So this file wraps the database that they receive, and its transaction compares.
+// shown. So this file wraps the database that they receive, and the wrapper's transaction makes the
+// comparison.
 
 // Seen is the version of a call or an event that a view showed to the operator. An action with
 // a Seen returns [ErrUnchanged] for any other version. With nil, it applies to the current one.
@@ -29,6 +30,7 @@ func (s Store) AsSeen(db inbox.DB, letter *dlq.Letter) inbox.DB {
 	return letterDB{DB: db, lock: s.sql("lock_letter"), seen: letter}
 }
 
+// letterDB is a database whose transactions are each a [letterTx].
 type letterDB struct {
 	inbox.DB
 	lock string
@@ -43,9 +45,11 @@ func (db letterDB) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, 
 	return letterTx{Tx: tx, lock: db.lock, seen: db.seen}, nil
 }
 
+// letterTx is a transaction that knows the dead letter as the operator saw it. When the action is about to
+// lock the letter, it calls QueueGuard: see [control.LetterGuard].
 type letterTx struct {
 	pgx.Tx
-	lock string
+	lock string // the statement that locks the letter, and returns no row if it differs from seen
 	seen *dlq.Letter
 }
 

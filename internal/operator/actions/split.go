@@ -54,7 +54,8 @@ type SplitPlan struct {
 	Unsplit []string
 }
 
-// Offset is a consumer's row in partition_offsets.
+// Offset is a consumer's row in partition_offsets. Next is the offset at which Group continues in the
+// partition.
 type Offset struct {
 	lostcommits.Partition
 	Group string
@@ -73,16 +74,17 @@ type Groups interface {
 	// are those that the database has for from.
 	Check(ctx context.Context, from string, to []string, offsets []Offset) error
 
-	// Copy gives the other groups the commits and checkpoints of from. It may be repeated.
+	// Copy gives the other groups the commits and checkpoints of from. It may be repeated. A checkpoint is
+	// Kafka's copy of an offset that the database has, and reveals lost commits.
 	Copy(ctx context.Context, from string, to []string) error
 }
 
 // half is one database of a split, with the state that its transaction has read.
 type half struct {
-	name    string
+	name    string // "the database" or "the clone", for errors
 	tx      pgx.Tx
-	owned   buckets.Range
-	offsets []Offset
+	owned   buckets.Range // the consumer's range before this transaction
+	offsets []Offset      // the consumer's rows for all its groups
 
 	// others holds the ranges of its other Kafka consumers.
 	others map[string]buckets.Range
@@ -118,6 +120,8 @@ func (s Store) Split(ctx context.Context, db, clone inbox.DB, kafka Groups, req 
 	return plan, nil
 }
 
+// split checks that the two halves agree, copies the Kafka groups, and narrows both ranges. Unless the
+// request is confirmed, it only checks. If there is no clone, the caller passes own for both halves.
 func (s Store) split(ctx context.Context, own, clone *half, kafka Groups, req Split) (SplitPlan, error) {
 	plan, err := planSplit(own, clone, req.Keep)
 	plan.Unsplit = unsplit(own, clone)
@@ -143,11 +147,16 @@ func (s Store) split(ctx context.Context, own, clone *half, kafka Groups, req Sp
 		return plan, fmt.Errorf("%s is ahead of the offsets that %s has from the split: if it was restored, restore an older backup of it; "+
 			"if the split has failed and the clone has never run, clone again", late.name, other.name)
 	}
+
+	// A half that has its new range may be running again, so only a half with the whole range must be at rest.
 	for _, h := range []*half{own, clone} {
 		if h.owned == plan.Whole && h.obstacles != nil {
 			return plan, h.obstacles
 		}
 	}
+
+	// Each range has its own Kafka group. The first try needs the group of the whole range, to copy it. A
+	// repeat needs the copy that the first try has made for the late half.
 	for _, group := range plan.Groups {
 		from := plan.Whole.Group(group)
 		needed := from
@@ -265,7 +274,8 @@ func copyGroups(ctx context.Context, kafka Groups, offsets []Offset, plan SplitP
 	return nil
 }
 
-// narrow stores the new range of a half with its offsets and the decision, unless the half has it.
+// narrow stores the new range of a half, copies its offsets to the groups of that range, and records the
+// decision in the audit. It does nothing if the half already has that range.
 func (s Store) narrow(ctx context.Context, h *half, plan SplitPlan, to buckets.Range, req Split) error {
 	if h.owned == to {
 		return nil
@@ -297,6 +307,8 @@ func (s Store) withHalf(ctx context.Context, db inbox.DB, name, consumer string,
 	})
 }
 
+// readHalf locks partition_offsets, and then fills in h. A Kafka source writes to that table before its first
+// delivery, so the lock keeps sources from starting.
 func (s Store) readHalf(ctx context.Context, h *half, consumer string) (err error) {
 	if _, err := h.tx.Exec(ctx, s.sql("split_lock")); err != nil {
 		return err

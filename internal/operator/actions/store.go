@@ -61,8 +61,9 @@ func (s Store) WithCodec(codec handler.Codec) Store {
 	return s
 }
 
-// decide commits a change together with the decision d. The change may add to d what it learns
-// under its locks. If it reports that it does not apply, decide rolls back and returns [ErrUnchanged].
+// decide runs change, and commits it together with d, its row in the audit. The change may fill in fields of
+// d from the rows that it has locked. If it reports that it does not apply, decide rolls back and returns
+// [ErrUnchanged].
 func (s Store) decide(ctx context.Context, db inbox.DB, d *audit.Decision, change func(pgx.Tx) (applies bool, err error)) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		applies, err := change(tx)

@@ -11,7 +11,8 @@ import (
 	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
-// DropWarning returns the further consequence of discarding or removing a message, or "" if it has none.
+// DropWarning returns a warning for an operator who is about to discard or remove a message, or "". Only a
+// timer needs one, because dropping it can also affect later timers or the runs of a schedule.
 func DropWarning(consumer string, msg *handler.Message) string {
 	switch name := producers.TimerName(msg.ID); {
 	case msg.Origin.Transport != producers.Timer: // only timers have further consequences
@@ -34,7 +35,8 @@ func (s Store) RunTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, by
 	})
 }
 
-// RemoveTimer is the same for [inbox.Store.Remove].
+// RemoveTimer is [inbox.Store.Remove] for a timer that an operator has seen. It returns [ErrUnchanged] in the
+// same cases as [Store.RunTimer].
 func (s Store) RemoveTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, by string) error {
 	return s.onTimer(ctx, db, seen, func(db inbox.DB) error {
 		letters, err := s.inbox.Remove(ctx, db, []inbox.Record{*seen}, by)
@@ -45,8 +47,8 @@ func (s Store) RemoveTimer(ctx context.Context, db inbox.DB, seen *inbox.Record,
 	})
 }
 
-// onTimer locks the timer's row, and runs act in the same transaction if the timer is still as seen. That
-// row is the first in Semel's lock order, so act may take further locks.
+// onTimer locks the timer's row, and runs act in the same transaction if the timer is still as seen. In
+// Semel's lock order, a timer comes before claims, keys, inbox rows and dead letters, so act may lock those.
 func (s Store) onTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, act func(inbox.DB) error) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, s.sql("lock_timer"), seen.ConsumerID, seen.MessageID, seen.StoredAt, seen.ReadyAt)
