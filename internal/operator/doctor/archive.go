@@ -14,8 +14,9 @@ import (
 
 const archiveCheck = "archive"
 
-// Archive reports a stalled archive batch. Otherwise it returns no finding,
-// because most outboxes have no archive.
+// Archive reports an archive batch that has been open for over 12 hours. Such a batch is a set of published
+// events that are copied to one object of the archive before they are purged. Otherwise Archive returns no
+// finding, because most outboxes have no archive.
 func Archive(ctx context.Context, db DB, schemaName string) []Finding {
 	var object string
 	var events int

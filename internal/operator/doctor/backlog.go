@@ -15,12 +15,12 @@ const (
 	// manyWaiting is the smallest backlog that gets advice.
 	manyWaiting = 1000
 
-	// enoughConnections is the pool of the manual's programs. With 0.5 ms per round trip,
-	// it handles 2.5 times as many messages as pgx's smallest default of 4.
+	// enoughConnections is the pool size that the programs in the manual use. With 0.5 ms per round trip,
+	// such a pool handles 2.5 times as many messages as pgx's smallest default of 4.
 	enoughConnections = 10
 )
 
-// InboxBacklogs advises consumers whose workers have many ready messages.
+// InboxBacklogs warns of the settings that slow a consumer down, if many ready messages wait in its inbox.
 func InboxBacklogs(ctx context.Context, db DB, schemaName string, consumers []Consumer) []Finding {
 	if !slices.ContainsFunc(consumers, Consumer.CouldBeFaster) {
 		return nil
@@ -48,8 +48,9 @@ func BacklogUnknown(object string, err error, do string) Finding {
 // CouldBeFaster reports whether c would get advice if it had a backlog.
 func (c Consumer) CouldBeFaster() bool { return c.hasSmallPool() || c.couldBatch() }
 
-// hasSmallPool reports whether the pool limits the workers of c. If c has a pool for itself
-// and leaves connections unused, its Config.Workers is the limit.
+// hasSmallPool reports whether a larger pool would let c run more handlers at once. It would not for a serial
+// consumer, which runs only one. Nor would it if c has a pool for itself and leaves connections unused,
+// because Config.Workers is then the limit.
 func (c Consumer) hasSmallPool() bool {
 	s := c.Settings
 	if s.Ordering == control.SerialOrdering {

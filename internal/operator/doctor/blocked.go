@@ -39,6 +39,8 @@ func BlockedKeys(ctx context.Context, db DB, schemaName string, consumers []Cons
 	return findings
 }
 
+// describeBlocked lists the given keys, and counts the rest of total. For each key it names the seq of the
+// blocking message, which is the number that semel inbox show -seq takes.
 func describeBlocked(keys []blockedkeys.Key, total int) string {
 	parts := make([]string, 0, len(keys)+1)
 	for _, k := range keys {

@@ -21,13 +21,14 @@ type Owner struct {
 	// Name identifies the database for an operator.
 	Name string
 
-	// Ranges is the result of [buckets.Store.List].
+	// Ranges has the range of each Kafka consumer in this database, from [buckets.Store.List].
 	Ranges map[string]buckets.Range
 }
 
 // Buckets reports the buckets that have no owner, or several. It examines the named consumer,
 // or all if the name is empty. If no consumer has buckets, there is no finding.
 func Buckets(owners []Owner, consumer string) []Finding {
+	// counts has the total number of buckets for each consumer. It is 0 for a consumer without buckets.
 	counts, hasBuckets := make(map[string]int), false
 	for _, o := range owners {
 		for name, r := range o.Ranges {
@@ -72,7 +73,8 @@ func unsplit(owners []Owner, consumer string) Finding {
 	return f
 }
 
-// coverage examines one consumer. A database in which it reads Kafka without buckets owns them all.
+// coverage checks that each of a consumer's count buckets has exactly one owner. A database in which the
+// consumer reads Kafka without buckets owns them all.
 func coverage(owners []Owner, consumer string, count int) []Finding {
 	f := Finding{Check: BucketCheck, Consumer: consumer, Level: Problem}
 	ownersOf := make([][]string, count)
@@ -110,7 +112,8 @@ func coverage(owners []Owner, consumer string, count int) []Finding {
 	return []Finding{f}
 }
 
-// misowned completes f for a range without exactly one owner.
+// misowned completes f for a range that has no owner, or several. names lists its owners, and databases is
+// the number of databases that the doctor has examined.
 func misowned(f Finding, r buckets.Range, names []string, databases int) Finding {
 	f.Object = r.String()
 	switch {

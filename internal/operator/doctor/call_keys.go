@@ -18,18 +18,18 @@ import (
 // CallKeyCheck is the name of the findings of [CallKeys].
 const CallKeyCheck = "call keys"
 
-// These bound the comparison of call keys.
 const (
-	sampledCalls   = 1000
-	maxCallSchemas = 500
+	sampledCalls   = 1000 // the recent calls that are read from each schema
+	maxCallSchemas = 500  // the schemas that are compared in each database
 )
 
-// CallKeys is a sample of the recent calls of one schema. Two tenants or databases with equal
-// message ids send equal idempotency keys, and the provider then makes only the first call.
+// CallKeys is a sample of the recent calls, the requests to external providers, of one schema. Two tenants or
+// databases with equal message ids send equal idempotency keys, and the provider then carries out only the
+// first call. [CallKeys.Compare] finds such clashes.
 type CallKeys struct {
 	schema   string
 	byKey    map[string]sampledCall
-	messages []pgtype.UUID
+	messages []pgtype.UUID // the message ids of the sampled calls
 }
 
 type sampledCall struct {
@@ -38,7 +38,7 @@ type sampledCall struct {
 	created      pgtype.Timestamptz
 }
 
-// SampleCallKeys reads the sample.
+// SampleCallKeys reads the recent calls of a schema.
 func SampleCallKeys(ctx context.Context, db DB, schemaName string) (*CallKeys, error) {
 	k := &CallKeys{schema: schemaName, byKey: make(map[string]sampledCall)}
 	calls, err := k.read(ctx, db, schemaName)
@@ -49,7 +49,7 @@ func SampleCallKeys(ctx context.Context, db DB, schemaName string) (*CallKeys, e
 }
 
 // Compare looks for the sample's keys in each schema of a database. It reports only clashes and errors.
-// The name is that of another database, or empty for the sample's own.
+// The parameter name names db in the findings. It is empty if db is the sample's own database.
 func (k *CallKeys) Compare(ctx context.Context, db DB, name string) (findings []Finding) {
 	if len(k.byKey) == 0 {
 		return nil

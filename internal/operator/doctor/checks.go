@@ -12,15 +12,17 @@ import (
 
 // Command holds the inputs that semel doctor has and the console lacks.
 type Command struct {
-	// Config is the parsed connection string. Pooled is [Pooler.Present].
+	// Config is the parsed connection string. Pooled is set if a connection pooler was detected.
 	Config *pgxpool.Config
 	Pooled bool
 
-	// Consumer and Retention are the arguments of [Consumers].
+	// Consumer, if set, limits the checks to one consumer. Retention, if set, replaces the retention that the
+	// consumers have recorded.
 	Consumer  string
 	Retention time.Duration
 
-	// SourcesFor names the check of a broker that needs [ReadSources]. It is empty if none does.
+	// SourcesFor is "group" or "queue" if that check of a broker needs the consumers' groups and queues from
+	// [ReadSources]. A failed read is reported under this name. If it is empty, the sources are not read.
 	SourcesFor string
 
 	// These run the checks that open further connections. All are required.
@@ -69,18 +71,19 @@ type exam struct {
 		dedup.DB
 	}
 	schema    string
-	usable    bool
+	usable    bool // set if the schema is compatible with this program, so that checks may read its tables
 	consumers []Consumer
 
 	// The remaining fields are set only for the command.
 	cmd         Command
-	session     func(name string) string
-	tables      Finding
-	recorded    []dedup.ConsumerSettings
-	settingsErr error
+	session     func(name string) string // returns a setting of the connection's session
+	tables      Finding                  // the result of [Schema]
+	recorded    []dedup.ConsumerSettings // the settings that the consumers have stored at their start
+	settingsErr error                    // the error of reading recorded
 }
 
-// run holds the list of checks. Findings of one level are shown in its order.
+// run runs the checks of one program, which is command or console. Findings of the same level are shown in
+// the order of the list below.
 func (e *exam) run(ctx context.Context, program scope) []Finding {
 	db, schema, consumers := e.db, e.schema, e.consumers
 	server, serverErr := ReadServer(ctx, db, schema)
@@ -152,6 +155,8 @@ func (e *exam) settings() []Finding {
 	return Settings(e.consumers)
 }
 
+// readSources adds the groups and queues to e.consumers, for the checks of brokers that follow the exam. It
+// has a finding only if it fails.
 func (e *exam) readSources(ctx context.Context) []Finding {
 	if e.cmd.SourcesFor == "" || len(e.recorded) == 0 {
 		return nil

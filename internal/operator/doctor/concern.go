@@ -8,8 +8,9 @@ import (
 
 const concernCheck = "concern"
 
-// Concerns turns the concerns that package health has found into findings. If a consumer is named, it
-// omits the concerns of other consumers. It leaves lost commits to [Losses].
+// Concerns turns the concerns, the current problems that package health has found, into findings. If a
+// consumer is named, it omits the concerns of other consumers. It also omits lost commits, because [Losses]
+// reports them. It keeps the records that Kafka has deleted unread, which Losses does not report.
 //
 // A concern that needs a person is only a [Warning]. A [Problem] fails semel doctor, and so would stop the
 // deploy that mends the concern.
@@ -41,7 +42,7 @@ func concernFinding(c *health.Concern) Finding {
 		f.Level, f.Why, f.Do = Warning, "this needs a person, so semel check fails", c.Action
 	case health.Unknown:
 		f.Level, f.Why, f.Do = NotChecked, "semel check cannot pass", c.Action
-		f.Failed = !c.Unread.IsForbidden() // as in QueryFailed
+		f.Failed = !c.Unread.IsForbidden() // a missing privilege is no failure, as in QueryFailed
 	}
 	return f
 }

@@ -52,7 +52,8 @@ func Connection(config *pgxpool.Config) []Finding {
 	return findings
 }
 
-// requiresWritable compares functions, because pgx keeps no other trace of target_session_attrs.
+// requiresWritable reports whether the connection string has target_session_attrs=read-write. It compares
+// functions, because pgx keeps no other trace of that parameter.
 func requiresWritable(validate pgconn.ValidateConnectFunc) bool {
 	return reflect.ValueOf(validate).Pointer() == reflect.ValueOf(pgconn.ValidateConnectTargetSessionAttrsReadWrite).Pointer()
 }

@@ -24,12 +24,13 @@ type Consumer struct {
 	// SamePool holds the other consumers whose workers use the same pool.
 	SamePool []dedup.ConsumerSettings
 
-	// Retention is the recorded or assumed retention. Negative means forever,
-	// zero unknown.
+	// Retention is how long the consumer keeps the ids of handled messages, as it has recorded or as the
+	// operator has given. A negative value means forever, and zero means unknown.
 	Retention time.Duration
 
-	// Groups holds the consumer groups that the consumer has recorded, the latest first. HasWebhooks
-	// is set if a webhook preset has stored its retention, which not all presets do. Only [ReadSources] sets them.
+	// Groups holds the Kafka groups that the consumer has recorded, the latest first. HasWebhooks is set if
+	// the consumer has a [ProviderRetention]. Not every provider's preset stores one, so a consumer without
+	// it may still receive webhooks. Only [ReadSources] sets both fields.
 	Groups      []string
 	HasWebhooks bool
 

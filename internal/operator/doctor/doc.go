@@ -9,13 +9,18 @@
 //
 // # Standbys
 //
-// The doctor compares synchronous_standby_names with the clients that stream the WAL. It is a
+// The doctor compares synchronous_standby_names with the clients that stream the WAL. It reports a
 // problem if fewer listed clients are ready than the setting needs, because commits then wait.
-// So is a * that matches a client which is no standby, such as Debezium. If the setting names
-// such a client, or the role may not see the clients' state, the result is "not checked".
+// It also reports a problem if a * matches a client that is no standby, such as Debezium. If the setting
+// names such a client, or the role may not see the clients' state, the result is "not checked".
 //
 // If the setting is empty and the connection string expects a failover, the result is "not checked"
-// too. It is a warning if an asynchronous standby is connected, which may be only a read replica.
-// A string with several hosts gets a warning if it lacks a parameter, or has a timeout above 5 s.
-// The settings neon.tenant_id and neon.timeline_id excuse fsync = off.
+// too. If an asynchronous standby is connected in that case, the result is a warning. It is no problem,
+// because that standby may be only a read replica.
+//
+// A connection string with several hosts gets a warning if it lacks a parameter that a failover needs, or
+// has a timeout above 5 s.
+//
+// The doctor accepts fsync = off on Neon, whose storage service keeps the commits. It recognises Neon by the
+// settings neon.tenant_id and neon.timeline_id.
 package doctor

@@ -15,8 +15,8 @@ const failoverCheck = "failover"
 
 // Replication holds the facts that decide whether a failover can lose commits.
 type Replication struct {
-	InRecovery bool
-	ReadOnly   bool
+	InRecovery bool // the server is a standby
+	ReadOnly   bool // this connection may not write
 
 	// StandbyNames is synchronous_standby_names, and Senders are the clients that it may match.
 	StandbyNames string
@@ -92,7 +92,7 @@ func (r Replication) Failover(expected bool) []Finding {
 }
 
 // withoutStandbyNames returns the finding for a server whose commits wait for no standby. A managed
-// service may still keep them, by replicating the disk. No statement can show that.
+// service may still protect those commits by replicating the disk, but no query can detect that.
 func (r Replication) withoutStandbyNames() Finding {
 	f := Finding{
 		Check: failoverCheck, Level: NotChecked,

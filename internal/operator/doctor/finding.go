@@ -11,7 +11,7 @@ type Level int
 
 // The levels, worst first.
 const (
-	// Problem means that the guarantee is broken, or soon will be.
+	// Problem means that the guarantee of exactly one effect for each message is broken, or soon will be.
 	Problem Level = iota
 
 	// Warning means that the guarantee depends on a further condition.

@@ -56,8 +56,9 @@ type sampledRecord struct {
 	Imported bool
 }
 
-// findBareID returns an imported id that lacks a prefix, or "". The bare records stay after a
-// second import, so any sign of an import with a prefix ends the search.
+// findBareID returns an imported id that lacks a prefix, or "". An operator mends the mistake by importing
+// again with the prefix, and the bare records then stay. So findBareID returns "" if it finds an imported id
+// that has a prefix.
 func findBareID(ctx context.Context, db DB, sql sqlfiles.Set, consumer int32) (string, error) {
 	sample, err := pgscan.All(ctx, db, pgx.RowToStructByPos[sampledRecord], sql("webhook_records"), consumer, sampledRecords)
 	if err != nil {
@@ -80,7 +81,8 @@ func findBareID(ctx context.Context, db DB, sql sqlfiles.Set, consumer int32) (s
 		return "", nil
 	}
 
-	// Among many webhooks, the sample can have a record of the first import and none of the second.
+	// Among many webhooks, the sample can have a record of the first import and none of the second. So look up
+	// each bare id with the prefix of each endpoint.
 	for _, id := range bare {
 		var prefixed []pgtype.UUID
 		for endpoint := range endpoints {

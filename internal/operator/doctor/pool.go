@@ -14,7 +14,8 @@ const poolCheck = "pool"
 // its workers.
 const engineConns = 2
 
-// limit returns the lowest connection limit and the setting that imposes it.
+// limit returns the lowest connection limit. by names the setting that imposes it, in the words that precede
+// n in a finding.
 func (s Server) limit() (n int, by string) {
 	n, by = s.Connections, "max_connections leaves"
 	if s.DatabaseConnections >= 0 && s.DatabaseConnections < n {
@@ -32,8 +33,8 @@ func (s Server) limit() (n int, by string) {
 func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 	var findings []Finding
 	limit, by := s.limit()
-	sum, known := 0, 0
-	var counted []string // a shared pool counts once
+	sum, known := 0, 0   // the connections of all pools, and the consumers whose pool size is known
+	var counted []string // the ids of the pools in sum, so that a shared pool counts once
 	for _, c := range consumers {
 		if c.Settings.PoolSize < 1 {
 			continue
@@ -74,7 +75,7 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 	})
 }
 
-// workersFit reports whether the handlers on the consumer's pool leave connections for the rest.
+// workersFit checks that the handlers of all consumers on c's pool leave [engineConns] connections free.
 func (c Consumer) workersFit() Finding {
 	f := Finding{Check: poolCheck, Consumer: c.Name, Level: OK}
 	workers, size := transactionsOf(c.Settings), c.Settings.PoolSize

@@ -18,8 +18,8 @@ type Pooler struct {
 	LosesStatements bool
 }
 
-// FindPooler detects a pooler with two identically configured connections. If
-// it fails or the pooler loses statements, the caller must not reuse them.
+// FindPooler uses two identically configured connections to detect a pooler, such as PgBouncer. If it fails,
+// or the pooler loses prepared statements, the caller must not use these connections again.
 func FindPooler(ctx context.Context, first, second *pgx.Conn) (Pooler, error) {
 	present, err := pooler.IsBetween(ctx, first)
 	if err != nil {

@@ -53,7 +53,7 @@ func ProviderRetentions(ctx context.Context, db DB, schemaName string, consumers
 			Check: providerCheck, Consumer: p.Consumer, Level: OK,
 			Found: fmt.Sprintf("its webhook provider needs %s, the consumer keeps ids for %s", Span(p.Needed), Span(kept)),
 		}
-		if kept > 0 && kept < p.Needed {
+		if kept > 0 && kept < p.Needed { // a negative retention means forever
 			f.Level = Warning
 			f.Why = "a webhook that is resent after the purge takes effect again"
 			f.Do = fmt.Sprintf("unset Config.Retention or raise it to %s, in every process", Span(p.Needed))

@@ -28,7 +28,7 @@ func Purges(ctx context.Context, db DB, schemaName string, consumers []Consumer)
 			findings = append(findings, f)
 			continue
 		}
-		var recently, old bool
+		var recently, old bool // the consumer has purged in the last day; a record has been expired for a day
 		if err := db.QueryRow(ctx, overdue, dedup.ConsumerID(c.Name), c.Retention).Scan(&recently, &old); err != nil {
 			f = QueryFailed(purgeCheck, "", fmt.Errorf("find overdue records: %w", err))
 			f.Consumer = c.Name

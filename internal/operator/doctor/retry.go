@@ -21,7 +21,7 @@ func Retries(consumers []Consumer) []Finding {
 			Check: retryCheck, Consumer: c.Name, Level: OK,
 			Found: fmt.Sprintf("%s; the consumer keeps ids for %s", retryTimes(c.Settings), Span(c.Retention)),
 		}
-		if c.Retention > 0 && (age < 0 || age >= c.Retention) {
+		if c.Retention > 0 && (age < 0 || age >= c.Retention) { // a negative duration means forever
 			f.Level = Problem
 			f.Why = "duplicates can arrive during the whole retry period, so records must be kept at least that long"
 			f.Do = "raise Config.Retention, or lower the maximum age of retries"
@@ -49,7 +49,7 @@ func retryTimes(s dedup.Settings) string {
 }
 
 // DeadLetters compares each consumer's retention of ids with that of its resolved and discarded dead
-// letters. The id of an open dead letter is never purged.
+// letters. Open dead letters need no check, because their ids are never purged.
 //
 // Keeping dead letters forever counts as deliberate. A finite limit above Retention is probably an
 // oversight.

@@ -18,8 +18,9 @@ const (
 	sequenceTimeout = 10 * time.Second
 )
 
-// Sequences reports the sequences that are behind their tables or lose their order, and those that the role
-// may not read. Otherwise it returns no finding.
+// Sequences checks the sequences that number the rows of Semel's tables. It reports a sequence that is behind
+// the highest value in its table, as may happen after a restore. It also reports one whose CACHE setting
+// gives out values out of order, and those that the role may not read. Otherwise it returns no finding.
 func Sequences(ctx context.Context, db DB, schemaName string) []Finding {
 	var all []sequences.Sequence
 	err := pgx.BeginFunc(ctx, db, func(tx pgx.Tx) (err error) {

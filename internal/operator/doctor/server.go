@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
-// Server holds the server and session settings that the guarantee depends on.
+// Server holds the server and session settings for the checks of durability, vacuum and connection limits.
 type Server struct {
 	// Role is the session user.
 	Role string

@@ -23,6 +23,7 @@ func SharedSchema(ctx context.Context, db DB, schemaName string) []Finding {
 	var findings []Finding
 	sql := sqlfiles.Load(queryFiles, schemaName)
 	name := pgx.Identifier{schemaName}.Sanitize()
+	// If a role has the name of the schema, paths has that role's search_path.
 	paths, err := texts(ctx, db, sql("schema_role"), schemaName)
 	if err != nil {
 		return []Finding{QueryFailed(schemaCheck, "", err)}
@@ -54,6 +55,7 @@ func SharedSchema(ctx context.Context, db DB, schemaName string) []Finding {
 	})
 }
 
+// otherSchema returns the schema that the finding suggests for the application's tables.
 func otherSchema(schemaName string) string {
 	if schemaName == "public" {
 		return "app"
@@ -83,7 +85,8 @@ func foreignTables(ctx context.Context, db DB, schemaName, query string) ([]stri
 	}
 	tables, err := texts(ctx, db, query, schemaName)
 	isOwn := func(table string) bool {
-		return own[table] || strings.HasPrefix(table, layout.Anchor) // Citus appends a number for the anchor's shard
+		// The anchor is a table of Semel's setup for Citus. The name of its shard has a number appended.
+		return own[table] || strings.HasPrefix(table, layout.Anchor)
 	}
 	return slices.DeleteFunc(tables, isOwn), err
 }

@@ -33,7 +33,8 @@ func Slots(ctx context.Context, db DB, schemaName string) []Finding {
 	return append(findings, unservedSlots(ctx, db, schemaName, served)...)
 }
 
-// unservedSlots reports the slots that seem to have lost their publication.
+// unservedSlots reports the slots that seem to have lost their publication, the list of tables whose changes
+// a slot sends. It skips the slots in served, which [Slots] has already checked.
 func unservedSlots(ctx context.Context, db DB, schemaName string, served []string) []Finding {
 	sql := sqlfiles.Load(queryFiles, schemaName)
 	publication := commitlog.Publication(cmp.Or(schemaName, schema.Default))
@@ -58,6 +59,7 @@ func dropSlot(name string) string { return fmt.Sprintf("SELECT pg_drop_replicati
 
 // Slot reports the worst condition of one slot. The server cannot report its free
 // disk space, so max_wal_size stands for the space that was planned for WAL.
+// [outbox.SlotStatus] explains the values of WALStatus.
 func Slot(s outbox.SlotStatus) Finding {
 	const (
 		fills   = "the server keeps all WAL for the slot, and stops when its disk is full"
@@ -80,7 +82,7 @@ func Slot(s outbox.SlotStatus) Finding {
 		f.Level, f.Why, f.Do = Problem, expires, "raise max_slot_wal_keep_size if the disk has room, and "+remedy
 	case s.WALStatus == "extended" && !limited:
 		f.Level, f.Why, f.Do = Problem, fills, limit+", and "+remedy
-	case limited && s.HeldBytes > s.SafeBytes:
+	case limited && s.HeldBytes > s.SafeBytes: // the slot has used over half of the limit
 		f.Level, f.Why, f.Do = Warning, expires, remedy
 	case s.WALStatus == "extended":
 		f.Level, f.Why, f.Do = Warning, "the WAL grows until it reaches max_slot_wal_keep_size", "check the free disk space, and "+remedy

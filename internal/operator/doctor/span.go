@@ -8,8 +8,8 @@ import (
 
 const day = 24 * time.Hour
 
-// Span formats d without rounding, because a small difference may cause the
-// finding. A negative d means forever.
+// Span formats d for a finding, as in "36h" or "7d1h30m". It does not round, because a small difference
+// between two durations may be the cause of the finding. A negative d means forever.
 func Span(d time.Duration) string {
 	if d < 0 {
 		return "an unlimited time"

@@ -9,8 +9,8 @@ import (
 )
 
 // PostgreSQL lets commits wait for the clients that synchronous_standby_names lists ("the setting"). If
-// too few are connected, every commit waits. If one is no standby, it can confirm a commit that a failover
-// then loses. This file compares the setting with the connected clients.
+// too few are connected, every commit waits. If a listed client is no standby, it can confirm a commit that
+// a failover then loses. This file compares the setting with the connected clients.
 
 // WALSender is a connection that streams the server's write-ahead log to a client.
 type WALSender struct {
@@ -42,6 +42,8 @@ type standbySetting struct {
 const anyName = "*"
 
 var (
+	// standbyCount matches a setting with a count, such as "ANY 2 (a, b, c)". standbyName matches one name of
+	// the list, with or without quotes.
 	standbyCount = regexp.MustCompile(`(?is)^(?:first|any)?[[:space:]]*(\d+)[[:space:]]*\((.*)\)$`)
 	standbyName  = regexp.MustCompile(`"(?:[^"]|"")*"|[^[:space:],()"]+`)
 )
@@ -55,6 +57,7 @@ func parseStandbySetting(text string) (standbySetting, bool) {
 	}
 	needed, err := strconv.Atoi(count)
 	names := standbyName.FindAllString(list, -1)
+	// Apart from the names and white space, a valid list has only one comma between each two names.
 	separators := strings.Join(strings.Fields(standbyName.ReplaceAllString(list, "")), "")
 	if err != nil || len(names) == 0 || separators != strings.Repeat(",", len(names)-1) {
 		return standbySetting{}, false
@@ -67,7 +70,7 @@ func parseStandbySetting(text string) (standbySetting, bool) {
 	return standbySetting{needed: needed, names: names}, true
 }
 
-// has ignores case, as the server does even for a quoted name.
+// has reports whether the setting lists name. It ignores case, as the server does even for a quoted name.
 func (s standbySetting) has(name string) bool {
 	return slices.ContainsFunc(s.names, func(listed string) bool { return strings.EqualFold(listed, name) })
 }
@@ -84,9 +87,9 @@ func judgeStandbys(text string, senders []WALSender) Finding {
 			"commits may be waiting for a standby", "compare the setting with sync_state in pg_stat_replication")
 	}
 
-	var confirming int
-	var hidden bool
-	var namedOthers, unnamedOthers []string // the listed clients that are no standbys
+	var confirming int                      // the listed clients that may confirm commits
+	var hidden bool                         // set if the role may not see the state of a listed client
+	var namedOthers, unnamedOthers []string // the clients that are no standbys, listed by name or through *
 	for _, s := range senders {
 		isListed := setting.has(s.Name) || setting.has(anyName)
 		if !isListed || s.SyncState == "async" {

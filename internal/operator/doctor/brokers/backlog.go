@@ -13,8 +13,8 @@ type Lags interface {
 	Lag(ctx context.Context, groups ...string) (kadm.DescribedGroupLags, error)
 }
 
-// GroupBacklogs advises consumers whose group has members and a large lag.
-// It examines the same groups as [GroupTopics].
+// GroupBacklogs warns of the settings that slow a consumer down, if its Kafka group has members and a large
+// lag. If given is not empty, it names the group of every consumer, as in [GroupTopics].
 func GroupBacklogs(ctx context.Context, kafka Lags, given string, consumers []doctor.Consumer) []doctor.Finding {
 	var findings []doctor.Finding
 	for _, c := range consumers {

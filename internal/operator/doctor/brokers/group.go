@@ -27,11 +27,11 @@ type group struct {
 	optional bool
 }
 
-// groupsOf returns the given group, or else those that c has recorded. A recorded group
-// is never forgotten, so all but the latest may be former ones.
+// groupsOf returns the group that the operator has given, or else the groups that c has recorded in the
+// database. A recorded group is never forgotten, so all but the latest may be out of use.
 //
 // A consumer records no group in an older release, in shadow mode, or with a Kafka loop
-// of its own. Its group may then have its name.
+// of its own. groupsOf then guesses that the group has the consumer's name.
 func groupsOf(c doctor.Consumer, given string) []group {
 	if given != "" {
 		return []group{{name: given}}
@@ -47,7 +47,7 @@ func groupsOf(c doctor.Consumer, given string) []group {
 }
 
 // GroupTopics runs [Topics] on the topics that each consumer's groups have read.
-// A given group that is not empty replaces the groups of every consumer.
+// If given is not empty, it replaces the groups of every consumer.
 func GroupTopics(ctx context.Context, kafka Kafka, given string, consumers []doctor.Consumer) []doctor.Finding {
 	var findings []doctor.Finding
 	examined := make(map[string]bool)
@@ -98,7 +98,8 @@ func (g group) absent(consumer string) doctor.Finding {
 	return f
 }
 
-// sharedGroup reports each topic that several consumers read in one group.
+// sharedGroup reports each topic that several consumers read in one group. Each consumer writes its name into
+// the offsets that it commits: see package kafkaowner.
 func sharedGroup(name string, offsets kadm.OffsetResponses) []doctor.Finding {
 	var findings []doctor.Finding
 	for _, topic := range slices.Sorted(maps.Keys(offsets)) {

@@ -7,7 +7,12 @@ import (
 	"github.com/semel-go/semel/internal/operator/doctor"
 )
 
-// margin allows for long transactions and clock skew.
+// A consumer recognises a duplicate only while it keeps the message's id, which is for its retention. This
+// file compares that retention with the time for which a broker keeps messages. The checks of Kafka topics
+// and of RabbitMQ queues share it.
+
+// margin is the time by which a consumer's retention must exceed the broker's. It allows for long
+// transactions and clock skew.
 const margin = 24 * time.Hour
 
 // forever stands for unlimited retention.
@@ -15,12 +20,13 @@ const forever time.Duration = -1
 
 // history describes how long a topic or queue keeps messages.
 type history struct {
+	// check names the check, and name the topic or queue.
 	check, name string
 
 	// holds is how long the broker keeps a message. It may be forever.
 	holds time.Duration
 
-	// what starts the finding, such as "the topic keeps records".
+	// what is the text that starts the finding, such as "the topic keeps records".
 	what string
 
 	// lower tells how to shorten holds, such as "lower retention.ms of the topic".
@@ -67,7 +73,7 @@ func (h history) compare(c doctor.Consumer) doctor.Finding {
 // outlastedBy reports whether c keeps an id for as long as the broker can
 // redeliver its message.
 func (h history) outlastedBy(c doctor.Consumer) bool {
-	if c.Retention < 0 {
+	if c.Retention < 0 { // c keeps ids forever
 		return true
 	}
 	return h.holds >= 0 && c.Retention >= h.holds+margin

@@ -41,8 +41,8 @@ const (
 	managementTimeout = 10 * time.Second
 	maxAnswerBytes    = 4 << 20
 
-	// limitSince is the first major version whose quorum queues have a default
-	// delivery limit.
+	// From RabbitMQ's major version limitSince on, a quorum queue has the delivery limit defaultLimit unless
+	// another is set.
 	limitSince   = 4
 	defaultLimit = 20
 )
@@ -80,7 +80,7 @@ type queueResponse struct {
 	} `json:"consumer_details"`
 }
 
-// table holds values by name. The API sometimes encodes an empty table as [].
+// table holds the arguments or the policy of a queue. The API sometimes encodes an empty table as [].
 type table map[string]json.RawMessage
 
 // UnmarshalJSON implements [json.Unmarshaler].
@@ -168,7 +168,7 @@ func (m *Management) queue(ctx context.Context, vhost, name string) (Queue, erro
 }
 
 // lower returns the effective limit: the lower of the queue argument and the
-// policy. A negative value means unlimited.
+// policy. A negative value means unlimited, so it yields to any other value.
 func lower(arguments, policy table, name string) (n int64, found bool, err error) {
 	argument, byArgument, err := arguments.number("x-" + name)
 	if err != nil {

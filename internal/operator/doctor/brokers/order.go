@@ -9,8 +9,8 @@ import (
 	"github.com/semel-go/semel/internal/operator/doctor"
 )
 
-// order compares the queue with the ordering of a consumer that may read it. It reports a
-// problem only if the consumer is known to read the queue.
+// order checks that the queue keeps the order which the consumer's setting needs. If it is unknown whether
+// the consumer reads this queue, a finding is at most a warning.
 func (q Queue) order(c doctor.Consumer) []doctor.Finding {
 	reads := slices.Contains(c.Reads, q.Name)
 	hasOtherSource := len(c.Reads) > 0 || len(c.Groups) > 0 || c.HasWebhooks
@@ -48,6 +48,8 @@ func (q Queue) order(c doctor.Consumer) []doctor.Finding {
 
 const makeSingleActive = "recreate the queue with x-single-active-consumer, and set SourceConfig.SingleActiveConsumer"
 
+// strictOrder checks the queue for [inbox.Strict], which needs the messages of a key to arrive in order. So
+// the queue must deliver to one consumer at a time.
 func (q Queue) strictOrder() doctor.Finding {
 	oneAtATime := q.SingleActiveConsumer || q.Exclusive
 	switch {

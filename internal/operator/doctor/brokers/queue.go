@@ -118,7 +118,7 @@ func (q Queue) drops() []doctor.Finding {
 		limit += " (RabbitMQ's default)"
 	}
 	switch {
-	case q.DeliveryLimit < 0:
+	case q.DeliveryLimit < 0: // the queue has no limit
 	case !q.DeadLetters:
 		add(doctor.Problem, limit+", then it is dropped: there is no dead letter exchange",
 			"a crash redelivers all prefetched messages, so healthy messages also reach the limit and are lost",
@@ -144,6 +144,7 @@ func (q Queue) drops() []doctor.Finding {
 	return findings
 }
 
+// compare checks that the consumer keeps ids for longer than the queue keeps messages.
 func (q Queue) compare(c doctor.Consumer) doctor.Finding {
 	return history{
 		check: queueCheck, name: q.Name,

@@ -119,6 +119,7 @@ func ofMilliseconds(n int64) time.Duration {
 	return time.Duration(n) * time.Millisecond
 }
 
+// compare checks that the consumer keeps ids for longer than the topic keeps records.
 func (t topic) compare(c doctor.Consumer) doctor.Finding {
 	h := history{
 		check: topicCheck, name: t.name,
@@ -135,6 +136,9 @@ func (t topic) compare(c doctor.Consumer) doctor.Finding {
 		h.lower = "set retention.ms of the topic"
 	}
 	f := h.compare(c)
+
+	// Kafka deletes whole segments, so a record can outlive retention.ms by up to segment.ms. If only that
+	// extra time exceeds the consumer's retention, the finding is a warning.
 	oldest := t.retention + t.segment
 	bothExpire := c.Retention > 0 && h.holds >= 0
 	segmentOutlastsIDs := t.segment < 0 || c.Retention < oldest
