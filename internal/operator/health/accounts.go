@@ -19,7 +19,7 @@ import (
 // for each account at a provider, so this file presents each line to operators as an account.
 
 const (
-	// listedOutages is the bound of [story.Store.Pauses].
+	// listedOutages is the highest number of outages that [story.Store.Pauses] returns.
 	listedOutages = 1000
 
 	// maxNamedLines is the number of lines that a sentence names.
@@ -34,9 +34,9 @@ type Account struct {
 	Line
 	Consumer string
 
-	// State is "down" while the account's breaker is open. Otherwise it is "limited": by a rate limit, by
-	// MaxConcurrent, or by the workers while the line catches up. It is "unknown" instead if the consumer
-	// does not run, or if not all open outages were read.
+	// State is "down" while the account's breaker is open. Otherwise it is "limited": the messages wait for a
+	// rate limit, for the limit MaxConcurrent, or for a free worker while the line catches up. It is "unknown"
+	// instead of "limited" if the consumer does not run, or if not all open outages were read.
 	State string
 
 	// Outage is the oldest open outage of an account that is down, and otherwise nil.
@@ -65,7 +65,7 @@ func (s *State) Accounts() []Account {
 	return append(down, others...)
 }
 
-// openBreakers returns the oldest open outage of each dependency.
+// openBreakers returns the oldest open outage of each dependency, by the name of its breaker.
 func (c *Consumer) openBreakers() map[string]*story.Pause {
 	open := map[string]*story.Pause{}
 	for i, p := range c.Outages {
@@ -77,7 +77,7 @@ func (c *Consumer) openBreakers() map[string]*story.Pause {
 	return open
 }
 
-// splitLines sets apart the lines whose breaker is open.
+// splitLines divides the consumer's lines into those whose breaker is open, and the rest.
 func (c *Consumer) splitLines() (down, rest Lines) {
 	open := c.openBreakers()
 	rest.HasMore = c.Lines.HasMore
@@ -144,7 +144,7 @@ func (s *State) CompareLines(earlier *State) {
 		}
 		for i, l := range c.Lines.List {
 			size, listed := sizes[l.Breaker]
-			// A line that a complete earlier list lacks was empty at that time.
+			// If the earlier list was complete and lacks this line, the line was empty at that time.
 			if (listed || !before.HasMore) && !size.AtLeast && !l.Messages.AtLeast {
 				c.Lines.List[i].Growth = Growth{By: l.Messages.N - size.N, Over: s.At.Sub(earlier.At)}
 			}

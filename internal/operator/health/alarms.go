@@ -49,7 +49,8 @@ func (r *reading) readAlarms(ctx context.Context, since time.Time) error {
 	}, r.sql("alarms"), since, maxScanned)
 }
 
-// alarms reports the longest streak of each kind that is a concern.
+// alarms adds a concern for each kind of condition that has a streak worth reporting. c.Alarms has the
+// longest streaks first, so the longest such streak is the one reported. Package activity describes the kinds.
 func (j *judge) alarms(c *Consumer) {
 	reported := map[string]bool{}
 	for i := range c.Alarms {
@@ -83,12 +84,14 @@ func (j *judge) alarms(c *Consumer) {
 	}
 }
 
-// isMended reports whether the condition has stayed away while the consumer worked.
+// isMended reports whether the consumer has had a success since the last occurrence, and the condition has
+// not occurred for [currentFor].
 func (s *State) isMended(a *Alarm) bool {
 	return a.SucceededAt.After(a.SeenAt) && s.hasLasted(a.SeenAt, currentFor)
 }
 
-// stands reports whether a process still repeats the condition.
+// stands reports whether the condition still holds. While a lasting condition holds, a process records it
+// again with each write. So its streak must have a recent occurrence, and no later success.
 func (s *State) stands(a *Alarm) bool {
 	return a.BeganAt.After(a.SucceededAt) && !s.hasLasted(a.SeenAt, repeatedWithin)
 }
@@ -111,11 +114,14 @@ func (s *State) isSilence(a *Alarm) bool {
 	return a.Count >= silentMany && (neverWorked || persists && (knownFor < newFor || wasSteady))
 }
 
-// lacksKeys reports whether the messages never had keys, or have lost them.
+// lacksKeys reports whether the consumer's messages never had keys, or have stopped having them. For this
+// alarm, a success is a message with a key.
 func (s *State) lacksKeys(a *Alarm) bool {
 	return a.Count >= activity.ManyKeyless && (a.SucceededAt.IsZero() || s.isSilence(a))
 }
 
+// ofAlarm returns a concern without its sentences, which counts the streak's occurrences. The noun names one
+// occurrence.
 func ofAlarm(kind Kind, c *Consumer, a *Alarm, noun string) Concern {
 	n := Count{N: a.Count}
 	return Concern{Kind: kind, Consumer: c.Name, Since: a.BeganAt, Count: n, Unit: n.unit(noun), Growing: true}
@@ -188,7 +194,8 @@ func unscheduled(c *Consumer, a *Alarm) Concern {
 	}
 }
 
-// standstillOf returns the alarm of a serial consumer that waits behind one message, or nil.
+// standstillOf returns the consumer's current alarm of a standstill, or nil. A serial consumer handles one
+// message at a time, so it stands still while that message waits for a retry.
 func (s *State) standstillOf(c *Consumer) *Alarm {
 	for i := range c.Alarms {
 		if a := &c.Alarms[i]; a.Kind == activity.Standstill && !s.hasLasted(a.SeenAt, standstillFor) {

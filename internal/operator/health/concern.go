@@ -104,7 +104,7 @@ type Concern struct {
 	// Since is zero if the start is unknown.
 	Since time.Time
 
-	// MayBeOlder is set if Since is only the first of the minutes that were read.
+	// MayBeOlder is set if the concern may have begun before Since, because no earlier activity was read.
 	MayBeOlder bool
 
 	// Count is the size of the concern, and Unit is the text after that number, as in "12 waiting".

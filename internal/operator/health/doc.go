@@ -1,5 +1,6 @@
-// Package health reads the state of an installation, and decides what needs a person. The
-// command, the console and the metrics are views of that state, so they cannot disagree.
+// Package health reads the state of an installation, and decides which problems need a person. The
+// command, the console and the metrics are views of that state, so they cannot disagree. Each problem that
+// the package finds is a [Concern].
 //
 //	overview := health.Summarize(health.NewStore(schemaName).Read(ctx, pool))
 //	for _, c := range overview.Concerns {
@@ -27,7 +28,8 @@
 //   - failing, no_effect and refused: after 3 minutes, as the next sections describe. Panics count at once.
 //   - failing_events: after 3 minutes, or when such an event is 5 minutes old.
 //   - outage: after 5 minutes, even if the consumer worked for up to a minute in between.
-//   - held_in_memory: when messages have waited in memory for 5 minutes, in a process of schema 28. A gap of 20 seconds ends it.
+//   - held_in_memory: when messages have waited in memory for a breaker for 5 minutes. A gap of 20 seconds ends
+//     it. Only processes of an older release, with version 28 of the schema, report this.
 //   - no_broker: after 5 minutes, or when an event is that old.
 //   - stopped_events: at once, when a relay reports that MaxBlocked has stopped an aggregate type.
 //   - unscheduled: when a process has failed to check the timer of its schedule for 2 minutes.
@@ -49,7 +51,8 @@
 // A consumer that calls neither Run nor Work never counts as stopped, but its stored messages
 // still raise no_worker. With ActivityOff, a consumer does not report stopped, untyped,
 // no_effect, refused, unordered, unwatched, held_in_memory or disk_full. A retired consumer's dead letters, due timers and stored
-// messages still need a person. Without retiring, stopped stays even after the activity is purged.
+// messages still need a person. Until an operator retires a stopped consumer, its concern stays, even after its
+// activity is purged.
 //
 // # Failing consumers
 //
@@ -67,8 +70,8 @@
 //   - The handler has panicked on 3 stored messages, and none has succeeded since. This case waits only
 //     for the next report of each process, which comes every 10 seconds. It needs the activity.
 //
-// A message that has failed once and waits is not failing. Nor does a first attempt count that
-// returns handler.RetryAfter. So with one quick attempt and a long Retry.Delay, the first two
+// A message that has failed once and waits is not failing. A first attempt that returns
+// handler.RetryAfter does not count either. So with one quick attempt and a long Retry.Delay, the first two
 // cases apply only from a message's second attempt.
 //
 // A message that waits for a breaker is not failing, and blocks no key, unless its failures have spanned 3 minutes.
@@ -78,7 +81,8 @@
 //
 // # Messages without an effect
 //
-// The concerns no_effect and refused need this many messages without a success:
+// The concerns no_effect and refused need this many messages without a success. A reason is "routine" if a
+// healthy service may meet it all day.
 //
 //   - 3 that are superseded, or dropped by MismatchSkip.
 //   - 3 changes of the key or the payload among the duplicates of one id.
@@ -93,9 +97,9 @@
 // One success in any process ends both concerns, and each endpoint counts on its own. A success
 // ends untyped only 2 minutes after its last message. All three also end after an hour without such a message.
 //
-// If a success is on record, by default for 7 days, the messages must keep arriving for 2 minutes.
-// A burst of 10 is enough if its reason is new, and is not routine. A routine reason also occurs
-// in healthy services. It counts only if it is new, or if it ends an hour of successes without an idle minute.
+// A success stays on record for 7 days by default. If the consumer has one, the messages must also keep
+// arriving for 2 minutes. As an exception, a burst of 10 is enough if its reason is new, and is not routine.
+// A routine reason counts only if it is new, or if it ends an hour of successes without an idle minute.
 //
 // So a routine reason can go unreported. For example, scanners already send unsigned requests, and
 // a proxy then starts to remove the signature. Only the log and the count of refusals show that.

@@ -11,27 +11,36 @@ import (
 	"github.com/semel-go/semel/story"
 )
 
-// All thresholds. The package comment lists them for operators.
+// This file decides which concerns a [State] has, and whether each needs a person. It does no I/O.
+//
+// An outage here is a [story.Pause]: a time in which a process waited, for example for the database or for a
+// dependency. It is open until it ends. A [Line] is the stored messages that wait for one circuit breaker.
+
+// These are all thresholds. The package comment lists them for operators.
 const (
-	// failingAfter is how long messages or events may fail. It leaves an alert 2 of its 5 minutes.
-	// The rule states/only_waits.sql repeats it.
+	// failingAfter is how long messages or events may fail before they need a person. An alert must fire within
+	// 5 minutes, so this leaves 2 for the monitoring system. The SQL in states/only_waits.sql, of package
+	// sqlfiles, repeats the value.
 	failingAfter = 3 * time.Minute
 
-	// A panic is a bug, which no wait mends. So panicsAtLeast messages without a success need a person at once.
+	// A panic is a bug, which no wait mends. So a consumer needs a person at once if its handler has panicked on
+	// panicsAtLeast messages, and no message has succeeded since.
 	panicsAtLeast = 3
 
-	// A failure has repeated after so many attempts, or so long after the first one. The
-	// default quick attempts reach neither, because one short fault can fail them all.
+	// A failure counts as repeated if its message has failed repeatedAttempts times, or has failed again at
+	// least repeatedAfter after the first time. One short fault can fail all quick attempts, the first ones in
+	// memory. So both limits lie beyond the default quick attempts.
 	repeatedAttempts = 4
 	repeatedAfter    = time.Minute
 
-	// Failures that have not repeated count if they hit one message in failingShare, with
-	// failingAttempts in all. That finds a bad deploy whose retries have long delays.
+	// Failures that have not repeated still count if they hit one in failingShare messages, and add up to
+	// failingAttempts attempts. This rule finds a bad deploy whose retries have long delays.
 	failingShare    = 20
 	failingAttempts = 3
 
 	// A minute fails if it has more than streakRatio failed attempts for each handled message.
-	// A streak of such minutes finds failures that are never stored.
+	// A streak needs streakMinutes such minutes, with streakAttempts failed attempts in all. This rule finds
+	// failing messages that are never stored in the inbox.
 	streakRatio    = 4
 	streakMinutes  = 3
 	streakAttempts = 10
@@ -67,28 +76,33 @@ const (
 	stormShare     = 5
 
 	// A streak without a success needs silentFew or silentMany messages: see [State.isSilence].
-	// It is no single burst if they span silentSpan.
+	// If the messages span silentSpan, they count as a lasting condition, and not as a single burst.
 	silentFew  = 3
 	silentMany = 10
 	silentSpan = 2 * time.Minute
 
-	// A reason is new if it has occurred beside successes for less than newFor, because partitions
-	// and replicas do not change at the same moment. Successes are steady after steadyAfter.
+	// The reason of an [Alarm] still counts as new if it has occurred beside successes for less than newFor. A
+	// change does not reach all partitions and replicas at the same moment, so some successes may follow it.
+	// Successes count as steady if they have lasted for steadyAfter.
 	newFor      = time.Minute
 	steadyAfter = time.Hour
 
-	// unwatchedAfter is how long the detection of lost commits may rest. A process that reports
-	// it writes three times in repeatedWithin.
+	// unwatchedAfter is how long the detection of lost commits, or the check of a schedule's timer, may fail.
 	unwatchedAfter = 2 * time.Minute
+
+	// While a lasting condition holds, its process records the [Alarm] again every 10 seconds, which is three
+	// times in repeatedWithin. After that long without a record, the condition counts as ended.
 	repeatedWithin = 35 * time.Second
 
-	// A serial consumer does not repeat its standstill during an attempt, so that alarm counts for longer.
+	// standstillFor replaces repeatedWithin for a serial consumer that waits behind a failing message. It is
+	// longer, because the consumer records that alarm only between attempts.
 	standstillFor = time.Minute
 
-	// currentFor is how long the counts of a minute, counted from its start, describe the present.
+	// currentFor is the age up to which a count still describes the present. The age of a minute's counts is
+	// measured from the start of that minute.
 	currentFor = 2 * time.Minute
 
-	// oldSnapshotAfter is how long a snapshot may stay open, as for a dump.
+	// oldSnapshotAfter is how long a database snapshot, such as that of a backup, may stay open.
 	oldSnapshotAfter = 2 * time.Hour
 
 	// wraparoundAge is about half of the age at which the server refuses writes. By default,
@@ -99,7 +113,8 @@ const (
 	history = time.Hour
 )
 
-// rejection matches the status line of rejected credentials. Stored errors are only text.
+// rejection matches the HTTP status of rejected credentials in an error. The database has only the text of
+// an error, so no type or code can be checked.
 var rejection = regexp.MustCompile(`(?i)\b(401 Unauthorized|403 Forbidden|status( code)?:? 40[13])\b`)
 
 // IsRejection reports whether the text of an error says that credentials were rejected.
@@ -150,6 +165,7 @@ func (s *State) hasLasted(since time.Time, d time.Duration) bool {
 	return !since.IsZero() && s.At.Sub(since) >= d
 }
 
+// losses reports the consumer's lost commits, and the records that Kafka has deleted before it read them.
 func (j *judge) losses(c *Consumer) {
 	for i, l := range c.Losses {
 		j.add(personIf(l.State != lostcommits.GoingBack), lost(c, &c.Losses[i]))
@@ -157,7 +173,7 @@ func (j *judge) losses(c *Consumer) {
 	if c.Deleted.Left > 0 {
 		j.add(NeedsPerson, lost(c, &c.Deleted))
 	}
-	// The outage shows a loss also to a role that may not read the losses.
+	// A role may lack the privilege to read the losses. The outage that a loss causes then still reveals it.
 	if p := c.Outage(); p != nil && p.Cause == activity.LostCommits && len(c.Losses) == 0 {
 		j.add(NeedsPerson, j.stoppedByLoss(c, p))
 	}
@@ -175,8 +191,9 @@ func (j *judge) leftovers(c *Consumer) {
 	}
 }
 
-// progress finds why the messages of a consumer wait. A consumer that handles nothing has
-// an old backlog too, so only the reason for that is reported.
+// progress finds why the messages of a consumer wait. If the whole consumer is stopped, paused or in an
+// outage, an old backlog is only the consequence. So progress then reports the reason, and skips the checks
+// of the backlog.
 func (j *judge) progress(c *Consumer) {
 	isStopped := c.IsDown() && j.hasLasted(c.RanUntil, stoppedAfter)
 	if isStopped {
@@ -206,7 +223,7 @@ func (j *judge) outage(c *Consumer) bool {
 	switch {
 	case p == nil:
 		return false
-	case p.Cause == activity.LostCommits: // see losses
+	case p.Cause == activity.LostCommits: // [judge.losses] reports it
 	case p.Cause == story.PauseStalled:
 		j.add(NeedsPerson, j.stalled(c, p))
 	case p.Cause == story.PauseTooOld:
@@ -220,6 +237,8 @@ func (j *judge) outage(c *Consumer) bool {
 	return stopsIntake(p)
 }
 
+// stopsIntake reports whether an outage stops all messages of its consumer. The outage of one dependency
+// stops only the messages that need it.
 func stopsIntake(p *story.Pause) bool {
 	return p.Cause != story.PauseDependency && p.Cause != story.PauseBroker // stored messages need no broker
 }
@@ -236,12 +255,14 @@ func (c *Consumer) Outage() *story.Pause {
 	return cmp.Or(gravest(wider), p)
 }
 
-// WaitsAsAWhole reports whether the consumer has an outage that may hold up more than one line.
+// WaitsAsAWhole reports whether the consumer has an outage that may hold up more than one [Line]. It is false
+// if the messages of that outage wait in their own line, because the other messages then continue.
 func (c *Consumer) WaitsAsAWhole() bool {
 	p := c.Outage()
 	return p != nil && c.Lines.Of(p) == nil
 }
 
+// gravest returns the open outage with the highest [gravity], the oldest among equals, or nil.
 func gravest(outages []story.Pause) *story.Pause {
 	var worst *story.Pause
 	for i := range outages {
@@ -272,8 +293,9 @@ func gravity(p *story.Pause) int {
 	return 0
 }
 
-// outageStart follows an open outage back through earlier ones with its cause. Otherwise a
-// breaker that flaps, or a process that restarts, would keep an outage young for ever.
+// outageStart returns the start of an open outage. It includes the earlier outages with the same cause and
+// dependency, across gaps of up to outageGap. Otherwise a breaker that opens and closes in turn, or a process
+// that restarts, would keep the outage too young to need a person.
 func outageStart(outages []story.Pause, open *story.Pause) time.Time {
 	newestFirst := slices.SortedFunc(slices.Values(outages), func(a, b story.Pause) int { return b.BeganAt.Compare(a.BeganAt) })
 	start := open.BeganAt
@@ -286,6 +308,8 @@ func outageStart(outages []story.Pause, open *story.Pause) time.Time {
 	return start
 }
 
+// failures decides whether a consumer's failing messages need a person, or whether retries may still mend
+// them. doc.go has the rules, under "Failing consumers", and [Failures] explains the counts.
 func (j *judge) failures(c *Consumer) {
 	f := c.Failures
 	repeats := j.hasLasted(f.RepeatedSince, failingAfter)
@@ -299,6 +323,7 @@ func (j *judge) failures(c *Consumer) {
 	case f.Panics >= panicsAtLeast:
 		j.add(NeedsPerson, panicking(c))
 	case !streak.IsZero() && (f.Since.IsZero() || f.Since.Sub(streak) >= time.Minute):
+		// No stored message has failed as early as the streak's first minute, so the streak dates the concern.
 		found := failing(c, streak)
 		found.MayBeOlder = j.hasLasted(streak, history)
 		j.add(NeedsPerson, found)
@@ -313,18 +338,21 @@ func (j *judge) failures(c *Consumer) {
 	}
 }
 
-// hasRecovered reports whether the failures ended in time, and messages were handled in a later
-// minute. The last messages of a short outage may still wait for minutes.
+// hasRecovered reports whether the failures lasted less than failingAfter, and messages were handled in a
+// later minute. After such a short fault, its last messages may still wait minutes for their retry.
 func (c *Consumer) hasRecovered() bool {
 	f := c.Failures
 	return !f.Last.IsZero() && f.Last.Sub(f.Since) < failingAfter && c.handledSince(f.Last.Add(time.Minute)) > 0
 }
 
-// hadOutageWithin reports whether a recent outage explains postponed messages. One with a line postpones none.
+// hadOutageWithin reports whether an outage is open or has ended within d, which would explain postponed
+// messages (see [Failures]). An outage whose messages wait in a [Line] does not count, because it postpones
+// no message.
 func (j *judge) hadOutageWithin(c *Consumer, d time.Duration) bool {
 	return slices.ContainsFunc(c.Outages, func(p story.Pause) bool { return !j.hasLasted(p.EndedAt, d) && c.Lines.Of(&p) == nil })
 }
 
+// handledSince counts the handled messages from the minute that contains t.
 func (c *Consumer) handledSince(t time.Time) (n int64) {
 	for _, m := range c.Minutes {
 		if !m.At.Before(t.Truncate(time.Minute)) {
@@ -349,7 +377,7 @@ func (s *State) failingStreak(c *Consumer) time.Time {
 		first, last = m.At, latest(last, m.At)
 		minutes, attempts = minutes+1, attempts+m.FailedAttempts
 	}
-	// The failures that led to an outage or a pause are explained by it.
+	// If an outage or a pause has ended since the last failing minute, it explains those failures.
 	isCurrent := !s.hasLasted(last, currentFor) && last.After(c.resumedAt())
 	isLong := s.hasLasted(first, failingAfter+time.Minute) // the failures may have begun at that minute's end
 	if minutes < streakMinutes || attempts < streakAttempts || !isCurrent || !isLong {
@@ -369,6 +397,8 @@ func (c *Consumer) resumedAt() time.Time {
 	return at
 }
 
+// workers reports stored messages that have been ready for too long. The limit is shorter if no worker seems
+// to run.
 func (j *judge) workers(c *Consumer) {
 	if c.Stored.OldestReady == 0 {
 		return
@@ -384,8 +414,12 @@ func (j *judge) workers(c *Consumer) {
 	}
 }
 
-// lag compares the broker's backlog with that of lagAfter ago. A consumer that catches up
-// needs no person, and after a pause or an outage it gets the whole time to begin with that.
+// lag reports a consumer that falls behind its broker. It finds the broker's backlog of lagAfter ago, and
+// subtracts the messages that the consumer has settled since. The consumer lags if lagAtLeast remain, and
+// the current backlog is no smaller than the earlier one.
+//
+// A count from before the end of a pause or an outage is not compared. So the consumer then gets the whole
+// of lagAfter to begin catching up.
 func (j *judge) lag(c *Consumer) {
 	now := j.InBroker(c)
 	var settled int64
@@ -410,7 +444,8 @@ func (s *State) InBroker(c *Consumer) Count {
 	return Count{N: c.Sample.InBroker}
 }
 
-// HasNoWorker reports whether nothing shows that a worker of the consumer runs, or did just now.
+// HasNoWorker reports whether the recorded activity shows no worker of the consumer. It is false shortly
+// after a process has stopped, as in a deploy, and if the activity could not be read.
 func (s *State) HasNoWorker(c *Consumer) bool {
 	isBetweenProcesses := c.IsDown() && !s.hasLasted(c.RanUntil, stoppedAfter)
 	return !c.Running && !isBetweenProcesses && s.Knows(PartActivity)
@@ -424,8 +459,10 @@ func (s *State) Backlog(c *Consumer) Count {
 	case !s.Knows(PartMessages) || c.IsDown():
 		return Count{Unknown: true}
 	case !c.Running && (!c.OnDemand || c.Sample.HasBroker), !s.Knows(PartActivity):
+		// The consumer may have a broker, but no process is known to count it.
 		return atLeast(stored)
 	case c.Sample.HasBroker && s.hasLasted(c.Sample.At, currentFor), c.lacksBroker():
+		// The count of the broker is out of date, or the consumer cannot read from its broker.
 		return atLeast(stored)
 	}
 	// The broker is counted once a minute, and its backlog only grows while intake is paused.
@@ -478,12 +515,14 @@ func (s *State) Handled(c *Consumer) Count {
 	return Count{N: s.Current(c).Handled, Unknown: !hasReported}
 }
 
+// duplicates reports a storm of duplicates. It never needs a person, because duplicates have no effect.
 func (j *judge) duplicates(c *Consumer) {
 	now := j.Current(c)
 	n := now.Duplicates
 	if n < stormPerMinute || n*stormShare < n+now.Handled {
 		return
 	}
+	// The storm includes the adjacent earlier minutes that reach the threshold, and a fifth of the current rate.
 	since := now.At
 	for _, m := range slices.Backward(c.Minutes) {
 		if m.At.Equal(since.Add(-time.Minute)) && m.Duplicates >= max(stormPerMinute, n/stormShare) {
@@ -505,6 +544,7 @@ func (j *judge) events(o *Outbox) {
 		lasts := j.hasLasted(o.Failing.Since, failingAfter) || j.hasLasted(o.Failing.Oldest, lateAfter)
 		j.add(personIf(lasts), failingEvents(o))
 	}
+	// A relay stops an aggregate type when too many of its events have failed, and records that as an outage.
 	stopped := slices.DeleteFunc(slices.Clone(o.Outages), func(p story.Pause) bool { return p.Cause != activity.MaxBlocked || !p.EndedAt.IsZero() })
 	if len(stopped) > 0 {
 		j.add(NeedsPerson, stoppedEvents(stopped))

@@ -60,7 +60,8 @@ func (ls *Lines) Messages() Count {
 	return total
 }
 
-// Of returns the line in which messages wait for the end of an outage, or nil. The outage may be nil.
+// Of returns the line in which messages wait for the end of an outage, or nil. Only the outage of a single
+// dependency can have a line. The outage may be nil.
 func (ls *Lines) Of(outage *story.Pause) *Line {
 	if outage == nil || outage.Cause != story.PauseDependency {
 		return nil
@@ -91,7 +92,9 @@ func (r *reading) readLines(ctx context.Context, c *Consumer) error {
 	})
 }
 
-// lines judges the longest wait. The time of a pause does not count, because no line moves during it.
+// lines adds the concern [Held] for the messages that wait in lines. It needs a person if the longest wait
+// has lasted for [heldAfter]. After a pause of the whole consumer that time starts again, because no line
+// moves during a pause.
 func (j *judge) lines(c *Consumer) {
 	all := c.Lines.List
 	if len(all) == 0 {
@@ -99,7 +102,7 @@ func (j *judge) lines(c *Consumer) {
 	}
 	lasts := j.hasLasted(latest(all[0].Since, c.resumedAt()), heldAfter)
 	rest := c.Lines
-	if !lasts && c.Lines.Of(c.Outage()) != nil { // the concern of that outage names each line that is down
+	if !lasts && c.Lines.Of(c.Outage()) != nil { // the outage's own concern names the lines with an open breaker
 		_, rest = c.splitLines()
 	}
 	if len(rest.List) > 0 {

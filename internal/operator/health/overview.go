@@ -21,15 +21,16 @@ type Overview struct {
 type Summary struct {
 	*Consumer
 
-	// Waiting is [State.Backlog], and Handled is [State.Handled].
+	// Waiting counts its messages in the inbox and the broker: see [State.Backlog]. Handled counts the
+	// messages that it handles in a minute: see [State.Handled].
 	Waiting, Handled Count
 
 	// OpenLetters counts its open dead letters.
 	OpenLetters Count
 
-	concerns      []Concern
-	hasNoWorker   bool
-	lacksActivity bool
+	concerns      []Concern // the concerns of this consumer
+	hasNoWorker   bool      // the result of [State.HasNoWorker]
+	lacksActivity bool      // set if the records of activity could not be read
 }
 
 // Summarize judges a state, and sums up each of its consumers.
@@ -51,7 +52,7 @@ func Summarize(s *State) *Overview {
 }
 
 // Condition says in a few words what the consumer does, such as "runs" or "does not run".
-// It may contain the name of a dependency.
+// It may contain the name of a dependency. If several descriptions apply, the first case below wins.
 func (c *Summary) Condition() string {
 	switch {
 	case c.IsRetired() && c.Handled.N == 0:

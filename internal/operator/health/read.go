@@ -42,7 +42,7 @@ const (
 )
 
 // DB is a pool or a connection. It must not be a transaction, because one missing privilege would abort
-// that, and all later reads would fail.
+// the transaction, and all later reads would fail.
 type DB interface {
 	lostcommits.DB
 	BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error)
@@ -50,7 +50,7 @@ type DB interface {
 
 // Store reads the state of one schema. It is safe for concurrent use.
 type Store struct {
-	limit   int64
+	limit   int64 // the number of rows at which a count stops
 	sql     sqlfiles.Set
 	letters dlq.Store
 	inbox   inbox.Store
@@ -126,8 +126,8 @@ type reading struct {
 	consumers map[string]*Consumer
 }
 
-// part runs the steps of a part until one fails. The first step reads its counts, and a
-// further one their details.
+// part reads one part of the state. It runs the steps until one fails, and then lists the part as unread.
+// The first step reads the part's counts, and a further step reads their details.
 func (r *reading) part(ctx context.Context, part Part, steps ...func(context.Context) error) {
 	ctx = control.WithCountLimit(ctx, r.limit)
 	if deadline, ok := ctx.Deadline(); ok {
@@ -143,6 +143,7 @@ func (r *reading) part(ctx context.Context, part Part, steps ...func(context.Con
 	}
 }
 
+// truncateIf marks the counts of a part as lower bounds, if isTruncated is set.
 func (r *reading) truncateIf(isTruncated bool, part Part) {
 	if isTruncated && !slices.Contains(r.state.Truncated, part) {
 		r.state.Truncated = append(r.state.Truncated, part)
@@ -152,6 +153,7 @@ func (r *reading) truncateIf(isTruncated bool, part Part) {
 // NameOf returns name. A consumer that is not registered has none, and is named after its id.
 func NameOf(name string, id int32) string { return cmp.Or(name, fmt.Sprintf("consumer %d", id)) }
 
+// consumer returns the state of the named consumer, and adds it if it is new.
 func (r *reading) consumer(name string) *Consumer {
 	if r.consumers[name] == nil {
 		r.consumers[name] = &Consumer{Name: name}
@@ -168,6 +170,7 @@ func (r *reading) readTime(ctx context.Context) error {
 	return nil
 }
 
+// readConsumers reads the database's time, and the registered consumers with their operators' pauses.
 func (r *reading) readConsumers(ctx context.Context) error {
 	if err := r.readTime(ctx); err != nil {
 		return err
@@ -203,6 +206,8 @@ func (r *reading) readLosses(ctx context.Context) error {
 	return nil
 }
 
+// readActivity reads the reports that processes write about themselves: whether they run, their outages,
+// their counts for each minute, and their alarms.
 func (r *reading) readActivity(ctx context.Context) error {
 	if err := r.readPresence(ctx); err != nil {
 		return fmt.Errorf("find the processes of consumers: %w", err)
@@ -215,7 +220,7 @@ func (r *reading) readActivity(ctx context.Context) error {
 	// Open outages come first. So some may be missing only if the list is full and ends with an open one.
 	r.state.OutagesCut = len(outages) == listedOutages && outages[listedOutages-1].EndedAt.IsZero()
 	for _, p := range outages {
-		if p.Consumer == "" {
+		if p.Consumer == "" { // the outage of a relay
 			r.state.Outbox.Outages = append(r.state.Outbox.Outages, p)
 			continue
 		}
@@ -236,7 +241,8 @@ func (r *reading) readActivity(ctx context.Context) error {
 	return r.readLastErrors(ctx)
 }
 
-// readLastErrors finds the errors of failures that are never stored, such as slow timeouts.
+// readLastErrors reads the latest error of each consumer whose attempts nearly all fail. The inbox may have
+// no error to show for it, because some failing messages are never stored, as with slow timeouts.
 func (r *reading) readLastErrors(ctx context.Context) error {
 	for _, c := range r.consumers {
 		if r.state.failingStreak(c).IsZero() {
@@ -249,6 +255,7 @@ func (r *reading) readLastErrors(ctx context.Context) error {
 	return nil
 }
 
+// readPresence reads whether each consumer runs, when it last did, and the last count of its backlog.
 func (r *reading) readPresence(ctx context.Context) error {
 	var name string
 	var running, onDemand bool

@@ -86,7 +86,8 @@ func (s *State) CountErr(part Part) error {
 	return nil
 }
 
-// Count returns n, a count of the part. It is a lower bound or unknown if the part is truncated or not counted.
+// Count wraps n, a number that was read with the part. The result is a lower bound if the part is truncated,
+// and unknown if its counts could not be read.
 func (s *State) Count(part Part, n int64) Count {
 	switch {
 	case s.CountErr(part) != nil:
@@ -113,11 +114,11 @@ type Consumer struct {
 	// RetiredAt is when an operator last retired the consumer, or zero. See [Consumer.IsRetired].
 	RetiredAt time.Time
 
-	// Operator is the state of the operator's pause.
+	// Operator says whether an operator has paused the consumer, and when the last pause ended.
 	Operator consumerpause.State
 
-	// Outages holds the times in which its processes took no messages, by no operator's choice.
-	// They are open or have ended recently.
+	// Outages holds the times in which its processes waited, for example for the database or a dependency.
+	// They are open or have ended recently. The judge takes an operator's pause from Operator instead.
 	Outages []story.Pause
 
 	// Alarms holds the conditions that its processes have met recently, the most frequent first.
@@ -129,9 +130,10 @@ type Consumer struct {
 	// Sample is the last count of its backlog. A count that includes the broker is preferred.
 	Sample Sample
 
+	// Stored counts its messages in the inbox's table, by state.
 	Stored inbox.ConsumerStatus
 
-	// StoredAtLeast is set if counting stopped for this consumer.
+	// StoredAtLeast is set if the counts of Stored have reached the limit, and so are lower bounds.
 	StoredAtLeast bool
 
 	// Scheduled counts its timers that are not due. They are no backlog.
@@ -140,6 +142,8 @@ type Consumer struct {
 	// LastError is that of the latest failed attempt. It is read only while nearly all attempts fail.
 	LastError string
 
+	// These say why its stored messages wait: for a retry, behind a failing or dead message of their key, or
+	// for a circuit breaker.
 	Failures Failures
 	Blocked  blockedkeys.Keys
 	Lines    Lines
@@ -147,6 +151,7 @@ type Consumer struct {
 	// Dead counts the open dead letters, and DeadOfCalls those of them that wait for a call's outcome.
 	Dead, DeadOfCalls int64
 
+	// UnknownCalls counts its calls to providers whose outcome is unknown.
 	UnknownCalls Count
 
 	// Losses sums up the open losses of commits. UndecidedLosses counts those that wait for a decision.
@@ -223,13 +228,15 @@ type Outbox struct {
 	// Status has the events by aggregate type, and the relays by name. It is nil if [PartEvents] is unread.
 	Status *outbox.Status
 
+	// Relays counts the live relays.
 	Relays int
 
 	// Pending counts the events without a failure. Free counts those of them that wait behind
 	// no failing or quarantined event.
 	Pending, Free Events
 
-	// Failing counts the events that wait for another attempt.
+	// Failing counts the events that wait for another attempt, and Quarantined those that the relays have
+	// stopped retrying.
 	Failing, Quarantined Events
 
 	// Outages holds the outages of relays that are open or have ended recently.

@@ -13,7 +13,8 @@ type Vacuum struct {
 	// Holder names the session, slot or prepared transaction that has kept dead rows for hours, or is empty.
 	Holder string
 
-	// Database has the server's oldest transaction id that is not frozen, and Age is the age of that id.
+	// Database names the database that has the server's oldest unfrozen transaction id. Age is the age of
+	// that id, in transactions.
 	Database string
 	Age      int64
 }

@@ -55,7 +55,7 @@ const (
 
 func utc(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// heldUp returns a concern that holds up the whole backlog of a consumer.
+// heldUp returns a concern whose count is the whole backlog of a consumer. The caller adds its sentences.
 func (s *State) heldUp(kind Kind, c *Consumer, since time.Time) Concern {
 	return Concern{Kind: kind, Consumer: c.Name, Since: since, Count: s.Backlog(c), Unit: "waiting", Growing: true}
 }
@@ -117,6 +117,8 @@ func (s *State) rejected(c *Consumer, p *story.Pause) Concern {
 	return found
 }
 
+// waiting describes the outage p. If its messages wait in a line, the concern names the lines whose breaker
+// is open, and counts only their messages.
 func (s *State) waiting(c *Consumer, p *story.Pause, since time.Time) Concern {
 	found := s.heldUp(Outage, c, since)
 	found.Summary, found.Error = fmt.Sprintf("%s waits for %s", c.quoted(), dependency(p)), p.Error
@@ -234,7 +236,7 @@ func (s *State) deadLetters(c *Consumer, n int64) Concern {
 	return found
 }
 
-// IsGrowing reports whether a cause has got a new dead letter in the last minute.
+// IsGrowing reports whether a group has got a new dead letter in the last minute.
 func IsGrowing(g *dlq.Group) bool { return g.PerMinute > 0 }
 
 // HasRate reports whether a group's rate is worth showing. A single dead letter already counts as up to
@@ -283,7 +285,9 @@ func failingEvents(o *Outbox) Concern {
 	return found
 }
 
-// stoppedEvents needs at least one pause. Several relays may have stopped the same type.
+// stoppedEvents describes the aggregate types that relays have stopped because too many of their events have
+// failed. Each pause names one type, and several relays may have stopped the same type. pauses must not be
+// empty.
 func stoppedEvents(pauses []story.Pause) Concern {
 	found := Concern{Kind: StoppedEvents, Error: pauses[0].Error, Growing: true}
 	var types []string
