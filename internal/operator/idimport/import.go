@@ -1,4 +1,5 @@
-// Package idimport records the ids in a user's table as handled messages.
+// Package idimport records the ids in a user's table as handled messages, for the command semel import. A
+// record is the row in processed_messages that makes a later message with that id a duplicate.
 //
 // One statement copies the ids to a temporary file. Short transactions then write
 // the records. So the table needs no index, no snapshot stays open during the
@@ -90,6 +91,7 @@ type Report struct {
 	// LowestID is an example of the usable ids, with the prefix. It is empty if there is none.
 	LowestID string
 
+	// ColumnType is PostgreSQL's name for the type of the column, such as "int8".
 	ColumnType string
 }
 
@@ -147,6 +149,8 @@ func (im *importer) run(ctx context.Context, file *os.File) error {
 	return nil
 }
 
+// importBatch imports ids in one transaction, which it repeats after a conflict with a handler. Each try
+// counts in a copy of the report, so that a rollback leaves no counts behind.
 func (im *importer) importBatch(ctx context.Context, ids []string) error {
 	for began := time.Now(); ; {
 		report := im.report
@@ -169,7 +173,8 @@ func (im *importer) importBatch(ctx context.Context, ids []string) error {
 	}
 }
 
-// record reads before it writes, so that a repeated import locks no existing record.
+// record writes the missing records of ids, and counts all ids in report. It reads before it writes, so that
+// a repeated import locks no existing record.
 func (im *importer) record(ctx context.Context, tx pgx.Tx, ids []string, report *Report) error {
 	before := *report
 	missing, texts, err := im.classify(ctx, tx, ids, report)
@@ -187,7 +192,7 @@ func (im *importer) record(ctx context.Context, tx pgx.Tx, ids []string, report 
 	if len(missing) > 0 {
 		return dedup.ErrNoRecord
 	}
-	// The second count has taken the rows of this transaction for ids that were already handled.
+	// The second count has seen the rows that this transaction wrote, and has counted them as already handled.
 	report.New += written
 	report.Recorded -= written
 	return err

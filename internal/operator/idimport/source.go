@@ -18,7 +18,8 @@ const (
 	maxExamples = 5
 )
 
-// copyIDs encodes the distinct usable ids in batches, and returns their number.
+// copyIDs reads the user's table, and writes its distinct usable ids to out in batches. It returns their
+// number.
 func (im *importer) copyIDs(ctx context.Context, out *gob.Encoder) (total int64, err error) {
 	query, err := im.sourceQuery(ctx)
 	if err != nil {
@@ -27,7 +28,7 @@ func (im *importer) copyIDs(ctx context.Context, out *gob.Encoder) (total int64,
 	var (
 		batch  []string
 		id     pgtype.Text
-		copies int64
+		copies int64 // the rows of the table that have this id
 	)
 	add := func() error {
 		if strings.TrimSpace(id.String) != "" { // a blank id must stay unusable
@@ -59,7 +60,7 @@ func (im *importer) copyIDs(ctx context.Context, out *gob.Encoder) (total int64,
 	return total, out.Encode(batch)
 }
 
-// count adds the rows that have one id, and reports whether the id is usable.
+// count adds an id and the number of its rows to the report, and reports whether the id is usable.
 func (r *Report) count(id pgtype.Text, rows int64) bool {
 	r.Rows += rows
 	if !id.Valid {
@@ -80,7 +81,7 @@ func (r *Report) count(id pgtype.Text, rows int64) bool {
 	return true
 }
 
-// sourceQuery returns the query for each id and its number of rows.
+// sourceQuery checks the type of the column, and returns a query that lists each id with its number of rows.
 func (im *importer) sourceQuery(ctx context.Context) (string, error) {
 	var tableName, columnName []string
 	if err := im.conn.QueryRow(ctx, `SELECT parse_ident($1), parse_ident($2)`, im.Table, im.Column).Scan(&tableName, &columnName); err != nil {

@@ -23,8 +23,8 @@ type file struct {
 	// mu guards the fields below. It is held while the file is read, so that an
 	// older content never replaces a newer one.
 	mu      sync.Mutex
-	content string
-	users   users
+	content string // the last valid text of the file
+	users   users  // the users in content
 
 	// failure is the last logged error, or "" if the last read succeeded.
 	failure string
@@ -46,6 +46,7 @@ func (f *file) current(ctx context.Context) (users, bool) {
 	return f.users, true
 }
 
+// load reads the file, and parses it if its text has changed or the last read has failed.
 func (f *file) load(ctx context.Context) error {
 	content, err := f.read()
 	if err != nil {

@@ -39,6 +39,7 @@ type Form struct {
 	file     *file
 	sessions *sessions
 
+	// Each throttle limits wrong passwords. [Form.throttleOf] chooses between them.
 	newBrowsers, knownBrowsers *throttle
 }
 
@@ -85,8 +86,8 @@ func (f *Form) Wrap(next http.Handler) http.Handler {
 	})
 }
 
-// userOf returns the sender with her current role. A browser sends several
-// cookies of one name if one console's prefix contains another's.
+// userOf returns the signed-in user, with the role that the file has now. It tries each session cookie,
+// because a browser sends several of one name if the path of one console lies inside that of another.
 func (f *Form) userOf(r *http.Request, all users) (user, bool) {
 	for _, cookie := range r.CookiesNamed(sessionCookie) {
 		u, ok := f.sessions.find(cookie.Value)
@@ -113,6 +114,7 @@ func (f *Form) invite(w http.ResponseWriter, r *http.Request) {
 	f.ask(w, http.StatusUnauthorized, text, fields{Next: web.Segment(r) + "?" + r.URL.RawQuery})
 }
 
+// ask shows the sign-in form with a text. If the cookies need HTTPS, the form names the public address.
 func (f *Form) ask(w http.ResponseWriter, status int, text string, form fields) {
 	if f.public.Secure() {
 		form.Address = f.public.String()
@@ -130,7 +132,7 @@ func (f *Form) signIn(w http.ResponseWriter, r *http.Request, all users) {
 		return
 	}
 	form := fields{Name: strings.TrimSpace(r.PostForm.Get("name")), Next: r.PostForm.Get("next")}
-	u := all[form.Name]
+	u := all[form.Name] // the zero user for an unknown name
 	right, wait := f.throttleOf(r, u).try(r.Context(), form.Name, peer(r), func() bool {
 		return all.check(form.Name, r.PostForm.Get("password"), bcrypt.CompareHashAndPassword)
 	})
@@ -158,11 +160,11 @@ func (f *Form) signOut(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	f.endSessions(r)
-	f.setCookie(w, r, sessionCookie, "", -time.Second)
+	f.setCookie(w, r, sessionCookie, "", -time.Second) // a negative life deletes the cookie
 	web.Redirect(w, "./")
 }
 
-// refuseForeign answers a form from another origin, and reports whether it did.
+// refuseForeign reports whether the form came from another origin. If so, it has sent the refusal.
 func (f *Form) refuseForeign(w http.ResponseWriter, r *http.Request) bool {
 	refusal := f.public.Refusal(r, f.logger)
 	if refusal != "" {

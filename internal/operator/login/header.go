@@ -36,7 +36,7 @@ type Header struct {
 	Public web.Address
 	Logger *slog.Logger
 
-	logged pace.Throttle
+	logged pace.Throttle // allows one log line about a refusal in each logInterval
 }
 
 var headerName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
@@ -61,6 +61,7 @@ func ParseProxy(text string) (netip.Prefix, error) {
 	if err != nil {
 		return netip.Prefix{}, errors.New("not an IP address or a network, such as 10.0.0.7 or 10.0.0.0/24")
 	}
+	// [peer] turns an address such as ::ffff:10.0.0.7 into IPv4, so a network needs the same form to match.
 	if network.Addr().Is4In6() {
 		const mappingBits = 96
 		network = netip.PrefixFrom(network.Addr().Unmap(), network.Bits()-mappingBits)
@@ -73,7 +74,9 @@ func ParseProxy(text string) (netip.Prefix, error) {
 
 // Wrap passes the requests that have a trusted name to next, and refuses all others.
 func (h *Header) Wrap(next http.Handler) http.Handler {
-	// A browser on this machine has a loopback address too, and a foreign site's script can set the header.
+	// If the proxy runs on this machine, a local browser has the same trusted loopback address. A foreign site
+	// could point its own name at that address, and let its script set the header. So a request from loopback
+	// must also have a known Host.
 	local := web.GuardHost(next, h.Public.Host())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		web.Protect(w.Header())
@@ -97,6 +100,7 @@ func (h *Header) Wrap(next http.Handler) http.Handler {
 	})
 }
 
+// nameOf returns the user's name from the header, if a trusted proxy has sent exactly one valid name.
 func (h *Header) nameOf(r *http.Request) (string, error) {
 	from, values := peer(r), r.Header.Values(h.Name)
 	switch {

@@ -46,7 +46,7 @@ func checkName(name string) error {
 // peer returns the other end of the TCP connection. Headers such as
 // X-Forwarded-For are ignored, because any client can write them.
 func peer(r *http.Request) netip.Addr {
-	address, _ := netip.ParseAddrPort(r.RemoteAddr) // no network contains the zero value
+	address, _ := netip.ParseAddrPort(r.RemoteAddr) // an error gives the zero address, which matches no proxy
 	return address.Addr().Unmap().WithZone("")
 }
 

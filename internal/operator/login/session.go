@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// sessionLife covers one shift. Use does not extend it, because an open page reloads itself.
+	// sessionLife covers one work shift. Requests do not extend a session, because an open page reloads itself,
+	// and so would keep it alive for ever.
 	sessionLife = 12 * time.Hour
 
 	// maxSessions bounds the sessions of one user, and so the memory.
@@ -35,7 +36,7 @@ func digestOf(text string) digest { return sha256.Sum256([]byte(text)) }
 
 type session struct {
 	user   user
-	number int
+	number int // the value of sessions.started at its sign-in
 	ends   time.Time
 }
 
@@ -62,7 +63,7 @@ func (s *sessions) start(u user) string {
 	return token
 }
 
-// find returns the user of a running session, as she was at her sign-in.
+// find returns the user of a running session, with the hash and the role from the time of the sign-in.
 func (s *sessions) find(token string) (user, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -31,14 +31,16 @@ var (
 // throttle slows wrong passwords down. It checks one password at a time, so
 // parallel guesses gain nothing. It treats known and unknown names alike.
 type throttle struct {
-	// lock holds a value while a check runs, and guards forgiven.
+	// lock holds a value while a check runs, and guards forgiven. It is a channel instead of a mutex, so that
+	// a request can stop waiting for it.
 	lock chan struct{}
 
 	// forgiven is the time at which an account has its whole burst again.
 	forgiven map[account]time.Time
 }
 
-// account collects wrong passwords for one name. The zero network stands for all addresses.
+// account is the key under which wrong passwords are counted: one name, tried from one network. The zero
+// network stands for all addresses.
 type account struct {
 	name    digest
 	network netip.Prefix
@@ -48,8 +50,9 @@ func newThrottle() *throttle {
 	return &throttle{lock: make(chan struct{}, 1), forgiven: map[account]time.Time{}}
 }
 
-// try runs check, unless the sender must wait. A refused try is not counted, so
-// the wait never exceeds one interval after the last guess.
+// try runs check, which compares the password, and returns its result. If the sender has reached a limit, try
+// returns the time to wait instead. Such a refused try is not counted, so the wait never exceeds one interval
+// after the last guess.
 func (t *throttle) try(ctx context.Context, name string, from netip.Addr, check func() bool) (right bool, wait time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, maxQueueTime)
 	defer cancel()

@@ -9,7 +9,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 )
 
-// The roles of a line in the file of users.
+// These are the roles that a line in the file of users may have. With Act, a user may also see payloads and
+// make decisions.
 const (
 	View = "view"
 	Act  = "act"
@@ -137,7 +138,7 @@ func kindOf(hash string) string {
 type compareFunc func(hash, password []byte) error
 
 // check reports whether the password is that of the named user. Every failure
-// takes the work of the most expensive hash, so its duration reveals no name.
+// takes the work of the most expensive hash, so its duration does not reveal whether the name exists.
 func (all users) check(name, password string, compare compareFunc) bool {
 	highest := bcrypt.MinCost
 	for _, u := range all {
@@ -150,7 +151,9 @@ func (all users) check(name, password string, compare compareFunc) bool {
 	if compare([]byte(u.hash), []byte(password)) == nil && known && password != "" {
 		return true
 	}
-	for cost := u.cost; cost < highest; cost++ { // each round doubles the work done so far
+	// Each step of bcrypt's cost doubles the work, and so does each round of this loop. So the total equals one
+	// check at the highest cost.
+	for cost := u.cost; cost < highest; cost++ {
 		_ = compare([]byte(decoy(cost)), []byte(password))
 	}
 	return false

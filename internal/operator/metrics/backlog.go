@@ -32,8 +32,8 @@ type Backlog struct {
 	store     health.Store
 	timeout   time.Duration
 	logger    *slog.Logger
-	consumers Labels
-	isRelay   bool
+	consumers Labels // bounds the names of consumers in labels
+	isRelay   bool   // set by [RelayBacklog]
 
 	// reading lets only one read run at a time. That read owns the fields below.
 	reading singleflight.Group
@@ -75,8 +75,8 @@ func RelayBacklog(pool *pgxpool.Pool, schemaName string, timeout time.Duration, 
 	return b
 }
 
-// Read adds the backlogs to s, within the timeout. A table that cannot be read has only
-// [BacklogUp], with the value 0. Concurrent calls share one read, under the first ctx.
+// Read adds the backlogs to s, within the timeout. A table that cannot be read has only the series
+// [BacklogUp], with the value 0. Concurrent calls share one read, which uses the first caller's ctx.
 func (b *Backlog) Read(ctx context.Context, s *Snapshot) {
 	if b.pool == nil {
 		return
@@ -115,7 +115,7 @@ func (b *Backlog) checkPrivileges(ctx context.Context) {
 	}
 }
 
-// report adds [BacklogUp], and logs the start of a failure.
+// report adds the series [BacklogUp] for a table. It logs an error only if the previous read had none.
 func (b *Backlog) report(ctx context.Context, s *Snapshot, table string, err error) {
 	if err != nil && !b.failing[table] && !errors.Is(ctx.Err(), context.Canceled) {
 		b.logger.WarnContext(ctx, "backlog not read: its metrics are missing", slog.String("table", table), slog.Any("error", err))

@@ -15,15 +15,16 @@ const (
 	maxText = 255
 )
 
-// Labels bounds the values of one label. An admitted value stays admitted, so that a
-// counter never moves between series. The zero value is ready. It is safe for concurrent use.
+// Labels bounds the number of values of one label, because each value makes a series of its own. An admitted
+// value stays admitted, so that a counter never moves between series. The zero value is ready. It is safe for
+// concurrent use.
 type Labels struct {
 	// mu guards admitted.
 	mu       sync.Mutex
 	admitted map[string]bool
 }
 
-// Of returns the [Text] of value, or [Others].
+// Of returns the [Text] of value. If [MaxLabels] other values were admitted before, it returns [Others].
 func (l *Labels) Of(value string) string {
 	value = Text(value)
 	l.mu.Lock()
@@ -40,10 +41,10 @@ func (l *Labels) Of(value string) string {
 	return value
 }
 
-// Text returns valid UTF-8 of at most 255 bytes. One invalid text would fail a whole export.
+// Text turns value into valid UTF-8 of at most 255 bytes, because one invalid label would fail a whole export.
 func Text(value string) string {
 	if len(value) > maxText {
-		value = strings.Clone(value[:maxText]) // releases the long text
+		value = strings.Clone(value[:maxText]) // a copy, so that the label does not keep the long text in memory
 	}
 	return strings.ToValidUTF8(value, "?")
 }

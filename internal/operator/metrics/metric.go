@@ -164,7 +164,8 @@ func NewSnapshot() *Snapshot {
 	return &Snapshot{Values: make(map[Series]float64), definitions: Catalogue()}
 }
 
-// add merges values, because a registry refuses a series that occurs twice.
+// add sets the value of a series, or combines it with an earlier value as the metric's [Kind] says. A
+// registry of metrics would refuse a series that occurs twice.
 func (s *Snapshot) add(m Metric, value float64, labels ...string) {
 	series := Series{Metric: m}
 	copy(series.Labels[:], labels)

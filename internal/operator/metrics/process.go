@@ -17,6 +17,7 @@ import (
 // Process reads the consumers, relays, APIs and breakers of this process. It does no I/O. The
 // zero value is ready. It is safe for concurrent use.
 type Process struct {
+	// These bound the aggregate types and the names of breakers in labels.
 	kinds, breakerNames Labels
 
 	// mu guards the fields below.
@@ -25,10 +26,10 @@ type Process struct {
 	// consumers holds each consumer's highest count of failed attempts so far.
 	consumers map[*inbox.Inbox]int64
 
-	letters  map[Series]float64
+	letters  map[Series]float64 // the dead letters that Observe has counted
 	relays   []*outbox.Relay
 	breakers []*breaker.Breaker
-	lists    []func() []breaker.Stats
+	lists    []func() []breaker.Stats // the arguments of AddBreakers
 }
 
 // AddConsumer adds a consumer and its gates, which are the breakers in [inbox.Config.Gates]. It ignores
@@ -44,7 +45,7 @@ func (p *Process) AddConsumer(in *inbox.Inbox) {
 	}
 }
 
-// AddRelay ignores nil and a repeated relay.
+// AddRelay adds a relay. It ignores nil and a repeated relay.
 func (p *Process) AddRelay(r *outbox.Relay) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -53,7 +54,7 @@ func (p *Process) AddRelay(r *outbox.Relay) {
 	}
 }
 
-// AddBreaker ignores nil and a repeated breaker.
+// AddBreaker adds a breaker. It ignores nil and a repeated breaker.
 func (p *Process) AddBreaker(b *breaker.Breaker) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -62,7 +63,7 @@ func (p *Process) AddBreaker(b *breaker.Breaker) {
 	}
 }
 
-// AddBreakers ignores nil.
+// AddBreakers adds a set of breakers that may change: each read calls stats to list them. It ignores nil.
 func (p *Process) AddBreakers(stats func() []breaker.Stats) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -108,7 +109,8 @@ func (p *Process) Read(s *Snapshot) {
 	}
 }
 
-// apisOf returns a set, because each part of a service lists all its APIs.
+// apisOf returns the request counters of the service's own APIs with idempotency keys. The result is a set,
+// because each consumer and relay of a service lists all APIs of that service.
 func apisOf(consumers []*inbox.Inbox, relays []*outbox.Relay) map[*control.Requests]bool {
 	apis := make(map[*control.Requests]bool)
 	add := func(list *control.APIs) {
@@ -170,7 +172,7 @@ func (p *Process) readConsumer(s *Snapshot, in *inbox.Inbox) {
 	for _, cause := range stats.PausedBy {
 		s.add(Paused, 1, name, cause)
 	}
-	// A rate misses the first step of a series that does not start at 0.
+	// Each known series starts at 0. If it first appeared with a count, a rate would miss that first increase.
 	for _, reason := range [...]dlq.Reason{
 		dlq.BadID, dlq.Undecodable, dlq.UnknownType, dlq.TooLarge, dlq.Permanent, dlq.Exhausted,
 		dlq.Mismatch, dlq.TooOld, dlq.Crashed, dlq.CallUnknown, dlq.AmbiguousID,
@@ -211,7 +213,9 @@ func (p *Process) readBreaker(s *Snapshot, stats breaker.Stats) {
 	for _, state := range [...]breaker.State{breaker.Closed, breaker.Open, breaker.HalfOpen} {
 		s.add(BreakerState, flag(stats.State == state), name, string(state))
 	}
-	if name == Others { // their sum would decrease when a transport evicts a breaker
+	// The breakers that share the label Others get no counters. Their sum would decrease when an HTTP
+	// transport evicts one of them, and a counter must never decrease.
+	if name == Others {
 		return
 	}
 	s.add(BreakerCalls, float64(stats.Calls), name)

@@ -10,15 +10,16 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// view turns one state into series.
+// view adds the series for one state of the installation to a [Snapshot]. [Backlog] makes a view for each
+// read.
 type view struct {
 	*Snapshot
 	state     *health.State
 	consumers *Labels
 }
 
-// A table is a part of the state. Its name is the value of the label "table", which is released and must
-// not change.
+// A table is a part of the state, with the method that adds its series. Its name is the value of the label
+// "table", which is released and must not change.
 type table struct {
 	name string
 	part health.Part
@@ -39,7 +40,8 @@ func allTables() []table {
 
 func outboxTable() table { return table{"outbox", health.PartEvents, view.addEvents} }
 
-// addTable adds nothing if the table could not be counted, and returns the reason.
+// addTable adds the series of a table. If the table could not be counted, it adds nothing and returns the
+// reason.
 func (v view) addTable(t table) error {
 	if err := v.state.CountErr(t.part); err != nil {
 		return err
@@ -49,7 +51,7 @@ func (v view) addTable(t table) error {
 	return nil
 }
 
-// addCount omits a lower bound of 0, which would look like an empty backlog.
+// addCount adds a count, unless it is unknown or a lower bound of 0. Either would look like an empty backlog.
 func (v view) addCount(m Metric, n health.Count, labels ...string) {
 	if !n.Unknown && (n.N > 0 || !n.AtLeast) {
 		v.add(m, float64(n.N), labels...)
@@ -86,9 +88,12 @@ func (v view) addMessages() {
 		// The label "blocked" is released, and covers two states: behind an earlier message of the key,
 		// and parked as a dead letter.
 		v.addCount(StoredMessages, health.Count{N: stored.Behind + stored.Parked, AtLeast: c.StoredAtLeast}, name, "blocked")
-		v.add(ScheduledTimers, float64(stored.Scheduled), name) // no state of StoredMessages, whose sum users take for a backlog
+		// Timers have their own metric, because users read the sum of StoredMessages as the backlog.
+		v.add(ScheduledTimers, float64(stored.Scheduled), name)
 		v.add(ReadyAge, stored.OldestReady.Seconds(), name)
-		if stored.Behind > 0 && stored.Behind == stored.Total() { // all wait behind their keys, and no index finds the oldest such message
+		// No index finds the oldest message that waits behind its key. If all messages wait so, the age is
+		// unknown.
+		if stored.Behind > 0 && stored.Behind == stored.Total() {
 			v.add(BacklogTruncated, 1, messagesTable)
 			continue
 		}
@@ -113,8 +118,8 @@ func (v view) addEvents() {
 	}
 }
 
-// addConcerns adds series also if it returns an error: an unreadable part must not hide the
-// concerns of the others.
+// addConcerns adds a series for each problem that needs a person, and returns the errors of the unreadable
+// parts. It adds the series even then, because an unreadable part must not hide the concerns of the others.
 func (v view) addConcerns() error {
 	for _, c := range health.Judge(v.state) {
 		if c.Severity == health.NeedsPerson {
@@ -141,7 +146,8 @@ func (v view) subjectOf(c *health.Concern) string {
 	return v.consumers.Of(c.Consumer)
 }
 
-// addPresence adds no series for a consumer that need not run, or for a broker that no process counts.
+// addPresence adds whether each consumer runs, and its backlog in the broker. It adds no series for a
+// consumer that need not run, or for a broker that no process counts.
 func (v view) addPresence() {
 	for _, c := range v.state.Consumers {
 		if c.Running || c.IsDown() {

@@ -31,6 +31,7 @@ const (
 	// MaxBehind is the number at which the count of [Message.Behind] stops.
 	MaxBehind = 1000
 
+	// queryCanceled is the SQLSTATE of a statement that has exceeded statement_timeout.
 	queryCanceled = "57014"
 )
 
@@ -78,10 +79,11 @@ type Group struct {
 	Consumer   string
 	ConsumerID int32
 
-	// Pattern is that of a group of dead letters. It is "" for delayed messages without an error.
+	// Pattern is the start of the error, with * for ids and numbers, as in a group of dead letters. It is ""
+	// for delayed messages without an error.
 	Type, Pattern string
 
-	// Count includes the messages that are ready or taken again. The other ones are Delayed.
+	// Count counts all messages of the group. Delayed counts those that are neither ready nor taken again.
 	Count, Delayed int64
 
 	// Partial reports that the figures describe only a part of the group.
@@ -146,10 +148,12 @@ func (s Store) survey(ctx context.Context, tx pgx.Tx, f Filter, survey *Survey) 
 	return nil
 }
 
-// size returns the share that lets a survey examine all messages of a consumer.
+// size returns the share that lets a survey examine all messages of a consumer. The share applies twice: once
+// to the delayed and taken messages, and once to the ready ones.
 func size(c *inbox.ConsumerStatus) int64 { return max(c.Delayed+c.Taken, c.Ready) }
 
-// addGroups examines one message more than the share, to learn whether the share was enough.
+// addGroups adds the groups of one consumer to the survey. It examines one message more than the share, to
+// learn whether the share was enough.
 func (s Store) addGroups(ctx context.Context, tx pgx.Tx, survey *Survey, c *inbox.ConsumerStatus, search string, share int64) error {
 	groups, err := pgscan.All(ctx, tx, decodeGroup, s.completed(s.sql("groups")), c.ConsumerID, SearchPattern(search), share+1, MaxListed)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // stepSize is the number of messages that one transaction examines.
 const stepSize = 2000
 
-// Selection is the delayed messages of a group, as a survey saw them.
+// Selection names the delayed messages of one [Group], as a [Survey] saw them.
 type Selection struct {
 	ConsumerID int32
 	Group      string
@@ -62,8 +62,8 @@ func (s Store) RunNow(ctx context.Context, db inbox.DB, sel Selection, by string
 	}
 }
 
-// step runs one transaction, and returns the last id that it has examined. That id is NULL if no message
-// was left.
+// step examines the next stepSize messages whose ids follow after, in one transaction. It returns the last id
+// that it has examined, which is NULL if no message was left.
 func (s Store) step(ctx context.Context, db inbox.DB, sel Selection, by string, after pgtype.UUID) (last pgtype.UUID, r Result, err error) {
 	var chosen int64
 	err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {

@@ -34,7 +34,7 @@ func SearchPattern(text string) string {
 		case len(cases) > 1:
 			b.WriteString("(?:" + strings.Join(cases, "|") + ")")
 		case r < utf8.RuneSelf && !unicode.IsDigit(r):
-			b.WriteString(`\` + cases[0])
+			b.WriteString(`\` + cases[0]) // the character may have a meaning in a regular expression
 		default:
 			b.WriteRune(r)
 		}

@@ -34,13 +34,14 @@ func NewStore(schemaName string) Store {
 	return Store{sql: sqlfiles.Load(queries, schemaName), inbox: inbox.NewStore(schemaName)}
 }
 
-// completed inserts the parts that listing and running share, so that both select the same messages.
+// completed replaces two placeholders in sql with the text of search.sql and cause.sql. [Store.Survey] and
+// [Store.RunNow] share these fragments, so that both select the same messages.
 func (s Store) completed(sql string) string {
 	return strings.NewReplacer("/* search.sql */", s.sql("search"), "/* cause.sql */", s.sql("cause")).Replace(sql)
 }
 
-// configure prepares a transaction for the statements of this package, and returns its start.
-// A timeout of 0 keeps the session's.
+// configure makes the planner use indexes in tx, sets the statement timeout, and returns the time at which tx
+// began. A timeout of 0 keeps that of the session.
 func (s Store) configure(ctx context.Context, tx pgx.Tx, timeout time.Duration) (time.Time, error) {
 	var now pgtype.Timestamptz
 	err := tx.QueryRow(ctx, s.sql("settings"), timeout.Milliseconds()).Scan(pgscan.Time(&now), nil, nil)

@@ -11,8 +11,8 @@ import (
 	"unicode"
 )
 
-// Address is the console's address in the browser, if a proxy stands before the
-// console. With the zero value, each request's Host header names the address.
+// Address is the console's address in the browser, if the console is behind a
+// proxy. With the zero value, each request's Host header names the address.
 type Address struct {
 	// origin has the form of a browser's Origin header.
 	origin string
@@ -86,8 +86,8 @@ func (a Address) Cookie(r *http.Request, name, value string) *http.Cookie {
 	return &http.Cookie{Name: name, Value: value, HttpOnly: true, Secure: secure, SameSite: http.SameSiteLaxMode}
 }
 
-// Refusal logs a POST that a page of another origin sent, and returns an
-// explanation for the operator. For any other request it returns "".
+// Refusal protects against cross-site request forgery. If a page of another origin has sent the POST, it logs
+// that, and returns an explanation for the operator. For any other request it returns "".
 func (a Address) Refusal(r *http.Request, logger *slog.Logger) string {
 	origin := r.Header.Get("Origin")
 	if a.origin != "" && origin == a.origin || new(http.CrossOriginProtection).Check(r) == nil {

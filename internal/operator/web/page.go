@@ -12,7 +12,7 @@ func Segment(r *http.Request) string {
 	return r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]
 }
 
-// Redirect keeps the address relative. [http.Redirect] would resolve it against
+// Redirect sends the browser to an address, which may be relative. [http.Redirect] would resolve it against
 // a path whose prefix may be stripped.
 func Redirect(w http.ResponseWriter, address string) {
 	w.Header().Set("Location", address)
