@@ -11,7 +11,8 @@ import (
 // Action is the kind of a decision. The texts are stored; they never change.
 type Action string
 
-// The actions on dead letters, events and calls. Look is a look at a payload.
+// The actions on dead letters, events and calls. Look changes nothing: it records that an operator has
+// viewed a payload.
 const (
 	Replay       Action = "replay"
 	Discard      Action = "discard"
@@ -27,7 +28,8 @@ const (
 // RunNow ends the delay of a stored message before its next attempt.
 const RunNow Action = "run_now"
 
-// The answers of semel recover to lost commits. Their decisions name a consumer and no message.
+// The answers that an operator gives with "semel recover" after a failover or a restore has lost commits:
+// read the lost messages again, or continue without that. Their decisions name a consumer and no message.
 const (
 	GoBack     Action = "go_back"
 	AcceptLoss Action = "accept_loss"
@@ -40,10 +42,12 @@ const (
 	Retire Action = "retire"
 )
 
-// Split narrows the buckets of a consumer. Its detail has the range before and after.
+// Split narrows the range of buckets that a consumer handles in this database. A bucket is a fixed share
+// of a topic's messages. The decision's detail has the range before and after.
 const Split Action = "split"
 
-// Erase is the start or the end of an erasure. Its detail has counts, and nothing about the person.
+// Erase is the start or the end of an erasure, which removes one person's data from the tables. Its detail
+// has counts, and nothing about the person.
 const Erase Action = "erase"
 
 // maxByBytes is the length of the longest name of an operator.
@@ -63,7 +67,8 @@ type Decision struct {
 	// By is the operator's name as the caller gave it, at most 255 bytes, or "".
 	By string
 
-	// ConsumerID and MessageID name a message as it is claimed.
+	// ConsumerID and MessageID name a message as it is claimed, that is, as the table processed_messages
+	// records it.
 	ConsumerID int32
 	MessageID  [16]byte
 
@@ -90,4 +95,5 @@ func (d *Decision) check() error {
 	return nil
 }
 
+// isText reports whether a text column of PostgreSQL can hold s.
 func isText(s string) bool { return utf8.ValidString(s) && !strings.ContainsRune(s, 0) }

@@ -1,4 +1,4 @@
-// Package audit records the decisions of operators, and their looks at payloads.
+// Package audit records the decisions of operators, and each time that an operator views a payload.
 //
 //	decisions, err := audit.Store{}.List(ctx, pool, audit.Filter{MessageID: letter.MessageID})
 //
@@ -8,12 +8,13 @@
 // same transaction. Package inbox/repair records edits and the assignments of its jobs.
 // Package inbox records each pause and resume of a consumer.
 //
-// The command semel and the console record the other actions. A program that calls
-// the stores for these actions passes its transaction to [Store.Record].
-// Plain SQL can read a payload without a record.
+// The command semel and the console record the other actions. If your program takes such an action
+// through the store of another package, it passes that transaction to [Store.Record].
+// A payload that is read with plain SQL leaves no record.
 //
 // With a synchronous standby, the command and the console report success only after the standby
-// has the decision. The stores' methods do not wait a second time if a commit's wait is cancelled.
+// has the decision. The stores' methods rely on the commit's own wait for the standby, and do not wait
+// a second time if that wait is cancelled.
 // A failover can then remove the decision, and its letter or call is open again.
 //
 // # Retention

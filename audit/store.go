@@ -63,13 +63,13 @@ func (s Store) record(ctx context.Context, q Querier, d *Decision) error {
 		return err
 	}
 	consumer, message := pgtype.Int4{Int32: d.ConsumerID, Valid: d.ConsumerID != 0}, messageValue(d.MessageID)
-	if d.LetterID != 0 {
+	if d.LetterID != 0 { // take consumer and message from the letter; they stay as given if it is gone
 		if err := pgscan.Into(ctx, q, []any{&consumer, &message}, s.sql("letter"), d.LetterID); err != nil {
 			return err
 		}
 	}
 	args := []any{d.By, consumer, message, d.LetterID, event, d.Detail}
-	if d.Action == Look {
+	if d.Action == Look { // a database function records it, so that the role needs no privilege on the table
 		return pgscan.Into(ctx, q, []any{nil}, s.sql("look"), args...)
 	}
 	return pgscan.Into(ctx, q, nil, s.sql("record"), append(args, string(d.Action))...)
@@ -134,8 +134,10 @@ func (s Store) Purge(ctx context.Context, q Querier, maxAge time.Duration) (dele
 	return deleted, nil
 }
 
+// messageValue returns id as a query argument. The zero id becomes NULL.
 func messageValue(id [16]byte) pgtype.UUID { return pgtype.UUID{Bytes: id, Valid: id != [16]byte{}} }
 
+// parseEvent returns an event's id as a query argument. An empty id becomes NULL.
 func parseEvent(id string) (event pgtype.UUID, err error) {
 	if id != "" && event.Scan(id) != nil {
 		err = fmt.Errorf("event id %.64q must be a UUID", id)
