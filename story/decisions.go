@@ -2,7 +2,8 @@ package story
 
 import "context"
 
-// readDecisions adds the operators' decisions to the messages and events.
+// readDecisions is a stage of [Store.Find]. It adds the operators' decisions, such as replays, as steps to
+// the messages that were found, and then to the events. Each row is scanned into s, and appended as a copy.
 func (f *finder) readDecisions(ctx context.Context) error {
 	s := Step{Kind: Decision}
 	targets := []any{utc{&s.At}, &s.Detail, &s.Note, &s.By, &s.Letter}

@@ -16,25 +16,28 @@
 //
 // Each process collects its activity in memory. It writes every 10 seconds, and when Run
 // or Work returns. A crash loses the last seconds, and a full buffer drops details; see
-// [Figure.Unrecorded]. Activity is therefore no proof of an effect, as the claim is.
-// One write holds about 3,000 failed attempts, and only counts the others. It runs outside
+// [Figure.Unrecorded]. Activity is therefore no proof of an effect. Only the claim is: the
+// message's record, which is written in the handler's transaction.
+//
+// One write of activity holds about 3,000 failed attempts, and only counts the others. It runs outside
 // the messages' transactions, so its failure affects no message.
 //
-// The record of a handled message has neither key nor correlation id. A search by those
-// finds it through a failed attempt, a dead letter, an inbox row or an event. A key also finds its calls.
-// With inbox.ActivityAll it finds every message within the activity's retention.
+// The record of a handled message has neither key nor correlation id. So a search by those finds
+// the message through a failed attempt, a dead letter, an inbox row or an event. A key also finds its calls.
+// With inbox.ActivityAll, such a search finds every message within the activity's retention.
 //
 // # Timers
 //
+// A timer is a message that a consumer handles later. If a handler sets it, that handler's message is its cause.
 // A story has the timers that its messages have set, while these are scheduled, in the inbox
 // or among the dead letters. It follows those to their own timers, up to 100 in all.
 // A cancelled timer leaves no trace, and the record of a handled one does not name its cause.
 //
 // A named timer that renews itself stays in the story of its first message and of each renewal.
-// Any other chain is interrupted by a handled timer. The story still has its dead timers, if one of
-// its messages, timers or events has kept the correlation id. A later timer's name, key or
-// correlation id always finds it. If the first message had no correlation id, its own
-// id serves as one. With inbox.ActivityAll, key and correlation id also find the handled timers.
+// In any other chain of timers, a handled timer interrupts the links. The story still has the chain's
+// dead timers, if one of its messages, timers or events has kept the correlation id. A search for a later
+// timer's name, key or correlation id always finds that timer. If the first message had no correlation id,
+// its own id serves as one. With inbox.ActivityAll, key and correlation id also find the handled timers.
 //
 // Timers and events name their cause by the producer's id. If the inbox's Config.ID gives a
 // message another id, search for both.

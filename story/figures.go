@@ -8,18 +8,23 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// MaxWaiting is the highest backlog that a sample counts.
+// MaxWaiting is the highest backlog that a sample counts. A sample is one measurement of the waiting
+// messages or events, which a running process records.
 const MaxWaiting = activity.MaxWaiting
 
-// Figure holds the counts of one consumer in one step of time, over all its processes.
+// Figure holds the counts of one consumer in one step of time, over all its processes. A step is an
+// interval whose length the caller of [Store.Figures] chooses.
 type Figure struct {
 	Consumer string
 	At       time.Time // the start of the step
 
-	Handled        int64 // processed, superseded and skipped messages
-	Duplicates     int64
-	Dead           int64 // messages that became dead letters, also again after a replay
-	FailedAttempts int64 // also those not counted against the message, but no first attempt that asked for a delay
+	Handled    int64 // processed, superseded and skipped messages
+	Duplicates int64
+	Dead       int64 // messages that became dead letters, also again after a replay
+
+	// FailedAttempts includes the failures that did not use up one of the message's attempts. It omits a
+	// first attempt in which the handler asked for a delay.
+	FailedAttempts int64
 
 	// Unrecorded counts the attempts and outcomes that [Store.Find] cannot show, because a
 	// process's buffer was full.

@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
+// The bounds of a search. Queries ask for one row more than a bound, so that the story can say that it is cut.
 const (
 	maxQueryBytes = 1024
 	maxMessages   = 100
@@ -27,8 +28,9 @@ var ErrBadQuery = errors.New("invalid search")
 
 // Find returns the story of id: a message id, an event id, a key, an aggregate id or a
 // correlation id. It may also be the Idempotency-Key of a request, or a timer's name, which
-// finds the latest timer of that name. Find compares exactly. If no message matches, it tries id as that of
-// a webhook, behind the default endpoint of each preset. If nothing matches, the story is empty.
+// finds the latest timer of that name. Find compares exactly. If no message matches, it tries id as a
+// provider's id of a webhook: it puts the default endpoint of each preset of package webhook before id, as
+// in "stripe:evt_1". If nothing matches, the story is empty.
 //
 // The story follows each match one step further. It has the same message at other
 // consumers, the events that a message wrote, and the writer and receivers of an event.
@@ -44,6 +46,8 @@ func (s Store) Find(ctx context.Context, q Querier, id string) (*Story, error) {
 	if msgrow.Storable(id) {
 		f.text = id
 	}
+	// Each stage builds on the results of the earlier ones. The match stages look up the search text, and the
+	// follow stages go from the found messages to their timers.
 	for _, stage := range []func(context.Context) error{
 		f.readCatalog, f.matchTimerName, f.matchMessages, f.matchEvents,
 		f.readCandidates, f.matchWebhooks, f.followNames, f.followTimers, f.readWrittenEvents,
@@ -70,12 +74,13 @@ type finder struct {
 	outboxIndexed  bool
 	readsResponses bool
 
-	// candidates are the ids under which a message may be claimed, the best first.
+	// candidates are the UUIDs under which the tables may have a matching message, the best match first.
 	candidates []string
 
 	// byKey reports that a message has matched by its key or correlation id.
 	byKey bool
 
+	// found has the messages that were read so far. finish moves them into story.
 	found []*trail
 	story Story
 }
@@ -84,7 +89,8 @@ func (f *finder) readCatalog(ctx context.Context) error {
 	return f.each(ctx, f.sql("catalog"), nil, []any{&f.consumers, &f.readsOutbox, &f.outboxIndexed, &f.readsResponses}, func() {})
 }
 
-// matchMessages finds the ids of the messages that have the key or correlation id.
+// matchMessages adds candidates: the search text itself as a message id, and the messages that have that
+// text as their key or correlation id.
 func (f *finder) matchMessages(ctx context.Context) error {
 	f.consider(f.text)
 	if id, err := uuid.Parse(f.text); err == nil { // the tables store message ids as UUIDs, so an operator may search for one
@@ -114,7 +120,7 @@ func (f *finder) matchWebhooks(ctx context.Context) error {
 	return f.readCandidates(ctx)
 }
 
-// consider adds the id of a message to the candidates.
+// consider adds a message to the candidates. It converts the producer's id to the UUID that the tables use.
 func (f *finder) consider(messageID string) {
 	if messageID != "" {
 		f.candidates = append(f.candidates, dedup.MessageID(messageID).String())
@@ -136,7 +142,8 @@ func (f *finder) readCandidates(ctx context.Context) error {
 	return err
 }
 
-// causes returns the causation ids that the events and timers of the found messages can have.
+// causes returns all ids of the found messages. An event or a timer that such a message has written has one
+// of them as its causation id.
 func (f *finder) causes() (ids []string) {
 	// The search text can be a cause although no message was found under it. That message's claim may be
 	// purged, or the inbox's Config.ID may have given the message another id.
@@ -157,7 +164,8 @@ func (f *finder) limit(format string, args ...any) {
 	}
 }
 
-// noteSearchByKey keeps a few matches from looking like all messages of a customer.
+// noteSearchByKey warns that a search by key or correlation id may miss handled messages, whose records have
+// neither. An operator could otherwise take a few matches for all messages of a customer.
 func (f *finder) noteSearchByKey() {
 	byEvent := slices.ContainsFunc(f.story.Events, func(e Event) bool { return e.AggregateID == f.text || e.CorrelationID == f.text })
 	isID := slices.ContainsFunc(f.found, func(t *trail) bool { return t.hasID(f.text) })
@@ -167,6 +175,7 @@ func (f *finder) noteSearchByKey() {
 	}
 }
 
+// finish completes the found messages, and returns the sorted story.
 func (f *finder) finish() *Story {
 	f.noteSearchByKey()
 	s := &f.story

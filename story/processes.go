@@ -18,14 +18,14 @@ type Process struct {
 	Version  string // the program's revision or module version, if it has one
 
 	StartedAt time.Time
-	SeenAt    time.Time // its last write
+	SeenAt    time.Time // when it last wrote its activity
 	StoppedAt time.Time // zero unless it shut down
 
 	// Alive reports that the process has not shut down, and has written within 35 seconds.
 	Alive bool
 
-	// OnDemand reports a program that calls neither Run nor Work. It writes only after
-	// messages, so silence does not mean a crash.
+	// OnDemand reports a program that calls neither Run nor Work of its inbox. It writes its activity
+	// only after messages, so silence does not mean a crash.
 	OnDemand bool
 }
 
@@ -64,8 +64,9 @@ type Pause struct {
 	Process  string // see [Process.Name]
 	Cause    PauseCause
 
-	// Dependency is the name of the breaker. For [PauseBroker] of a relay it is the aggregate type,
-	// as for the cause "max_blocked": the relay had stopped that type at its MaxBlocked.
+	// Dependency is the name of the circuit breaker. For a relay it is the aggregate type, if the cause is
+	// [PauseBroker] or "max_blocked". The latter means that the relay had stopped that type at its MaxBlocked,
+	// the limit for aggregates that wait behind a failed event.
 	Dependency string
 
 	// Error is the error that began the pause.

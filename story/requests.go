@@ -26,7 +26,8 @@ type Request struct {
 	KeepUntil time.Time // when a purge may delete the response
 }
 
-// readRequests reads the requests that have the text as their idempotency key.
+// readRequests is a stage of [Store.Find]. It adds the requests that have the search text as their
+// idempotency key. There can be several, because many accounts may use one key.
 func (f *finder) readRequests(ctx context.Context) error {
 	if !f.readsResponses {
 		f.limit("Requests are missing: the database role may not read their responses.")

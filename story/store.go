@@ -46,13 +46,15 @@ func (s Store) reader(q Querier) reader {
 	return reader{q, s.files}
 }
 
-// each scans every row into targets, and then calls f. The query is planned for its
-// arguments, because a plan that was cached for an empty table would scan a full one.
+// each scans every row into targets, and calls f after each row. QueryExecModeExec makes PostgreSQL plan the
+// query anew for its arguments. A plan that was cached while a table was empty would scan the whole table
+// after it has grown.
 func (r reader) each(ctx context.Context, sql string, args, targets []any, f func()) error {
 	return pgscan.Each(ctx, r.q, targets, f, sql, append([]any{pgx.QueryExecModeExec}, args...)...)
 }
 
-// utc is the scan target of a column timestamptz_send(x). NULL and infinity become the zero time.
+// utc is the scan target for a time. The queries select each time in its binary form, as timestamptz_send(x);
+// see package pgscan. NULL and infinity become the zero time.
 type utc struct{ to *time.Time }
 
 func (u utc) ScanText(text pgtype.Text) error {

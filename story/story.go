@@ -8,7 +8,7 @@ import (
 // Story is the result of [Store.Find]. Its strings are the application's text: escape
 // them for a page or a terminal.
 type Story struct {
-	Messages []Message // oldest first, at most 100, and 300 timers that follow from them
+	Messages []Message // oldest first; at most 100, plus at most 300 timers that follow from them
 	Events   []Event   // oldest first, at most 100
 	Requests []Request // oldest first, at most 100
 
@@ -26,8 +26,8 @@ type Message struct {
 	Type, Key, CorrelationID string
 
 	// State is processed, superseded, skipped, dead or discarded. For a message in the inbox
-	// it is ready, taken, delayed or behind. A timer that is not due is scheduled. Without
-	// an outcome it is failing after a failed attempt, and otherwise unsettled.
+	// it is ready, taken, delayed or behind. For a timer that is not due it is scheduled. For any other
+	// message without an outcome, it is failing if an attempt has failed, and otherwise unsettled.
 	State string
 
 	ReadyAt time.Time // when a delayed message or a scheduled timer is due
@@ -41,12 +41,12 @@ type Message struct {
 
 	// SetBy is the id of the message whose handler set this timer, or moved it last. It is empty
 	// for other messages, and for a timer that was handled without becoming a dead letter.
-	// A timer that sets its own name again passes its SetBy on.
+	// If a named timer's handler sets the next timer of that name, the new timer inherits SetBy.
 	SetBy string
 
-	// DeadTimers has the ids of the story's dead timers that follow from this message. Its work
-	// is then unfinished, even if its State is processed. A timer does not record which consumer
-	// set it, so all consumers of the message have the same list.
+	// DeadTimers has the ids of the story's timers that follow from this message and are dead letters. The
+	// message's work is then unfinished, even if its State is processed. A timer does not record which
+	// consumer set it, so all consumers of the message have the same list.
 	DeadTimers []string
 
 	Steps   []Step // oldest first
@@ -153,7 +153,8 @@ func (s *Story) Timeline() []Entry {
 	return entries
 }
 
-// writerOf also compares the source, because several consumers may handle one id.
+// writerOf returns the message whose handler wrote e, or nil. It also compares the event's source with the
+// consumer, because several consumers may handle one id.
 func (s *Story) writerOf(e *Event) *Message {
 	for i := range s.Messages {
 		if m := &s.Messages[i]; m.ID == e.CausationID && m.Consumer == e.Source {

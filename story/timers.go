@@ -25,7 +25,8 @@ func (f *finder) matchTimerName(ctx context.Context) error {
 	return err
 }
 
-// latestTimers returns the claimed id of the latest timer of each name, at each consumer.
+// latestTimers returns the UUID of the latest timer of each name, at each consumer. It finds them through
+// the names' aliases: rows of processed_messages that lead from a name to its latest timer.
 func (f *finder) latestTimers(ctx context.Context, names []string) (ids []string, err error) {
 	var aliases []string
 	for _, name := range names {
@@ -86,8 +87,9 @@ func (f *finder) followTimers(ctx context.Context) error {
 	return err
 }
 
-// followCorrelations adds the dead timers that share a correlation id with the story. A handled
-// timer leaves no link to its cause, but it has passed that id on.
+// followCorrelations adds the dead timers that share a correlation id with the story. followTimers can miss
+// them, because a handled timer leaves no link to its cause. But that timer has passed the correlation id on
+// to the timers that it has set.
 func (f *finder) followCorrelations(ctx context.Context) error {
 	if !slices.ContainsFunc(f.found, (*trail).hasCommitted) && len(f.story.Events) == 0 { // a message that still waits has set no timer
 		return nil
@@ -130,7 +132,7 @@ func (f *finder) noteUntracedTimers(ctx context.Context) error {
 	})
 }
 
-// noteDeadTimers names each dead timer at the messages that have led to it.
+// noteDeadTimers adds the id of each dead timer to the DeadTimers of the messages that have led to it.
 func (f *finder) noteDeadTimers() {
 	for _, t := range f.found {
 		if t.State == "dead" && t.SetBy != "" {
@@ -156,7 +158,7 @@ func (f *finder) noteAtCauses(timer *trail, dead string) {
 	}
 }
 
-// isRenewedBy reports whether t is a handled timer with the name of a dead one.
+// isRenewedBy reports whether t is a processed timer, and timer a dead one with the same name and consumer.
 func (t *trail) isRenewedBy(timer *trail) bool {
 	name := producers.TimerName(t.ID)
 	sameName := name != "" && name == producers.TimerName(timer.ID) && t.consumerID == timer.consumerID

@@ -17,7 +17,7 @@ type trail struct {
 	consumerID int32
 	claimedAs  string // the UUID that stands for the message's id in the tables
 
-	// names are the message's ids as text. Config.ID gives it a second one.
+	// names are the message's ids as text. It has two if the inbox's Config.ID has replaced the producer's id.
 	names []string
 
 	// outcome and processedAt come from its record.
@@ -29,7 +29,8 @@ type trail struct {
 	storedAt time.Time
 }
 
-// label is the part of a message that several tables record.
+// label holds the fields of a message that several tables record. Any of them may be empty in one table, so
+// a trail learns them from each row that it reads.
 type label struct {
 	id, messageType, correlationID string
 	key                            []byte
@@ -39,7 +40,7 @@ func (l *label) targets() []any {
 	return []any{&l.id, &l.messageType, pgscan.Bytes(&l.key), &l.correlationID}
 }
 
-// learn fills the empty fields of the message.
+// learn fills the empty fields of the message from l, and notes the id in l among its names.
 func (t *trail) learn(l label) {
 	t.Type = cmp.Or(t.Type, l.messageType)
 	t.Key = cmp.Or(t.Key, string(l.key))
@@ -93,8 +94,9 @@ func (f *finder) readMessages(ctx context.Context, ids []string, limit int) (tra
 	return trails, err
 }
 
-// eachOfTrails runs a query about the given messages. Its first two columns are the
-// message's number and the row's number at that message, both from 1.
+// eachOfTrails runs a query about the given messages. It scans each row into targets, and calls add with the
+// row's message. Two further columns precede the targets: the message's position in trails, and the row's
+// number among those of that message, both from 1. rows names the rows in the note that some are left out.
 func (f *finder) eachOfTrails(ctx context.Context, trails []*trail, sql, rows string, targets []any, add func(*trail)) error {
 	if len(trails) == 0 {
 		return nil
@@ -204,6 +206,8 @@ func (t *trail) addDeaths() {
 	slices.SortFunc(t.Letters, func(a, b Letter) int { return cmp.Compare(a.ID, b.ID) })
 	for _, d := range t.Letters {
 		death := Step{At: d.CreatedAt, Kind: Dead, Detail: d.Reason, Error: d.Error, Letter: d.ID}
+		// Find the letter's last replay, and the last recorded death after a replay. The activity does not name
+		// the letter of a death, so this loop also fills that in.
 		var replayed, diedAgain time.Time
 		for i := range t.Steps {
 			switch s := &t.Steps[i]; {
@@ -226,6 +230,8 @@ func (t *trail) addDeaths() {
 	}
 }
 
+// state returns the value of [Message.State]. A row in the inbox decides first, then a dead letter, then the
+// message's record, and last the activity. If the record is purged, state also sets t.processedAt.
 func (t *trail) state() string {
 	// A parked row only blocks its key for a dead letter, so that letter decides the state.
 	if t.inInbox != "" && t.inInbox != "parked" {
