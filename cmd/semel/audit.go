@@ -63,6 +63,7 @@ func auditList(c *invocation) runFunc {
 	}
 }
 
+// subjectOf returns the cell ON, which names the object of the decision.
 func subjectOf(d *audit.Decision) string {
 	switch {
 	case d.LetterID != 0:
@@ -79,6 +80,7 @@ func subjectOf(d *audit.Decision) string {
 	return "message " + uuidText(d.MessageID)
 }
 
+// concernsLoss reports whether d is an answer to lost commits, given with semel recover.
 func concernsLoss(d *audit.Decision) bool {
 	return d.Action == audit.GoBack || d.Action == audit.AcceptLoss
 }
@@ -89,7 +91,7 @@ func decisionObject(d *audit.Decision) output.Object {
 	o.PutText("decided_by", d.By)
 	o.PutText("event_id", d.EventID)
 	o.PutText("detail", d.Detail)
-	if d.MessageID != [16]byte{} {
+	if d.MessageID != [16]byte{} { // the UUID that stands for the message's id in the tables
 		o["claimed_as"] = uuidText(d.MessageID)
 	}
 	if d.MessageID != [16]byte{} || d.ConsumerID != 0 {

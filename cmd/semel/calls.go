@@ -111,7 +111,8 @@ func printCalls(w io.Writer, records []calls.Record) error {
 	return t.Flush()
 }
 
-// callState formats the state for display.
+// callState formats the state for display. If a call is done and has an error, that error says why its
+// result was not kept.
 func callState(r *calls.Record) string {
 	switch {
 	case r.UnderWay:
@@ -145,7 +146,7 @@ func callsShow(c *invocation) runFunc {
 				if err != nil {
 					return err
 				}
-				if len(r.Result) > 0 {
+				if len(r.Result) > 0 { // the audit records who has seen a result, as it does for a payload
 					warnUnrecorded(c, actions.NewStore(c.schema).LookAtResult(ctx, conn, r.Ref, systemLogin()))
 				}
 				recordLookAtErrorBody(ctx, c, conn, r)
@@ -179,6 +180,8 @@ func callsOf(ctx context.Context, conn *pgx.Conn, store calls.Store, f calls.Fil
 	return records, err
 }
 
+// printCall prints one call with its result. jsonPath locates the call in the output of -json, to which the
+// text refers if it cuts a long body.
 func printCall(w io.Writer, r *calls.Record, jsonPath string) {
 	field := output.Fields(w)
 	field("consumer", nameOr(r.Consumer, r.ConsumerID))
@@ -203,7 +206,7 @@ func printCall(w io.Writer, r *calls.Record, jsonPath string) {
 	}
 	printErrorBody(w, r, jsonPath+".error_body")
 	switch {
-	case r.Result == nil && (r.State != calls.Done || r.Error != ""):
+	case r.Result == nil && (r.State != calls.Done || r.Error != ""): // print nothing: the state says why there is no result
 	case r.Encoded:
 		fmt.Fprintf(w, "\nresult is encoded: %d bytes under key id %q\n", len(r.Result), r.KeyID)
 	case r.Result == nil:
@@ -259,7 +262,7 @@ func wholeCall(r *calls.Record) output.Object {
 	out := callObject(r)
 	putErrorBody(out, &r.ErrorBody)
 	switch {
-	case r.Result == nil && r.State != calls.Done:
+	case r.Result == nil && r.State != calls.Done: // omit the key; only a done call gets a null result
 	case r.Encoded:
 		out["result_encoded"] = output.Object{"key_id": r.KeyID, "bytes": len(r.Result)}
 	default:

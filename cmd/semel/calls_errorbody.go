@@ -14,10 +14,12 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// An error body, or "provider's reason", is the beginning of a provider's answer to a failed call. As for a
-// payload, the audit records each look: who has seen the body, and when.
+// An error body, or "provider's reason", is the beginning of a provider's answer to a failed call. A call has
+// one if ErrorBody.At is not zero. As for a payload, the audit records each look: who has seen the body, and
+// when.
 
-// lookAtErrorBodies loads those calls of a letter's message that have an error body, and records the looks.
+// lookAtErrorBodies loads the calls that the message of the dead letter l has made, if they have an error
+// body. It records the looks, because its caller, semel dlq show, prints those bodies.
 func lookAtErrorBodies(ctx context.Context, c *invocation, conn *pgx.Conn, l *dlq.Letter) (found []*calls.Record, err error) {
 	store := calls.NewStore(c.schema)
 	records, err := store.List(ctx, conn, calls.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID)})

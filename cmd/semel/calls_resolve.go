@@ -18,6 +18,9 @@ import (
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
+// A call has an unknown outcome if Semel cannot tell whether the provider has executed it. The operator asks
+// the provider, and records the answer, a resolution, with semel calls resolve.
+
 const resolveNote = `First ask the provider whether it executed the call.
 
   -done      it did: the message continues with the result in FILE, or with none
@@ -122,6 +125,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 	}
 	p.print = func() error { return printCalls(c.stdout, records) }
 	p.apply = func(id string) error {
+		// With Seen, the action leaves a call unchanged if it was sent again after this command read it.
 		call, err := actions.NewStore(c.schema).ResolveCall(ctx, conn, byID[id].Ref, r, &actions.Seen{Attempts: int64(byID[id].Attempts)})
 		if err == nil {
 			resolved = append(resolved, call)
@@ -141,7 +145,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 			p.why[id] = "it was sent again meanwhile: look it up at the provider again"
 		}
 		if confirmed.asJSON && now.UnderWay {
-			return now.State.String() + ", under way", nil // scripts may compare it
+			return now.State.String() + ", under way", nil // not callState's wording: scripts may compare this text
 		}
 		return callState(now), nil
 	}
@@ -154,7 +158,8 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 	return err
 }
 
-// isKnown reports whether a call needs no resolution.
+// isKnown reports whether a call needs no resolution. A failed or ready call is sent by the next attempt of
+// its message. A done call needs one only if it has an error, which means that its result was not kept.
 func isKnown(r *calls.Record) bool {
 	return r.State == calls.Failed || r.State == calls.Ready || r.State == calls.Done && r.Error == ""
 }
@@ -199,6 +204,7 @@ func printNextStep(w io.Writer, r *calls.Record) {
 	}
 }
 
+// steps lists the steps of the calls. A step is the handler's name for a call.
 func steps(records []calls.Record) string {
 	text := ""
 	for i := range records {

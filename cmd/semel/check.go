@@ -110,7 +110,7 @@ type comparison struct {
 	Value float64 `json:"value"`
 	Limit float64 `json:"limit"`
 	Over  bool    `json:"over"`
-	text  string
+	text  string  // the line to print without -json
 }
 
 func compareCount(name string, n, limit int64) comparison {
@@ -142,10 +142,11 @@ func printComparisons(w io.Writer, results []comparison, asJSON bool) (over erro
 const checkNote = "Without a limit, it judges all concerns, as the console and the alerts do: failing and stopped consumers, " +
 	"dead letters, blocked keys, unpublished events and more. With limits, it compares only those."
 
-// errUnjudged means that no concern needs a person, but some could not be read.
+// errUnjudged means that a part of the state could not be read, so a problem may be hidden. Both
+// semel check and semel status return it.
 var errUnjudged = errors.New("not everything could be checked: see the concerns marked \"unknown\"")
 
-// checkConcerns returns errProblem if a concern needs a person.
+// checkConcerns is semel check without limits. It prints all concerns, and returns the result of verdictOn.
 func checkConcerns(ctx context.Context, c *invocation, asJSON bool) error {
 	o, err := readOverview(ctx, c)
 	if err != nil {
@@ -168,6 +169,8 @@ func checkConcerns(ctx context.Context, c *invocation, asJSON bool) error {
 	return verdict
 }
 
+// verdictOn returns the error that sets the exit code. It is errProblem if a concern needs a person, and
+// otherwise errUnjudged if a concern could not be judged.
 func verdictOn(concerns []health.Concern) error {
 	has := func(s health.Severity) bool {
 		return slices.ContainsFunc(concerns, func(c health.Concern) bool { return c.Severity == s })
@@ -188,7 +191,9 @@ func printConcern(w io.Writer, found *health.Concern) {
 		fmt.Fprint(w, output.Wrapped(fmt.Sprintf("%*s%-7s", indent, "", name+":"), text))
 	}
 	fmt.Fprint(w, output.Wrapped(fmt.Sprintf("%-*s", indent, label[found.Severity]), found.Summary))
-	if found.Kind == health.Held { // messages wait for an account; Since advances as the oldest are handled
+	// Held means that messages wait for an account's circuit breaker or rate limit. Its Since is not the start
+	// of the concern, because it advances as the oldest messages are handled.
+	if found.Kind == health.Held {
 		detail("wait", "the longest began at "+output.Time(found.Since))
 	} else if !found.Since.IsZero() {
 		detail("since", output.Time(found.Since))
@@ -202,7 +207,7 @@ func printConcern(w io.Writer, found *health.Concern) {
 	detail("do", found.Action)
 }
 
-// concernObject has the count null if it is unknown.
+// concernObject returns the JSON form of a concern. An unknown count is null.
 func concernObject(c health.Concern) output.Object {
 	o := output.Object{"kind": c.Kind, "severity": c.Severity, "count": nil}
 	if !c.Count.Unknown {

@@ -15,12 +15,16 @@ import (
 	"github.com/semel-go/semel/dlq"
 )
 
+// This file completes command lines in a shell. "semel completion SHELL" prints a small script. On each Tab,
+// that script runs this program with completeRequest and the typed words, and [complete] prints the answer.
+
 // completionScripts know no command and no flag. They ask the program, so they stay correct after an upgrade.
 //
 //go:embed completions
 var completionScripts embed.FS
 
-// completeRequest is the first argument with which the scripts ask. Installed scripts depend on it, and on the answer's form.
+// completeRequest is the first argument with which the scripts run this program. Installed scripts depend on
+// this word, and on the form of the answer.
 const completeRequest = "__complete"
 
 func completionCommands() []command {
@@ -31,6 +35,7 @@ func completionCommands() []command {
 	}
 }
 
+// scriptCommand returns the command that prints a shell's script. Its help tells the user to add line to file.
 func scriptCommand(shell, file, line string) command {
 	return command{
 		name: shell, summary: "Print the completion script for " + shell + ".",
@@ -77,7 +82,8 @@ func complete(ctx context.Context, words []string, w io.Writer) {
 }
 
 // rejoin undoes the way in which bash splits -flag=value and URLs into several words.
-// kept is the beginning of the last word that bash does not replace with a candidate.
+// Bash replaces only the text after the last separator of a word. kept is the rest of the last word, such as
+// "-state=", which the caller must remove from each candidate.
 func rejoin(parts []string) (words []string, kept string) {
 	isBreak := func(part string) bool { return part != "" && strings.Trim(part, "=:@") == "" }
 	for i, part := range parts {
@@ -95,7 +101,8 @@ func rejoin(parts []string) (words []string, kept string) {
 	return words, kept
 }
 
-// candidates returns the words that may follow before, which is the command line after the name of c.
+// candidates returns the words that the shell may offer for word, the word under the cursor. The parameter
+// before holds the words between the name of c and that word.
 func (c command) candidates(ctx context.Context, before []string, word string) (wordKind, []candidate) {
 	switch {
 	case c.group == nil:
@@ -119,26 +126,27 @@ func (c command) candidates(ctx context.Context, before []string, word string) (
 // lineCandidates completes a flag's value, an argument or a flag of a command that is not a group.
 func (c command) lineCandidates(ctx context.Context, before []string, word string) (wordKind, []candidate) {
 	in := c.declared()
-	if name, _, joined := strings.Cut(word, "="); joined {
+	if name, _, joined := strings.Cut(word, "="); joined { // -flag=value
 		if f := flagWithValue(in.flags, name); f != nil {
 			return valueKind(f), plainCandidates(name+"=", flagValues(ctx, in, before, f))
 		}
 	}
-	if last := len(before) - 1; last >= 0 {
+	if last := len(before) - 1; last >= 0 { // -flag value
 		if f := flagWithValue(in.flags, before[last]); f != nil {
 			return valueKind(f), plainCandidates("", flagValues(ctx, in, before[:last], f))
 		}
 	}
 	switch {
-	case strings.HasPrefix(word, "-"):
+	case strings.HasPrefix(word, "-"): // a flag; see below
 	case strings.HasPrefix(c.synopsis, " FILE"):
 		return fileWord, nil
 	case in.argumentIsConsumer:
+		// consumerNames parses the line, so in.args then shows whether a consumer is already named.
 		if names := consumerNames(ctx, in, before); len(names) > 0 && len(in.args) == 0 {
 			return plainWord, plainCandidates("", names)
 		}
 	}
-	if slices.Contains(before, "--") {
+	if slices.Contains(before, "--") { // "--" announces an argument, so offer no flag
 		return plainWord, nil
 	}
 	return plainWord, flagCandidates(in.flags, word)
@@ -179,8 +187,9 @@ const namesTimeout = time.Second
 // later run a name such as $(command).
 var plainName = regexp.MustCompile(`^[\pL\d_][\pL\d_./-]*$`)
 
-// consumerNames reads the names from the database that the words before name, or from the default one.
-// It returns none after any error, because a message would disturb the line that the operator types.
+// consumerNames reads the names of all consumers. It parses before, the words that are already typed, so that
+// -database and -schema apply. It returns no names after any error, because an error message would disturb
+// the line that the operator types.
 func consumerNames(ctx context.Context, in *invocation, before []string) []string {
 	if in.parse(before) != nil {
 		return nil
@@ -213,7 +222,8 @@ func isSwitch(f *flag.Flag) bool {
 	return ok && value.IsBoolFlag()
 }
 
-// valueKind reads the kind from the word that the flag's help text has in back quotes.
+// valueKind reports whether the value of f is a file, a directory or a plain word. It goes by the word in
+// back quotes in the flag's help text, which package flag uses as the name of the value.
 func valueKind(f *flag.Flag) wordKind {
 	switch name, _ := flag.UnquoteUsage(f); name {
 	case "file", "path":

@@ -76,7 +76,7 @@ func serveConsole(c *invocation) runFunc {
 // entranceFlags are the flags that decide who reaches the console, and under which name.
 type entranceFlags struct {
 	listen, publicURL, users, header string
-	proxies, actors                  []string
+	proxies, actors                  []string // -trusted-proxies and -may-act
 	by                               *string
 	readOnly, noPayloads             bool
 }
@@ -107,16 +107,20 @@ func appendItems(items *[]string) func(string) error {
 	}
 }
 
-// entrance is the result of valid [entranceFlags].
+// entrance says where the console listens, and how it identifies an operator. It is the result of valid
+// [entranceFlags].
 type entrance struct {
 	// address is the address to listen on.
 	address string
 
+	// public is the console's URL in the browser, from -public-url.
 	public web.Address
 
-	// wrap puts the login, or the check of the Host header, before the console.
+	// wrap puts the login before the console. Without a login it checks the Host header instead, so that a
+	// foreign site cannot point its own name at loopback and read the pages.
 	wrap func(http.Handler) http.Handler
 
+	// authorize returns the name and the rights of a request's operator.
 	authorize func(*http.Request) console.Access
 }
 
@@ -162,7 +166,7 @@ func (f *entranceFlags) entrance(ctx context.Context, c *invocation, logger *slo
 	}
 	e.authorize = func(r *http.Request) console.Access { return f.capped(identify(r)) }
 
-	shared := !isLocal || f.publicURL != ""
+	shared := !isLocal || f.publicURL != "" // other machines may reach the console
 	if shared && !f.hasLogin() {
 		logger.WarnContext(ctx, "console has a public address but no login", slog.String("public_url", public.String()))
 	}
@@ -192,6 +196,7 @@ func (f *entranceFlags) checkCombination(c *invocation) error {
 	return nil
 }
 
+// headerLogin returns the login for -user-header: a trusted proxy signs users in, and sends their names.
 func (f *entranceFlags) headerLogin(c *invocation, public web.Address, logger *slog.Logger) (*login.Header, error) {
 	if err := login.CheckHeaderName(f.header); err != nil {
 		return nil, c.usage("-user-header: %s", err)

@@ -41,7 +41,8 @@ func consumerCommands() []command {
 	}
 }
 
-// listTimeout is short, because the list is useful without the counts of a locked table.
+// listTimeout bounds the read for semel consumer list. It is short, because the list is useful even without
+// the counts of a locked table.
 const listTimeout = 10 * time.Second
 
 func consumerList(c *invocation) runFunc {
@@ -59,7 +60,8 @@ func consumerList(c *invocation) runFunc {
 			if err := cmp.Or(context.Cause(ctx), o.Err(health.PartConsumers)); err != nil {
 				return err
 			}
-			// Operator is the state of an operator's pause. It has a name for each registered consumer, paused or not.
+			// List only registered consumers. Operator is the state of an operator's pause, and its Consumer is set
+			// for each registered consumer, paused or not.
 			registered := slices.DeleteFunc(o.Summaries, func(s *health.Summary) bool { return s.Operator.Consumer == "" })
 			if *asJSON {
 				return output.JSON(c.stdout, output.Objects(registered, func(s *health.Summary) output.Object { return summaryObject(o, s) }))
@@ -87,6 +89,7 @@ func listPauses(ctx context.Context, c *invocation, pool *pgxpool.Pool) error {
 	return printConsumerList(c.stdout, rows)
 }
 
+// pauseCells returns the cells CONSUMER, STATE, SINCE, BY and WHY.
 func pauseCells(s consumerpause.State) []any {
 	if s.Paused() {
 		return []any{s.Consumer, "paused", output.Time(s.Since), s.By, s.Reason}
@@ -94,8 +97,8 @@ func pauseCells(s consumerpause.State) []any {
 	return []any{s.Consumer, "not paused", "", s.By, s.Reason}
 }
 
-// summaryCells returns a row of the wide list. A consumer that has paused itself has its own state,
-// because "semel consumer resume" does not end that pause.
+// summaryCells returns a row of the wide list. A consumer can also pause itself, for example after lost
+// commits. Its STATE is then "self-paused", because "semel consumer resume" does not end that pause.
 func summaryCells(s *health.Summary) []any {
 	cells, condition := pauseCells(s.Operator), s.Condition()
 	if !s.Operator.Paused() && strings.HasPrefix(condition, "paused") {
@@ -192,7 +195,8 @@ func (p *pauseChange) check() (err error) {
 	return err
 }
 
-// run succeeds if the consumer has the wanted state already, so that a script may repeat it.
+// run shows the preview or, with -yes, applies the change. It also succeeds if the consumer has the wanted
+// state already, so that a script may repeat the command.
 func (p *pauseChange) run(ctx context.Context, apply applyPause) error {
 	return p.withSchema(ctx, func(conn *pgx.Conn) error {
 		if err := p.checkConsumer(ctx, conn, p.consumer); err != nil {
@@ -219,6 +223,7 @@ func (p *pauseChange) run(ctx context.Context, apply applyPause) error {
 	})
 }
 
+// preview describes the effect of -yes. It returns errNotConfirmed unless the consumer has the wanted state.
 func (p *pauseChange) preview(ctx context.Context, conn *pgx.Conn, store consumerpause.Store) error {
 	state, err := store.Load(ctx, conn, p.consumer)
 	if err != nil {
@@ -243,6 +248,8 @@ func (p *pauseChange) preview(ctx context.Context, conn *pgx.Conn, store consume
 	return errNotConfirmed
 }
 
+// result returns the report of the change. Messages that arrived during a pause may still wait after it, so
+// a resumed consumer keeps the records of its handled messages until state.CaughtUpAt.
 func (p *pauseChange) result(state consumerpause.State, changed bool) string {
 	switch {
 	case p.wantPaused && !changed:
@@ -294,7 +301,8 @@ func consumerRetire(c *invocation) runFunc {
 	}
 }
 
-// retireConsumer also succeeds if the consumer is retired already, so that a script may repeat it.
+// retireConsumer records that a consumer need not run, so that it is no longer reported as stopped. It also
+// succeeds if the consumer is retired already, so that a script may repeat the command.
 func retireConsumer(ctx context.Context, c *invocation, conn *pgx.Conn, name, by string, confirmed *confirmation) error {
 	if err := c.checkConsumer(ctx, conn, name); err != nil {
 		return err

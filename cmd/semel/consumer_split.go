@@ -119,6 +119,8 @@ func (s *splitCommand) withClone(ctx context.Context, do func(inbox.DB) error) e
 	return s.otherDatabase("clone", s.clone).withSchema(ctx, func(conn *pgx.Conn) error { return do(conn) })
 }
 
+// print shows the plan or its result. plan.Whole is the range of buckets before the split, req.Keep the part
+// that the database keeps, and plan.Rest the part of the clone.
 func (s *splitCommand) print(req actions.Split, plan actions.SplitPlan, changed bool) error {
 	if s.confirmed.asJSON {
 		return output.JSON(s.stdout, output.Object{
@@ -148,7 +150,8 @@ func (s *splitCommand) print(req actions.Split, plan actions.SplitPlan, changed 
 	return nil
 }
 
-// kafkaGroups implements [actions.Groups].
+// kafkaGroups implements [actions.Groups]. It is the Kafka side of [actions.Store.Split]: it checks the
+// consumer group of the whole range, and copies its offsets to the groups of the two new ranges.
 type kafkaGroups struct{ admin *kadm.Client }
 
 // copiedSuffixes turn a group's name into the names of the two groups that a split copies. The first holds
@@ -165,7 +168,7 @@ func (k kafkaGroups) CheckKnown(ctx context.Context, group string, offsets []act
 	if err != nil {
 		return err
 	}
-	ids := make(map[string][]string) // a recreated topic has several
+	ids := make(map[string][]string) // the topic ids in the database, by topic; a recreated topic has several
 	for _, o := range offsets {
 		ids[o.Topic] = append(ids[o.Topic], o.TopicID)
 	}
@@ -190,6 +193,7 @@ func (k kafkaGroups) CheckKnown(ctx context.Context, group string, offsets []act
 	return nil
 }
 
+// Check fails unless the group from may be copied to the groups in to.
 func (k kafkaGroups) Check(ctx context.Context, from string, to []string, offsets []actions.Offset) error {
 	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
 	defer cancel()
@@ -209,12 +213,15 @@ func (k kafkaGroups) Check(ctx context.Context, from string, to []string, offset
 	return nil
 }
 
+// checkEmpty fails if one of the groups has members, which means that a consumer may still run.
 func (k kafkaGroups) checkEmpty(ctx context.Context, names []string) error {
 	groups, err := k.admin.DescribeGroups(ctx, names...)
 	if err != nil {
 		return fmt.Errorf("describe the consumer groups %q: %w", names, err)
 	}
-	modern, _ := k.admin.DescribeConsumerGroups(ctx, names...) // those of KIP-848, which older brokers do not know
+	// Groups of the newer protocol, KIP-848, have their own request. Older brokers do not know that request,
+	// so its error is ignored.
+	modern, _ := k.admin.DescribeConsumerGroups(ctx, names...)
 	for _, g := range groups.Sorted() {
 		switch {
 		case g.Err != nil && !errors.Is(g.Err, kerr.GroupIDNotFound):
@@ -233,7 +240,7 @@ func (k kafkaGroups) checkNotAhead(ctx context.Context, group string, offsets []
 		return err
 	}
 	for _, commit := range commits.Sorted() {
-		proven := int64(-1)
+		proven := int64(-1)         // the database's offset of this partition, or -1 if it has none
 		for _, o := range offsets { // a recreated topic has several rows
 			if o.Topic == commit.Topic && o.Number == commit.Partition {
 				proven = max(proven, o.Next)
@@ -267,6 +274,7 @@ func (k kafkaGroups) checkUnused(ctx context.Context, from, to string) error {
 	return nil
 }
 
+// Copy gives the groups in to the commits and checkpoints of the group from. It may be repeated.
 func (k kafkaGroups) Copy(ctx context.Context, from string, to []string) error {
 	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
 	defer cancel()

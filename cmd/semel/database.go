@@ -30,14 +30,16 @@ func (c *invocation) needsDatabase() {
 	c.flags.StringVar(&c.database, "database", "", "connection `string` of the database (default $DATABASE_URL)")
 }
 
-// otherDatabase returns a copy of c that connects to the database of another flag, whose value is not empty.
+// otherDatabase returns a copy of c that connects to the database of another flag, such as -clone. The value
+// must not be empty, or the copy would use $DATABASE_URL.
 func (c *invocation) otherDatabase(flagName, value string) *invocation {
 	other := *c
 	other.databaseFlag, other.database = flagName, value
 	return &other
 }
 
-// config parses the connection string, and returns its source. It accepts pgxpool parameters too.
+// config parses the connection string, which may have pgxpool's parameters too. The result from names the
+// flag or the variable that held the string, for errors.
 func (c *invocation) config() (config *pgxpool.Config, from string, err error) {
 	dsn, from := input.Address(cmp.Or(c.databaseFlag, "database"), c.database, "DATABASE_URL")
 	switch {
@@ -47,7 +49,7 @@ func (c *invocation) config() (config *pgxpool.Config, from string, err error) {
 		return nil, from, c.usage("read the connection string in %s: it is for Java: remove jdbc: and the parameters that only its driver knows", from)
 	}
 	config, err = pgxpool.ParseConfig(dsn)
-	if err != nil || input.IsMisreadDatabase(&config.ConnConfig.Config) { // the error holds parts of the string
+	if err != nil || input.IsMisreadDatabase(&config.ConnConfig.Config) { // omit err, which may quote a password
 		return nil, from, c.usage("read the connection string in %s: it is neither a URL such as postgres://user@localhost:5432/name nor key=value pairs that PostgreSQL knows"+input.EscapeAdvice, from)
 	}
 	return config, from, nil
@@ -62,7 +64,9 @@ func applyConnDefaults(config *pgx.ConnConfig) {
 		config.RuntimeParams["application_name"] = "semel"
 	}
 	if config.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
-		config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe // safe behind a pooler, and fast enough here
+		// This mode keeps no prepared statement on the server. So it is safe behind a pooler such as PgBouncer,
+		// and it is fast enough for a command.
+		config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	}
 }
 
@@ -81,6 +85,7 @@ func (c *invocation) connect(ctx context.Context) (*pgx.Conn, error) {
 	return conn, nil
 }
 
+// unreachable returns the error for a failed connection. from names the flag or variable to check.
 func unreachable(config *pgx.ConnConfig, from string, err error) error {
 	cause := err
 	if inner := errors.Unwrap(err); inner != nil {
@@ -111,7 +116,7 @@ func (c *invocation) withDatabase(ctx context.Context, do func(conn *pgx.Conn) e
 // standby has the change. PostgreSQL reports a commit even if its wait for the standby was cancelled, and do
 // may have found its work already done.
 func replicated(ctx context.Context, conn *pgx.Conn, do func(conn *pgx.Conn) error) error {
-	var server durable.Server
+	var server durable.Server // identifies the server, and says whether it has a synchronous standby
 	if err := conn.QueryRow(ctx, `SELECT `+durable.Columns).Scan(server.Targets()...); err != nil {
 		return fmt.Errorf("identify the database server: %w", err)
 	}

@@ -15,6 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
+// A decision is an operator's change to rows, such as a replay. This file has the steps that those commands
+// share: a preview, the confirmation by -yes, the report, and the operator's name for the audit.
+
 // Limits of the commands that change many rows.
 const (
 	// bulkPage is the number of rows read per query.
@@ -30,20 +33,21 @@ type proposal[ID comparable] struct {
 	// noun is the plural for the rows, such as "events".
 	noun string
 
-	// will is the heading of the preview, and did that of the report.
+	// will names the action in the preview, such as "replay", and did in the report, such as "discarded".
 	will, did string
 
-	// unchanged is the reason for an unchanged row that has no entry in why.
+	// why has the reason for each row that stayed unchanged. For a row without an entry, the reason is the
+	// text in unchanged.
 	unchanged string
 	why       map[ID]string
 
-	// chosen holds the selected rows.
+	// chosen holds the ids of the selected rows.
 	chosen []ID
 
 	// skipped has one line for each chosen row that -yes would not change.
 	skipped []string
 
-	// warnings follow the rows of the preview. It may be nil.
+	// warnings are printed after the rows of the preview. The map may be nil.
 	warnings dropWarnings
 
 	// objects is the preview as JSON, and print prints it as text.
@@ -53,7 +57,7 @@ type proposal[ID comparable] struct {
 	// apply calls the action for one row. It returns [actions.ErrUnchanged] if the row stays as it is.
 	apply func(id ID) error
 
-	// state returns the current state of a row, or gone.
+	// state returns the current state of a row for the report, or the constant gone if the row is deleted.
 	state func(id ID) (state string, err error)
 }
 
@@ -67,7 +71,8 @@ func (c *invocation) confirmFlags(noun string) *confirmation {
 	return f
 }
 
-// willOrWould starts a preview, so that a dry run does not read like a report.
+// willOrWould returns the first word of a preview. Without -yes it is "would", so that a dry run does not
+// read like a report.
 func willOrWould(confirmed bool) string {
 	if confirmed {
 		return "will"
@@ -112,7 +117,7 @@ func applyEach[Row any](rows []Row, apply func(Row) error) (changed []Row, err e
 // preview shows the rows that -yes changes and, in a dry run, the others.
 func preview[ID comparable](c *invocation, f *confirmation, p proposal[ID]) error {
 	switch {
-	case f.asJSON && f.yes:
+	case f.asJSON && f.yes: // the report will be the only JSON value in the output
 		return nil
 	case f.asJSON:
 		return output.JSON(c.stdout, p.objects)
@@ -130,7 +135,7 @@ func preview[ID comparable](c *invocation, f *confirmation, p proposal[ID]) erro
 }
 
 // report prints the number of changed rows and the reason for each unchanged
-// row.
+// row. It returns an error if a chosen row is unchanged.
 func report[ID comparable](c *invocation, f *confirmation, p proposal[ID], changed []ID) error {
 	objects := make([]output.Object, 0, len(p.chosen))
 	if !f.asJSON {

@@ -18,6 +18,9 @@ import (
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
+// A dead letter, or "letter", is a message that could not be handled. It is kept with its reason until an
+// operator replays or discards it. This file lists and shows letters; dlq_decide.go changes them.
+
 func dlqCommands() []command {
 	return []command{
 		{name: "groups", synopsis: " [GROUP] [flags]", summary: "List the open dead letters by their cause, or describe one group.", declare: dlqGroups},
@@ -97,7 +100,9 @@ func dlqList(c *invocation) runFunc {
 			// In a pipe, KEY needs a flag. Cells contain spaces, so scripts count fields from either end of a line, and
 			// a new column in any position would break some scripts.
 			columns := letterColumns{wide: *wide, key: *keys || output.IsTerminal(c.stdout)}
-			if output.IsTerminal(c.stdout) { // in a pipe, an id with spaces would shift the fields too
+			// Only a terminal gets the recorded ids of messages that arrived without one. In a pipe, an id with
+			// spaces would shift the fields too.
+			if output.IsTerminal(c.stdout) {
 				fillRecordedIDs(ctx, conn, c.schema, letters...)
 			}
 			return printLetterList(c.stdout, letters, total, f.Before, columns)
@@ -112,6 +117,7 @@ func withLetters(ctx context.Context, c *invocation, do func(conn *pgx.Conn, sto
 	})
 }
 
+// printLetterList prints one page. total counts all matching letters, and before is 0 on the first page.
 func printLetterList(w io.Writer, letters []dlq.Letter, total, before int64, columns letterColumns) error {
 	if len(letters) == 0 {
 		fmt.Fprintln(w, "no dead letters")
@@ -181,8 +187,8 @@ func reasonFlag(c *invocation) *string {
 	return c.flags.String("reason", "", "filter by `reason`: "+strings.Join(reasons(), ", "))
 }
 
-// checkReason refuses a typo. An application may store reasons of its own, so a
-// reason that a dead letter has is valid too.
+// checkReason refuses a typo in -reason. An application may store reasons of its own, so an
+// unknown reason is valid too if some dead letter has it.
 func checkReason(ctx context.Context, c *invocation, reason string) error {
 	if reason == "" || slices.Contains(reasons(), reason) {
 		return nil
@@ -220,7 +226,7 @@ func dlqShow(c *invocation) runFunc {
 				return err
 			}
 			warnUnrecorded(c, actions.NewStore(c.schema).LookAtLetter(ctx, conn, id, "", systemLogin()))
-			refused, err := lookAtErrorBodies(ctx, c, conn, l)
+			refused, err := lookAtErrorBodies(ctx, c, conn, l) // the calls that a provider answered with an error
 			if err != nil {
 				return err
 			}

@@ -17,7 +17,10 @@ import (
 	"github.com/semel-go/semel/internal/display"
 )
 
-// bulkExamined is the maximum number of rows that a preview in text reads.
+// This file replays or discards the dead letters that flags select, such as -group. A job of package repair
+// does that work. Letters that are named by their ids need no job; see dlq_decide.go.
+
+// bulkExamined is the maximum number of rows that a preview in text reads. A preview in JSON lists all ids.
 const bulkExamined = 10 * bulkPage
 
 // bulk holds the flags that semel dlq replay and semel dlq discard share.
@@ -29,6 +32,7 @@ type bulk struct {
 	reason, by *string
 }
 
+// declareBulk adds those flags. perSecond is the default of -rate, and 0 means no limit.
 func declareBulk(c *invocation, action repair.Action, perSecond rate) *bulk {
 	c.needsDatabase()
 	b := &bulk{Config: repair.Config{Action: action}, rate: perSecond}
@@ -107,6 +111,8 @@ func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 	})
 }
 
+// previewBulk shows the letters of sel that the job would change. With -json and -yes it prints nothing, so
+// that the report is the only JSON value.
 func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Store, b *bulk, sel repair.Selection) error {
 	if b.asJSON && b.yes {
 		return nil
@@ -139,14 +145,15 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Sto
 		fmt.Fprintf(w, "%s leave %d unchanged: the payload was deleted\n", will, len(redacted))
 	}
 	warnings.print(w)
-	if b.Try > 0 {
+	if b.Try > 0 { // with -try, the job continues only if its first replays are handled
 		fmt.Fprintf(w, "%s try %d first, and wait up to %s for their results\n", will, min(int64(b.Try), n), b.TryWait)
 	}
 	return err
 }
 
-// examineLetters reads the oldest letters of a selection. It returns their ids, the ids
-// that a replay refuses, and the first bulkShown other letters. It adds the warnings of a discard.
+// examineLetters reads up to limit letters of a selection, the oldest first, and returns their ids.
+// For a replay, redacted has the ids of those whose payload was deleted, because the replay will refuse them.
+// first has up to bulkShown of the other letters, for the preview's table. For a discard, it fills warnings.
 func examineLetters(ctx context.Context, conn *pgx.Conn, store dlq.Store, sel repair.Selection, limit int, action repair.Action, warnings dropWarnings) (ids, redacted []int64, first []dlq.Letter, err error) {
 	f := sel.Filter
 	f.OldestFirst, f.Before = true, sel.LastID+1
@@ -186,7 +193,7 @@ func (r *rate) Set(text string) error {
 	default:
 		err = strconv.ErrSyntax
 	}
-	if err != nil || !(n > 0 && n <= 1e6) {
+	if err != nil || !(n > 0 && n <= 1e6) { // this form also refuses NaN
 		return errors.New("must be a rate such as 50/s or 30/m")
 	}
 	*r = rate(n)

@@ -20,9 +20,12 @@ import (
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
+// This file has semel dlq replay, discard and assign. decideLetters changes the dead letters that are named
+// by their ids, one by one. For letters that flags select, decideChosen in dlq_bulk.go starts a job.
+
 func dlqReplay(c *invocation) runFunc {
 	c.takesArguments()
-	r := declareBulk(c, repair.Replay, 50)
+	r := declareBulk(c, repair.Replay, 50) // by default 50 replays a second
 	c.flags.IntVar(&r.MaxFailures, "stop-after", 10, "stop after this many have failed again; -1 never stops")
 	c.flags.IntVar(&r.Try, "try", 0, "replay this many first, and continue only when all of them are handled")
 	c.flags.DurationVar(&r.TryWait, "try-wait", time.Minute, "how long -try waits for their results")
@@ -52,8 +55,11 @@ func dlqReplay(c *invocation) runFunc {
 	}
 }
 
+// replayNamed replays the dead letters with these ids. With reopen, it reverses their discard instead.
 func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reopen bool) error {
 	store := inbox.NewStore(c.schema)
+	// The state "replaying" does not prove that the message is queued, because its inbox row may have been
+	// deleted manually. So IsReplaying looks for that row, and Replay restores a missing one.
 	again := func(db inbox.DB, l *dlq.Letter) error {
 		replaying, err := store.IsReplaying(ctx, db, l)
 		if err != nil {
@@ -199,7 +205,7 @@ func isOpenWithPayload(l *dlq.Letter) bool { return l.State == dlq.Open && l.Red
 type letterAction func(db inbox.DB, l *dlq.Letter) error
 
 // decideLetters previews an action on dead letters and, with -yes, applies it.
-// An unknown id fails before any change.
+// An unknown id fails before any change. The caller gives p its texts, and decideLetters fills in the rest.
 func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *confirmation, p proposal[int64], applies precondition, action letterAction) error {
 	return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
 		var letters []dlq.Letter

@@ -68,7 +68,7 @@ func dlqEdit(c *invocation) runFunc {
 	}
 }
 
-// warnOfPayload names a corrected payload that is probably a mistake. It never quotes the payload.
+// warnOfPayload warns if a corrected payload is probably a mistake. It never quotes the payload.
 func warnOfPayload(stderr io.Writer, original *handler.Message, payload []byte) {
 	var syntax *json.SyntaxError
 	switch {
@@ -79,13 +79,15 @@ func warnOfPayload(stderr io.Writer, original *handler.Message, payload []byte) 
 	}
 }
 
-// isMeantAsJSON also accepts damaged JSON, because that is a common reason for an edit.
+// isMeantAsJSON reports whether the payload of m looks like JSON. It also accepts damaged JSON, because
+// that is a common reason for an edit.
 func isMeantAsJSON(m *handler.Message) bool {
 	text := bytes.TrimSpace(m.Payload)
 	return json.Valid(text) || bytes.HasPrefix(text, []byte("{")) || strings.Contains(strings.ToLower(m.ContentType), "json")
 }
 
-// warnOfDoneCalls names the calls that an edit cannot change, because the message keeps its id.
+// warnOfDoneCalls warns of the calls to providers that the message has already completed. An edited message
+// keeps its id, so its handler gets the stored results, and does not repeat those calls with the new payload.
 func warnOfDoneCalls(ctx context.Context, c *invocation, conn *pgx.Conn, l *dlq.Letter) error {
 	done, err := calls.NewStore(c.schema).List(ctx, conn, calls.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID), State: calls.Done})
 	for i := range done {

@@ -21,7 +21,7 @@ import (
 
 // A group is the open dead letters with one consumer, reason, type and error pattern.
 
-// chartSpan is the age of the oldest minute in the description of a group.
+// chartSpan is the period for which "semel dlq groups GROUP -json" counts the group's letters by minute.
 const chartSpan = 6 * time.Hour
 
 // recentFor is how long after its last failure a group is called recent.
@@ -96,7 +96,8 @@ func dlqGroups(c *invocation) runFunc {
 	}
 }
 
-// catchUpGroups indexes the dead letters that are older than the migration for groups.
+// catchUpGroups assigns old dead letters to their groups. Those are the letters that were written before the
+// schema had groups. Until this has run once, the groups miss them.
 func catchUpGroups(ctx context.Context, stderr io.Writer, conn *pgx.Conn, store dlq.Store) error {
 	line := output.NewProgress(stderr)
 	defer line.Clear()
@@ -122,7 +123,8 @@ func printGroups(w io.Writer, groups *dlq.Groups) {
 	fmt.Fprint(w, "\ndetails: semel dlq groups GROUP\nafter a fix: semel dlq replay -group GROUP -try 5\n")
 }
 
-// trendOf says whether a group grows, and otherwise whether one of its letters has failed recently.
+// trendOf returns the rate at which a group grows. If that rate is too low to show, it says whether one of
+// the group's letters has failed recently.
 func trendOf(g *dlq.Group, now time.Time) string {
 	switch {
 	case health.HasRate(g):
@@ -140,6 +142,8 @@ func printGroup(w io.Writer, g *dlq.Group, now time.Time) {
 	output.Line(w, "  sample  %d: %s", g.SampleID, firstOf(g.SampleErrors))
 }
 
+// describeGroup prints the details of the one group in groups: the number of messages that wait behind its
+// letters, and the properties that its newest letters share.
 func describeGroup(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Store, groups *dlq.Groups, asJSON bool) error {
 	g := &groups.List[0]
 	f, err := store.Facts(ctx, conn, g.ID)

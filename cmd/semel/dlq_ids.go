@@ -15,6 +15,7 @@ import (
 func fillRecordedIDs(ctx context.Context, conn *pgx.Conn, schemaName string, letters ...dlq.Letter) {
 	b, sql := &pgx.Batch{}, sqlfiles.Load(queryFiles, schemaName)
 	for i := range letters {
+		// A letter with the reason BadID has no usable id, so there is none to look up.
 		if l := &letters[i]; l.Message.ID == "" && l.Reason != dlq.BadID {
 			b.Queue(sql("recorded_id"), l.ConsumerID, uuidText(l.MessageID)).QueryRow(func(row pgx.Row) error { return row.Scan(&l.Message.ID) })
 		}

@@ -24,7 +24,7 @@ import (
 // A job replays, discards or assigns a fixed list of dead letters. Its progress is stored, and it advances
 // only while a process, its driver, works on it. Another process can continue the job.
 
-// abandonedAfter is how long a running job may be without a sign of its driver.
+// abandonedAfter is the time without a driver after which a running job is shown as having no process.
 const abandonedAfter = time.Minute
 
 func dlqJobs(c *invocation) runFunc {
@@ -46,7 +46,7 @@ func dlqJobs(c *invocation) runFunc {
 }
 
 func dlqStop(c *invocation) runFunc {
-	c.needsNoYes = true
+	c.needsNoYes = true // it changes the job without -yes, and must wait for a synchronous standby too
 	c.needsDatabase()
 	c.takesArguments()
 	asJSON := c.flags.Bool("json", false, "print JSON")
@@ -147,12 +147,12 @@ func jobState(j *repair.Job) string {
 }
 
 // isAbandoned reports whether a running job has lost the process that drove it. A
-// new job has no driver yet, so its creation counts as a sign of one.
+// new job has no driver yet, so it is not abandoned until abandonedAfter has passed since its creation.
 func isAbandoned(j *repair.Job) bool {
 	return j.State == repair.Running && time.Since(j.DrivenAt) > abandonedAfter && time.Since(j.CreatedAt) > abandonedAfter
 }
 
-// filterText returns the flags that select a filter.
+// filterText returns f in the form of command-line flags.
 func filterText(f *dlq.Filter) string {
 	var flags []string
 	for _, flag := range [][2]string{{"group", f.Group}, {"consumer", f.Consumer}, {"reason", string(f.Reason)}, {"type", f.Type}, {"owner", f.Owner}} {
@@ -188,7 +188,7 @@ func jobObject(j *repair.Job) output.Object {
 	return o
 }
 
-// stopTimeout bounds the work after an interruption.
+// stopTimeout bounds stopping and reporting a job after a signal has interrupted the command.
 const stopTimeout = 10 * time.Second
 
 // replayCodes returns the exit codes of the commands that may drive a replay.
@@ -219,7 +219,7 @@ func driveJob(ctx context.Context, c *invocation, conn *pgx.Conn, job repair.Job
 	defer cancel()
 	return c.withDatabase(ctx, func(conn *pgx.Conn) error { // the interruption may have closed the first connection
 		job, err := jobs.Stop(ctx, conn, job.ID, by)
-		if err != nil && !errors.Is(err, repair.ErrState) {
+		if err != nil && !errors.Is(err, repair.ErrState) { // ErrState: the job has already ended
 			return err
 		}
 		return reportJob(ctx, c, conn, job, asJSON)
@@ -232,13 +232,14 @@ func jobProgress(j *repair.Job) string {
 	if j.Action == repair.Replay {
 		text += ": " + jobResults(j)
 	}
-	if j.Trying {
+	if j.Trying { // the first replays, those of -try, have not all succeeded yet
 		text += " (try)"
 	}
 	return text
 }
 
-// jobResults summarizes the started replays. It omits the rare results if they are zero.
+// jobResults summarizes the started replays. It omits the rare results if they are zero. DiedAgain counts
+// the replays that are dead letters again. Failing is the part of Waiting that has failed and awaits a retry.
 func jobResults(j *repair.Job) string {
 	text := fmt.Sprintf("%d handled, ", j.Handled)
 	if j.Superseded > 0 {
@@ -262,6 +263,7 @@ func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j repair.Job,
 	}
 	stopped := whyStopped(&j)
 	if asJSON {
+		// Only the first bulkPage letters get their exact reason; see whyRefused.
 		objects := make([]output.Object, len(refused))
 		for i, id := range refused {
 			objects[i] = output.Object{"id": id, "why": whyRefused(ctx, c, conn, id, i < bulkPage)}
@@ -291,7 +293,8 @@ func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j repair.Job,
 	return errors.Join(stopped, err)
 }
 
-// whyRefused reads the letter only if exact is set, because a job may refuse millions.
+// whyRefused explains why a job has left a letter unchanged. The exact reason costs a query, and a job may
+// refuse millions of letters. So without exact, it returns a general text.
 func whyRefused(ctx context.Context, c *invocation, conn *pgx.Conn, id int64, exact bool) string {
 	if exact {
 		l, err := dlq.NewStore(c.schema).Load(ctx, conn, id)
@@ -302,7 +305,8 @@ func whyRefused(ctx context.Context, c *invocation, conn *pgx.Conn, id int64, ex
 	return "it was redacted, purged or decided meanwhile"
 }
 
-// whyStopped returns nil for a job that ended well.
+// whyStopped returns the reason why a job has stopped, with the command that continues it. It returns nil
+// for a job that ended well.
 func whyStopped(j *repair.Job) error {
 	var why error
 	failures := j.DiedAgain + j.Failing
@@ -317,7 +321,7 @@ func whyStopped(j *repair.Job) error {
 		why = fmt.Errorf("%d of the %d tried messages had no result within %s", j.Waiting, j.Started, j.TryWait)
 	case repair.NoConsumer:
 		why = fmt.Errorf("no consumer took the tried messages within %s: start one, or check whether it is paused", j.TryWait)
-	default:
+	default: // the job was not stopped, but it may have reached its end with too many failures
 		if j.MaxFailures > 0 && j.DiedAgain >= int64(j.MaxFailures) {
 			return fmt.Errorf("job %d: %w: %d of them", j.ID, inbox.ErrDieAgain, j.DiedAgain)
 		}
@@ -329,8 +333,8 @@ func whyStopped(j *repair.Job) error {
 	return fmt.Errorf("job %d: %w\nto continue with the other %d: semel dlq resume %d -yes", j.ID, why, j.Left(), j.ID)
 }
 
-// notePauses explains why replays may wait. An empty name means all consumers.
-// It ignores errors, because the replay does not depend on it.
+// notePauses tells the operator if the consumer is paused, because its replays then wait. An empty name means
+// all consumers. It ignores errors, because the replay does not depend on this note.
 func notePauses(ctx context.Context, c *invocation, conn *pgx.Conn, consumer string) {
 	states, _ := consumerpause.NewStore(c.schema).List(ctx, conn)
 	for _, s := range states {

@@ -13,6 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
+// dlqPurge deletes old dead letters. With -redact-after it also redacts younger ones: the letter stays, but
+// its payload and header values are deleted.
 func dlqPurge(c *invocation) runFunc {
 	p := declarePurge(c)
 	c.flags.Var((*age)(&p.redactAfter), "redact-after", "delete only the payload and header values of dead letters older than this `age`")
@@ -58,8 +60,8 @@ func dlqPurge(c *invocation) runFunc {
 //go:embed queries
 var queryFiles embed.FS
 
-// countLetterPurge counts the letters that a purge would change now. Its tallies have other
-// names than those of a purge, so that a script cannot take them for a result.
+// countLetterPurge counts the letters that a purge would change now, for a dry run. The counts have other
+// names than those of a real purge, so that a script cannot take them for a result.
 func countLetterPurge(ctx context.Context, conn *pgx.Conn, schemaName string, cfg dlq.PurgeConfig) ([]tally, error) {
 	sql := sqlfiles.Load(queryFiles, schemaName)
 	var toDelete, toRedact int64

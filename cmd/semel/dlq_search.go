@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/control"
 )
 
+// searchFlags adds the flags with which semel dlq list searches dead letters by key and by time.
 func searchFlags(c *invocation) *control.LetterSearch {
 	var search control.LetterSearch
 	c.flags.StringVar(&search.Key, "key", "", "only messages of this `key`")
@@ -47,7 +48,8 @@ var _ control.LetterSearcher = searchingConn{}
 
 func (c searchingConn) LetterSearch() control.LetterSearch { return c.search }
 
-// setTime reads an age, or a time as this command or PostgreSQL prints it.
+// setTime returns the setter of a flag for a time. It accepts an age, which counts back from now, or a time
+// as this command or PostgreSQL prints it.
 func setTime(to *time.Time) func(string) error {
 	return func(text string) error {
 		text = strings.TrimSpace(text)

@@ -13,10 +13,11 @@
 // A count that Semel cannot know is "unknown", and null in JSON. "semel status" exits with 1 if
 // it could not read everything. With -json, it also counts each consumer's stored messages by state.
 // With limits and -json, "semel check" prints each value beside its limit.
-// In "semel consumer list", STATE tells whether an operator has paused a consumer. Beside
-// CONDITION it can also be self-paused, which "semel consumer resume" does not end.
-// CONDITION says whether it runs. "semel outbox status" omits the number of all events if the
-// table exceeds 256 MB.
+// "semel outbox status" omits the number of all events if the table exceeds 256 MB.
+//
+// In "semel consumer list", STATE tells whether an operator has paused a consumer, and CONDITION
+// whether the consumer runs. If the list has the column CONDITION, STATE can also be self-paused.
+// "semel consumer resume" does not end such a pause.
 //
 // In a terminal, imports, purges and restores draw a progress bar on standard error. With -json,
 // TERM=dumb or a redirected standard error, imports and purges print a line every 10 seconds instead.
@@ -60,8 +61,8 @@
 // RabbitMQ queue that is a stream, and unsafe values of client_encoding and
 // standard_conforming_strings.
 //
-// The concerns of "semel check", such as open dead letters, are only warnings here. So the doctor
-// does not block the deploy that mends them. Lost commits do count as a problem.
+// The problems that "semel check" reports, such as open dead letters, are only warnings for the doctor.
+// So the doctor does not block the deploy that mends them. Lost commits do count as a problem.
 //
 // A consumer records its consumer group when it gets its first partition, except in shadow mode or in
 // a loop of your own. Without a record, the doctor tries the consumer group with the consumer's name.
@@ -78,7 +79,7 @@
 //   - /readyz answers 200 if the database answers within a second and has a usable schema. A relay
 //     also needs it to be a primary. Otherwise it answers 503, also during start and shutdown.
 //
-// The broker does not count, because another relay would meet the same outage. The reason for a 503
+// The probes ignore the broker, because another relay would meet the same outage. The reason for a 503
 // goes only to the log. The answers name consumers and aggregate types, but no payloads, keys or
 // errors. All scrapes share one connection outside the pool. If the port is taken, the command exits with 1.
 //
@@ -118,9 +119,9 @@
 // broker has refused, is kept for only a minute.
 //
 // Unusable files and missing credentials end the command at start. If a broker or the token endpoint
-// refuses a running relay, that is an outage, and the log names the setting to change. So is a refused
-// compression, and a relay that may write to no topic. By Kafka's manual, brokers before 2.8 also
-// require IdempotentWrite on the cluster.
+// refuses a running relay, that is an outage, and the log names the setting to change. It is also an
+// outage if the brokers refuse the compression, or if the relay may write to no topic. By Kafka's manual,
+// brokers before 2.8 also require the permission IdempotentWrite on the cluster.
 //
 // With -kafka-batch-bytes, a larger event is quarantined. The limit counts before compression, and from
 // 1 MB on it also limits a request. The doctor's -topics names the consumers' topics, not those of a relay.
@@ -138,8 +139,8 @@
 //
 // Wrong passwords are limited:
 //
-//   - For one name from one address, 5 need no wait. After that, one is allowed in 15 s.
-//   - For one name from all addresses, 20 need no wait. After that, one is allowed in 5 s.
+//   - For one name from one address, 5 guesses need no wait. After that, one is allowed every 15 s.
+//   - For one name from all addresses, 20 guesses need no wait. After that, one is allowed every 5 s.
 //   - For all names together, at most five a second are allowed.
 //
 // An unknown name gets the same answers in the same time. Guesses sign no user out, and a browser

@@ -24,15 +24,17 @@ import (
 	"github.com/semel-go/semel/internal/tables/buckets"
 )
 
-// managementVariable is the alternative to -amqp-management. Other users of the
+// semel doctor looks for settings that could lose or duplicate messages. The checks are in package doctor,
+// and each returns findings. This file reads the flags, opens the connections and prints those findings.
+
+// managementVariable is the alternative to -amqp-management for a URL with a password. Other users of the
 // machine can read a command line.
 const managementVariable = "AMQP_MANAGEMENT_URL"
 
-// kafkaTimeout bounds all Kafka checks together.
+// kafkaTimeout bounds all Kafka checks of the doctor together, and each Kafka step of semel consumer split.
 const kafkaTimeout = 30 * time.Second
 
-// errProblem means that doctor found a problem. The details are already
-// printed.
+// errProblem means that semel doctor or semel check found a problem. The details are already printed.
 var errProblem = errors.New("there is a problem")
 
 // errIncomplete means that doctor found no problem, but a requested check
@@ -134,7 +136,7 @@ func (d *doctorCommand) run(ctx context.Context) error {
 	return d.report(findings)
 }
 
-// newManagement checks a URL and returns a client for its nodes.
+// newManagement checks the URL of RabbitMQ's management API, and returns a client for the nodes that it lists.
 func newManagement(url string) (*brokers.Management, error) {
 	nodes, err := amqpnodes.Split(url)
 	if err != nil {
@@ -158,6 +160,8 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 		return nil, nil, err
 	}
 	cmd := doctor.Command{Config: config, Pooled: pooler.Present, Consumer: d.consumer, Retention: time.Duration(d.retention)}
+	// A later check of a broker may need the consumer groups or queues that the consumers have recorded.
+	// SourcesFor asks for them, and names the check that is reported if they cannot be read.
 	switch {
 	case d.cluster != nil && d.topics == "" && d.group == "":
 		cmd.SourcesFor = "group"
@@ -174,6 +178,7 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 	return append([]doctor.Finding{found}, findings...), consumers, err
 }
 
+// examineConcerns returns the problems that semel check would report, such as open dead letters, as findings.
 func (d *doctorCommand) examineConcerns(ctx context.Context) []doctor.Finding {
 	o, err := readOverview(ctx, d.invocation)
 	if err != nil {

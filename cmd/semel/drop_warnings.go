@@ -13,7 +13,8 @@ import (
 )
 
 // dropWarnings has the warnings for the preview of a discard or a removal, each with its number of messages.
-// Only timers cause one: dropping a timer can end a recurring series. [actions.DropWarning] has the texts.
+// Only timers cause a warning: a timer is a message that is handled later, and dropping one can end a recurring
+// series. [actions.DropWarning] has the texts.
 type dropWarnings map[string]int
 
 func (d dropWarnings) add(consumer string, msg *handler.Message) {

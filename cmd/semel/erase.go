@@ -15,6 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/display"
 )
 
+// semel erase removes one person's data. It searches Semel's tables for the person's keys and texts, and blanks
+// the content of the matching rows. [repair.Erased] explains the lists of its report.
+
 const eraseNote = `An erasure cannot be undone: read the preview first. It blanks finished rows and deletes none, so copies stay duplicates.
 A key such as cus_1 is also searched as a text. A plain word or number inside a text is only reported.
 A text matches whole words: cus_1 does not match cus_10 or cus_1-2. Case matters, except in an email address, a full name or a UUID.
@@ -71,7 +74,7 @@ func erase(c *invocation) runFunc {
 		e.Apply = f.yes
 		e.Progress = func(table string, rows int64) {
 			text := fmt.Sprintf("%s: %s searched", table, display.Count(rows, "row"))
-			if table == "" {
+			if table == "" { // the erasure searches no table at the moment
 				text = "waiting for running processes to write their activity"
 			}
 			line.Unknown(text)
@@ -98,6 +101,7 @@ func erase(c *invocation) runFunc {
 	}
 }
 
+// endOfErasure returns the error that chooses the exit code; see eraseCodes.
 func endOfErasure(f *confirmation, erased *repair.Erased) error {
 	switch {
 	case !f.yes:
@@ -110,7 +114,8 @@ func endOfErasure(f *confirmation, erased *repair.Erased) error {
 	return nil
 }
 
-// erasedSection is one list of an erasure's report.
+// erasedSection is one list of an erasure's report. field is its key in JSON. In text, heading stands before
+// the rows and advice after them.
 type erasedSection struct {
 	field, heading, advice string
 	rows                   []repair.ErasedRows
@@ -121,6 +126,7 @@ func erasedSections(f *confirmation, e *repair.Erased) []erasedSection {
 	if f.yes {
 		blanked = "blanked"
 	}
+	// Unsearched rows bring their own advice, except those that were not searched because they are encoded.
 	unsearched := "Then erase again."
 	if slices.ContainsFunc(e.Unsearched, func(r repair.ErasedRows) bool { return r.Advice == "" }) {
 		unsearched = "This command has no codec for encoded rows. Call repair.Store.Erase from Go, with WithCodec."

@@ -19,14 +19,15 @@ const (
 	settingUp section = "Set up and run"
 )
 
-// exitCodes describes the exit codes 0, 1 and 2 in a help text. An empty field has the usual meaning.
+// exitCodes describes a command's exit codes in its help text. An empty field gets the usual text; see print.
 type exitCodes struct {
 	zero, one, two string
 
 	// three is empty unless the command has that code.
 	three string
 
-	// twoIsFinding reserves code 2 for a finding. An invalid command line then gives 1.
+	// twoIsFinding reserves code 2 for a finding: a problem that the command has looked for and found.
+	// An invalid command line then gives 1.
 	twoIsFinding bool
 }
 
@@ -48,8 +49,9 @@ func (e exitCodes) print(w io.Writer) {
 	}
 }
 
-// helpFor prints the help of the subcommand that names lead to. It ignores flags and a
-// command's arguments, so that "help" may stand before a whole command line.
+// helpFor follows the words in names down the tree of commands, and prints the help of the command that it
+// reaches. It ignores flags and a command's arguments, so that "help" may stand before a whole command line.
+// It returns [flag.ErrHelp] after it has printed the help.
 func (c command) helpFor(path string, names []string, w io.Writer) error {
 	if c.group == nil || len(names) == 0 || names[0] == "help" || strings.HasPrefix(names[0], "-") {
 		c.help(path, w)
@@ -99,7 +101,8 @@ func (c command) groupHelp(path string, w io.Writer) {
 	fmt.Fprintf(w, "\nRun \"%s COMMAND -h\" for more.\n", path)
 }
 
-// examples has a command line on each line. None has -yes, so a copied decision only shows its plan.
+// examples has a command line on each line. None has -yes, so a command that needs -yes only shows its plan
+// if a user copies the example.
 //
 //go:embed help_examples.txt
 var examples string

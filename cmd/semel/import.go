@@ -16,6 +16,9 @@ import (
 	"github.com/semel-go/semel/internal/operator/idimport"
 )
 
+// semel import is for a service that has detected duplicates with a table of its own. It records the ids in
+// that table as handled messages, so that a Semel consumer does not handle those messages again.
+
 const importNote = `An id must equal the message's id, or the result of Config.ID, byte for byte.
 A webhook's id begins with its endpoint's name and a colon: import Stripe's ids with -prefix "stripe:".
 A CloudEvent's id begins with its source and a space.
@@ -80,7 +83,8 @@ func importIDs(c *invocation) runFunc {
 	}
 }
 
-// importNotes names the causes for which a handled message could run again.
+// importNotes returns the notes below the counts. They warn of the ways in which a handled message could run
+// again despite the import, for example if its id has another form than the imported one.
 func importNotes(cfg idimport.Config, r idimport.Report, consumers []string) []string {
 	notes := append([]string{}, r.Examples...)
 	if !slices.Contains(consumers, cfg.Consumer) {

@@ -97,13 +97,14 @@ func printInboxStatus(w io.Writer, st *inbox.Status) error {
 	return nil
 }
 
-// printScheduled prints the timers apart from a table, because they are no backlog.
+// printScheduled prints the number of each consumer's timers that are not due yet. They are no backlog, so
+// they stand below the table and not in it.
 func printScheduled(w io.Writer, consumers []inbox.ConsumerStatus) {
 	gap := "\n"
 	for i := range consumers {
 		if c := &consumers[i]; c.Scheduled > 0 {
 			timers := display.Count(c.Scheduled, "scheduled timer")
-			if c.Scheduled >= control.MaxScheduled {
+			if c.Scheduled >= control.MaxScheduled { // the count stops there
 				timers = "at least " + timers
 			}
 			fmt.Fprintf(w, "%s%q has %s\n", gap, nameOr(c.Consumer, c.ConsumerID), timers)
@@ -198,7 +199,7 @@ func errorText(r *inbox.Record) string {
 	return text
 }
 
-// seqFlag collects the distinct values of -seq.
+// seqFlag adds the repeatable flag -seq, and returns the place where its distinct values are collected.
 func seqFlag(c *invocation) *[]int64 {
 	var seqs []int64
 	c.flags.Func("seq", "the `number` under SEQ in \"semel inbox list\", instead of consumer and id; may be repeated", func(text string) error {
@@ -214,7 +215,8 @@ func seqFlag(c *invocation) *[]int64 {
 	return &seqs
 }
 
-// loadByID loads a stored message by the id that an operator has typed.
+// loadByID loads a stored message by the id that an operator has typed. If there is none, the error may add a
+// hint, because an operator often has a provider's id without the prefix under which it is stored.
 func loadByID(ctx context.Context, conn *pgx.Conn, store inbox.Store, consumer, id string) (*inbox.Whole, error) {
 	w, err := store.Load(ctx, conn, consumer, id)
 	if errors.Is(err, inbox.ErrNotFound) {
@@ -305,7 +307,7 @@ func printWholeStored(out io.Writer, w *inbox.Whole) error {
 		field("  state", string(w.Letter.State))
 		field("  owner", w.Letter.Owner)
 		field("  decided by", w.Letter.DecidedBy)
-		if w.State != inbox.StateParked { // otherwise printed above
+		if w.State != inbox.StateParked { // a parked message has its letter's errors, which are printed above
 			printErrors(out, w.Letter.Errors)
 		}
 	}
@@ -350,6 +352,8 @@ func inboxStatusObject(st *inbox.Status) output.Object {
 	return output.Object{"consumers": consumers, "at_least": st.AtLeast}
 }
 
+// storedTimes returns the times of a stored message. For a message in a breaker's line, ReadyAt is only an
+// upper bound, and its label says so.
 func storedTimes(r *inbox.Record) []namedTime {
 	ready := "ready"
 	if waitsForItsTurn(r) {

@@ -15,7 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 )
 
-// The line of an account is the stored messages that wait for its circuit breaker, or for its rate limit.
+// semel inbox accounts shows for whom messages wait. An account is the name of a circuit breaker, such as that
+// of one customer at a provider. Its line is the stored messages that wait for that breaker, or for its rate
+// limit. A waiter is a message of a line that is the first of its key.
 
 const accountsNote = `An account is the name of a circuit breaker, so it can also be a whole provider. It is down while
 that breaker is open, and otherwise limited. Its state is unknown unless a process of its consumer reports.
@@ -50,7 +52,7 @@ func inboxAccounts(c *invocation) runFunc {
 			}
 			state.Consumers = slices.DeleteFunc(state.Consumers, func(of *health.Consumer) bool { return *consumer != "" && of.Name != *consumer })
 			for _, of := range state.Consumers {
-				if of.WaitsAsAWhole() && !*asJSON {
+				if of.WaitsAsAWhole() && !*asJSON { // it has an outage that may hold up more than one line
 					fmt.Fprintf(c.stdout, "%q waits as a whole, which is not counted here: see semel status\n", of.Name)
 				}
 			}
@@ -106,7 +108,8 @@ func printAccounts(w io.Writer, state *health.State, limit int, asJSON bool) err
 	return err
 }
 
-// accountObject has the growth null if it is unknown.
+// accountObject returns the JSON form of an account. growth is the change of its line's size between the two
+// reads of readTwice, or null if that is unknown.
 func accountObject(a health.Account) output.Object {
 	o := lineObject(a.Line)
 	o["consumer"], o["state"], o["growth"] = a.Consumer, a.State, nil

@@ -14,6 +14,10 @@ import (
 	"github.com/semel-go/semel/internal/operator/retrying"
 )
 
+// In this file, a group is the stored messages that wait for a retry and agree in consumer, type and the cause
+// of their last failure. A survey of package retrying finds the groups.
+
+// partialSurvey is the note for a survey that has not examined all messages, and so may miss groups.
 const partialSurvey = "only the messages that are due first were examined: -search finds rare causes"
 
 func searchFlag(c *invocation, f *retrying.Filter) {
@@ -87,7 +91,8 @@ func waitingObject(g retrying.Group) output.Object {
 	return o
 }
 
-// runGroupNow previews a group and, with -yes, makes its delayed messages ready.
+// runGroupNow is semel inbox run-now -group. It previews a group and, with -yes, makes its delayed messages
+// ready.
 func runGroupNow(ctx context.Context, c *invocation, conn *pgx.Conn, f retrying.Filter, id, by string, confirmed *confirmation) error {
 	store := retrying.NewStore(c.schema)
 	survey, err := store.Survey(ctx, conn, f)

@@ -92,6 +92,7 @@ func (r recordRetention) describe() string {
 }
 
 // chooseRetentions returns older if it is set, or else the retention that each consumer has recorded.
+// A webhook provider may resend for a longer time than a recorded retention, and that time then applies.
 // An empty consumer means all.
 func chooseRetentions(ctx context.Context, c *invocation, conn *pgx.Conn, consumer string, older time.Duration) ([]recordRetention, error) {
 	if older != 0 {
@@ -122,14 +123,15 @@ func chooseRetentions(ctx context.Context, c *invocation, conn *pgx.Conn, consum
 	return chosen, nil
 }
 
-// purgeRecords deletes expired records, and the calls of messages that have no record.
+// purgeRecords deletes expired records. It then deletes the recorded calls to providers of messages that have
+// no record. It skips a consumer whose retention is unknown or unlimited.
 func purgeRecords(ctx context.Context, conn *pgx.Conn, store dedup.Store, retentions []recordRetention, batch int, line *output.Progress) ([]tally, error) {
 	records, calls := tally{done: "deleted"}, tally{done: "calls deleted"}
 	limited := slices.DeleteFunc(slices.Clone(retentions), func(r recordRetention) bool { return r.age <= 0 })
 	if len(limited) == 0 {
 		return []tally{records}, nil
 	}
-	// One call purges all consumers. It takes one retention as an argument, and the rest in Others.
+	// store.Purge covers all consumers at once. It takes one retention as an argument, and the rest in Others.
 	first, others := limited[0], make(map[string]time.Duration)
 	for _, r := range limited[1:] {
 		others[r.consumer] = r.age

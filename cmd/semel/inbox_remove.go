@@ -70,8 +70,9 @@ func inboxRemove(c *invocation) runFunc {
 	}
 }
 
-// chooseStored returns the messages of these ids and seqs or, without any, all that match f.
-// Scheduled timers need withTimers, because an operator who clears a backlog does not mean them.
+// chooseStored returns the stored messages with these ids and sequence numbers or, without any, all that
+// match f. A match leaves out scheduled timers, which are not due yet, unless withTimers is set. An operator
+// who clears a backlog does not mean those timers.
 func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbox.Filter, ids []string, seqs []int64, withTimers bool) (records []inbox.Record, err error) {
 	if len(ids)+len(seqs) > 0 {
 		named, err := loadStored(ctx, conn, store, f.Consumer, ids, seqs)
@@ -98,9 +99,9 @@ func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbo
 	}
 }
 
-// printLeftTimers names the scheduled timers that match f.
+// printLeftTimers lists the scheduled timers that match f, which a removal without -timers leaves in place.
 func printLeftTimers(ctx context.Context, w io.Writer, conn *pgx.Conn, store inbox.Store, f inbox.Filter) error {
-	f.State, f.Limit = inbox.StateScheduled, bulkShown+1
+	f.State, f.Limit = inbox.StateScheduled, bulkShown+1 // the extra row reveals that there are more
 	left, err := store.List(ctx, conn, f)
 	if err != nil || len(left) == 0 {
 		return err
@@ -134,6 +135,8 @@ func previewRemoval(w io.Writer, records []inbox.Record, f *confirmation) error 
 	return err
 }
 
+// reportRemoval prints the result, and returns an error if a message was not removed. letters maps the Seq of
+// each removed message to the id of the discarded dead letter that now keeps it.
 func reportRemoval(w io.Writer, records []inbox.Record, letters map[int64]int64, f *confirmation) error {
 	if !f.asJSON {
 		fmt.Fprintf(w, "\n%d of %d removed: see semel dlq list -state discarded\n", len(letters), len(records))

@@ -14,6 +14,9 @@ import (
 	"github.com/semel-go/semel/internal/operator/retrying"
 )
 
+// inboxRunNow ends the delay of stored messages or timers, so that a consumer may handle them at once. A
+// message is named by its id, by its seq (its sequence number in the inbox), or by its group; see
+// inbox_groups.go.
 func inboxRunNow(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
@@ -70,6 +73,7 @@ func runMessagesNow(ctx context.Context, c *invocation, consumer string, argumen
 		p.print = func() error { return printStored(c.stdout, records) }
 		results := make(map[string]inbox.RunNowResult)
 		p.apply = func(name string) error {
+			// records has the order of p.chosen: first the ids, then the seqs.
 			r, err := actions.NewStore(c.schema).RunNow(ctx, conn, &records[slices.Index(p.chosen, name)], by)
 			if err == nil || errors.Is(err, actions.ErrUnchanged) {
 				results[name], p.why[name] = r, whyNotNow(&r)
@@ -89,7 +93,7 @@ func runMessagesNow(ctx context.Context, c *invocation, consumer string, argumen
 // whyNotNow explains why a message could not be made ready.
 func whyNotNow(r *inbox.RunNowResult) string {
 	switch {
-	case r.State == "":
+	case r.State == "": // the message is no longer in the inbox
 		return "it was handled meanwhile"
 	case r.State == inbox.StateTaken:
 		return "a worker holds its lease"

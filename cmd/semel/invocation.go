@@ -42,11 +42,11 @@ type invocation struct {
 	// offers holds the fixed values that a shell completes, by the name of their flag.
 	offers map[string][]string
 
-	// needsNoYes is set by a command that changes rows without -yes.
+	// needsNoYes is set by a command that changes rows without -yes, so that changesRows is true for it too.
 	needsNoYes bool
 }
 
-// newInvocation declares the flag that all commands share.
+// newInvocation returns an invocation with -schema, the one flag that all commands share.
 func newInvocation(path string, stdout, stderr io.Writer) *invocation {
 	c := &invocation{path: path, stdout: stdout, stderr: stderr, flags: flag.NewFlagSet(path, flag.ContinueOnError), offers: map[string][]string{}}
 	c.flags.SetOutput(io.Discard)
@@ -65,13 +65,14 @@ func (c *invocation) offer(flagName string, values ...string) { c.offers[flagNam
 
 // parse reads the command line. Flags may precede or follow arguments.
 func (c *invocation) parse(words []string) error {
+	// Package flag stops at the first argument. So the loop takes that argument, and parses the rest again.
 	for ; ; words = c.flags.Args()[1:] {
 		err := c.flags.Parse(words)
 		if errors.Is(err, flag.ErrHelp) {
 			return err
 		}
 		if err != nil {
-			return c.usage("%s", input.Masked(err.Error())) // it quotes the argument
+			return c.usage("%s", input.Masked(err.Error())) // the error quotes a word, which may hold a password
 		}
 		if c.flags.NArg() == 0 {
 			break
@@ -95,7 +96,8 @@ func (c *invocation) givenFlags() map[string]bool {
 	return given
 }
 
-// changesRows reports whether the parsed command line asks for a change.
+// changesRows reports whether the parsed command line asks for a change. If so, withDatabase waits for a
+// synchronous standby after the command.
 func (c *invocation) changesRows() bool {
 	yes := c.flags.Lookup("yes")
 	return c.needsNoYes || yes != nil && yes.Value.String() == "true"
@@ -108,7 +110,7 @@ func (c *invocation) usage(format string, args ...any) error {
 // allStates is the -state value that disables the filter.
 const allStates = "all"
 
-// progressBar returns the line for the bar of a command. With -json, it draws nothing.
+// progressBar returns the progress display of a command. With -json, it draws no bar, even on a terminal.
 func (c *invocation) progressBar(asJSON bool) *output.Progress {
 	p := output.NewProgress(c.stderr)
 	if asJSON {

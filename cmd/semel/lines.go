@@ -35,7 +35,7 @@ func printLines(w io.Writer, o *health.Overview) error {
 	return nil
 }
 
-// putLines sets null if the lines are unknown.
+// putLines adds a consumer's lines to its JSON form. They are null if the stored messages could not be read.
 func putLines(out output.Object, o *health.Overview, lines *health.Lines) {
 	out["lines"] = nil
 	if o.Knows(health.PartMessages) {
@@ -53,7 +53,8 @@ func lineObject(l health.Line) output.Object {
 	return out
 }
 
-// putWait sets nothing for a message in no line. The name of a breaker may be empty.
+// putWait adds the breaker that a message or a line waits for, and the start of that wait. A zero time means
+// that there is no wait. An empty name does not mean that, because a breaker's name may be empty.
 func putWait(out output.Object, breaker string, since time.Time) {
 	if !since.IsZero() {
 		out["waits_for"] = breaker

@@ -14,6 +14,6 @@ const signalGrace = 2 * time.Second
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, func() { time.AfterFunc(signalGrace, stop) }) // then a signal ends the program at once
+	context.AfterFunc(ctx, func() { time.AfterFunc(signalGrace, stop) }) // after stop, a signal ends the program at once
 	os.Exit(exitCode(run(ctx, os.Args[1:], os.Stdout, os.Stderr)))
 }

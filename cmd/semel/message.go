@@ -13,7 +13,11 @@ import (
 	"github.com/semel-go/semel/internal/display"
 )
 
-// printMessage prints the fields of m other than headers and payload.
+// This file formats the parts of a message for the show and list commands. The print functions write text,
+// and the put functions add keys to a JSON object.
+
+// printMessage prints the fields of m other than headers and payload. claimedAs is the UUID that stands for
+// the message's id in the tables.
 func printMessage(w io.Writer, m *handler.Message, claimedAs string) {
 	o := &m.Origin
 	field := output.Fields(w)
@@ -116,8 +120,8 @@ type namedTime struct {
 	time          time.Time
 }
 
-// content holds the headers and payload of a message. An encoded payload is
-// unreadable, so only its size and key id are shown.
+// content holds the headers and payload of a message. A payload is encoded if the application's codec has
+// transformed it, for example encrypted it. The command has no codec, so it shows only the size and the key id.
 type content struct {
 	headers handler.Headers
 	payload []byte
@@ -127,7 +131,8 @@ type content struct {
 
 func (c content) print(w io.Writer) { c.printAt(w, ".payload") }
 
-// printAt prints a content whose payload has another path in the output of -json.
+// printAt prints the headers and the payload. jsonPath locates the payload in the output of -json, to which
+// the text refers if it cuts a long payload.
 func (c content) printAt(w io.Writer, jsonPath string) {
 	if len(c.headers) > 0 {
 		fmt.Fprint(w, "\nheaders\n")
@@ -163,7 +168,7 @@ func (c content) put(o output.Object) {
 		header := output.Object{}
 		header.Put("name", []byte(h.Name))
 		header.Put("value", h.Value)
-		if h.Tag != 0 {
+		if h.Tag != 0 { // the AMQP type of the value, or the mark of a header that Semel has added
 			header["tag"] = string(rune(h.Tag))
 		}
 		headers = append(headers, header)

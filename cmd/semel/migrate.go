@@ -50,7 +50,8 @@ func migrateUp(c *invocation) runFunc {
 	}
 }
 
-// warnOfSharedSchema ignores a check that could not run, because it must not fail a migration.
+// warnOfSharedSchema warns if the application's tables are in Semel's schema, or will be created there. It
+// stays silent if that check cannot run, because a warning must not fail a migration.
 func warnOfSharedSchema(ctx context.Context, c *invocation, conn *pgx.Conn) {
 	for _, f := range doctor.SharedSchema(ctx, conn, c.schema) {
 		if f.Level == doctor.Warning {
@@ -72,7 +73,7 @@ func migrateDown(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
-			at := 0
+			at := 0 // the schema's current version
 			for _, m := range migrations {
 				if m.Applied {
 					at = m.Version
@@ -82,7 +83,7 @@ func migrateDown(c *invocation) runFunc {
 				fmt.Fprintf(c.stdout, "schema %q is at version %d already\n", c.schema, at)
 				return nil
 			}
-			if at <= schema.Version { // otherwise Down returns an explanatory error
+			if at <= schema.Version { // for a schema that is newer than this program, Down explains its refusal
 				if err := printDrops(c, at, *to); err != nil {
 					return err
 				}
@@ -99,7 +100,7 @@ func migrateDown(c *invocation) runFunc {
 	}
 }
 
-// printDrops lists the objects that the down migrations drop.
+// printDrops lists the objects that the down migrations drop. It finds them in the text of their SQL.
 func printDrops(c *invocation, from, to int) error {
 	var sql strings.Builder
 	if err := schema.Print(&sql, c.schema, from, to); err != nil {
@@ -224,7 +225,7 @@ func migratePrint(c *invocation) runFunc {
 // versionFlag declares a flag for a version of the schema. Its value is negative if it is not given.
 func versionFlag(c *invocation, name, usage string) *int {
 	version := c.flags.Int(name, 0, usage)
-	*version = -1 // as the declared default, the help would print it
+	*version = -1 // set afterwards, because the help would print -1 if it were the declared default
 	return version
 }
 

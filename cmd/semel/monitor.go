@@ -38,13 +38,15 @@ const (
 	maxScrapes = 10
 )
 
-// monitor serves the probes and metrics of a long-running command. Without an address it does nothing.
+// monitor serves the health probes and the Prometheus metrics of semel relay and semel console. Without an
+// address it does nothing. A command calls start before it connects to the database, and then watchRelay or
+// watchConsole.
 type monitor struct {
 	address string
 	logger  *slog.Logger
 	process metrics.Process
 
-	// pool has the one connection of all scrapes, so they take none from the command's work.
+	// pool has one connection for all requests to /metrics, so that they take none from the command's work.
 	pool *pgxpool.Pool
 
 	// watched is nil until the command has reached its database.
@@ -58,8 +60,8 @@ type monitor struct {
 
 // watched is the part of a command that a monitor reports on.
 type watched struct {
-	ready   func(context.Context) error
-	backlog *metrics.Backlog
+	ready   func(context.Context) error // answers /readyz
+	backlog *metrics.Backlog            // reads the metrics that come from the tables
 }
 
 // declareMonitor adds the -metrics-listen flag.
@@ -69,8 +71,8 @@ func declareMonitor(c *invocation) *monitor {
 	return m
 }
 
-// start serves until the caller calls stop. When ctx ends, only /readyz changes: a
-// supervisor must not kill a command that shuts down in order.
+// start serves until the caller calls stop. When ctx ends, /readyz begins to fail. But /healthz still
+// succeeds, so that a supervisor does not kill a command during its orderly shutdown.
 func (m *monitor) start(ctx context.Context, c *invocation) (stop func(), err error) {
 	if m.address == "" {
 		return func() {}, nil
@@ -134,7 +136,9 @@ func (m *monitor) watchConsole(pool *pgxpool.Pool, schemaName string) {
 	})
 }
 
-// routes takes two contexts: running ends with the signal, and serving with the command.
+// routes returns the handler of the three paths. The context running ends when a signal asks the command to
+// stop, and /readyz then fails. The context serving lasts until the command ends, so /metrics still works
+// during the shutdown.
 func (m *monitor) routes(running, serving context.Context) http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
@@ -171,7 +175,8 @@ func (m *monitor) isReady(ctx context.Context) bool {
 	return err == nil
 }
 
-// check logs each change of readiness, except the one that a shutdown causes.
+// check tests whether the command is ready. It logs each change of that result, except the one that a
+// shutdown causes.
 func (m *monitor) check(ctx context.Context, w *watched) error {
 	limited, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
@@ -189,7 +194,7 @@ func (m *monitor) check(ctx context.Context, w *watched) error {
 }
 
 // metricCollector exports metrics under the names of the module telemetry/prometheus.
-// The command cannot import that module, because the module requires the library.
+// The command cannot import that module, because that module requires the command's own module.
 type metricCollector struct {
 	read func(*metrics.Snapshot)
 
@@ -197,6 +202,7 @@ type metricCollector struct {
 	families []family
 }
 
+// family describes one metric to Prometheus. labels is the number of its labels.
 type family struct {
 	desc      *prometheus.Desc
 	valueType prometheus.ValueType

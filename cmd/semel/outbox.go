@@ -17,6 +17,9 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
+// The outbox is the table of outgoing messages, the events. The events of one aggregate, the entity that they
+// belong to, are published in order. An event is quarantined if the relay has stopped retrying it.
+
 func outboxCommands() []command {
 	return []command{
 		{name: "status", synopsis: " [flags]", summary: "Show the backlog of unpublished events, the running relays and the replication slots.", declare: outboxStatus},

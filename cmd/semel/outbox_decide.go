@@ -24,6 +24,9 @@ func outboxDiscard(c *invocation) runFunc {
 	return decideEvents(c, p, actions.Store.DiscardEvent)
 }
 
+// decideEvents declares the flags that semel outbox retry and discard share, and returns the function that
+// runs them. p has the command's texts; see [proposal]. The operator names events by their ids, or chooses
+// among the quarantined events, which the relay has stopped retrying.
 func decideEvents(c *invocation, p proposal[string], action eventAction) runFunc {
 	c.needsDatabase()
 	p.noun = "events"
@@ -49,7 +52,7 @@ func decideEvents(c *invocation, p proposal[string], action eventAction) runFunc
 		if err != nil {
 			return err
 		}
-		f.State = outbox.StateQuarantined
+		f.State = outbox.StateQuarantined // f is used only without ids, and then -quarantined is set
 		if *quarantined {
 			p.unchanged = "it was changed concurrently"
 		}

@@ -57,7 +57,7 @@ func outboxPurge(c *invocation) runFunc {
 // archiveFlags are the flags of the commands that can archive events.
 type archiveFlags struct {
 	dir    string
-	retain age
+	retain age // how long the files should be kept, as their manifests record it
 }
 
 func declareArchive(c *invocation) *archiveFlags {
@@ -108,6 +108,7 @@ func declarePublisher(c *invocation) *publisherFlags {
 	return f
 }
 
+// checkPublisher validates the parsed flags, and completes f.cfg.
 func checkPublisher(c *invocation, f *publisherFlags) (err error) {
 	needSlot := []string{"publication", "slot-wait", "trust-slot", "since-connect"}
 	c.flags.Visit(func(given *flag.Flag) {
@@ -122,6 +123,9 @@ func checkPublisher(c *invocation, f *publisherFlags) (err error) {
 	return err
 }
 
+// markPublished marks the events that the slot has confirmed. It warns of events that stay pending because
+// they are older than the slot's start time, the time since which the slot is known to exist. Debezium may
+// never have received those.
 func markPublished(ctx context.Context, c *invocation, conn *pgx.Conn, f *publisherFlags) (marked int64, err error) {
 	result, err := outbox.NewStore(c.schema).MarkPublished(ctx, conn, f.slot, f.cfg)
 	if result.Older > 0 {

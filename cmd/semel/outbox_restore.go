@@ -63,7 +63,7 @@ func readArchived(ctx context.Context, names []string, line *output.Progress) ([
 	showFiles(line, 0, len(names), "verified")
 	files := make([]actions.ArchiveFile, len(names))
 	for i, name := range names {
-		real, err := filepath.EvalSymlinks(name)
+		real, err := filepath.EvalSymlinks(name) // the manifest is read from the folder of the link's target
 		if err != nil {
 			return nil, fmt.Errorf("read an archive: %w", err)
 		}

@@ -14,7 +14,11 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// maxCountedBytes is the size up to which outbox status counts all events.
+// semel outbox status shows the unpublished events, the relays with their shards, and PostgreSQL's replication
+// slots. A shard is one of 256 sets of aggregates that the relays divide among themselves. A slot may belong
+// to a relay that follows PostgreSQL's log, or to Debezium, which can publish the outbox instead of a relay.
+
+// maxCountedBytes is the size of the table up to which the command counts all events.
 const maxCountedBytes = 256 << 20
 
 func outboxStatus(c *invocation) runFunc {
@@ -134,7 +138,7 @@ func printSlots(w io.Writer, slots []outbox.SlotStatus) error {
 	t := output.NewTable(w, "SLOT", "STATE", "LAG", "LAG TIME", "WAL HELD", "UNTIL LIMIT")
 	for _, s := range slots {
 		lag, safe := "unknown", "no limit"
-		if s.Lag >= 0 {
+		if s.Lag >= 0 { // negative if the role may not read the outbox
 			lag = output.Age(s.Lag)
 		}
 		if s.SafeBytes >= 0 {
@@ -145,7 +149,8 @@ func printSlots(w io.Writer, slots []outbox.SlotStatus) error {
 	return t.Flush()
 }
 
-// mayPublish reports whether Debezium could read the slot. PostgreSQL does not record which tool does.
+// mayPublish reports whether the slot could be that of Debezium. PostgreSQL does not record which tool reads
+// a slot, so this only excludes temporary slots, and lost ones, which can never be read again.
 func mayPublish(s outbox.SlotStatus) bool { return !s.Temporary && s.WALStatus != "lost" }
 
 func slotState(s outbox.SlotStatus) string {

@@ -57,8 +57,8 @@ func (p *purge) checkBatch(c *invocation) error {
 	return nil
 }
 
-// run prints the plan and, with -yes, calls do. Each line of the parameter will is one step of the plan,
-// such as "delete events".
+// run prints the plan. With -yes it then calls do, which purges, and prints the returned counts. Each line of
+// the parameter will is one step of the plan, such as "delete events".
 func (p *purge) run(c *invocation, will string, do func(line *output.Progress) ([]tally, error)) error {
 	if !p.asJSON {
 		for line := range strings.Lines(will) {
@@ -102,8 +102,8 @@ func (p *purge) print(w io.Writer, tallies []tally) error {
 	return nil
 }
 
-// scanProgress begins the scan of a table, and returns the function for its progress.
-// The label follows the number of changed rows, such as "events deleted".
+// scanProgress shows that the scan of a table begins, and returns the callback that shows its progress.
+// The label, such as "events deleted", is printed after the number of changed rows.
 func scanProgress(line *output.Progress, label string) func(changed int64, part float64) {
 	line.Begin("0 " + label)
 	return func(changed int64, part float64) {

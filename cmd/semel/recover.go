@@ -59,11 +59,12 @@ func recoverLosses(c *invocation) runFunc {
 		if err != nil {
 			return err
 		}
-		c.needsNoYes = r.accept
+		c.needsNoYes = r.accept // like -yes, -accept changes rows and must wait for a synchronous standby
 		return c.withSchema(ctx, func(conn *pgx.Conn) error { return r.run(ctx, conn) })
 	}
 }
 
+// run records the operator's answer for the chosen losses, if the flags give one, and prints all open losses.
 func (r *recoverCommand) run(ctx context.Context, conn *pgx.Conn) error {
 	open, err := lostcommits.NewStore(r.schema).List(ctx, conn, lostcommits.Filter{Consumer: r.consumer, Deleted: true})
 	if err != nil {
@@ -107,7 +108,7 @@ func (r *recoverCommand) choose(open []lostcommits.Loss) []lostcommits.Loss {
 	case r.topic != "" && (r.yes || r.accept):
 		return open
 	case r.yes:
-		return inState(open, lostcommits.Paused)
+		return inState(open, lostcommits.Paused) // the gaps whose consumers wait for a decision
 	case !r.accept:
 		return nil
 	}
@@ -138,7 +139,7 @@ func inState(losses []lostcommits.Loss, states ...lostcommits.State) []lostcommi
 	return slices.DeleteFunc(slices.Clone(losses), func(l lostcommits.Loss) bool { return !slices.Contains(states, l.State()) })
 }
 
-// answer returns the answer to a loss that the flags give.
+// answer returns the operator's decision: Accept for -accept, and otherwise GoBack.
 func (r *recoverCommand) answer() lostcommits.Decision {
 	if r.accept {
 		return lostcommits.Accept
@@ -146,7 +147,8 @@ func (r *recoverCommand) answer() lostcommits.Decision {
 	return lostcommits.GoBack
 }
 
-// explainUnchanged returns an error if a run without a change leaves the operator something to do.
+// explainUnchanged ends a run that has changed nothing. If a loss still needs the operator, it returns an
+// error that says what to do.
 func (r *recoverCommand) explainUnchanged(open []lostcommits.Loss) error {
 	switch {
 	case len(inState(open, lostcommits.Paused)) > 0:
@@ -186,7 +188,8 @@ If it has kept its records, use -accept: with -yes, those without an id would ta
 	followText = "Running consumers follow without a restart. A consumer that does not run follows when it starts.\n"
 )
 
-// print shows the losses that stay open, and what happens to those that were decided.
+// print shows the losses that stay open, and the effects of the decisions. open has the losses as this run
+// found them, and decided those of them that it has answered.
 func (r *recoverCommand) print(open, decided []lostcommits.Loss, pauses []consumerpause.State) error {
 	if r.asJSON {
 		return output.JSON(r.stdout, output.Objects(open, func(l lostcommits.Loss) output.Object { return r.lossObject(l, decided) }))
@@ -195,6 +198,7 @@ func (r *recoverCommand) print(open, decided []lostcommits.Loss, pauses []consum
 		fmt.Fprint(r.stdout, noLossText, unnoticedText)
 		return nil
 	}
+	// Records that Kafka has deleted and a topic with a new id are losses too, but no commit was lost for them.
 	commits := slices.DeleteFunc(slices.Clone(open), func(l lostcommits.Loss) bool { return l.Deleted || l.NewTopicID })
 	if len(commits) > 0 {
 		fmt.Fprintf(r.stdout, "the database has lost commits since %s\n", output.Time(earliestLoss(commits).Since))
@@ -249,7 +253,7 @@ func (r *recoverCommand) printGaps(heading string, losses []lostcommits.Loss) er
 	if len(losses) == 0 {
 		return nil
 	}
-	// Each process notes its partitions in its own time, which would mix the consumers.
+	// Each process stores the losses of its partitions at another time, so the given order mixes the consumers.
 	slices.SortStableFunc(losses, func(a, b lostcommits.Loss) int {
 		return cmp.Or(cmp.Compare(a.Consumer, b.Consumer), cmp.Compare(a.Source, b.Source),
 			cmp.Compare(a.Gap.Topic, b.Gap.Topic), cmp.Compare(a.Gap.Number, b.Gap.Number))
@@ -277,7 +281,8 @@ func (r *recoverCommand) printSpans(losses []lostcommits.Loss) error {
 	return t.Flush()
 }
 
-// printNext says what follows from the decisions, or from an earlier one.
+// printNext tells the operator what the consumers will do after this run's decisions. It also prints a note
+// if they still go back after an earlier decision.
 func (r *recoverCommand) printNext(open, decided []lostcommits.Loss) {
 	if len(decided) == 0 && len(inState(open, lostcommits.GoingBack)) == 0 {
 		return
@@ -317,7 +322,8 @@ func (r *recoverCommand) printPauses(gaps []lostcommits.Loss, pauses []consumerp
 	}
 }
 
-// lossObject has the state in which the command found l. Its decision includes that of this run.
+// lossObject returns the JSON form of a loss. Its state is the one in which the command found l, but its
+// decision may be the one that this run has made.
 func (r *recoverCommand) lossObject(l lostcommits.Loss, decided []lostcommits.Loss) output.Object {
 	state, changed := l.State(), isAmong(l, decided)
 	if changed {

@@ -25,7 +25,7 @@ type target struct {
 	close     func(ctx context.Context) error
 }
 
-// Bounds of a publish attempt. A short lease lowers the default.
+// The default and the minimum of -attempt-timeout. The default is lowered to half of a short lease.
 const (
 	defaultAttemptTimeout = 5 * time.Second
 	minAttemptTimeout     = 100 * time.Millisecond
@@ -56,7 +56,8 @@ func relay(c *invocation) runFunc {
 		if retention == 0 {
 			cfg.Retention = outbox.KeepForever
 		}
-		// The timeouts are checked against cfg.Lease. Without -lease, use a stand-in that is long enough for them.
+		// The timeouts are checked against cfg.Lease. Without -lease, use a stand-in that is long enough for them:
+		// an attempt may take half of the lease, and an HTTP request two fifths.
 		cfg.Lease = max(time.Minute, 2*cfg.AttemptTimeout, http.timeout*5/2)
 		if c.givenFlags()["lease"] {
 			cfg.Lease = *lease

@@ -27,6 +27,7 @@ const (
 	// send the whole event before the broker can refuse it.
 	largeEventBytes = 32 << 20
 
+	// The range of -kafka-batch-bytes.
 	minBatchBytes = 1024
 	maxBatchBytes = 1_000_000_000
 
@@ -41,8 +42,8 @@ type producerFlags struct {
 	batchBytes                 int
 }
 
-// compressions holds the values of -kafka-compression. The client sends no compression
-// to a broker whose protocol is too old for the chosen one.
+// compressions holds the values of -kafka-compression. If a broker's protocol is too old for the chosen
+// codec, the client sends its batches uncompressed.
 var compressions = map[string]kgo.CompressionCodec{
 	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
@@ -66,6 +67,7 @@ func (f *producerFlags) topicOf(msg *handler.Message) string {
 	return cmp.Or(f.topic, f.prefix+outbox.AggregateType(msg))
 }
 
+// kafkaTarget returns the target that publishes to Kafka. It has two clients; see [kafkaPublisher].
 func kafkaTarget(c *invocation, f *producerFlags, cfg outbox.RelayConfig) (*target, error) {
 	codec, known := compressions[cmp.Or(f.compression, "snappy")]
 	switch {
@@ -83,7 +85,7 @@ func kafkaTarget(c *invocation, f *producerFlags, cfg outbox.RelayConfig) (*targ
 	opts := append(kafka.WithinAttempt(cfg.AttemptTimeout),
 		kgo.ClientID("semel-relay"), kgo.ProducerBatchCompression(codec, kgo.NoCompression()), kgo.RequestTimeoutOverhead(brokerTimeout(cfg)))
 	if f.batchBytes > 0 {
-		// A request holds the batches of several partitions, and Event Hubs limits their sum.
+		// Also limit a request. It holds the batches of several partitions, and Azure Event Hubs limits their sum.
 		opts = append(opts, kgo.BrokerMaxWriteBytes(int32(max(f.batchBytes, usualBatchBytes)+requestOverhead))) //nolint:gosec // checked above
 	}
 	newClient := func(defaultBytes int) (*kgo.Client, error) {
@@ -111,7 +113,7 @@ func (f *producerFlags) publisher(client *kgo.Client) *kafka.Publisher {
 		return kafka.NewPublisher(client).To(f.topic)
 	}
 	publisher := kafka.NewPublisher(client).Route(f.topicOf)
-	// The topic differs by event, so a pattern names the relay's destination.
+	// A relay records where it publishes, for warnings. The topic differs by event, so record a pattern.
 	relayhint.DestinationOf(publisher).Name.Target = f.prefix + "*"
 	return publisher
 }
@@ -123,9 +125,9 @@ func (f *producerFlags) publisher(client *kgo.Client) *kafka.Publisher {
 // events into batches that a usual topic refuses. So a second client sends the large events alone.
 // Asking a topic for its limit would need another ACL, and the client would keep the answer.
 type kafkaPublisher struct {
-	*kafka.Publisher
+	*kafka.Publisher // has the usual limit, and gets each event first
 
-	large   *kafka.Publisher
+	large   *kafka.Publisher // gets the events that were too large for the usual limit
 	topicOf func(*handler.Message) string
 	cluster *kafkaconn.Cluster
 }
@@ -142,8 +144,9 @@ func (p *kafkaPublisher) Publish(ctx context.Context, msgs []*handler.Message) [
 	return errs
 }
 
-// publishLarge publishes msgs[large] alone, and then the messages that were held back for it.
-// It stores their results in errs.
+// publishLarge publishes msgs[large] alone. Its first failure has held back the later messages of its key,
+// with [kafka.ErrBehindFailed]. If it succeeds now, publishLarge publishes those too. It stores all results
+// in errs.
 func (p *kafkaPublisher) publishLarge(ctx context.Context, msgs []*handler.Message, errs []error, large int) {
 	var indexes []int
 	var behind []*handler.Message

@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
 
-// amqpVariable is the alternative to -amqp. Other users of the machine can read
+// amqpVariable is the alternative to -amqp for a URL with a password. Other users of the machine can read
 // a command line.
 const amqpVariable = "AMQP_URL"
 
@@ -73,7 +73,8 @@ func rabbitMQTarget(c *invocation, f *rabbitMQFlags, cfg outbox.RelayConfig) (*t
 		config.ExchangeOf = func(msg *handler.Message) string { return f.prefix + outbox.AggregateType(msg) }
 	}
 	publisher := rabbitmq.NewPublisher(config)
-	// Give the relay's destination a name where config.Exchange is empty.
+	// A relay records where it publishes, for warnings. If config.Exchange is empty, that destination has no
+	// name yet. So record a pattern, or the name of the default exchange.
 	name := &relayhint.DestinationOf(publisher).Name
 	switch {
 	case byType:

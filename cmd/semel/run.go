@@ -39,7 +39,8 @@ func exitCode(err error) int {
 	return 1
 }
 
-// isFinding reports whether err stands for a finding that is already printed.
+// isFinding reports whether err stands for a problem that check, doctor or erase has found. The command has
+// already printed the details, so such an error only sets the exit code.
 func isFinding(err error) bool {
 	return errors.Is(err, errOver) || errors.Is(err, errProblem) || errors.Is(err, errRowsLeft) || errors.Is(err, errKept)
 }
@@ -124,6 +125,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	return err
 }
 
+// run follows args down the tree of commands, and executes the command that they name. path is the command
+// line up to c, such as "semel dlq".
 func (c command) run(ctx context.Context, path string, args []string, stdout, stderr io.Writer) error {
 	if c.group == nil {
 		return c.execute(ctx, newInvocation(path, stdout, stderr), args)
@@ -153,7 +156,7 @@ func (c command) execute(ctx context.Context, in *invocation, args []string) err
 		err = run(ctx)
 	}
 	if usage, ok := errors.AsType[*usageError](err); ok && c.exits.twoIsFinding {
-		return errors.New(usage.Error()) // exit code 1
+		return errors.New(usage.Error()) // without its type, the error gives exit code 1 instead of 2
 	}
 	return err
 }

@@ -184,7 +184,8 @@ func printStory(w io.Writer, s *story.Story) {
 	}
 }
 
-// cleanf formats the application's texts, each on one line and without terminal codes.
+// cleanf is [fmt.Sprintf] for untrusted texts, such as ids and errors. It puts each text on one line, and
+// escapes its terminal codes.
 func cleanf(format string, texts ...string) string {
 	args := make([]any, len(texts))
 	for i, text := range texts {
@@ -233,7 +234,8 @@ func messageState(m *story.Message) string {
 	return m.State
 }
 
-// deadTimersText continues the state of a message, so that "processed" does not read as "done".
+// deadTimersText returns a clause to append to a message's state, if timers that follow from the message are
+// dead letters. Its work is then unfinished, although its own state may be "processed".
 func deadTimersText(ids []string) string {
 	switch len(ids) {
 	case 0:
@@ -256,7 +258,8 @@ func eventState(e *story.Event) string {
 	return e.State
 }
 
-// printSteps prints an error only if it differs from the one before.
+// printSteps prints a line for each step of a history. It spells out an error only if that differs from the
+// one before.
 func printSteps(w io.Writer, steps []story.Step, calls []story.Call) {
 	lastError := ""
 	for _, s := range steps {

@@ -9,6 +9,10 @@ import (
 	"github.com/semel-go/semel/story"
 )
 
+// A request is one that the service's own API has answered under an Idempotency-Key; see package idempotency.
+// semel show finds it by that key.
+
+// storyRequest returns the JSON form of a request.
 func storyRequest(r story.Request) output.Object {
 	o := output.Object{"api": r.API, "idempotency_key": r.Key, "route": r.Route, "status": r.Status, "response_bytes": r.Size}
 	o.PutText("scope", r.Scope)

@@ -13,7 +13,8 @@ import (
 // maxDetailed is the number of messages whose steps fit on a screen.
 const maxDetailed = 5
 
-// printStoryTable prints one row for each message, such as those of a customer.
+// printStoryTable is the short form of semel show, with one row for each message. A terminal gets it for more
+// than maxDetailed messages, as when the operator searches for a customer's key.
 func printStoryTable(w io.Writer, s *story.Story) error {
 	t := output.NewTable(w, "FIRST SEEN", "CONSUMER", "MESSAGE", "OUTCOME", "CALLS")
 	for _, m := range s.Messages {
@@ -29,6 +30,6 @@ func printStoryTable(w io.Writer, s *story.Story) error {
 	}
 	err := t.Flush()
 	fmt.Fprintf(w, "\n-details adds the steps of each, %s and %s\n", display.Count(len(s.Events), "event"), display.Count(len(s.Requests), "request"))
-	printStory(w, &story.Story{Limits: s.Limits})
+	printStory(w, &story.Story{Limits: s.Limits}) // only the notes on missing parts of the story
 	return err
 }

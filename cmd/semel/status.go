@@ -29,10 +29,11 @@ func statusCodes() exitCodes {
 	return exitCodes{zero: "everything was read, also if a concern needs a person", one: "a part could not be read, or the command failed"}
 }
 
-// overviewTimeout bounds the read of the state, so that a locked table gives an answer too.
+// overviewTimeout bounds the read of the state, so that the command also answers while a table is locked.
 const overviewTimeout = time.Minute
 
-// readOverview uses a pool, because a part that times out loses its connection.
+// readOverview reads the overview for semel check and semel doctor. It opens a pool, because a part that
+// times out loses its connection, and the next part needs another.
 func readOverview(ctx context.Context, c *invocation) (*health.Overview, error) {
 	timed, cancel := context.WithTimeout(ctx, overviewTimeout)
 	defer cancel()
@@ -44,11 +45,12 @@ func readOverview(ctx context.Context, c *invocation) (*health.Overview, error) 
 	return health.Summarize(health.NewStore(c.schema).Read(timed, pool)), context.Cause(ctx)
 }
 
-// partJobs names the running jobs as a further part. Package health does not read them, so readStatus does.
+// partJobs names a further part of the state: the running jobs, such as bulk replays of dead letters.
+// Package health does not read them, so readStatus does.
 const partJobs health.Part = "jobs"
 
-// withSchemaPool is like withSchema, but gives do a pool. A command that reads only the
-// state then needs one connection at a time.
+// withSchemaPool is like withSchema, but gives do a pool; readOverview says why the state needs one. The check
+// of the schema uses that pool too, so a command that only reads the state holds one connection at a time.
 func withSchemaPool(ctx context.Context, c *invocation, do func(*pgxpool.Pool) error) error {
 	pool, err := c.openPool(ctx)
 	if err != nil {
@@ -140,6 +142,7 @@ func headline(o *health.Overview) string {
 	return "nothing needs a person"
 }
 
+// printCauses prints the groups of open dead letters; see dlq_groups.go.
 func printCauses(w io.Writer, o *health.Overview) error {
 	if len(o.Causes.List) == 0 {
 		return nil
@@ -185,7 +188,8 @@ func printConsumers(w io.Writer, o *health.Overview) error {
 	return nil
 }
 
-// printBacklog prints nothing if the events could not be read. A concern says so.
+// printBacklog prints the unpublished events and the running relays. It prints nothing if the events could
+// not be read, because a concern already reports that.
 func printBacklog(w io.Writer, o *health.Overview) error {
 	st := o.Outbox.Status
 	if st == nil {
@@ -207,7 +211,7 @@ func printBacklog(w io.Writer, o *health.Overview) error {
 	return nil
 }
 
-// overviewObject has null for each count and each part that is unknown.
+// overviewObject returns the JSON form of the overview. Each count and each part that is unknown is null.
 func overviewObject(o *health.Overview, jobs []repair.Job) output.Object {
 	out := output.Object{
 		"ok":        verdictOn(o.Concerns) == nil,
@@ -235,8 +239,8 @@ func overviewObject(o *health.Overview, jobs []repair.Job) output.Object {
 // summaryObject returns the JSON form of a consumer: the fields of [consumerObject], with its condition and
 // its counts.
 func summaryObject(o *health.Overview, c *health.Summary) output.Object {
-	pause := c.Operator
-	pause.Consumer = c.Name // one that is not registered has no pause
+	pause := c.Operator     // the state of an operator's pause
+	pause.Consumer = c.Name // the pause lacks the name if the consumer is not registered
 	out := consumerObject(pause)
 	out.PutText("condition", c.Condition())
 	putCount(out, "handled_per_minute", c.Handled)
@@ -251,7 +255,8 @@ func summaryObject(o *health.Overview, c *health.Summary) output.Object {
 	return out
 }
 
-// putCount sets null for an unknown count, and adds name_at_least to a lower bound.
+// putCount sets the key name to a count, or to null if the count is unknown. If counting stopped early, so
+// that n is a lower bound, it also sets the key name + "_at_least".
 func putCount(o output.Object, name string, n health.Count) {
 	o[name] = n.N
 	if n.Unknown {

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// similarTo returns the subcommands that name may mean. It also looks a level deeper, as for "semel replay".
+// similarTo returns the subcommands that a user may have meant by the unknown name. It also looks one level
+// deeper, so that "semel replay" suggests "semel dlq replay".
 func (c command) similarTo(path, name string) (found []string) {
 	name = strings.ToLower(name)
 	for _, sub := range c.group {

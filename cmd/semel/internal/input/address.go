@@ -10,10 +10,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// This file reads the addresses of servers. A misread address can reach another server,
-// and the error would then print its password as the name of a host or a database.
+// This file reads the addresses of servers. An address is misread if a parser accepts it, but splits it
+// otherwise than the operator meant, for example at a slash in the password. The command could then reach
+// another server, and its error would print the password as the name of a host or a database.
 
-// Address returns the value of a flag or, if that is not given, of a variable. from
+// Address returns the value of a flag or, if that is not given, of an environment variable. from
 // names the source for errors, which must never show the value.
 func Address(flagName, flagValue, variable string) (value, from string) {
 	if flagValue != "" {
@@ -67,7 +68,8 @@ func IsMisreadURL(text string) bool {
 	return !hostName.MatchString(u.Host) || strings.Contains(u.Fragment, "@") || credentials.MatchString(u.Path) || strings.Contains(text, " #")
 }
 
-// IsMisreadBrokerURL is stricter than IsMisreadURL, because a broker's path and query are simple.
+// IsMisreadBrokerURL is stricter than IsMisreadURL, because a broker's path and query are simple. It also
+// refuses a text without a scheme, and one whose path or query looks like the end of a password and a host.
 func IsMisreadBrokerURL(text string) bool {
 	_, afterScheme, isURL := strings.Cut(text, "://")
 	hostEnd := strings.IndexAny(afterScheme, "/?")
@@ -75,14 +77,16 @@ func IsMisreadBrokerURL(text string) bool {
 }
 
 var (
+	// settingName matches a text that can be the name of a PostgreSQL setting.
 	settingName = regexp.MustCompile(`^[\pL_][\pL\d_.$]*$`)
 
 	// foreignKeyword matches the keywords of other drivers, and those of PostgreSQL in the wrong case.
 	foreignKeyword = regexp.MustCompile(`(?i)^(?:host|server|port|database|dbname|user|username|uid|password|pwd|driver|\w*url)$`)
 )
 
-// IsMisreadDatabase reports whether config comes from a string of another form. The driver takes
-// any text with an equals sign for settings, and would send them to its default server.
+// IsMisreadDatabase reports whether config was parsed from a text that is no PostgreSQL connection string,
+// such as that of another driver. Package pgx takes any text with an equals sign for settings, and would send
+// them to its default server.
 func IsMisreadDatabase(config *pgconn.Config) bool {
 	for name, value := range config.RuntimeParams {
 		if !settingName.MatchString(name) || foreignKeyword.MatchString(name) || credentials.MatchString(value) {
@@ -98,7 +102,7 @@ func IsMisreadDatabase(config *pgconn.Config) bool {
 }
 
 func isMisreadHost(host string) bool {
-	if network, _ := pgconn.NetworkAddress(host, 0); network == "unix" {
+	if network, _ := pgconn.NetworkAddress(host, 0); network == "unix" { // the host is a socket's directory
 		return credentials.MatchString(host)
 	}
 	return !hostName.MatchString(host)

@@ -1,3 +1,3 @@
-// Package input reads what an operator gives to the command semel: addresses, lists of
+// Package input reads an operator's input to the command semel: addresses, lists of
 // names, files and passwords. An address may hold a password, so errors must not repeat it.
 package input

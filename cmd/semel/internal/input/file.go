@@ -10,7 +10,7 @@ import (
 // standardInput is the file name that stands for standard input.
 const standardInput = "-"
 
-// Read is [ReadFile], or reads standard input until it ends or ctx does.
+// Read is like [ReadFile], but for the path "-" it reads standard input, until that input or ctx ends.
 func Read(ctx context.Context, noun, path string, limit int) ([]byte, error) {
 	if path != standardInput {
 		return ReadFile(noun, path, limit)
@@ -18,11 +18,12 @@ func Read(ctx context.Context, noun, path string, limit int) ([]byte, error) {
 	return interruptible(ctx, noun, func() ([]byte, error) { return readLimited(noun, "standard input", os.Stdin, limit) })
 }
 
-// interruptible returns when read does, or when ctx ends.
+// interruptible returns the result of read, or an error as soon as ctx ends. A read cannot be cancelled, so
+// its goroutine may then run until the program exits.
 func interruptible(ctx context.Context, noun string, read func() ([]byte, error)) ([]byte, error) {
 	var content []byte
-	done := make(chan error, 1) // the goroutine must end without a receiver
-	go func() {                 // a read cannot be cancelled, so it ends with the program
+	done := make(chan error, 1) // buffered, so that the goroutine can end without a receiver
+	go func() {
 		var err error
 		content, err = read()
 		done <- err

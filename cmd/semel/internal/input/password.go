@@ -15,13 +15,15 @@ import (
 // maxPasswordLine bounds the input. It is far above the longest valid password.
 const maxPasswordLine = 4096
 
-// Password asks twice on a terminal, without an echo. Otherwise it returns the first line of standard input.
+// Password reads a password. If standard input is a terminal, it asks twice, without an echo. Otherwise it
+// returns the first line of standard input.
 func Password(ctx context.Context, prompts io.Writer) (string, error) {
 	fd := int(os.Stdin.Fd())
 	if !term.IsTerminal(fd) {
 		return passwordLine(ctx, readFirstLine)
 	}
-	// term.ReadPassword ignores Ctrl-D, and hides the input only after the prompt has appeared.
+	// The simpler term.ReadPassword would ignore Ctrl-D, and hide the input only after the prompt has appeared.
+	// So this function puts the terminal into raw mode itself.
 	state, err := term.MakeRaw(fd)
 	if err != nil {
 		return "", fmt.Errorf("hide the password: %w: pipe the password to standard input", err)
@@ -59,7 +61,7 @@ func ask(terminal *term.Terminal, prompt string) (string, error) {
 	switch {
 	case errors.Is(err, io.EOF): // Ctrl-C or Ctrl-D
 		return "", errors.New("cancelled")
-	case errors.Is(err, term.ErrPasteIndicator):
+	case errors.Is(err, term.ErrPasteIndicator): // the line was pasted, and is valid
 		return line, nil
 	}
 	return line, err

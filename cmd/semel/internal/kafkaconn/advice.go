@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Advice returns the setting that an operator must change after err, or "".
+// Advice returns a sentence on the setting that an operator must change after a Kafka client's error, or "".
 func Advice(err error) string {
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge), errors.Is(err, kerr.RecordListTooLarge):
@@ -40,7 +40,7 @@ func Advice(err error) string {
 	case isTLSAlert(err):
 		return "the broker refuses the TLS connection: give -kafka-cert a valid client certificate from a CA that it trusts"
 	case errors.As(err, new(tls.RecordHeaderError)), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		// A broker's reset can overtake its TLS alert.
+		// A refused certificate can end here too, because the broker's reset can arrive before its TLS alert.
 		return "if the brokers are running, check that -kafka-tls, -kafka-cert and -kafka-login match their port"
 	}
 	return ""
@@ -60,11 +60,13 @@ type connectFailure struct{ last atomic.Pointer[error] }
 // OnBrokerConnect implements [kgo.HookBrokerConnect]. The client calls it after TLS and the login.
 func (f *connectFailure) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	interrupted := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
-	if !interrupted { // The end of an attempt must not hide the cause.
+	if !interrupted { // A timeout or a cancellation must not overwrite the error that names the cause.
 		f.last.Store(&err)
 	}
 }
 
+// explain appends advice to a publisher's error. An outage often has no advice of its own, for example if it
+// is only a timeout. explain then adds the error of the last connection, and the advice for that error.
 func (f *connectFailure) explain(err error) error {
 	advice := Advice(err)
 	last := f.last.Load()

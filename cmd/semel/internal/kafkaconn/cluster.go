@@ -61,7 +61,7 @@ func (f *Flags) usesTLS() bool { return f.tls || f.files != tlsFiles{} }
 type Cluster struct {
 	seeds   []string
 	opts    []kgo.Opt
-	failure *connectFailure
+	failure *connectFailure // the last failed connection of any client, for Explain
 }
 
 // Cluster checks the flags, their files and the credentials. It makes no connection,
@@ -74,7 +74,7 @@ func (f *Flags) Cluster() (*Cluster, error) {
 	failure := &connectFailure{}
 	opts := []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.WithHooks(failure)}
 	if f.usesTLS() {
-		if _, err := f.files.config(); err != nil {
+		if _, err := f.files.config(); err != nil { // only a check: dial reads the files again
 			return nil, err
 		}
 		opts = append(opts, kgo.Dialer(f.files.dial))
@@ -102,6 +102,7 @@ func (k *Cluster) NewClient(opts ...kgo.Opt) (*kgo.Client, error) {
 // counts as one.
 func (k *Cluster) Explain(err error) error { return k.failure.explain(err) }
 
+// seeds returns the addresses in -kafka or its variable. A client learns the other brokers from these.
 func (f *Flags) seeds() (seeds []string, err error) {
 	brokers, from := input.Address("kafka", f.Brokers, BrokersVariable)
 	for i, broker := range splitList(strings.ReplaceAll(brokers, ";", ",")) {
@@ -122,7 +123,8 @@ func splitList(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-// schemes holds the prefixes that other tools write before a broker, with the flags that they imply.
+// schemes holds the prefixes that other tools write before a broker, as in sasl_ssl://host:9092. Each says
+// whether the command line must also have the flags for TLS and for a login.
 var schemes = map[string]struct{ tls, login bool }{
 	"": {}, "kafka": {}, "tcp": {}, "plaintext": {},
 	"ssl": {tls: true}, "kafka+ssl": {tls: true},

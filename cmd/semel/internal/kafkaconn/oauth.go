@@ -21,6 +21,9 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 )
 
+// With -kafka-login oauthbearer, the command gets an OAuth token from an HTTP endpoint, and logs in to the
+// brokers with that token. This file has the settings and the request; token.go caches the token.
+
 // Environment variables for the client credentials of OAUTHBEARER.
 const (
 	oauthIDVariable         = "KAFKA_OAUTH_CLIENT_ID"
@@ -55,11 +58,13 @@ func (f oauthFlags) options(files tlsFiles) ([]kgo.Opt, error) {
 // saslExtension matches a name and a value that RFC 7628 allows.
 var saslExtension = regexp.MustCompile(`^([A-Za-z]+)\s*=\s*([ -~]+)$`)
 
+// parseExtensions reads -kafka-oauth-extensions: the name=value pairs that a login sends with its token.
 func parseExtensions(text string) (map[string]string, error) {
 	extensions := map[string]string{}
 	for i, item := range input.Names(text) {
-		match := saslExtension.FindStringSubmatch(strings.TrimPrefix(item, "extension_")) // Java's clients need this prefix.
-		if match == nil || match[1] == "auth" {
+		// An item may be copied from the settings of a Java client, which needs this prefix.
+		match := saslExtension.FindStringSubmatch(strings.TrimPrefix(item, "extension_"))
+		if match == nil || match[1] == "auth" { // RFC 7628 reserves this name for the token
 			return nil, fmt.Errorf("-kafka-oauth-extensions: item %d is not like logicalCluster=lkc-123; a name has only letters, and is not auth", i+1)
 		}
 		extensions[match[1]] = input.Bare(match[2])
@@ -100,7 +105,7 @@ func isLoopback(host string) bool {
 func clientSecret() (string, error) {
 	secret, path := strings.TrimSpace(os.Getenv(oauthSecretVariable)), input.Bare(os.Getenv(oauthSecretFileVariable))
 	switch {
-	case (secret == "") == (path == ""):
+	case (secret == "") == (path == ""): // neither or both
 		return "", fmt.Errorf("-kafka-login oauthbearer needs either $%s or $%s", oauthSecretVariable, oauthSecretFileVariable)
 	case secret != "":
 		return secret, nil

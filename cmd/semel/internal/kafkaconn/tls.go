@@ -18,7 +18,8 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 )
 
-// maxCredentialFile is far above the size of a system's bundle of CAs.
+// maxCredentialFile limits a PEM file or a secret's file, in bytes. It is far above the size of a system's
+// bundle of CAs.
 const maxCredentialFile = 4 << 20
 
 // dialTimeout bounds a connection with its TLS handshake.
@@ -27,7 +28,8 @@ const dialTimeout = 10 * time.Second
 // tlsFiles has the paths of the PEM files for Kafka. Each may be empty.
 type tlsFiles struct{ ca, cert, key string }
 
-// dial reads the files for each connection, so that a rotation needs no restart.
+// dial opens a TLS connection to a broker. It reads the files each time, so that a renewed certificate needs
+// no restart.
 func (f tlsFiles) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	config, err := f.config()
 	if err != nil {
@@ -51,7 +53,8 @@ func (f tlsFiles) config() (*tls.Config, error) {
 		if err != nil {
 			return nil, err
 		}
-		// From config.Certificates, Go would silently send none if the broker lists other CAs.
+		// Always send the certificate. If it were in config.Certificates, Go would silently send none to a broker
+		// that lists only other CAs.
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return certificate, nil }
 	}
 	return config, nil
@@ -106,13 +109,14 @@ func (f tlsFiles) privateKey() (*pem.Block, error) {
 		return nil, err
 	case len(keys) == 0:
 		return nil, fmt.Errorf("the file of %s has no private key in PEM form: name the key's file with -kafka-key", flag)
-	case keys[0].Type == "ENCRYPTED PRIVATE KEY" || keys[0].Headers["DEK-Info"] != "":
+	case keys[0].Type == "ENCRYPTED PRIVATE KEY" || keys[0].Headers["DEK-Info"] != "": // PKCS #8, or OpenSSL's older form
 		return nil, fmt.Errorf("the key in the file of %s is encrypted: remove its passphrase with openssl pkey", flag)
 	}
 	return keys[0], nil
 }
 
-// pair puts the key's certificate first, as TLS requires. Some tools export the CAs before it.
+// pair joins a chain and its key. TLS requires the key's certificate to be first, but some tools export the
+// CAs before it. So pair tries each certificate in first place. If none fits, it returns the first error.
 func pair(chain []*pem.Block, key *pem.Block) (*tls.Certificate, error) {
 	var first error
 	for i := range chain {

@@ -28,14 +28,15 @@ const (
 // tokenCache shares one token among all connections. It is safe for concurrent use.
 //
 // Unlike the cache of package oauth2, it renews a token after three quarters of its lifetime,
-// and keeps using it while that fails. So a short outage of the endpoint stops nothing.
+// and keeps using the old token while the renewal fails. So a short outage of the token endpoint stops nothing.
 type tokenCache struct {
 	request func(context.Context) (*oauth2.Token, error)
 
 	// refused is set if a broker has refused a login since the last request.
 	refused atomic.Bool
 
-	// lock lets one caller at a time request a token, and guards the fields below.
+	// lock lets one caller at a time request a token, and guards the fields below. Unlike a mutex, it lets a
+	// caller stop waiting when its context ends.
 	lock      *semaphore.Weighted
 	token     *oauth2.Token
 	err       error // err is the result of the last request.
@@ -47,7 +48,8 @@ func newTokenCache(request func(context.Context) (*oauth2.Token, error)) *tokenC
 	return &tokenCache{request: request, lock: semaphore.NewWeighted(1)}
 }
 
-// get returns a token for a login.
+// get returns a token for a login. It first renews the token if that is due, or if a broker has refused a
+// login and the last request is at least doubtfulTokenAge old.
 func (c *tokenCache) get(ctx context.Context) (string, error) {
 	if err := c.lock.Acquire(ctx, 1); err != nil {
 		return "", err
@@ -62,6 +64,8 @@ func (c *tokenCache) get(ctx context.Context) (string, error) {
 	return c.token.AccessToken, nil
 }
 
+// renew requests a token, and sets the time of the next request. After an error, the old token stays.
+// The caller holds c.lock.
 func (c *tokenCache) renew(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
 	defer cancel()
@@ -80,8 +84,8 @@ func (c *tokenCache) renew(ctx context.Context) {
 	}
 }
 
-// OnBrokerConnect implements [kgo.HookBrokerConnect]. A provider may revoke a token, or
-// replace its signing key, long before the token expires.
+// OnBrokerConnect implements [kgo.HookBrokerConnect]. It notes a refused login, so that get renews the token
+// early. A provider may revoke a token, or replace its signing key, long before the token expires.
 func (c *tokenCache) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	if errors.Is(err, kerr.SaslAuthenticationFailed) {
 		c.refused.Store(true)

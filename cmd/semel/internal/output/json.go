@@ -15,8 +15,8 @@ import (
 // Object is a JSON object; its keys come out sorted.
 type Object map[string]any
 
-// Put sets a string, or name_base64 if the bytes are not UTF-8. Nil becomes
-// null.
+// Put sets the key name to value as a string. If value is not UTF-8, it sets the key name + "_base64" to its
+// Base64 form instead. Nil becomes null.
 func (o Object) Put(name string, value []byte) {
 	switch {
 	case value == nil:
@@ -57,7 +57,7 @@ func JSON(w io.Writer, value any) error {
 		switch {
 		case r == '\n' || unicode.IsPrint(r):
 			safe.WriteRune(r)
-		case r > 0xffff:
+		case r > 0xffff: // JSON escapes such a character as a UTF-16 surrogate pair
 			high, low := utf16.EncodeRune(r)
 			fmt.Fprintf(&safe, `\u%04x\u%04x`, high, low)
 		default: // such characters occur only inside JSON strings
@@ -68,8 +68,8 @@ func JSON(w io.Writer, value any) error {
 	return err
 }
 
-// Objects converts each value. Its result is never nil, so no values give [] and
-// not null.
+// Objects converts each value. Its result is never nil, so that an empty list is printed as [] and
+// not as null.
 func Objects[T any](values []T, convert func(T) Object) []Object {
 	all := []Object{}
 	for _, v := range values {

@@ -18,10 +18,11 @@ const (
 	redrawInterval = 100 * time.Millisecond
 
 	barWidth, minBarWidth = 20, 5
-	usualColumns          = 80
+	usualColumns          = 80 // the width of a standard terminal
 )
 
-// Progress redraws one line on a terminal. Elsewhere it prints a line once per progressInterval.
+// Progress shows how far a long command has come. On a terminal it redraws one line. Elsewhere, as in a
+// log file, it prints a new line at most once per progressInterval.
 type Progress struct {
 	w io.Writer
 
@@ -32,7 +33,7 @@ type Progress struct {
 	printedAt, drawnAt time.Time
 }
 
-// NewProgress returns a line on w.
+// NewProgress returns a Progress that writes to w.
 func NewProgress(w io.Writer) *Progress {
 	p := &Progress{w: w, printedAt: time.Now()}
 	if os.Getenv("TERM") != "dumb" {
@@ -58,10 +59,11 @@ func (p *Progress) Log(text string) {
 	}
 }
 
-// Begin shows a step that has not reported yet. Like Unknown and Advance, it needs a terminal.
+// Begin shows a step that has not reported its progress yet. Like Unknown and Advance, it does nothing
+// outside a terminal.
 func (p *Progress) Begin(text string) {
 	p.draw(text + ", total unknown")
-	p.drawnAt = time.Time{}
+	p.drawnAt = time.Time{} // the step's first report is drawn at once
 }
 
 // Unknown shows the progress of a step whose total is unknown.
@@ -71,7 +73,8 @@ func (p *Progress) Unknown(text string) {
 	}
 }
 
-// Advance shows a bar for part, from 0 to 1. On a narrow terminal the bar gives way to the text.
+// Advance shows a bar for the finished part of a step, from 0 to 1. On a narrow terminal it shortens or omits
+// the bar, so that the text fits.
 func (p *Progress) Advance(part float64, text string) {
 	if p.terminal == nil || part < 1 && !p.isDue() {
 		return
@@ -104,7 +107,8 @@ func (p *Progress) columns() int {
 	return columns - 1
 }
 
-// draw replaces the line. Wrapping is off meanwhile, because the terminal may be narrower than it reports.
+// draw replaces the line. The escape codes erase the line, turn wrapping off for the text, and turn it on
+// again. Wrapping is off because the terminal may be narrower than it reports.
 func (p *Progress) draw(text string) {
 	if p.terminal != nil {
 		p.drawnAt = time.Now()

@@ -21,8 +21,8 @@ func terminalOf(w io.Writer) *os.File {
 	return nil
 }
 
-// screenWidth returns the width of the terminal w, or [ScreenWidth] if it is unknown. A terminal
-// with fewer than usualColumns wraps the lines, because cells that fit it would be unreadable.
+// screenWidth returns the width of the terminal w, or [ScreenWidth] if it is unknown. It returns at least
+// usualColumns, and so lets a narrower terminal wrap the lines. Cells that fit it would be unreadable.
 func screenWidth(w io.Writer) int {
 	f := terminalOf(w)
 	if f == nil {
@@ -44,7 +44,9 @@ func Line(w io.Writer, format string, args ...any) {
 	fmt.Fprintln(w, line)
 }
 
-// shorten cuts the middle, because a wrapped error ends with its root cause.
+// shorten fits s into width columns. It cuts the middle, because a wrapped error ends with its root cause.
+// Two thirds of the kept characters come from the start, and one third from the end. It tries fewer and
+// fewer of them, because a character may take two columns.
 func shorten(s string, width int) string {
 	if textWidth(s) <= width {
 		return s
@@ -62,7 +64,7 @@ func shorten(s string, width int) string {
 func textWidth(s string) (width int) {
 	for _, r := range s {
 		width++
-		if r >= 0x2600 || r >= 0x1100 && r <= 0x115f {
+		if r >= 0x2600 || r >= 0x1100 && r <= 0x115f { // the second range has Korean letters
 			width++
 		}
 	}

@@ -13,10 +13,11 @@ const (
 	// ScreenWidth is the number of columns that is assumed if the width of a terminal is unknown.
 	ScreenWidth = 120
 
-	// CellWidth is the number of characters that a terminal shows of a cell, unless its table is fitted.
+	// CellWidth is the number of characters that a terminal shows of a cell, unless [Table.Fit] was called.
 	CellWidth = 60
 
-	// readableWidth is the narrowest column that fitting leaves. It holds each of Semel's reasons for a dead letter.
+	// readableWidth is the width below which a fitted table shortens no column. Each of Semel's reasons for a
+	// dead letter fits into it.
 	readableWidth = 14
 
 	columnGap = 2
@@ -33,12 +34,13 @@ type Table struct {
 	// rows begins with the titles.
 	rows [][]string
 
-	// shares is nil unless the table is fitted.
+	// shares is nil unless the table is fitted, which means that [Table.Fit] was called.
 	shares Shares
 }
 
-// Shares has the weights, by title, with which columns divide a screen that is too narrow.
-// A column without a share is never shortened. An empty column with a share is left out of such a screen.
+// Shares maps the titles of columns to weights. If the screen is too narrow for a table, these columns divide
+// the available width by their weights, and those of them that are empty are left out. A column without a
+// share is never shortened.
 type Shares map[string]int
 
 // NewTable returns a table that [Table.Flush] prints to w.
@@ -106,7 +108,8 @@ func (t *Table) Flush() error {
 	return err
 }
 
-// widths returns the width of each column. A fitted table pads no column beyond a screen, also in a pipe.
+// widths returns the width of each column. In a fitted table, no width exceeds the screen's. That also holds
+// in a pipe, where a longer cell is printed whole, but the other rows are not padded to its length.
 func (t *Table) widths(screen int) []int {
 	widths := make([]int, len(t.rows[0]))
 	for i := range widths {
@@ -141,7 +144,8 @@ func (t *Table) dropEmptyColumns() {
 	}
 }
 
-// narrow reduces widths until a row fits into room, and reports whether it does. Titles stay whole.
+// narrow reduces widths until a row fits into room, and reports whether it does. Each step takes one character
+// from the column that is widest for its share. Titles stay whole.
 func (t *Table) narrow(widths []int, room int) bool {
 	titles := t.rows[0]
 	for total := lineWidth(widths); total > room; total-- {

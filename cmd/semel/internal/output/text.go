@@ -20,14 +20,14 @@ func OneLine(s string, width int) string {
 	return string(runes)
 }
 
-// The limits of a payload or a result in text output, in bytes.
+// The number of bytes that [Body] shows of a text, and of binary data.
 const (
 	textBytes = 16 << 10
 	dumpBytes = 512
 )
 
-// Body formats the beginning of bytes as text or, if they are binary, as a hex dump.
-// jsonPath says where the output of -json has them.
+// Body formats the beginning of a payload or a call's result as text or, if it is binary, as a hex dump.
+// jsonPath is the jq path of these bytes in the output of -json. The note below a cut text names that path.
 func Body(bytes []byte, jsonPath string) string {
 	if display.IsText(bytes) {
 		return textBody(bytes, jsonPath)
@@ -78,7 +78,8 @@ func Age(d time.Duration) string {
 // wrapWidth is the length of a wrapped line.
 const wrapWidth = 100
 
-// Wrapped word-wraps text after the prefix first, with a hanging indent.
+// Wrapped breaks text into lines between its words. The first line begins with first, and the others are
+// indented by the length of first.
 func Wrapped(first, text string) string {
 	var b strings.Builder
 	indent := strings.Repeat(" ", len(first))
