@@ -1,12 +1,13 @@
-// Package amqpnodes reads a URL that may name several nodes of one cluster.
+// Package amqpnodes reads a URL that may name several nodes of one RabbitMQ cluster.
 //
 // A list has one of two forms. White space may surround its commas.
 //
 //	amqp://user:password@a:5672,b:5672/vhost
 //	amqp://user:password@a:5672/vhost,amqp://user:password@b:5672/vhost
 //
-// A URL parser takes most other lists for one node with an odd host, password or
-// path. This package refuses them. A plain comma in a password or path keeps its meaning.
+// If a user writes a list in another form, a URL parser usually reads it as one node with an odd host,
+// password or path. This package refuses such lists. A comma that is only a character of a password or
+// path stays a part of it.
 package amqpnodes
 
 import (
@@ -41,7 +42,11 @@ var (
 	// listedHost matches a name or an IP address, with or without a port. A number alone is a stray port.
 	listedHost = regexp.MustCompile(`^(?:\[[^\]]+\]|[\pL\d_.-]*[\pL.][\pL\d_.-]*)(?::\d+)?$`)
 
-	// nodeInCredentials matches "user:password@a,user:password@", where the first node passes for a password.
+	// The remaining patterns recognize a malformed list, whose further nodes are hidden in another part of
+	// the URL.
+
+	// nodeInCredentials matches "user:password@a,user:password@". A URL parser would read the first node
+	// as a part of the password.
 	nodeInCredentials = regexp.MustCompile(`@[\pL\d_.:\[\]-]+(?::\d+[,;]|[,;].*:)|^[^:]*@[^:]*[,;]`)
 
 	// nodeInPath matches "/,b", "/vhost,b/vhost" and "/vhost,user:password@b".
@@ -86,7 +91,7 @@ func splitURLs(text string) (urls []string) {
 func splitHosts(text string) (urls []string, err error) {
 	match := parts.FindStringSubmatch(text)
 	if match == nil {
-		return []string{text}, nil // The caller's parser judges it.
+		return []string{text}, nil // The text is no URL. The caller's parser reports that.
 	}
 	scheme, credentials, hosts, path, rest := match[1], match[2], match[3], match[4], match[5]
 	if nodeInCredentials.MatchString(credentials) || nodeInPath.MatchString(path) || nodeAtEnd.MatchString(path+rest) {

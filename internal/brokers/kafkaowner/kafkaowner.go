@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Running is the state that a partition's owner, the consumer that reads it, commits until it has finished
-// its work on that partition.
+// Running is a state in the metadata of a commit. A partition's owner is the process that reads it. The
+// owner commits this state until it has finished its work on that partition.
 const Running = "semel running"
 
 const namePrefix = Running + " consumer="

@@ -46,6 +46,8 @@ func parseUnix(text string) (time.Time, bool) {
 	if !slices.Contains([]int{10, 13, 16, nanoDigits}, len(whole)) || whole[0] == '0' {
 		return time.Time{}, false
 	}
+
+	// In each of these units, the first 19 digits of the number, padded with zeros, are its nanoseconds.
 	digits := whole + fraction + strings.Repeat("0", nanoDigits)
 	nanoseconds, err := strconv.ParseInt(digits[:nanoDigits], 10, 64)
 	return time.Unix(0, nanoseconds), err == nil && strings.Trim(digits, "0123456789") == ""

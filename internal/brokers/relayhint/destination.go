@@ -8,8 +8,9 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Destination tells other processes where a publisher publishes. The relay and the doctor use
-// it only to warn. It holds no secret. Relays record it as JSON, so the tags must not change.
+// Destination tells other processes where a publisher publishes. The relay and the command semel doctor use
+// it only to warn, for example if two relays of one outbox have different destinations. It holds no secret.
+// Relays record it as JSON, so the tags must not change.
 type Destination struct {
 	// System is "kafka", "rabbitmq" or "http".
 	System string `json:"system"`
@@ -34,11 +35,13 @@ func (d Destination) Differs(other Destination) bool {
 	return d.System != other.System || !sharesAddress || targetsKnown && d.Target != other.Target
 }
 
-// Description describes a publisher's destination. The publisher embeds it under an
+// Description lets [DestinationOf] find a publisher's destination. The publisher embeds it under an
 // unexported alias, which adds nothing to its API.
 type Description struct{ known *KnownDestination }
 
-// KnownDestination is the content of a [Description].
+// KnownDestination is the content of a [Description]: the publisher's destination as a whole, and the place
+// of each message within it. The relay uses the places to warn if dead letters go to the same place as
+// ordinary events.
 type KnownDestination struct {
 	Name Destination
 
@@ -67,12 +70,13 @@ func Describe(known KnownDestination) Description { return Description{&known} }
 func (d Description) destination() *KnownDestination { return d.known }
 
 // DestinationOf returns the destination of a publisher, or nil if it is not one of Semel's.
-// The publisher's creator may refine the result before its first use.
+// The code that has created the publisher may change the result before the publisher's first use. The
+// command semel relay does so to set the target.
 func DestinationOf(publisher handler.Publisher) *KnownDestination {
 	if described, ok := publisher.(interface{ destination() *KnownDestination }); ok {
 		return described.destination()
 	}
-	if wrapper, ok := publisher.(interface{ SemelWrapped() handler.Publisher }); ok { // that of telemetry/otel
+	if wrapper, ok := publisher.(interface{ SemelWrapped() handler.Publisher }); ok { // the wrapper of telemetry/otel
 		return DestinationOf(wrapper.SemelWrapped())
 	}
 	return nil

@@ -5,8 +5,9 @@ import "errors"
 // NoAnswer is the symptom of a request that was sent and not answered.
 const NoAnswer = 1
 
-// WithSymptom marks err with a positive number that is equal for failures of one
-// kind: an HTTP status, or [NoAnswer]. err must not be nil.
+// WithSymptom marks err with a symptom: a positive number that is equal for failures of one kind. It is an
+// HTTP status, or [NoAnswer]. The relay compares symptoms to see whether an event fails in the same way as
+// before. err must not be nil.
 func WithSymptom(symptom int, err error) error { return &symptomError{err, symptom} }
 
 // Symptom returns the number that [WithSymptom] gave to err, or 0.

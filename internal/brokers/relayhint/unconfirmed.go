@@ -21,12 +21,16 @@ const keepConfirmed = 10 * time.Minute
 // the message and time out as well, without end. Instead the retry waits for the first answer.
 type Unconfirmed struct {
 	// mu guards the fields below.
-	mu    sync.Mutex
+	mu sync.Mutex
+
+	// byKey groups the messages by their key, so that ForgetKey can remove all of them at once.
 	byKey map[placedKey]map[identity]*Sent
+
+	// swept is the time of the last sweep.
 	swept time.Time
 }
 
-// placedKey is a message key in one place.
+// placedKey is a message key together with the place that receives the message, such as a Kafka topic.
 type placedKey struct{ place, key string }
 
 // identity is equal for a message and its retry. It omits the headers, because a relay
@@ -51,7 +55,7 @@ type Sent struct {
 	confirmedAt time.Time
 }
 
-// Add notes an unanswered message to place, such as a topic. The caller must pass the result
+// Add notes that msg was sent to place, such as a topic, and is unanswered. The caller must pass the result
 // to Answer. A message without an id is not remembered, because its retry looks like a new message.
 func (u *Unconfirmed) Add(msg *handler.Message, place string) *Sent {
 	m := &Sent{identity: identify(msg, place), answered: make(chan struct{})}
