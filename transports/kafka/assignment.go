@@ -57,6 +57,7 @@ type assignment struct {
 	// wake wakes deliverLoop. One pending signal is enough.
 	wake chan struct{}
 
+	// stop ends deliverLoop.
 	stop context.CancelFunc
 
 	// mu guards the fields below.
@@ -68,9 +69,11 @@ type assignment struct {
 	// ownerState is the owner state in the last commit, such as ownerRunning.
 	ownerState string
 
-	// pinned is set if the source chose the position, and not the group's commit.
+	// pinned is set if the source has chosen the start position itself, instead of reading it from the
+	// group's commit. Such a position is committed even before the first record is fetched.
 	pinned bool
 
+	// topicID is the topic id of the latest fetch.
 	topicID topicID
 
 	// queue holds the fetched records that are not delivered yet.
@@ -80,6 +83,7 @@ type assignment struct {
 	// are delivered before queue.
 	redeliveries []*entry
 
+	// redeliverAt is the earliest time of the next redelivery, and backoff chooses that delay.
 	redeliverAt time.Time
 	backoff     *backoff.ExponentialBackOff
 
@@ -89,7 +93,8 @@ type assignment struct {
 	// returning is set from the return of a delivery until inFlight reaches zero.
 	returning bool
 
-	// fetchPaused is set while the partition is not fetched, because its window is full.
+	// fetchPaused is set while the partition is not fetched, because its window is full or it waits for a
+	// restart (restart.go).
 	fetchPaused bool
 
 	ended bool
@@ -168,8 +173,8 @@ func (a *assignment) mayDeliver() bool {
 	return isAdmitted && !a.ended && !a.returning && a.ownerState == ownerRunning && !a.member.source.paused.Load()
 }
 
-// startAt records the group's committed offset and its owner state. It reports
-// whether the previous owner may have crashed.
+// startAt records the group's committed offset and its owner state, unless the assignment has a position
+// already. It reports whether the previous owner may have crashed.
 func (a *assignment) startAt(committed int64, ownerState string) (suspected bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -217,13 +222,17 @@ func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) 
 		lost = min(first, f.LogStartOffset) - expected
 	}
 	a.logStartsAt(min(first, f.LogStartOffset))
-	if a.tracker.taken.records == 0 { // committing the start needs no proof
+
+	// The first fetch allows a commit of the start position. That commit passes no record, so it needs no proof.
+	if a.tracker.taken.records == 0 {
 		a.proof.committable = commitPoint{offset: kgo.EpochOffset{Epoch: f.Records[0].LeaderEpoch, Offset: first}}
-		if expected != unknown && expected < first { // the next owner must see the same gap, until the database knows it
+		// If records before the first one are missing, the commit stays before that gap. The next owner must
+		// see the same gap until the database has recorded it.
+		if expected != unknown && expected < first {
 			a.proof.committable.offset = kgo.EpochOffset{Epoch: -1, Offset: expected}
 		}
 	}
-	if expected == unknown {
+	if expected == unknown { // the group has no commit, so the first record is the start
 		a.proof.offset = first
 		a.member.proofs.proveSoon()
 	}
@@ -243,15 +252,16 @@ func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) 
 		}
 		a.queue = append(a.queue, e)
 	}
+
 	w, limit := a.tracker.window(), a.member.share()
 	if w.records >= limit.records || w.bytes >= limit.bytes {
 		a.pauseFetching()
 	}
-	if a.ownerState != ownerRunning {
+	if a.ownerState != ownerRunning { // deliveries wait for a commit with that state
 		a.member.commits.commitSoon()
 	}
 	if foreign != nil {
-		a.proveHalfWindow() // skipped records alone may fill it
+		a.proveHalfWindow() // skipped records settle without a delivery, and may fill the window alone
 	}
 	a.signal()
 	return expected, lost, true
@@ -267,7 +277,7 @@ func (a *assignment) proveHalfWindow() {
 	}
 }
 
-// requeue queues e for redelivery, unless the assignment has ended.
+// requeue queues e for redelivery, unless the assignment has ended. The caller holds mu.
 func (a *assignment) requeue(e *entry) {
 	if a.ended {
 		return
@@ -370,7 +380,9 @@ type delivery struct {
 	assignment *assignment
 	entry      *entry
 	topicID    topicID
-	server     durable.Server
+
+	// server is the database server that the prover has checked for this assignment: see [prover.deliver].
+	server durable.Server
 
 	// ended is guarded by the assignment's mutex.
 	ended bool

@@ -35,6 +35,8 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	if down := m.down.Load(); down != nil && *down != nil {
 		return nil, handler.BrokerDown(*down)
 	}
+
+	// A partition's position is its first unsettled offset, or the next one to fetch if all are settled.
 	positions := make(map[partition]int64)
 	for _, a := range m.all() {
 		a.mu.Lock()
@@ -47,7 +49,10 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	if len(positions) == 0 {
 		return nil, nil
 	}
-	starts, err := m.listOffsets(ctx, positions, startOfLog) // a new group begins there, and retention moves it
+
+	// A position can lie before the start of the log: a new group has no position yet, and the topic's
+	// retention deletes old records. The backlog then counts from the start.
+	starts, err := m.listOffsets(ctx, positions, startOfLog)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +67,8 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	return backlog, nil
 }
 
-// listOffsets returns an offset for each key of partitions.
+// listOffsets returns the offset at timestamp for each key of partitions. Unlike the function listOffsets in
+// position.go, it sets no isolation level, so the end of a log includes the records of open transactions.
 func (m *member) listOffsets(ctx context.Context, partitions map[partition]int64, timestamp int64) (map[partition]int64, error) {
 	byTopic := make(map[string][]kmsg.ListOffsetsRequestTopicPartition)
 	for p := range partitions {

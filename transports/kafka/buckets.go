@@ -69,7 +69,8 @@ type filter struct {
 	// buckets is nil if the source delivers every record.
 	buckets *Buckets
 
-	// message and foreign are reused, because most records may belong to other databases.
+	// message and foreign are buffers that findForeign reuses. That saves allocations, because most records
+	// may belong to other databases.
 	message handler.Message
 	foreign []bool
 }
@@ -83,7 +84,7 @@ func (f *filter) findForeign(records []*kgo.Record, id topicID) (foreign []bool,
 	owned := f.buckets.owned()
 	f.foreign = f.foreign[:0]
 	for _, r := range records {
-		bucket := owned.First // the assignment skips control records itself
+		bucket := owned.First // a transaction marker counts as owned, because the assignment skips it itself
 		if !r.Attrs.IsControl() {
 			bucket, err = f.bucketOf(r, id)
 		}

@@ -24,7 +24,8 @@ const (
 	// because a tool may move a commit and keep its metadata.
 	checkpointFormat = "semel mark %s %s %d %d"
 
-	// refusedDelay is the time between two saves that the brokers refuse, because they log each one.
+	// refusedDelay is the least time between two saves while the brokers refuse access to the group. They
+	// log each refusal.
 	refusedDelay = 2 * time.Second
 )
 
@@ -40,7 +41,7 @@ type checkpoints struct {
 	report *report
 	group  string
 
-	// identity is that of the database at the last load.
+	// identity names the consumer and its database, as of the last load: see [lostcommits.Offsets.Identity].
 	identity string
 
 	// cluster is the id of the Kafka cluster at the last load.
@@ -51,14 +52,15 @@ type checkpoints struct {
 	// checkpoints may exist.
 	hasLoaded bool
 
-	// failure is the last error of a request, until a save succeeds. That save must include
-	// idle partitions.
+	// failure is the last error of a request, until a save succeeds. While it is set, the prover also saves
+	// the checkpoints of idle partitions, because their last save may have failed.
 	failure  error
 	failedAt time.Time
 }
 
 // mark is the content of a partition's commit in the group of checkpoints. At most one field is set.
 type mark struct {
+	// own is a checkpoint that this consumer wrote for the present database.
 	own lostcommits.Checkpoint
 
 	// foreign is the offset of a checkpoint that this consumer wrote for a database with another identity.
@@ -111,7 +113,8 @@ func (cs *checkpoints) parse(metadata, topicID string) mark {
 	return mark{}
 }
 
-// topicIDs uses the cluster's id for brokers that have no topic ids.
+// topicIDs returns the id of each available topic, by its name, and updates cs.cluster. If the brokers have
+// no topic ids, it derives a substitute from the cluster's id.
 func (cs *checkpoints) topicIDs(ctx context.Context, topics []string) (map[string]string, error) {
 	metadata, err := requestMetadata(ctx, cs.client, topics)
 	if err != nil {
@@ -123,7 +126,7 @@ func (cs *checkpoints) topicIDs(ctx context.Context, topics []string) (map[strin
 	ids := make(map[string]string, len(topics))
 	for i := range metadata.Topics {
 		switch topic := &metadata.Topics[i]; {
-		case topic.ErrorCode != 0 || topic.Topic == nil: // watch reports it
+		case topic.ErrorCode != 0 || topic.Topic == nil: // the topic is unavailable, which member.watch logs
 		case topic.TopicID == topicID{}:
 			ids[*topic.Topic] = fmt.Sprintf("%s%x", lostcommits.NoTopicID, cs.cluster)
 		default:
@@ -133,7 +136,8 @@ func (cs *checkpoints) topicIDs(ctx context.Context, topics []string) (map[strin
 	return ids, nil
 }
 
-// save commits the checkpoints of durable rows. A failure leaves older checkpoints, which are still true.
+// save commits a checkpoint for each of rows, which the database must have committed already. If it fails,
+// Kafka keeps the older checkpoints, which are still true.
 func (cs *checkpoints) save(ctx context.Context, rows map[lostcommits.Partition]lostcommits.Checkpoint) {
 	if len(rows) == 0 || isGroupRefused(cs.failure) && time.Since(cs.failedAt) < refusedDelay {
 		return

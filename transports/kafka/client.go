@@ -13,7 +13,8 @@ import (
 const (
 	connectTimeout = 10 * time.Second
 
-	// requestTimeout is added to a request's own timeout.
+	// requestTimeout is the time that the client adds to a request's own timeout. It also bounds the
+	// requests for checkpoints (checkpoints.go) and landmarks (landmark.go).
 	requestTimeout = 10 * time.Second
 
 	// fetchBytes limits one fetch from one broker.
@@ -29,8 +30,8 @@ const (
 	fetchWait = 100 * time.Millisecond
 )
 
-// newClient creates the client of m. It has no topics yet, so it does not join
-// the group.
+// newClient creates the client of m. The user's opts override the defaults, but not the options that the
+// source depends on. The client has no topics yet, so it does not join the group.
 func newClient(ctx context.Context, m *member, opts []kgo.Opt) (*kgo.Client, error) {
 	all := slices.Concat(defaults(), opts, []kgo.Opt{
 		kgo.WithContext(context.WithoutCancel(ctx)), // the last commit comes after the end of ctx

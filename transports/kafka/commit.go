@@ -36,6 +36,7 @@ type committer struct {
 	// soon requests an early commit.
 	soon chan struct{}
 
+	// flushes passes the requests of [committer.flush] to run.
 	flushes chan flush
 
 	// done is closed when run has returned.
@@ -125,6 +126,8 @@ func (c *committer) commitAll(ctx, until context.Context) {
 // all of them. The next call retries offsets that were refused, for example
 // during a rebalance or a coordinator change.
 func (c *committer) commit(ctx context.Context) (ok bool) {
+	// An unanswered commit may have reached the broker late, and moved offsets back. So when recommit is due,
+	// the unchanged offsets are committed too.
 	all := !c.recommit.IsZero() && time.Now().After(c.recommit)
 	points := map[partition]commitPoint{}
 	assignments := map[partition]*assignment{}

@@ -29,7 +29,8 @@ func (p *Publisher) publishApart(ctx context.Context, msgs []*handler.Message, t
 	return errs
 }
 
-// groupByChangingKey returns the indexes of each key with several topics, and all others under the empty key.
+// groupByChangingKey divides the indexes of msgs into groups. Each key whose messages go to several topics
+// has a group of its own. All other messages share the group of the empty key.
 func groupByChangingKey(msgs []*handler.Message, topics []string) map[string][]int {
 	keys, topicOf, changes := make([]string, len(msgs)), map[string]string{}, map[string]bool{}
 	for i, msg := range msgs {

@@ -23,8 +23,8 @@ func (d *deletions) add(from, to int64) {
 	*d = append(*d, lostcommits.Range{From: from, To: to})
 }
 
-// reached returns a copy of the ranges that begin at or before offset, which is the first unsettled
-// one.
+// reached returns a copy of the ranges that begin at or before offset. The caller passes the partition's
+// first unsettled offset.
 func (d *deletions) reached(offset int64) []lostcommits.Range {
 	return slices.DeleteFunc(slices.Clone(*d), func(r lostcommits.Range) bool { return r.From > offset })
 }
@@ -34,9 +34,10 @@ func (d *deletions) remove(reported []lostcommits.Range) {
 	*d = slices.DeleteFunc(*d, func(r lostcommits.Range) bool { return slices.Contains(reported, r) })
 }
 
-// logStartsAt notes the offsets before start that the assignment has not fetched. If the group has no
-// commit, it notes all offsets from 0, because a commit may have expired. Those before the offset in
-// the database are left out of the report later. The caller holds mu.
+// logStartsAt takes the first offset that is still in the partition's log. It notes as deleted all earlier
+// offsets that the assignment has not fetched. If the group has no commit, it notes all offsets from 0,
+// because a commit may have expired. The report later leaves out the offsets that the partition's row in
+// the database has passed. The caller holds mu.
 func (a *assignment) logStartsAt(start int64) {
 	from := max(a.tracker.next, 0)
 	if from < start && !a.member.proofs.isOff() {
@@ -45,7 +46,7 @@ func (a *assignment) logStartsAt(start int64) {
 }
 
 // checkLogStarts finds the deletions that no fetch reveals, because the source is paused or no
-// record is left.
+// record is left. [member.watch] calls it periodically.
 func (m *member) checkLogStarts(ctx context.Context) {
 	assignments := slices.DeleteFunc(m.all(), func(a *assignment) bool { return !a.hasPosition() })
 	if len(assignments) == 0 || m.proofs.isOff() {

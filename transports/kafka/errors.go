@@ -28,8 +28,7 @@ var fatal = [...]struct {
 	{kerr.FencedInstanceID, "another process runs with the same kgo.InstanceID: give every process its own"},
 	// Only with kgo.NoResetOffset.
 	{kerr.OffsetOutOfRange, "the committed offset is no longer in the log: set the group's offset, or remove kgo.NoResetOffset"},
-	// The client has retried long enough to rule out a topic that is being
-	// created.
+	// The client reports this error only after enough retries to rule out a topic that is being created.
 	{kerr.UnknownTopicID, "the topic was deleted or recreated: restart to consume the new one"},
 }
 
@@ -53,7 +52,8 @@ func (m *member) fetchFailed(p partition, err error) {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, kgo.ErrClientClosed):
 		// a poll that was interrupted
 	case errors.Is(err, kerr.UnreleasedInstanceID):
-		// With KIP-848 a killed process keeps its id. The client retries the join.
+		// With the group protocol of KIP-848, a killed process keeps its static member id until its session
+		// ends. The client retries the join.
 		m.report.log(slog.LevelWarn, "the instance id is in use; waiting for its session to end", err,
 			slog.String("todo", "if this outlasts the group's session timeout, give every process its own kgo.InstanceID"))
 	case errors.As(err, &session) && isFatal:

@@ -10,7 +10,8 @@ import (
 )
 
 // checkGroup warns once for each other consumer that reads one of the source's
-// topics in the same group.
+// topics in the same group. It finds their names in the metadata of the group's commits, where each Semel
+// source writes the name of its consumer. [member.watch] calls it periodically.
 func (m *member) checkGroup(ctx context.Context) {
 	if m.consumer == "" {
 		return
@@ -19,7 +20,7 @@ func (m *member) checkGroup(ctx context.Context) {
 	defer cancel()
 	commits, err := kadm.NewClient(m.client).FetchOffsets(ctx, m.source.config.Group)
 	if err != nil {
-		return // the group is new, or joining it reports the same error
+		return // either the group is new, or the client meets the same error when it joins, and reports it
 	}
 	for _, topic := range m.source.config.Topics {
 		for _, other := range kafkaowner.Consumers(commits[topic]) {

@@ -9,16 +9,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A service's former consumer may have had no group, or one of another name. The new group
-// then starts at the oldest record, and the topic's history takes effect a second time.
-// A new service starts there on purpose, so the source only warns.
+// This file warns if a new consumer group starts with old records. A service that moves to Semel may have
+// read its topic without a group before, or with a group of another name. The new group then starts at the
+// oldest record, and the topic's history takes effect a second time. But a new service starts there on
+// purpose, so the source only warns.
 
 // historyAge is the age from which a record may have had an earlier consumer. It leaves time
 // to deploy a new topic's producer before its consumer.
 const historyAge = time.Hour
 
-// defaultStart returns the start of the log. Its lookback has no effect after AtStart. It only
-// tells the default from a user's own AtStart, because the client does not say which options were set.
+// defaultStart returns the default of kgo.ConsumeStartOffset, which is the start of the log. The lookback of
+// one nanosecond has no effect after AtStart. It only makes this value differ from a user's own AtStart,
+// because the client does not say which options were set. A user who has chosen the start gets no warning.
 func defaultStart() kgo.Offset { return kgo.LookbackOffset(time.Nanosecond).AtStart() }
 
 // knownTopics holds the topics for which the group has a commit, or the source has warned.

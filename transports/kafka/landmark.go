@@ -21,10 +21,12 @@ import (
 
 // landmarks chooses the landmarks of an assignment. It hashes at most one record for each write of the row.
 type landmarks struct {
-	// next is a fetched record. It replaces passed once the group's offset is beyond it.
+	// passed is the landmark that the row gets. next is the candidate to replace it: a fetched record, which
+	// becomes passed once the partition's settled offset is beyond it. A zero Hash means none.
 	passed, next lostcommits.Landmark
 }
 
+// offer makes r the candidate for the next landmark, unless there is one already.
 func (l *landmarks) offer(r *kgo.Record) {
 	if l.next.Hash == 0 {
 		l.next = landmarkOf(r)
@@ -47,7 +49,9 @@ func landmarkOf(r *kgo.Record) lostcommits.Landmark {
 	return lostcommits.Landmark{Offset: r.Offset, Hash: int64(binary.BigEndian.Uint64(hash.Sum(nil)))}
 }
 
-// examine compares the log of a partition with its commit, and with the landmark of its former topic id.
+// examine finds out whether a partition with a new topic id still has its former log. committed is the
+// group's offset in Kafka. The verdict v describes the row of the former topic id: its offset, its landmark
+// and the time of its last write.
 func examine(ctx context.Context, client *kgo.Client, p partition, committed int64, v lostcommits.Verdict) (lostcommits.Evidence, error) {
 	former := v.Landmark
 	first, firstErr := listOffsets(ctx, client, []partition{p}, logStart)
@@ -55,9 +59,9 @@ func examine(ctx context.Context, client *kgo.Client, p partition, committed int
 	switch err := errors.Join(firstErr, endErr); {
 	case err != nil:
 		return 0, err
-	case former.Hash != 0 && first[p] <= former.Offset && former.Offset < end[p]:
+	case former.Hash != 0 && first[p] <= former.Offset && former.Offset < end[p]: // the log covers the landmark
 		return compareRecord(ctx, client, p, former)
-	case end[p] < committed:
+	case end[p] < committed: // the former log has reached the committed offset, and this one has not
 		return lostcommits.OtherLog, nil
 	case first[p] >= v.Offset: // no record before the stored offset is left, so continuing skips none
 		return lostcommits.SameLog, nil
@@ -85,6 +89,7 @@ func compareAge(ctx context.Context, client *kgo.Client, p partition, first int6
 	return lostcommits.NoEvidence, nil
 }
 
+// compareRecord fetches the record at the offset of the former landmark, and compares their hashes.
 func compareRecord(ctx context.Context, client *kgo.Client, p partition, former lostcommits.Landmark) (lostcommits.Evidence, error) {
 	records, err := fetchBatch(ctx, client, p, former.Offset)
 	switch {
@@ -112,7 +117,7 @@ func fetchBatch(ctx context.Context, client *kgo.Client, p partition, offset int
 	if err != nil {
 		return nil, err
 	}
-	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 { // as under a quota
+	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 { // for example, if a quota throttles the client
 		return nil, errors.Join(errors.New("the broker's answer lacks the partition"), kerr.ErrorForCode(resp.ErrorCode))
 	}
 	opts := kgo.ProcessFetchPartitionOpts{Topic: p.topic, Partition: p.id, Offset: offset, KeepControlRecords: true}
@@ -136,7 +141,8 @@ func findLeader(ctx context.Context, client *kgo.Client, p partition) (topicID, 
 }
 
 // examineAll examines each partition for which the database has found a new topic id
-// ([lostcommits.Examine]). After a failure, the next write of the offsets gives that verdict again.
+// ([lostcommits.Examine]). The next write of the offsets passes the evidence to the database. After a
+// failure, that write gives the same verdict again. The three slices have matching indexes.
 func (p *prover) examineAll(ctx context.Context, assignments []*assignment, partitions []lostcommits.Progress, verdicts []lostcommits.Verdict) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

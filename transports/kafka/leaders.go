@@ -26,9 +26,11 @@ type leaders struct {
 
 // topicLeaders describes a topic in doubt. With its zero value, no record fails early.
 type topicLeaders struct {
-	readAt      time.Time
-	partitions  int
-	leaderless  []int
+	readAt     time.Time
+	partitions int
+	leaderless []int
+
+	// partitioner is made by the client's own partitioner, to predict the partition of a record.
 	partitioner kgo.TopicPartitioner
 }
 
@@ -56,6 +58,7 @@ func (l *leaders) refresh(ctx context.Context, topics []string) {
 	}
 }
 
+// outdated returns those of topics that are in doubt, and whose leaders were not read within leadersFor.
 func (l *leaders) outdated(topics []string) (found []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -67,9 +70,10 @@ func (l *leaders) outdated(topics []string) (found []string) {
 	return found
 }
 
+// read asks the brokers which partitions of topic have no leader. It returns the zero value after a failure.
 func (l *leaders) read(ctx context.Context, topic string) topicLeaders {
 	timeout := leadersFor
-	if deadline, ok := ctx.Deadline(); ok { // the records need most of the time
+	if deadline, ok := ctx.Deadline(); ok { // leave most of the caller's time for sending the records
 		timeout = min(timeout, time.Until(deadline)/10)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -91,7 +95,8 @@ func (l *leaders) read(ctx context.Context, topic string) topicLeaders {
 	return found
 }
 
-// lacks reports whether the key of r leads to a partition without a leader.
+// lacks reports whether the key of r leads to a partition without a leader. It returns false if the key
+// does not determine the partition, because the client may then choose any.
 func (l *leaders) lacks(r *kgo.Record) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -99,13 +104,15 @@ func (l *leaders) lacks(r *kgo.Record) bool {
 	if len(t.leaderless) == 0 || r.Key == nil || !t.partitioner.RequiresConsistency(r) {
 		return false
 	}
-	if byBackup, ok := t.partitioner.(kgo.TopicBackupPartitioner); ok { // the default one has only this method
+	// The client's default partitioner works only through PartitionByBackup, and not through Partition.
+	if byBackup, ok := t.partitioner.(kgo.TopicBackupPartitioner); ok {
 		return slices.Contains(t.leaderless, byBackup.PartitionByBackup(r, t.partitions, &noBackup{t.partitions}))
 	}
 	return slices.Contains(t.leaderless, t.partitioner.Partition(r, t.partitions))
 }
 
-// noBackup is a [kgo.TopicBackupIter] over partitions without buffered records.
+// noBackup is the argument that PartitionByBackup needs. The client calls the number of a partition's
+// buffered records its backup. This [kgo.TopicBackupIter] reports 0 for each partition.
 type noBackup struct{ left int }
 
 func (b *noBackup) Rem() int { return b.left }

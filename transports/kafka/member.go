@@ -38,13 +38,15 @@ type member struct {
 	// consumer is empty unless the sink is or wraps a [handler.NamedSink].
 	consumer string
 
+	// startRule says where a partition without a commit starts: see position.go.
 	startRule startRule
 
-	// partitionCounts holds the highest count seen for each topic. Only watch uses
-	// it.
+	// partitionCounts holds the highest number of partitions seen for each topic. Only [member.watch],
+	// the periodic check of brokers and topics, uses it.
 	partitionCounts map[string]int
 
-	// down is the result of watch's last check of the topics. It is nil before the first.
+	// down points to the error of watch's last check, which is nil if all topics were available. The pointer
+	// itself is nil before the first check.
 	down atomic.Pointer[error]
 
 	// otherConsumers holds the consumers in the same group that were already
@@ -54,7 +56,8 @@ type member struct {
 	// drain is how long the deliveries of a revoked partition may take.
 	drain time.Duration
 
-	// revokeCommit is the timeout of the commit after that drain.
+	// revokeCommit is the timeout of the commit after that drain. It is half of the time that the drain
+	// leaves of the rebalance timeout, because the member must also rejoin the group.
 	revokeCommit time.Duration
 
 	// inFlight counts the deliveries that are neither settled nor returned.
@@ -63,10 +66,10 @@ type member struct {
 	deliverLoops sync.WaitGroup
 	commits      *committer
 	proofs       *prover
-	polls        pollSync
-	filter       filter
+	polls        pollSync // keeps rebalances and restarts apart from the poll loop
+	filter       filter   // finds the records of other databases, if the source has buckets
 
-	// shares is the number of assignments. Writers hold mu, but readers do not.
+	// shares is the number of assignments, which share the window. Writers hold mu, but readers do not.
 	shares atomic.Int64
 
 	// mu guards the fields below.
@@ -128,6 +131,7 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 func (m *member) run(ctx context.Context) {
 	var helpers sync.WaitGroup
 	watching, stopWatching := context.WithCancel(ctx)
+	// The committer and the prover outlive ctx, because the last offsets are written after the drain.
 	committing, stopCommitting := context.WithCancel(context.WithoutCancel(ctx))
 	helpers.Go(func() { m.watch(watching) })
 	helpers.Go(func() { m.commits.run(committing) })
@@ -139,6 +143,7 @@ func (m *member) run(ctx context.Context) {
 	m.client.AddConsumeTopics(m.source.config.Topics...) // joins the group, in the background
 	m.poll(ctx)
 
+	// ctx has ended. Wait for the deliveries in flight, then write and commit their offsets.
 	m.mu.Lock()
 	m.ending = true
 	m.mu.Unlock()
@@ -146,7 +151,7 @@ func (m *member) run(ctx context.Context) {
 	m.inFlight.Wait()
 	m.polls.without(func() {
 		for _, a := range m.all() {
-			a.end() // the last commit then has ownerDrained
+			a.end() // the last commit can then tell the next owner that no record is in flight
 		}
 	})
 	m.proofs.flush(shutdownTimeout)
@@ -168,8 +173,8 @@ func (m *member) leave(ctx context.Context, stopCommitting func()) {
 	m.client.Close()
 }
 
-// share returns each partition's part of the window. The next commit resumes a
-// full partition, even if the shares have changed.
+// share returns each partition's part of the window. A rebalance changes that part, but resumes no paused
+// partition itself. The partition's next commit compares its records with the new part.
 func (m *member) share() amount {
 	n := max(m.shares.Load(), 1)
 	return amount{max(m.window.records/int(n), 1), max(m.window.bytes/n, 1)}

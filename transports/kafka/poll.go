@@ -31,6 +31,8 @@ func (m *member) poll(ctx context.Context) {
 	}
 }
 
+// routeFetch passes the fetched records of one partition to its assignment. It logs the fetch's error, a
+// rewound log, and records that Kafka has deleted unread.
 func (m *member) routeFetch(ctx context.Context, topic *kgo.FetchTopic, f *kgo.FetchPartition) {
 	p := partition{topic.Topic, f.Partition}
 	if f.Err != nil {
@@ -48,7 +50,9 @@ func (m *member) routeFetch(ctx context.Context, topic *kgo.FetchTopic, f *kgo.F
 		m.fail(err)
 	}
 	if ctx.Err() != nil {
-		return // a later fetch of this poll must not pass the record that ended the Run
+		// If findForeign has failed, its record must stay in the topic. So neither this fetch nor a later
+		// one of the same poll may move the offset past that record.
+		return
 	}
 	expected, lost, ok := a.enqueue(f, topic.TopicID, foreign)
 	if !ok {
@@ -81,10 +85,14 @@ type pollSync struct {
 	gate sync.Mutex
 
 	// mu guards the fields below.
-	mu        sync.Mutex
+	mu sync.Mutex
+
+	// done is closed when the latest poll has queued its records, and interrupt ends that poll's wait for
+	// records. Both are nil before the first poll.
 	done      chan struct{}
 	interrupt context.CancelFunc
-	closed    bool
+
+	closed bool
 }
 
 // begin returns the context for a poll. The caller calls end after it has
@@ -112,8 +120,9 @@ func (s *pollSync) wait() {
 	<-done
 }
 
-// without runs f between two polls, and never beside another such call. Polls and restarts replace
-// assignments. So a rebalance ends its assignments in f, or it could miss a replacement.
+// without runs f between two polls, and never concurrently with another call of without. A poll or a
+// restart (restart.go) can replace the assignment of a partition. So a rebalance ends its assignments
+// inside f. Otherwise it could end the old assignment and miss the new one.
 func (s *pollSync) without(f func()) {
 	s.gate.Lock()
 	defer s.gate.Unlock()

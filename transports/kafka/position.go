@@ -27,13 +27,16 @@ const (
 
 // startRule is the decoded option kgo.ConsumeStartOffset.
 type startRule struct {
-	// At is an offset, an end of the log, or a time if byTime is set.
-	At       int64
+	// At is an offset, logEnd or logStart. If byTime is set, it is a time in Unix milliseconds.
+	At int64
+
+	// Relative is added to the offset that At names.
 	Relative int64
 
 	// Lookback is set for a kgo.LookbackOffset.
 	Lookback string
 
+	// byTime is set for an offset that was made by AfterMilli.
 	byTime bool
 
 	// isDefault reports that the user has not set the option.
@@ -50,6 +53,8 @@ func readStartRule(client *kgo.Client) (rule startRule, err error) {
 	if err != nil {
 		return rule, fmt.Errorf("read kgo.ConsumeStartOffset: %w", err)
 	}
+
+	// The JSON does not say whether At is a time. If it is, applying AfterMilli again changes nothing.
 	rule.byTime = rule.Lookback == "" && offset == offset.AfterMilli(rule.At)
 	rule.isDefault = offset == defaultStart()
 	return rule, nil
@@ -68,8 +73,8 @@ type logBounds struct {
 	atTime int64
 }
 
-// position applies the rule. If ok is false, the client must find the position. There
-// is a record at that position, and its fetch causes a commit.
+// position returns the offset at which the rule starts in a log. For a lookback in a log with records, ok
+// is false, and the client must find the position. That position has a record, whose fetch causes a commit.
 func (r startRule) position(b logBounds) (offset int64, ok bool) {
 	switch {
 	case b.first == b.end, r.byTime && b.atTime < 0:
@@ -86,8 +91,8 @@ func (r startRule) position(b logBounds) (offset int64, ok bool) {
 	return min(max(offset, b.first), b.end), true
 }
 
-// pinStarts gives each new partition without a commit a fixed position, and has it
-// committed. The client calls it after offsetsFetched, and fetches from the result.
+// pinStarts gives each new partition without a commit a fixed position, and asks for a commit of that
+// position. The client calls it after [member.offsetsFetched], and fetches from the returned offsets.
 func (m *member) pinStarts(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	if !m.startRule.moves() {
 		return offsets, nil
@@ -110,7 +115,7 @@ func (m *member) pinStarts(ctx context.Context, offsets map[string]map[int32]kgo
 	for p, b := range bounds {
 		offset, ok := m.startRule.position(b)
 		if m.wasAdded(p) && !m.startRule.byTime {
-			offset, ok = b.first, true // All its records are newer than the start of this Run.
+			offset, ok = b.first, true // The partition is newer than this Run, so no record may be skipped.
 		}
 		if a := m.assignment(p); a != nil && ok {
 			a.pin(offset)

@@ -21,9 +21,9 @@ const askEachTimeout = 500 * time.Millisecond
 // producerID keeps a client from asking for its producer id too early. It is safe for
 // concurrent use.
 //
-// Brokers refuse the id to a user who may write to no topic. The client keeps that refusal
-// for ever, and fails all records with it. So producerID first asks with a request of its
-// own, which leaves nothing in the client.
+// An idempotent client needs that id before it sends a record. Brokers refuse the id to a user who may
+// write to no topic. The client keeps that refusal for ever, and fails all records with it. So producerID
+// first asks with a request of its own, whose result the client does not keep.
 type producerID struct {
 	client *kgo.Client
 
@@ -45,6 +45,7 @@ func (p *producerID) obtain(ctx context.Context) error {
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
+
 	if err := p.awaitBroker(ctx); err != nil {
 		return err
 	}
@@ -52,9 +53,11 @@ func (p *producerID) obtain(ctx context.Context) error {
 		p.refused.Store(true)
 		return fmt.Errorf("obtain a producer id: %w: grant the client Write on its topics", err)
 	}
-	if ctx.Err() != nil { // The missing answer may have been a refusal.
+	if ctx.Err() != nil { // askBrokers returns nil without an answer too, and that answer may be a refusal.
 		return fmt.Errorf("obtain a producer id: %w", context.Cause(ctx))
 	}
+
+	// No broker has refused, so the client may now ask for its own id.
 	_, _, err := p.client.ProducerID(ctx)
 	if isRefusal(err) {
 		return fmt.Errorf("obtain a producer id: %w: the client keeps this earlier refusal, so restart the process", err)
@@ -81,8 +84,8 @@ func (p *producerID) awaitBroker(ctx context.Context) error {
 	}
 }
 
-// askBrokers returns a broker's refusal, or nil. After a refusal it asks all brokers,
-// because a new ACL reaches them at different times and the client may ask any.
+// askBrokers returns a broker's refusal, or nil. Usually it asks only one broker. If an earlier call has met
+// a refusal, all brokers must agree: a new ACL reaches them at different times, and the client may ask any.
 func (p *producerID) askBrokers(ctx context.Context) error {
 	if err := askForID(ctx, p.client); err != nil || !p.refused.Load() {
 		return err

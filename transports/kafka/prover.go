@@ -32,8 +32,11 @@ const idleProofInterval = 2 * time.Second
 // each partition, such as to continue or to restart. The prover has its own goroutine, so an
 // unavailable database delays no commit of earlier offsets.
 type prover struct {
-	member      *member
-	offsets     lostcommits.Tracker
+	member *member
+
+	// offsets reads and writes the rows in the sink's database. It is nil if the sink keeps no offsets.
+	offsets lostcommits.Tracker
+
 	checkpoints checkpoints
 
 	// soon requests an early round. One pending signal is enough.
@@ -67,18 +70,22 @@ type proof struct {
 	// foreign is the offset of a checkpoint that this consumer wrote for a database with another identity.
 	foreign int64
 
-	deleted   deletions
+	// deleted holds the offsets that Kafka has deleted unread, until the database has recorded them.
+	deleted deletions
+
+	// landmarks and evidence tell a recreated topic from one that only has a new id: see landmark.go.
 	landmarks landmarks
 	evidence  lostcommits.Evidence
 
 	// unwatched is set if the assignment delivers without a check; see [lostcommits.Unwatched].
 	unwatched bool
 
-	// server is zero until the assignment is checked.
+	// server is the database server on which the partition's row was compared with its checkpoint. It is
+	// zero until then.
 	server durable.Server
 
-	// offset is the assignment's start, and later its last written offset. Only the records
-	// from there on depend on the server.
+	// offset is the assignment's start, and later its last written offset. If the server changes, the
+	// partition is read again from there.
 	offset int64
 
 	// committable is the highest position that needs no further proof.
@@ -87,9 +94,9 @@ type proof struct {
 	// interrupted is set if the assignment has ended, and a new one must start at offset.
 	interrupted bool
 
-	// rewound is set for good once a verdict has moved offset back. A shutdown or a rebalance may cancel
-	// the restart. Writing this assignment's position would then mark the lost records as read again,
-	// although they were not.
+	// rewound is set once a verdict has moved offset back, and keeps the prover from writing this
+	// assignment's position. Unlike interrupted, it stays set if a shutdown or a rebalance cancels the
+	// restart. A write would then mark the lost records as read again, although they were not.
 	rewound bool
 }
 
@@ -125,7 +132,8 @@ func (p *prover) deliver(ctx context.Context, d *handler.Delivery, server durabl
 }
 
 // run makes a round at each interval and on request, until ctx ends. A round loads missing checkpoints
-// and writes the settled offsets. Once consuming has ended, run restarts no interrupted assignment.
+// and writes the settled offsets. The context consuming ends earlier than ctx, when the shutdown begins.
+// From then on, run restarts no interrupted assignment.
 func (p *prover) run(ctx, consuming context.Context) {
 	defer close(p.done)
 	if p.isOff() {
@@ -194,7 +202,9 @@ func (p *prover) prove(ctx context.Context) {
 		m.report.warn("offsets are not recorded in the database; their commit waits", err)
 	}
 	var failure error
-	if m.shares.Load() > 0 { // a member without partitions makes no request that could end the report
+	// A member without partitions reports no failure, because it saves no checkpoint whose success could end
+	// that report.
+	if m.shares.Load() > 0 {
 		failure = p.checkpoints.brokersError()
 	}
 	p.offsets.ReportCheckpoints(failure)
@@ -247,6 +257,7 @@ func (p *prover) writeOffsets(ctx context.Context) error {
 	}
 	p.syncedAt = time.Now()
 
+	// After a failed request for checkpoints, those of idle partitions may be outdated too.
 	written := make(map[lostcommits.Partition]lostcommits.Checkpoint)
 	for i, v := range verdicts {
 		if v.Step == lostcommits.Continue && (partitions[i].IsNew() || p.checkpoints.failure != nil) {
@@ -265,6 +276,8 @@ func (p *prover) writeOffsets(ctx context.Context) error {
 	return nil
 }
 
+// reportRecreated logs that the group's commit belongs, or may belong, to a deleted topic of the same name:
+// see [lostcommits.Verdict.Recreated].
 func (p *prover) reportRecreated(at partition, committed int64, step lostcommits.Step) {
 	m, offset := p.member, slog.Int64("committed_offset", committed)
 	if step != lostcommits.Restart {
@@ -276,8 +289,8 @@ func (p *prover) reportRecreated(at partition, committed int64, step lostcommits
 	m.report.partition(at, "the committed offset belongs to a deleted topic; reading the new topic from its start", offset)
 }
 
-// progress returns the assignment's state for the database, and the position that a proof
-// makes committable. It returns false if the assignment has no start yet, or needs a restart.
+// progress returns the assignment's state for the database. The result position may be committed once that
+// state is written. ok is false if the assignment has no start yet, or needs a restart.
 func (a *assignment) progress() (p lostcommits.Progress, position commitPoint, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -310,7 +323,8 @@ func (a *assignment) loaded(topicID string, found mark) {
 	if topicID == "" {
 		return
 	}
-	// The topic may have been recreated since the assignment got its offsets.
+	// The topic may have been recreated since the assignment got its offsets. So the id under which it got
+	// them comes first, and the checkpoint of a topic with another id does not count.
 	a.proof.topicID = cmp.Or(a.topicID.String(), a.proof.inheritedID, topicID)
 	if a.proof.topicID != topicID {
 		found = mark{}
@@ -323,7 +337,8 @@ func (a *assignment) loaded(topicID string, found mark) {
 	a.proof.known.First = min(a.proof.known.First, a.proof.offset)
 }
 
-// applyVerdict applies a verdict. Position and deleted are those that [assignment.progress] returned.
+// applyVerdict lets the assignment continue, wait or restart, as the database has decided. The arguments
+// position and deleted are those that [assignment.progress] returned before that decision.
 func (a *assignment) applyVerdict(v lostcommits.Verdict, position commitPoint, deleted []lostcommits.Range) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -350,7 +365,7 @@ func (a *assignment) applyVerdict(v lostcommits.Verdict, position commitPoint, d
 // advance lets the assignment commit position, and deliver. The caller holds mu.
 func (a *assignment) advance(offset int64, position commitPoint) {
 	a.proof.offset = offset
-	if position.passed.records > 0 {
+	if position.passed.records > 0 { // otherwise no record is settled, and the start remains the point to commit
 		a.proof.committable = position
 	}
 	a.signal()

@@ -55,11 +55,11 @@ type Publisher struct {
 	limits sizeLimits
 
 	// All publishers that stem from one NewPublisher share these fields.
-	locks       *topicLocks
-	lateAnswers *relayhint.Unconfirmed
-	producerID  *producerID
-	refusals    *refusals
-	leaders     *leaders
+	locks       *topicLocks            // lets a call send one record alone
+	lateAnswers *relayhint.Unconfirmed // the records that were unanswered when their call ended
+	producerID  *producerID            // obtains the client's id before the first record
+	refusals    *refusals              // the topics that have recently refused a batch
+	leaders     *leaders               // the partitions that have no leader
 }
 
 // described tells a relay the publisher's destination.
@@ -148,6 +148,7 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 	return p.publishApart(ctx, msgs, topics)
 }
 
+// publish sends each of msgs to the topic at the same index, and returns the error of each.
 func (p *Publisher) publish(ctx context.Context, msgs []*handler.Message, topics []string) []error {
 	c := &publishing{Publisher: p, msgs: msgs, topics: topics, errs: make([]error, len(msgs)), failed: make(map[string]bool)}
 	c.earlier = make([]*relayhint.Sent, len(msgs))
@@ -159,13 +160,15 @@ func (p *Publisher) publish(ctx context.Context, msgs []*handler.Message, topics
 
 	p.leaders.refresh(ctx, topics)
 
-	// An unanswered record delays only its own key, because its partition may be unavailable.
+	// A retry waits for the answer to the record of its earlier call. That record's partition may be
+	// unavailable, so the messages of all other keys are sent first.
 	free, waiting := c.splitByEarlier()
 	c.send(ctx, free)
 	for _, i := range waiting {
 		c.earlier[i].Await(ctx)
 	}
 	c.send(ctx, waiting)
+
 	if len(c.recreated) > 0 { // the client caches a topic's id until it is purged
 		p.client.PurgeTopicsFromProducing(c.recreated...)
 	}
@@ -182,10 +185,11 @@ type publishing struct {
 	*Publisher
 	msgs []*handler.Message
 
-	// These slices have one element for each of msgs.
+	// These slices have one element for each of msgs. An element of earlier is nil, unless the message is a
+	// retry whose record was still unanswered when the earlier call ended.
 	topics  []string
 	errs    []error
-	earlier []*relayhint.Sent // earlier has the records that earlier calls left behind, or nil.
+	earlier []*relayhint.Sent
 
 	// noProducerID is the reason why this call can send nothing, or nil.
 	noProducerID error
@@ -204,8 +208,8 @@ type answer struct {
 	err    error
 }
 
-// splitByEarlier returns the indexes of the messages. Those in waiting have a key with a
-// record of an earlier call.
+// splitByEarlier divides the indexes of the messages. If a message has a record in c.earlier, all messages
+// of its key are in waiting. The others are in free.
 func (c *publishing) splitByEarlier() (free, waiting []int) {
 	waits := map[string]bool{}
 	for i, r := range c.earlier {
@@ -239,8 +243,9 @@ func (c *publishing) send(ctx context.Context, indexes []int) {
 	}
 }
 
-// splitByPredecessors returns in later the messages that need the confirmation of their key's previous one.
-// The client keeps the order only within a partition, and not while its topic refuses batches.
+// splitByPredecessors divides indexes into the messages to send now, and those that must first wait for the
+// confirmation of their key's previous message. The client keeps the order only within a partition, and not
+// while the topic refuses batches. So a message waits if its key changes the topic, or after such a refusal.
 func (c *publishing) splitByPredecessors(indexes []int) (now, later []int) {
 	if isOneTopic(c.topics) && !c.refusals.isRecent(c.topics[0]) {
 		return indexes, nil
@@ -262,16 +267,17 @@ func (c *publishing) splitByPredecessors(indexes []int) (now, later []int) {
 	return now, later
 }
 
-// round sends messages and returns the rest. It stops after a message that may be
-// too large, so that later messages cannot overtake it. Brokers refuse a whole
-// batch for one bad record. retryAlone lists the messages of such batches.
+// round sends the messages at indexes, and waits for their answers. It stops after a message that may be
+// too large, so that later messages cannot overtake it. The result rest lists those later messages.
+//
+// Brokers refuse a whole batch for one bad record. retryAlone lists the messages of such batches.
 func (c *publishing) round(ctx context.Context, indexes []int, mode lockMode) (rest, retryAlone []int) {
 	topics := make([]string, len(indexes))
 	for n, i := range indexes {
 		topics[n] = c.topics[i]
 	}
 	defer c.locks.lock(ctx, topics, mode)()
-	answers := make(chan answer, len(indexes)) // room for all: late promises must not block the client
+	answers := make(chan answer, len(indexes)) // room for all, so that a late answer never blocks the client
 	sent := 0
 	for risky := false; len(indexes) > 0 && !risky; indexes = indexes[1:] {
 		i := indexes[0]
@@ -288,8 +294,8 @@ func (c *publishing) round(ctx context.Context, indexes []int, mode lockMode) (r
 	return indexes, c.collect(ctx, answers, sent, mode)
 }
 
-// prepare returns the record to send for a message. If it returns nil, the message has
-// its result.
+// prepare returns the record to send for the message at index i. It returns nil if the message has failed,
+// or if the broker has confirmed the record of an earlier call. c.errs[i] then holds the result.
 func (c *publishing) prepare(ctx context.Context, i int) *kgo.Record {
 	msg := c.msgs[i]
 	r, err := c.record(msg, c.topics[i])
@@ -299,7 +305,7 @@ func (c *publishing) prepare(ctx context.Context, i int) *kgo.Record {
 		err = publishError(msg, ErrBehindFailed)
 	case c.lateAnswers.TakeConfirmation(c.earlier[i]):
 		return nil
-	case ctx.Err() != nil: // the client would also fail other callers' records
+	case ctx.Err() != nil: // with an ended context, the client would fail other callers' records too
 		err = publishError(msg, context.Cause(ctx))
 	case c.leaders.lacks(r):
 		err = publishError(msg, fmt.Errorf("%w: %w", relayhint.ErrPartial, kerr.LeaderNotAvailable))
@@ -326,7 +332,9 @@ func (c *publishing) collect(ctx context.Context, answers <-chan answer, sent in
 		select {
 		case got := <-answers:
 			c.errs[got.i] = publishError(c.msgs[got.i], explainTopic(got.record.Topic, got.err))
-			if isBatchError(got.err) && c.limits.admit(got.record) { // an oversized record was sent last, so nothing overtook it
+			// The refusal of an oversized record is not noted. round sends such a record last, so no message
+			// can have overtaken it.
+			if isBatchError(got.err) && c.limits.admit(got.record) {
 				c.refusals.note(got.record.Topic)
 			}
 			if mode == shared && isBatchError(got.err) {
@@ -366,6 +374,7 @@ func (c *publishing) abandon(ctx context.Context, answers <-chan answer) {
 	}()
 }
 
+// fail records the error of the message at index i, and stops the later messages of its key.
 func (c *publishing) fail(i int, err error) {
 	c.errs[i] = err
 	if c.msgs[i] != nil {
@@ -451,9 +460,9 @@ func isClientError(err error) bool {
 		kerr.UnsupportedCompressionType, kerr.UnsupportedForMessageFormat)
 }
 
-// isPermanent reports whether err is about the message. The client's rights are not:
-// an operator can grant them. Nor is an unknown topic id: the topic was recreated, and
-// the next attempt goes to the new one.
+// isPermanent reports whether err is about the message itself. A missing right is not permanent, because an
+// operator can grant it. An unknown topic id is not permanent either: the topic was recreated, and the next
+// attempt goes to the new one.
 func isPermanent(err error) bool {
 	return isBatchError(err) || isOneOf(err, kerr.PolicyViolation, kerr.InvalidTopicException)
 }

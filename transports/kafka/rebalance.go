@@ -11,15 +11,16 @@ import (
 	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 )
 
-// The client calls the methods below sequentially, from the goroutine that
-// manages the group. Heartbeats and polls continue meanwhile.
+// This file starts and ends the assignments (assignment.go) when the group rebalances. The methods assigned,
+// offsetsFetched, revoked and lost are callbacks of the client, which calls them sequentially. Heartbeats and
+// polls continue meanwhile.
 
 // assigned starts the new partitions. The client has dropped the buffered
 // records of earlier assignments. It fetches the new partitions only after
 // assigned returns.
 func (m *member) assigned(ctx context.Context, partitions map[string][]int32) {
 	m.logRebalance("assigned", partitions)
-	m.polls.wait()
+	m.polls.wait() // the current poll may still hold records of an earlier assignment
 	for topic, ids := range partitions {
 		for _, id := range ids {
 			m.assign(ctx, partition{topic, id})
@@ -28,7 +29,7 @@ func (m *member) assigned(ctx context.Context, partitions map[string][]int32) {
 }
 
 // offsetsFetched records the committed offsets and owner states (see suspect.go) of the new
-// partitions. The offset reveals records that were deleted unread, and the state a crash of the
+// partitions. The offset reveals records that were deleted unread. The state reveals a crash of the
 // previous owner. The client fetches these partitions only after offsetsFetched returns.
 func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kmsg.OffsetFetchResponse) error {
 	suspected := 0
@@ -71,6 +72,7 @@ func (m *member) revoked(partitions map[string][]int32) {
 			a.end() // it stays in m.assignments for the commit below
 		}
 	})
+
 	deadline := time.NewTimer(m.drain)
 	defer deadline.Stop()
 	abandoned := 0
@@ -86,6 +88,9 @@ func (m *member) revoked(partitions map[string][]int32) {
 		m.report.logger.Warn("revoked partitions released with deliveries in flight; their records will be redelivered",
 			slog.Int("partitions", abandoned), slog.Duration("drain_timeout", m.drain))
 	}
+
+	// The offsets are written to the sink's database before they are committed (see prover.go). That write
+	// gets at most half of the time, so that the commit can follow even if the database is unavailable.
 	if len(ended) > 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), m.revokeCommit)
 		defer cancel()
@@ -97,7 +102,7 @@ func (m *member) revoked(partitions map[string][]int32) {
 
 // lost drops partitions that another member already owns. It does not wait or
 // commit, because the broker would refuse the commit. It removes the
-// assignments before it ends them, so that no commit marks them as drained.
+// assignments before it ends them, so that no commit tells the next owner that they have ended cleanly.
 func (m *member) lost(partitions map[string][]int32) {
 	m.logRebalance("lost", partitions)
 	m.polls.without(func() {

@@ -14,9 +14,9 @@ const repeatAfter = 30 * time.Second
 // as it lasts.
 type report struct {
 	logger *slog.Logger
-	health *health
+	health *health // keeps the last error for [Source.Stats]
 
-	// mu guards logged.
+	// mu guards logged, which holds the time at which each problem was last logged.
 	mu     sync.Mutex
 	logged map[string]time.Time
 }

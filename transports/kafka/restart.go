@@ -23,9 +23,9 @@ func (a *assignment) interrupt() {
 	a.member.proofs.proveSoon()
 }
 
-// restartOffset returns where an interrupted assignment restarts. It is due once no delivery is in
-// flight, because that could still commit on the former server. The new assignment's copy of its record
-// could then be acknowledged as a duplicate, although the new server lacks its effect.
+// restartOffset returns where an interrupted assignment restarts. The restart is due only when no delivery
+// is in flight, because such a delivery could still commit on the former server. The new assignment's copy
+// of that record could then be acknowledged as a duplicate, although the new server lacks its effect.
 func (a *assignment) restartOffset() (offset int64, isDue bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -50,7 +50,8 @@ func (m *member) dueRestarts() (due []*assignment, offsets map[string]map[int32]
 	return due, offsets
 }
 
-// restartInterrupted replaces the assignments that are due. If none is, it leaves the poll undisturbed.
+// restartInterrupted replaces the assignments that are due. The prover calls it in each round. A replacement
+// interrupts the current poll, so restartInterrupted first checks whether any is due.
 func (m *member) restartInterrupted(ctx context.Context) {
 	if due, _ := m.dueRestarts(); len(due) == 0 {
 		return

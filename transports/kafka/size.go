@@ -8,9 +8,9 @@ const usualTopicLimit = 1_000_012
 
 // sizeLimits are the sizes in bytes above which a client refuses a single record.
 type sizeLimits struct {
-	batch   func(topic string) int32
-	buffer  int64 // buffer is zero without a limit.
-	request int32
+	batch   func(topic string) int32 // kgo.ProducerBatchMaxBytesFn
+	buffer  int64                    // kgo.MaxBufferedBytes, which is zero without a limit
+	request int32                    // kgo.BrokerMaxWriteBytes
 }
 
 func sizeLimitsOf(client *kgo.Client) sizeLimits {
@@ -20,15 +20,16 @@ func sizeLimitsOf(client *kgo.Client) sizeLimits {
 	return sizeLimits{batch: batch, buffer: buffer, request: request}
 }
 
-// admit reports whether the client and a usual topic certainly accept the size of r.
+// admit reports whether the client and a usual topic certainly accept the size of r. If not, the publisher
+// still sends r, but waits for the answer before it sends later messages: see [publishing.round].
 func (l sizeLimits) admit(r *kgo.Record) bool {
 	size := sizeOf(r)
 	fitsBuffer := l.buffer == 0 || int64(size) <= l.buffer
 	return fitsBuffer && size <= int(min(l.batch(r.Topic), l.request-requestOverhead, usualTopicLimit))
 }
 
-// Upper bounds of the encoding overhead in bytes: for a batch with one record,
-// and for each header. That of a request includes the names of client and topic.
+// Upper bounds of the encoding overhead in bytes: for a batch with one record, for each header, and for a
+// request. The overhead of a request includes the names of the client and the topic.
 const (
 	overhead        = 128
 	headerOverhead  = 10

@@ -24,7 +24,8 @@ var (
 // errAlreadyRunning is returned by [Source.Run] when another Run has not ended.
 var errAlreadyRunning = errors.New("source is already running: create one source for each Run")
 
-// declared lets an inbox check the buckets before it runs any timer.
+// declared lets an inbox read the source's range of [Buckets] before it calls Run. The inbox checks that
+// range before it runs any timer. The alias keeps the embedded field unexported.
 type declared = buckets.Declaration
 
 // Source consumes Kafka topics as one member of a consumer group. Create one
@@ -35,8 +36,8 @@ type Source struct {
 	config SourceConfig
 	opts   []kgo.Opt
 	paused atomic.Bool
-	health health
-	known  knownTopics
+	health health      // the counters for Stats
+	known  knownTopics // the topics that need no warning of old records: see history.go
 
 	// recommitAfter, commitEvery and watchEvery are recommitDelay, commitInterval
 	// and watchInterval, except in tests.
@@ -106,7 +107,8 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 }
 
 func (s *Source) run(ctx context.Context, sink handler.Sink) error {
-	// A refused source must not join, because its commits would stay in the group of its range.
+	// If the database refuses the source's range of buckets, the source must not join the group. Each range
+	// has a group of its own, in which the commits of this source would remain.
 	if err := s.config.Buckets.admit(ctx, sink); err != nil {
 		s.health.failed(err)
 		return err
@@ -119,6 +121,8 @@ func (s *Source) run(ctx context.Context, sink handler.Sink) error {
 	}
 	defer s.stop()
 	m.run(run)
+
+	// The member ends its run by cancelling it with an error. The end of the caller's ctx is no error.
 	if cause := context.Cause(run); cause != context.Cause(ctx) { //nolint:errorlint // identity distinguishes the source's cause from the caller's
 		return cause
 	}

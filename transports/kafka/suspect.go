@@ -10,13 +10,12 @@ import (
 // handling when it crashed. One of them may have caused the crash. Kafka does not flag redeliveries,
 // so the source sets Origin.Redelivered on all suspects.
 
-// Owner states, stored in the metadata of a commit.
+// Owner states. A partition's owner, the process that reads it, stores one in the metadata of each commit.
 //
 // Only ownerRunning makes records suspect. Missing or unknown metadata is no
-// evidence of a crash. Suspecting it would run a whole window serially whenever
-// a group migrates to Semel or a tool sets its offsets. If the previous owner
-// did crash, detection takes one more crash, because this owner commits
-// ownerRunning before its first delivery.
+// evidence of a crash. If such metadata made records suspect, the inbox would run a whole window of them
+// serially whenever a group migrates to Semel or a tool sets its offsets. If such an owner did crash, only
+// the next crash is detected, because this owner commits ownerRunning before its first delivery.
 const (
 	// ownerRunning means that records from the offset on may be in flight.
 	ownerRunning = kafkaowner.Running

@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// lockMode is the weight with which a caller acquires the lock of a topic.
+// lockMode is the weight with which a caller acquires the lock of a topic. That lock is a semaphore, which
+// works like a sync.RWMutex whose wait a context can end: an exclusive caller takes its whole capacity.
 type lockMode int64
 
 const (
@@ -18,6 +19,7 @@ const (
 
 // topicLocks lets a publisher send one record alone. The client batches the
 // records of concurrent calls, and a broker refuses a whole batch for one record.
+// So ordinary sends share the lock of their topic, and the retry of a single record takes it exclusively.
 // It is safe for concurrent use.
 type topicLocks struct {
 	// byTopic maps the name of a topic to its *semaphore.Weighted.

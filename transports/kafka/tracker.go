@@ -16,16 +16,17 @@ type tracker struct {
 	// the committed offset, the start position, or unknown.
 	next int64
 
-	// epoch is the leader epoch of the last record that left entries.
+	// epoch is the leader epoch of the last record that the position has passed. A commit carries that
+	// epoch, by which the client detects a truncated log.
 	epoch int32
 
-	// skipped is the size of the records that were skipped since the last entry, and
+	// skipped is the size of the records that [tracker.skip] has passed since the last entry, and
 	// takenEpoch is the leader epoch of that entry.
 	skipped    int64
 	takenEpoch int32
 
-	// taken counts all records, passed those before the lowest unsettled one, and committed those before
-	// the committed offset.
+	// These are running totals. taken counts all entries so far. passed counts the entries before the lowest
+	// unsettled one. committed counts the entries before the committed offset.
 	taken     amount
 	passed    amount
 	committed amount
@@ -57,11 +58,15 @@ type amount struct {
 
 func (a amount) minus(b amount) amount { return amount{a.records - b.records, a.bytes - b.bytes} }
 
-// commitPoint is an offset to commit, the amount before it, and the owner state (see suspect.go).
+// commitPoint is the content of one partition's commit.
 type commitPoint struct {
 	offset kgo.EpochOffset
+
+	// passed counts the entries before offset. The commit frees their room in the window.
 	passed amount
-	owner  string
+
+	// owner is the state for the commit's metadata, ownerRunning or ownerDrained: see suspect.go.
+	owner string
 }
 
 // follows reports whether offset is after all tracked records. If not, the log
@@ -82,8 +87,8 @@ func (t *tracker) take(r *kgo.Record) *entry {
 // gap in the offsets, so they use no entry and cause no commit. Their bytes count, because they share
 // the memory of a fetch.
 //
-// The last record of a fetch gets an entry, which moves the position. So does the first of a leader
-// epoch: after a commit with an earlier epoch, the client would report a truncated log.
+// The last record of a fetch gets an entry, which moves the position. The first record of a leader epoch
+// gets one too: after a commit with an earlier epoch, the client would report a truncated log.
 func (t *tracker) skip(r *kgo.Record, isLast bool) {
 	if isLast || t.taken.records == 0 || r.LeaderEpoch != t.takenEpoch {
 		t.settle(t.take(r))
@@ -120,7 +125,7 @@ func (t *tracker) position() (point commitPoint, ok bool) {
 	if len(t.entries) > 0 {
 		at.Offset = t.entries[0].offset
 	}
-	if t.passed.records == 0 {
+	if t.passed.records == 0 { // t.epoch is not set yet
 		at.Epoch = t.entries[0].epoch
 	}
 	return commitPoint{offset: at, passed: t.passed}, true

@@ -38,8 +38,9 @@ func (m *member) watch(ctx context.Context) {
 		m.down.Store(&down)
 		healthy = down == nil
 		if !first {
-			// The client alone finds new topics and partitions after minutes. As the
-			// group's leader it must also find those of the other members' topics.
+			// On its own, the client finds new topics and partitions only after minutes. The refresh does not
+			// depend on a change of this member's topics: if the client leads the group, it must also find the
+			// new partitions of the other members' topics.
 			m.client.ForceMetadataRefresh()
 		}
 		if healthy && !wasHealthy {
@@ -109,6 +110,7 @@ func (m *member) countPartitions(ctx context.Context, topic string, count int) {
 	m.noteFirstCount(topic, count)
 }
 
+// noteFirstCount keeps the first number of partitions that this Run has seen for topic, for wasAdded.
 func (m *member) noteFirstCount(topic string, count int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -125,6 +127,7 @@ func (m *member) wasAdded(p partition) bool {
 	return seen && int(p.id) >= count
 }
 
+// fetchMetadata is requestMetadata for a check that must fail quickly if no broker answers.
 func fetchMetadata(ctx context.Context, client *kgo.Client, names []string) ([]kmsg.MetadataResponseTopic, error) {
 	// Ping tries each broker once and fails fast. A request would keep retrying.
 	if err := client.Ping(ctx); err != nil {
