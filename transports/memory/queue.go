@@ -37,12 +37,14 @@ type Queue struct {
 	// waiters holds the sources that wait for a message, the longest wait first.
 	waiters []*Source
 
+	// keys has an entry for each key with a delivery in flight.
 	keys map[string]*keyState
 
 	// published counts the messages published so far. It is also the next offset.
 	published int64
 
-	// unsettled counts the messages that are ready or in flight.
+	// unsettled counts the messages that are ready or in flight. A message is settled, and leaves the queue,
+	// when the sink has committed its outcome.
 	unsettled int
 
 	// changed is closed at the next change. It is nil while no goroutine waits.
@@ -61,11 +63,13 @@ type entry struct {
 // keyState tracks the deliveries in flight for one key. It is guarded by the
 // queue's mutex.
 type keyState struct {
-	// run owns the key while count of its deliveries are in flight.
+	// run is the only call of Source.Run that may receive the key's messages. count is the number of its
+	// deliveries in flight with that key.
 	run   *run
 	count int
 
-	// returned is set after a return, which blocks the key until count is zero.
+	// returned is set once one of those deliveries was requeued. The key then gets no delivery until count
+	// is zero, so that its redeliveries stay in order.
 	returned bool
 }
 
@@ -135,7 +139,7 @@ func (q *Queue) Wait(ctx context.Context) error {
 }
 
 // next returns the index in q.ready of the next message for s. It returns -1 if
-// there is none, or if another source has priority. Callers hold q.mu.
+// there is none, if s is paused, or if a source that has waited longer can take a message. Callers hold q.mu.
 func (q *Queue) next(s *Source) int {
 	for _, other := range q.waiters {
 		if other.paused {

@@ -45,6 +45,8 @@ type run struct {
 	// queue.mu guards it.
 	inFlight map[*handler.Delivery]*entry
 
+	// Source.Abort closes aborted, which is also the Revoked channel of each delivery. It then calls abort,
+	// which ends the run's context.
 	aborted chan struct{}
 	abort   context.CancelCauseFunc
 }
@@ -78,6 +80,7 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 			refusals.Reset()
 			continue
 		}
+		// The sink has refused d. That is no delivery, so it does not mark the message as redelivered.
 		r.end(d, func(e *entry) { s.queue.requeue(e) })
 		select {
 		case <-time.After(refusals.NextBackOff()):
@@ -226,7 +229,7 @@ func (r *run) end(d *handler.Delivery, apply func(*entry)) {
 	r.queue.notify()
 }
 
-// wait blocks until no delivery is in flight.
+// wait blocks until no delivery is in flight. It returns ErrAborted if the run was aborted.
 func (r *run) wait() error {
 	for {
 		r.queue.mu.Lock()
