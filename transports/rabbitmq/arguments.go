@@ -27,7 +27,8 @@ const (
 	argSingleActive       = "x-single-active-consumer"
 )
 
-// maxDeclares bounds an inspection. RabbitMQ knows about twenty arguments.
+// maxDeclares bounds the declarations of one [inspection.discover]. Each reveals one argument, and RabbitMQ
+// knows about twenty.
 const maxDeclares = 30
 
 var (
@@ -48,6 +49,8 @@ type inspection struct {
 	conn  *connection
 	queue string
 
+	// durable and autoDelete are the flags of the next declaration. They begin as a guess, and the broker's
+	// errors correct them.
 	durable    bool
 	autoDelete bool
 
@@ -60,7 +63,8 @@ func newInspection(conn *connection, queue string) *inspection {
 	return &inspection{conn: conn, queue: queue, durable: true, found: map[string]any{}}
 }
 
-// invalidValue returns a value of the wrong type for argument.
+// invalidValue returns a value that is invalid for argument. The text appears in the broker's log, where it
+// tells an operator the origin of the error.
 func invalidValue(argument string) any {
 	if argument == argDeadLetterExchange {
 		return int32(1)
@@ -85,6 +89,9 @@ func (i *inspection) discover(arguments ...string) error {
 			// value, because some versions do not check its type and would recreate a deleted queue.
 			return nil
 		}
+
+		// The known arguments get their true values, so that the broker's comparison passes them. Those that
+		// are still open get invalid values.
 		args := amqp.Table(maps.Clone(i.found))
 		maps.DeleteFunc(args, func(_ string, value any) bool { return value == nil })
 		for _, argument := range open {
@@ -108,7 +115,8 @@ func (i *inspection) discover(arguments ...string) error {
 	return errUnreadable
 }
 
-// declare returns the first argument that differs from args, and its value.
+// declare declares the queue with args on a temporary channel. It returns the first argument in which the
+// queue differs, and the queue's value of it. The argument is "" if the broker has accepted the declaration.
 func (i *inspection) declare(args amqp.Table) (argument string, value any, err error) {
 	ch, err := i.conn.channel()
 	if err != nil {

@@ -19,7 +19,8 @@ var errNoCount = errors.New("the source is not connected, or the broker has refu
 type counter struct {
 	conn *connection
 
-	// busy is set while a request is unanswered. It stays set after a refusal.
+	// busy is set while a request is unanswered, and makes further calls of count fail. It stays set after
+	// the broker has refused access, so that the counter does not ask again on this connection.
 	busy atomic.Bool
 }
 
@@ -64,8 +65,8 @@ func (c *counter) count(ctx context.Context, queue string) (amqp.Queue, error) {
 	}
 }
 
-// countQueue uses a channel of its own, because a refusal closes it. It returns at the
-// latest when the connection ends.
+// countQueue reads the numbers of a queue with a passive declaration. It uses a channel of its own, because
+// a refusal closes the channel. It has no timeout, and returns at the latest when the connection ends.
 func countQueue(conn *connection, queue string) (amqp.Queue, error) {
 	ch, err := conn.amqp.Channel()
 	if err != nil {

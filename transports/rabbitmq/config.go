@@ -75,15 +75,16 @@ type SourceConfig struct {
 
 	// DrainTimeout is how long Run waits for its deliveries after its context has
 	// ended. A negative value means no limit. Defaults to 40 s, so that the
-	// engine's own drain timeout and grace period expire first.
+	// inbox's own drain timeout and grace period expire first.
 	DrainTimeout time.Duration
 
-	// HoldTime is how long one pause keeps the prefetched messages of a quorum queue. They then return to
-	// the broker, which counts each return against its delivery limit. If negative, every pause returns
-	// them immediately. Defaults to 5 minutes, and to 1 minute for a source that keeps order, because its
-	// standby gets no messages meanwhile. Keeping the messages is called a hold. The inbox can end a pause
-	// to test a dependency in its Config.Gates, and the next pause starts a new hold. Only HoldAge limits
-	// such a series.
+	// HoldTime is how long one pause keeps the prefetched messages of a quorum queue. Keeping them is called
+	// a hold. They then return to the broker, which counts each return against its delivery limit. If
+	// negative, every pause returns them immediately. Defaults to 5 minutes, and to 1 minute for a source
+	// that keeps order, because its standby gets no messages meanwhile.
+	//
+	// The inbox can end a pause to test a dependency in its Config.Gates, and the next pause starts a new
+	// hold. Only HoldAge limits such a series.
 	//
 	// On a classic queue, HoldTime limits how long a paused source that keeps
 	// order waits for its started messages. Its standby then takes over. If HoldTime
@@ -95,8 +96,8 @@ type SourceConfig struct {
 	// minutes by default. It must not be negative. Defaults to 15 minutes.
 	HoldAge time.Duration
 
-	// StoreAfter is the x-delivery-count from which the engine stores a message in
-	// its inbox and acknowledges it, so that the broker cannot drop it. A negative
+	// StoreAfter is the x-delivery-count from which the inbox stores a message in
+	// its table and acknowledges it, so that the broker cannot drop it. A negative
 	// value turns that off. Defaults to 10. If the queue was declared with a limit
 	// below 20, it defaults to half of that, at least 3, and at most the limit. Set
 	// it if a policy lowers the limit: the source cannot see policies.
@@ -118,7 +119,7 @@ type SourceConfig struct {
 	AMQP amqp.Config
 
 	// Dial replaces the plain TCP dialler, for example for a proxy. It receives
-	// the address of the node whose turn it is.
+	// the address of the node that the source tries next.
 	Dial DialFunc
 
 	// Logger receives operational events. Defaults to [slog.Default].
@@ -157,6 +158,7 @@ func (c SourceConfig) withDefaults() (SourceConfig, error) {
 // The source then also returns messages in order.
 func (c SourceConfig) inOrder() bool { return c.Exclusive || c.SingleActiveConsumer }
 
+// link returns the connection settings, in the form that sources and publishers share.
 func (c SourceConfig) link() link {
 	nodes, err := parseNodes(c.URL, c.AMQP.Vhost)
 	return link{
@@ -219,7 +221,7 @@ type PublisherConfig struct {
 	AMQP amqp.Config
 
 	// Dial replaces the plain TCP dialler, for example for a proxy. It receives
-	// the address of the node whose turn it is.
+	// the address of the node that the publisher tries next.
 	Dial DialFunc
 
 	// Logger receives operational events. Defaults to [slog.Default].

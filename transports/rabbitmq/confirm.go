@@ -23,8 +23,9 @@ const otherProperties = 2_048
 
 var errConnectionLost = errors.New("the connection ended before the broker confirmed it")
 
-// run starts the publishing goroutine. p.stop ends its wait for a connection.
-// It waits for pending confirms until p.cancel is called.
+// run starts the publishing goroutine, which [Publisher.Close] ends in two stages. After p.stop, the
+// goroutine makes no new connection, but still waits for its pending confirms. p.cancel ends that wait too,
+// and closes the socket.
 func (p *Publisher) run() {
 	serving, stop := context.WithCancel(context.Background())
 	working, cancel := context.WithCancel(context.Background())
@@ -45,15 +46,19 @@ func (p *Publisher) run() {
 // window holds the unconfirmed messages of one channel.
 type window struct {
 	*Publisher
-	*isolation
-	ch      *channel
+	*isolation // the messages to send alone; it outlasts the channel
+
+	ch *channel
+
+	// returns receives the messages that the broker could route to no queue. It is nil once it is closed.
 	returns chan amqp.Return
 
 	// pending holds the unconfirmed messages, in the order in which they were
 	// sent.
 	pending []*sentMessage
 
-	// resend holds the messages for the next channel, in the same order.
+	// resend holds the messages to send alone on the next channel, in the same order. [window.interrupted]
+	// fills it after the channel has closed.
 	resend []*outgoing
 
 	// unsent is the message whose sending failed, if any.
@@ -105,12 +110,13 @@ func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso 
 		return err
 	}
 
+	// At each tick the loop checks for overdue confirms. The added nanosecond keeps the period above zero.
 	stalled := time.NewTicker(p.config.RequestTimeout/4 + 1)
 	defer stalled.Stop()
 	// closing becomes nil once Close was called.
 	closing := p.closing
 	for {
-		reason := conn.blocked.Load()
+		reason := conn.blocked.Load() // nil unless the broker blocks publishers
 		if reason == nil {
 			if err := w.sendAlone(); err != nil {
 				return err
@@ -120,6 +126,8 @@ func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso 
 			w.flight.wait(time.Now().Add(p.config.RequestTimeout)) // for messages on channels of their own: see silent.go
 			return nil
 		}
+
+		// A nil channel turns off its case in the select below.
 		offers := p.offers
 		if reason != nil || closing == nil || !w.hasRoom() {
 			offers = nil
@@ -185,7 +193,8 @@ func (w *window) logBlocked(ctx context.Context, reason *string) {
 	w.config.Logger.LogAttrs(ctx, slog.LevelInfo, "rabbitmq unblocked publishers")
 }
 
-// send sends one message. After an error the channel is unusable.
+// send sends one message. If only that message fails, send gives it its result and returns nil. A returned
+// error means that the channel is unusable.
 func (w *window) send(out *outgoing) error {
 	if err := w.checkHeaders(out); err != nil {
 		out.result <- err
@@ -203,6 +212,7 @@ func (w *window) send(out *outgoing) error {
 	if len(w.pending) == 0 {
 		w.progressAt = time.Now()
 	}
+	// The message is mandatory (the argument true), so the broker returns it if no queue is bound for it.
 	confirm, err := w.ch.PublishWithDeferredConfirm(out.exchange, out.key, true, false, out.message)
 	if err != nil {
 		w.unsent = out
@@ -234,6 +244,8 @@ func (w *window) settle() {
 	w.finish(s)
 }
 
+// finish passes the result of s to its call of Publish, or keeps s for the next channel. The broker has
+// answered s, or the channel has closed.
 func (w *window) finish(s *sentMessage) {
 	defer w.flight.done()
 	switch {

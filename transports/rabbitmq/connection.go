@@ -13,7 +13,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// link holds the connection settings.
+// link holds the connection settings of a source or a publisher.
 type link struct {
 	// nodes is empty if the URL is invalid. badURL then says why.
 	nodes  []node
@@ -49,11 +49,11 @@ type connection struct {
 	// not.
 	blocked atomic.Pointer[string]
 
-	// unblocks signals a change of blocked. One pending signal is enough.
+	// unblocks signals each change of blocked, in either direction. One pending signal is enough.
 	unblocks chan struct{}
 }
 
-// connect makes a connection to n, or fails within the connect timeout or when ctx ends.
+// connect makes a connection to n, or fails within the connect timeout or when outer ends.
 func (l link) connect(outer context.Context, n node) (*connection, error) {
 	ctx, cancel := context.WithTimeout(outer, l.connectTimeout)
 	defer cancel()
@@ -70,6 +70,9 @@ func (l link) connect(outer context.Context, n node) (*connection, error) {
 	if config.TLSClientConfig != nil {
 		config.TLSClientConfig = config.TLSClientConfig.Clone() // the library sets the node's name in it
 	}
+
+	// After the handshake, release keeps the end of ctx from closing the socket. It returns false if it comes
+	// too late.
 	release := func() bool { return true }
 	config.Dial = func(network, addr string) (net.Conn, error) {
 		dial := l.dial
@@ -93,7 +96,7 @@ func (l link) connect(outer context.Context, n node) (*connection, error) {
 		err = ctx.Err() // the socket was closed a moment after the handshake
 	}
 	if err != nil {
-		c.kill() // the library leaves it open after some failures
+		c.kill() // the library leaves the socket open after some failures
 		switch {
 		case outer.Err() != nil:
 			err = outer.Err()
@@ -109,11 +112,11 @@ func (l link) connect(outer context.Context, n node) (*connection, error) {
 	return c, nil
 }
 
-// watch drains both notification channels. An unread notification blocks the
-// library's reader and is eventually dropped.
+// watch starts the goroutines that keep c.blocked and c.lost up to date. They read the library's
+// notifications at once, because an unread one blocks the library's reader and is eventually dropped.
 func (c *connection) watch() {
-	// At most one close is ever sent. A blocked and an unblocked may follow each
-	// other faster than the goroutine is scheduled.
+	// The library sends at most one close. The buffer of blocks has room for two, because the broker may
+	// block and unblock publishers before the goroutine is scheduled.
 	closes := c.amqp.NotifyClose(make(chan *amqp.Error, 1))
 	blocks := c.amqp.NotifyBlocked(make(chan amqp.Blocking, 2))
 	go func() {
@@ -178,7 +181,7 @@ func (c *connection) alive() bool {
 
 // close closes the connection gracefully and waits until it has ended.
 func (c *connection) close() {
-	// Heartbeats extend the library's deadline, so do enforces the timeout.
+	// Heartbeats extend the library's own deadline, so [connection.do] must enforce the timeout.
 	_ = c.do("close the connection", func() error { return c.amqp.CloseDeadline(time.Now().Add(c.timeout)) })
 	c.kill()
 	<-c.lost

@@ -44,14 +44,18 @@ var errShared = errors.New("the queue cannot be kept in order")
 // errOccupied makes an exclusive consumer wait and retry.
 var errOccupied = errors.New("another consumer may have the queue")
 
-// errHandshakeCut replaces a refusal that the client library only guessed.
+// errHandshakeCut replaces the client library's error if [handshakeCut] reports a network failure. Unlike a
+// refusal, it never ends Run.
 var errHandshakeCut = errors.New("the connection closed during the handshake")
 
 // minRefusalDelay is less than the 3 s for which RabbitMQ is silent after a wrong password.
 const minRefusalDelay = 2 * time.Second
 
-// handshakeCut reports whether the network ended a handshake, although err names a refusal.
-// RabbitMQ refuses a virtual host with code 530, and a password only after a delay.
+// handshakeCut reports whether the network has ended a handshake, although err names a refusal.
+//
+// If the socket closes without an answer, the client library guesses ErrVhost or ErrCredentials. The first
+// guess is wrong, because RabbitMQ refuses a virtual host with an answer of code 530. The second is wrong if
+// the socket closed quickly, because RabbitMQ refuses a password only after a delay.
 func handshakeCut(err error, took time.Duration) bool {
 	return errors.Is(err, amqp.ErrVhost) || errors.Is(err, amqp.ErrCredentials) && took < minRefusalDelay
 }
@@ -70,7 +74,8 @@ func refused(err error) bool {
 	if !errors.As(err, &e) || (!e.Server && !assumedRefusal(err)) {
 		return false
 	}
-	// RabbitMQ uses 404, 530 and 541 for both kinds of failure: only its text tells them apart.
+	// RabbitMQ uses 404, 530 and 541 both for a wrong configuration and for a temporary failure. Only its
+	// text tells them apart.
 	switch e.Code {
 	case amqp.NotAllowed: // a missing or forbidden virtual host, unless it is a limit on connections or channels
 		return !strings.Contains(e.Reason, ") is reached") && !strings.Contains(e.Reason, "reached the maximum")

@@ -10,8 +10,11 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// refusedFor is how long a refused exchange is not retried. Publishing to it
-// would close the channel that other messages share.
+// This file keeps the publisher from sending to an exchange that the broker refuses. Such a message would
+// close the channel that other messages share. The methods belong to [window], the publisher's state of one
+// channel.
+
+// refusedFor is how long the messages to a refused exchange fail without a request to the broker.
 const refusedFor = time.Second
 
 // refusal is the cached error of a refused exchange.
@@ -31,6 +34,8 @@ func (w *window) checkExchange(exchange string) error {
 	if exchange == "" || w.checked[exchange] { // the default exchange always exists
 		return nil
 	}
+
+	// The check has a channel of its own, because the broker closes that channel if the exchange is missing.
 	ch, err := w.ch.conn.channel()
 	if err != nil {
 		return err

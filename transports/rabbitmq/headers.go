@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// tableHeaders returns the headers in a table, sorted by name: a table has no
-// order of its own. Each has the text form of its value and its AMQP type.
+// tableHeaders converts an AMQP header table to Semel's headers. It sorts them by name, because a table has
+// no order of its own. Each header has the text form of its value, and its AMQP type as its tag (value.go).
 //
 // A table cannot hold a name twice. An array of two or more plain values is
 // therefore read as a repeated header, and a repeated header is sent as an
@@ -44,7 +44,7 @@ func repeats(value any) []any {
 	return nil
 }
 
-// headersTable returns headers as a table.
+// headersTable converts Semel's headers to an AMQP header table. It reverses [tableHeaders].
 //
 // It omits CC and BCC. RabbitMQ routes by them, and a forwarded header must not
 // send the message to more queues.
@@ -93,7 +93,8 @@ func nested(value any) bool {
 	}
 }
 
-// encodedSize returns how many bytes a value takes in a table.
+// encodedSize returns how many bytes a value takes in a table, at most. Each value begins with one byte for
+// its type. A string, table or array then has four bytes for its length, and each name in a table has one.
 func encodedSize(value any) int {
 	switch v := value.(type) {
 	case string:
@@ -113,6 +114,6 @@ func encodedSize(value any) int {
 		}
 		return size
 	default:
-		return 9 // the widest number
+		return 9 // the type, and the 8 bytes of the widest number
 	}
 }

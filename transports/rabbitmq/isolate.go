@@ -17,8 +17,10 @@ const smallPayload = 64 << 10
 // isolation finds the message for which the broker closed a channel. The broker
 // does not name it, so the unconfirmed messages are sent again one at a time.
 //
-// That can duplicate messages. To avoid it in the common case, a payload that is
-// larger than all confirmed ones is sent alone from the start.
+// That can duplicate messages. The common cause is a payload above the broker's size limit. So a payload
+// that is larger than smallPayload and than all confirmed ones is sent alone from the start.
+//
+// An isolation lasts across the channels of one connection. The [window] of each channel embeds it.
 type isolation struct {
 	// alone holds the messages to send one at a time, oldest first.
 	alone []*outgoing
@@ -50,7 +52,7 @@ func (p *Publisher) publish(ctx context.Context, conn *connection, setHealthy fu
 
 // accept sends an offered message, or queues it to be sent alone.
 func (w *window) accept(out *outgoing) error {
-	if out.isTrial {
+	if out.isTrial { // it tests a route whose confirms were overdue, on a channel of its own: see silent.go
 		w.startTrial(out)
 		return nil
 	}
@@ -90,9 +92,9 @@ func (w *window) interrupted(out *outgoing) {
 	}
 	w.rejected = true
 	switch {
-	case refuses(err, out.exchange):
+	case refuses(err, out.exchange): // the broker's error names this message's exchange
 		out.result <- w.refuse(out.exchange, err)
-	case !out.isolated:
+	case !out.isolated: // any of the unconfirmed messages may be the cause
 		w.resend = append(w.resend, out)
 	case hasCode(err, amqp.ContentTooLarge) || strings.HasPrefix(preconditionReason(err), "message size "):
 		out.result <- handler.Permanent(fmt.Errorf("%w for the broker's max_message_size: %w", handler.ErrPayloadTooLarge, err))

@@ -10,7 +10,7 @@ import (
 )
 
 // message converts a delivery from queue. AMQP properties take precedence over
-// headers. Missing fields stay empty, and the engine validates the message.
+// headers. Missing fields stay empty, and the inbox validates the message.
 //
 // The payload is never nil, because AMQP has no tombstones.
 func message(d *amqp.Delivery, queue string) *handler.Message {
@@ -33,12 +33,18 @@ func message(d *amqp.Delivery, queue string) *handler.Message {
 		msg.Payload = []byte{}
 	}
 	msg.ReadHeaders()
-	if d.MessageId != "" && msg.ID != d.MessageId { // the headers may be copied from another message
+
+	// ReadHeaders prefers the id in a header. But a producer may have copied its headers from another
+	// message, so the properties win if the ids differ. The header's id becomes the alias: see "Two ids" in
+	// the package comment.
+	if d.MessageId != "" && msg.ID != d.MessageId {
 		msg.ID, msg.AliasID = d.MessageId, msg.ID
 		if producers.PlausibleTime(d.Timestamp) && d.Timestamp.Unix() != msg.OccurredAt.Unix() {
 			msg.OccurredAt = d.Timestamp.UTC()
 		}
 	}
+
+	// If ReadHeaders has unwrapped a CloudEvent, Envelope is the message as it arrived. Both need a time.
 	for m := msg; m != nil; m = m.Envelope {
 		if m.OccurredAt.IsZero() && producers.PlausibleTime(d.Timestamp) {
 			m.OccurredAt = d.Timestamp.UTC() // a fallback, because the property has only whole seconds
@@ -74,7 +80,7 @@ func publishing(msg *handler.Message) (amqp.Publishing, error) {
 	return p, nil
 }
 
-// property returns value if it fits in a short string, or "" otherwise.
+// property returns value if it fits in an AMQP property, which has at most 255 bytes, or "" otherwise.
 func property(value string) string {
 	if len(value) > maxShortString {
 		return ""

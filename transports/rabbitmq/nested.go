@@ -12,6 +12,9 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
+// An AMQP header can hold a table or an array, but a header of a Semel message holds only bytes. This file
+// converts such values to JSON and back. nestedtypes.go keeps the AMQP types that JSON loses.
+
 // jsonText encodes a table or array, such as x-death, as readable JSON. Bytes
 // and invalid UTF-8 become base64, timestamps become RFC 3339 text, and
 // integers lose their width.
@@ -60,8 +63,8 @@ func plain(value any) any {
 	}
 }
 
-// parseJSON decodes the output of [jsonText] into a table or array. Integers
-// become int64, and other numbers float64.
+// parseJSON decodes the output of [jsonText] into a table or an array, whichever the AMQP type tag names.
+// Integers become int64, and other numbers float64.
 func parseJSON(text []byte, tag byte) (any, error) {
 	decoder := json.NewDecoder(strings.NewReader(string(text)))
 	decoder.UseNumber()

@@ -12,9 +12,13 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// headerNestedTypes keeps the AMQP types that the JSON text of tables and arrays
-// loses. It is a JSON object that maps a header's name to one tag for each leaf.
-// The publisher applies it and does not send it.
+// The source converts a header that holds a table or an array to JSON (nested.go). JSON loses the AMQP types
+// of the leaves, which are the single values inside. This file records those types in a further header, so
+// that a publisher can restore them if the message is forwarded. A tag is one letter that names an AMQP type
+// (value.go).
+
+// headerNestedTypes is that further header. It is a JSON object that maps a header's name to a string with
+// one tag for each leaf. The publisher applies it and does not send it.
 const headerNestedTypes = "semel-amqp-types"
 
 // tagRawText marks a nested string that is not UTF-8. Its JSON text is base64.
@@ -27,6 +31,7 @@ func withNestedTypes(table amqp.Table) amqp.Table {
 		if !nested(value) || repeats(value) != nil {
 			continue
 		}
+		// A header needs an entry only if the conversion to text and back changes the type of a leaf.
 		if tags := leafTags(value); tags != leafTags(textValue(valueText(value))) {
 			types[name] = tags
 		}
@@ -58,7 +63,7 @@ func restoreNestedTypes(table amqp.Table, headers handler.Headers) {
 	}
 }
 
-// retype reverses [plain] for one leaf.
+// retype gives a leaf that was read from JSON the AMQP type that tag names. It reverses [plain].
 func retype(leaf any, tag byte) any {
 	_, text := valueText(leaf)
 	switch tag {
@@ -77,6 +82,7 @@ func retype(leaf any, tag byte) any {
 	return textValue(tag, text)
 }
 
+// leafTags returns the tag of each leaf of value, in the order of [mapLeaves].
 func leafTags(value any) string {
 	var tags []byte
 	mapLeaves(value, func(leaf any) any {

@@ -6,8 +6,9 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// An ordinary queue promises no order. But if the source is its only reader, the broker keeps
-// the order as long as messages return in the right way. This file chooses that way.
+// A queue that allows several active consumers promises no order. But if the source is its only reader, the
+// broker keeps the order as long as the source gives unfinished messages back in the right way. This file
+// chooses that way for a pause or a shutdown. The loop in consumer.go calls it.
 //
 // A classic queue puts each returned message back in its place. So all messages must have
 // returned before the source consumes again.
@@ -32,7 +33,8 @@ func (c *consumer) resumesOnNewChannel(resp *responder) bool {
 	if c.queue.kind != typeClassic || !resp.hasUnanswered() {
 		return false
 	}
-	// With other readers there is no order to keep, and they would get copies of running messages.
+	// This source is not subscribed now, so any consumer is another reader. Then there is no order to keep,
+	// and closing the channel would give that reader copies of the messages that are still running here.
 	return c.counts(resp.ch.conn).Consumers == 0
 }
 
@@ -43,8 +45,9 @@ func (c *consumer) returnsByClosing(conn *connection) bool {
 	return c.cancelsToHold() && conn.isAtLeast(3, 0) && !conn.isAtLeast(4, 3)
 }
 
-// countArrivals tells resp of each delivery as it arrives, because the client library does
-// not show its buffer. The caller must read the result until it is closed.
+// countArrivals passes on deliveries, and counts each in resp.arrived as soon as it arrives. awaitArrivals
+// needs that count, because the client library does not say how many deliveries it has buffered. The caller
+// must read the result until it is closed.
 func countArrivals(deliveries <-chan amqp.Delivery, resp *responder, prefetch int) <-chan amqp.Delivery {
 	counted := make(chan amqp.Delivery, prefetch)
 	go func() {
@@ -58,7 +61,8 @@ func countArrivals(deliveries <-chan amqp.Delivery, resp *responder, prefetch in
 }
 
 // awaitArrivals waits until no message is on its way to the only reader: its prefetch is
-// full, or the queue is empty. The caller must withhold the acknowledgements.
+// full, or the queue is empty. It does not wait if the queue has other readers. The caller must withhold
+// the acknowledgements, because each would let the broker send another message.
 func (c *consumer) awaitArrivals(resp *responder, prefetch int) {
 	deadline := time.Now().Add(arrivalTimeout)
 	for resp.arrived.Load()-resp.answered.Load() < int64(prefetch) && time.Now().Before(deadline) {

@@ -17,8 +17,8 @@ const (
 	HeaderReplyTo = "reply-to"
 )
 
-// withProperties adds the properties of d to sorted headers. A property precedes
-// a header that has its name and another value.
+// withProperties adds those properties of d that arrive as headers. The headers must be sorted by name, and
+// stay so. If a header has a property's name but another value, both are kept, and the property comes first.
 func withProperties(headers handler.Headers, d *amqp.Delivery) handler.Headers {
 	for _, p := range [...]struct{ name, value string }{
 		{HeaderAppID, d.AppId},
@@ -34,9 +34,9 @@ func withProperties(headers handler.Headers, d *amqp.Delivery) handler.Headers {
 	return headers
 }
 
-// takeProperty returns the property that a header stands for. A single value also
-// stays in the table. Of two different values, the first moves to the property,
-// which reverses [withProperties].
+// takeProperty returns the value for the AMQP property that the header name stands for. If the header has
+// one value, it also stays in the table. If it has two different values, the first moves to the property and
+// only the second stays, which reverses [withProperties].
 func takeProperty(table amqp.Table, name string) string {
 	text, _ := table[name].(string)
 	if values, ok := table[name].([]any); ok && len(values) > 1 {

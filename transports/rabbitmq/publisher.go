@@ -31,11 +31,11 @@ type Publisher struct {
 	invalid error
 
 	status      status
-	flight      flight
-	lateAnswers relayhint.Unconfirmed
-	silent      silentRoutes
+	flight      flight                // counts the unconfirmed messages
+	lateAnswers relayhint.Unconfirmed // the messages that were unconfirmed when their call ended
+	silent      silentRoutes          // the exchanges and routing keys whose confirms were overdue
 
-	// offers passes messages to the publishing goroutine. It is unbuffered, so a
+	// offers passes messages to the publishing goroutine (confirm.go). It is unbuffered, so a
 	// cancelled offer is known to be unsent.
 	offers chan *outgoing
 
@@ -46,7 +46,7 @@ type Publisher struct {
 	// start runs at the first use, and sets stop and cancel.
 	start sync.Once
 
-	// stop ends the wait for a connection.
+	// stop ends the publishing goroutine's wait for a connection.
 	stop context.CancelFunc
 
 	// cancel also ends the wait for pending confirms.
@@ -81,7 +81,8 @@ type outgoing struct {
 	result chan error
 }
 
-// place identifies the route. The length keeps exchange and key apart.
+// place identifies the route of out, which is its exchange with its routing key. It begins with the length
+// of the exchange, so that two routes never have the same text.
 func (out *outgoing) place() string {
 	return strconv.Itoa(len(out.exchange)) + " " + out.exchange + out.key
 }
@@ -97,8 +98,8 @@ func NewPublisher(config PublisherConfig) *Publisher {
 	}
 }
 
-// describe takes a config with its defaults. The default exchange delivers to the queue
-// that the routing key names.
+// describe returns the publisher's destination for a relay. config must have its defaults filled in. The
+// place of a message is its exchange. For the default exchange it is the routing key, which names the queue.
 func describe(config PublisherConfig) described {
 	var addresses []string
 	for _, n := range config.link().nodes {
@@ -150,6 +151,7 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 			case errs[i] = <-out.result: // prefer the result if both are ready
 			default:
 				errs[i] = p.unconfirmed(ctx)
+				// The confirm may still arrive. Keep it for a retry, which then sends no copy.
 				left := p.lateAnswers.Add(msgs[i], out.place())
 				go func() { p.lateAnswers.Answer(left, <-out.result) }() // Close ends this wait at the latest.
 			}
@@ -165,8 +167,8 @@ func (p *Publisher) unconfirmed(ctx context.Context) error {
 	return handler.Unavailable(fmt.Errorf("wait for the broker's confirm%s: %w", p.lastError(), context.Cause(ctx)))
 }
 
-// resumeEarlier waits for the confirm that an earlier call for msg has left behind. It
-// reports whether out has its result, and so must not be sent.
+// resumeEarlier handles the retry of a message that was unconfirmed when an earlier call ended. It waits for
+// that confirm. It reports whether out has its result, and so must not be sent.
 func (p *Publisher) resumeEarlier(ctx context.Context, msg *handler.Message, out *outgoing) bool {
 	earlier := p.lateAnswers.Find(msg, out.place())
 	earlier.Await(ctx)
@@ -181,7 +183,7 @@ func (p *Publisher) resumeEarlier(ctx context.Context, msg *handler.Message, out
 	return true
 }
 
-// send hands msg to the publishing goroutine.
+// send hands msg to the publishing goroutine. The result arrives in the channel of the returned message.
 func (p *Publisher) send(ctx context.Context, msg *handler.Message) (*outgoing, error) {
 	out, err := p.prepare(msg)
 	if err == nil && p.resumeEarlier(ctx, msg, out) {
@@ -213,8 +215,10 @@ func (p *Publisher) offer(ctx context.Context, out *outgoing) (err error) {
 		otherTrial, changed := p.silent.admit(out)
 		var overdue <-chan time.Time
 		if !otherTrial.IsZero() {
-			offers = nil
+			offers = nil // turns off the offer in the select below, until that trial ends
 		}
+		// While the publisher is not connected or is blocked, a slow trial says nothing about its route. So
+		// trialWait does not apply then.
 		if offers == nil && p.status.snapshot().State == Publishing {
 			overdue = time.After(trialWait - time.Since(otherTrial))
 		}
@@ -267,7 +271,9 @@ func (p *Publisher) Close(ctx context.Context) error {
 		p.stop, p.cancel = func() {}, func() {}
 		close(p.done)
 	})
-	p.stop() // first, or the supervisor would take the end of the work for an outage
+	// p.stop comes first. Otherwise the supervisor, which reconnects, would treat the end of publishing as an
+	// outage.
+	p.stop()
 	p.close.Do(func() { close(p.closing) })
 	select {
 	case <-p.done:

@@ -16,7 +16,7 @@ const (
 
 // queueInfo caches the properties of the source's queue.
 type queueInfo struct {
-	// inspected is set once the broker was asked for the arguments.
+	// inspected is set once [consumer.warnOfLimits] has asked the broker for the queue's arguments.
 	inspected bool
 
 	// typeChecked is set once detectType has asked for the type.
@@ -64,7 +64,8 @@ func (c *consumer) examine(ctx context.Context, conn *connection) error {
 // argConsumerPriority is an argument of a consumer. Classic and quorum queues accept it, and a stream does not.
 const argConsumerPriority = "x-priority"
 
-// consumerArguments spells out the default priority, so that the broker refuses the consumer on a stream.
+// consumerArguments returns the arguments with which the source subscribes. They set the consumer priority
+// to its default, which only has the effect that the broker refuses the consumer on a stream.
 // [consumer.examine] alone is not enough: a stream can replace the queue afterwards, as during a pause.
 func (q queueInfo) consumerArguments(conn *connection) amqp.Table {
 	isPluginType := q.kind != "" && q.kind != typeClassic && q.kind != typeQuorum // it may refuse the argument too
@@ -74,13 +75,14 @@ func (q queueInfo) consumerArguments(conn *connection) amqp.Table {
 	return amqp.Table{argConsumerPriority: int32(0)}
 }
 
-// refusedByStream reports whether err answers [queueInfo.consumerArguments]. The text ends with the
-// queue's type, but a long queue name cuts that off.
+// refusedByStream reports whether the broker has refused the argument of [queueInfo.consumerArguments]. The
+// broker's text ends with the queue's type, but a long queue name cuts that off. So only the beginning of the
+// text is compared.
 func refusedByStream(err error) bool {
 	return strings.HasPrefix(preconditionReason(err), "invalid arg '"+argConsumerPriority+"'")
 }
 
-// kind returns the type of a queue after a complete inspection.
+// kind returns the type of a queue. [inspection.inspect] must have read its arguments without an error.
 func (i *inspection) kind() string {
 	if kind, ok := i.found[argQueueType].(string); ok {
 		return kind

@@ -29,14 +29,17 @@ type sharedCheck struct {
 	// it.
 	whileWaiting bool
 
-	// unverified is set if the last inspection has failed, and warned once that was logged.
+	// unverified is set if the last inspection has failed, and the broker is not known to enforce a single
+	// consumer. warned is set once the source has logged that.
 	unverified, warned bool
 }
 
 // refuseShared returns an error if the queue allows competing consumers. Otherwise it returns
-// registered, the result of registering the consumer. It runs after registration, because the queue
-// cannot be replaced unnoticed from then on: deleting it cancels the consumer. While another consumer
-// has the queue, it checks only once, to detect a configuration that can never work.
+// registered, which is the error of registering the consumer, or nil.
+//
+// It runs after the registration, because the queue cannot be replaced unnoticed from then on: deleting it
+// cancels the consumer. While another exclusive consumer has the queue (errOccupied), refuseShared checks only
+// once, to detect a configuration that can never work.
 func (c *consumer) refuseShared(ctx context.Context, conn *connection, registered error) error {
 	if errors.Is(registered, errOccupied) {
 		if c.shared.whileWaiting {
@@ -66,7 +69,8 @@ func (c *consumer) refuseShared(ctx context.Context, conn *connection, registere
 }
 
 // trustConfig records that the queue could not be inspected, and warns once. It does not
-// refuse the queue, because the read permission has always been enough to consume.
+// refuse the queue: an inspection needs the configure permission, and the read permission must be enough
+// to consume.
 func (c *consumer) trustConfig(ctx context.Context, conn *connection, cause error) {
 	brokerEnforces := c.config.Exclusive && c.queue.kind == typeClassic
 	c.shared.unverified = !brokerEnforces
@@ -78,8 +82,8 @@ func (c *consumer) trustConfig(ctx context.Context, conn *connection, cause erro
 }
 
 // watchCompetition keeps an alarm raised while an unverified queue has several active consumers,
-// until the caller calls stop. Only a quorum queue gives that evidence: its count leaves
-// out the standbys, and that of a classic queue includes them.
+// until the caller calls stop. It can watch only a quorum queue, whose count of consumers leaves out those
+// that wait as standbys. The count of a classic queue includes them.
 func (c *consumer) watchCompetition(ctx context.Context, conn *connection) (stop func()) {
 	if !c.shared.unverified || c.queue.kind != typeQuorum {
 		return func() {}

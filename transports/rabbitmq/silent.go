@@ -23,13 +23,16 @@ import (
 // returns a trial, or closes the channel because of it.
 
 const (
-	// maxSilent bounds the memory of routes, because a routing key may hold an id.
+	// maxSilent bounds the number of silent routes, because a routing key may hold an id. At this limit, all
+	// of them are forgotten.
 	maxSilent = 10_000
 
-	// trialWait is how long after the start of a trial the other messages of its route wait for it. Then they fail at once.
+	// trialWait is how long the other messages of a route wait for its trial, counted from the trial's start.
+	// After that time they fail at once.
 	trialWait = time.Second
 
-	// trialTimeout ends a trial whose confirm may be lost. It is long, because closing a blocked channel costs the connection.
+	// trialTimeout ends a trial whose confirm may be lost. It is long, because a blocked channel does not
+	// answer the request to close it, and the publisher then closes the whole connection.
 	trialTimeout = 5 * time.Minute
 )
 
@@ -39,15 +42,17 @@ var errSilentRoute = handler.BrokerDown(fmt.Errorf("%w: a queue of this route co
 type silentRoutes struct {
 	mu sync.Mutex // guards the fields below
 
-	// trials has an entry for each silent route: the start of its trial, or zero.
+	// trials has an entry for each silent route: the start of its trial, or zero while it has none.
 	trials map[string]time.Time
 
 	// changed is closed at the next change. It may be nil.
 	changed chan struct{}
 }
 
-// admit returns the start of the trial for which out must wait, or zero. That answer holds until changed
-// is closed. If the route needs a trial, out becomes that trial, and a call of set must end it.
+// admit decides whether out may be sent now. If another message is the trial of its route, out must wait, and
+// otherTrial is the start of that trial. Otherwise otherTrial is zero. The answer holds until changed is closed.
+//
+// If the route is silent and has no trial, out becomes its trial. The caller must then end it with set.
 func (s *silentRoutes) admit(out *outgoing) (otherTrial time.Time, changed <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,6 +130,7 @@ func (w *window) startTrial(out *outgoing) {
 	}()
 }
 
+// runTrial publishes out on a new channel, and waits for the broker's answer. It returns nil for a confirm.
 func runTrial(conn *connection, out *outgoing) error {
 	ch, err := conn.channel()
 	if err != nil {

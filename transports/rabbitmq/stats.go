@@ -56,6 +56,7 @@ func (s *status) set(state State) {
 	}
 }
 
+// failed records that a connection or channel has ended or could not be made. The state becomes Connecting.
 func (s *status) failed(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

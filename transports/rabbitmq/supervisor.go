@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// The ceiling is about the duration of a broker restart. A longer delay could
-	// double the outage.
+	// The bounds of the backoff between reconnects. The ceiling is about the duration of a broker restart.
+	// A longer delay could double the outage.
 	reconnectBase    = 200 * time.Millisecond
 	reconnectCeiling = 5 * time.Second
 
@@ -29,12 +29,12 @@ const (
 	logEvery   = 10 * time.Second
 	alarmAfter = time.Minute
 
-	// maxAssumedRefusals is the number of consecutive aborted handshakes that
-	// count as refused credentials.
+	// maxAssumedRefusals is the number of consecutive aborted handshakes that count as refused credentials.
+	// For a wrong password the broker only closes the socket, which a slow network can cause too.
 	maxAssumedRefusals = 2
 )
 
-// supervisor maintains one connection and replaces it when it ends. After a
+// supervisor maintains the connection of a source or a publisher, and replaces it when it ends. After a
 // failure it tries the next node. It is not safe for concurrent use.
 type supervisor struct {
 	link   link
@@ -61,7 +61,7 @@ type supervisor struct {
 
 // nodeFailures describes the failures of one node in the current outage.
 type nodeFailures struct {
-	// refused is set if the node's last failure was a refusal.
+	// refused is set if the node's last failure was a refusal of the configuration, such as a wrong password.
 	refused bool
 
 	// assumedRefusals counts the consecutive errors that satisfy assumedRefusal.
@@ -118,13 +118,17 @@ func (v *supervisor) run(ctx context.Context, work func(context.Context, *connec
 		if v.failed(ctx, err) {
 			return err
 		}
-		// A node can accept connections and still fail each channel. Only the standby of an exclusive consumer stays.
+
+		// Each failure leads to the next node, because a node can accept connections and still fail each
+		// channel. Only a source that waits for another exclusive consumer stays with its node.
 		if len(v.link.nodes) > 1 && !errors.Is(err, errOccupied) {
 			v.index = (v.index + 1) % len(v.link.nodes)
 			if conn != nil {
 				conn.close()
 			} else if attempt%len(v.link.nodes) != 0 {
-				continue // Unreachable nodes share one delay, so a long list does not slow the recovery.
+				// After an unreachable node, the next one is tried at once. The backoff comes only once in each
+				// pass through the list, so a long list does not slow the recovery.
+				continue
 			}
 		}
 		select {
@@ -171,8 +175,7 @@ func (v *supervisor) recovered(ctx context.Context) {
 	}
 }
 
-// failed records err, logs it with a rate limit, and reports whether it is
-// final.
+// failed records err, logs it with a rate limit, and reports whether it must end run.
 func (v *supervisor) failed(ctx context.Context, err error) bool {
 	now := time.Now()
 	if !v.healthySince.IsZero() && now.Sub(v.healthySince) > steadyAfter {

@@ -11,7 +11,10 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// AMQP 0.9.1 field types, as RabbitMQ writes them.
+// An AMQP header has a typed value, but a header of a Semel message holds bytes. This file converts a value to
+// its text and a tag that names its type, and back. So a forwarded header keeps its type.
+
+// The tags are the field types of AMQP 0.9.1, as RabbitMQ writes them.
 const (
 	tagText    = 'S'
 	tagBytes   = 'x'
