@@ -9,14 +9,16 @@ import (
 // attemptLifetime is how long SQS remembers the id of a receive.
 const attemptLifetime = 5 * time.Minute
 
-// attempt is one receive, which may take several requests.
+// attempt is one receive, which may take several requests. On a FIFO queue, they all carry id as their
+// ReceiveRequestAttemptId.
 type attempt struct {
 	id    string
 	began time.Time
 }
 
-// unansweredReceives holds the failed receives of a run. SQS may have hidden their messages, which
-// blocks those FIFO groups for a whole visibility timeout. A repeat under the same id gets them.
+// unansweredReceives holds the failed receives of a run. SQS may have handed out messages whose answer was
+// lost. Those messages stay hidden, and block their FIFO groups for a whole visibility timeout. If the source
+// repeats the receive under the same id, SQS returns the same messages.
 //
 // Each receive repeats a failed one if there is any, so the list never grows beyond the number of
 // concurrent receives. The type is safe for concurrent use.

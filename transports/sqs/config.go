@@ -39,8 +39,8 @@ type SourceConfig struct {
 	// UnwrapEventBridge reads an EventBridge event, also inside an unwrapped SNS envelope.
 	// Its detail becomes the payload. Its id, detail-type, source and time apply unless
 	// headers give these fields. The headers eventbridge-account, eventbridge-region, eventbridge-resource and
-	// eventbridge-replay-name hold those fields, and others are dropped. A producer that puts an
-	// event again gets a new id. So may a replay from an archive, or a copy in another region.
+	// eventbridge-replay-name hold the fields of those names, and further fields are dropped. A producer that
+	// puts an event again gets a new id. A replay from an archive, or a copy in another region, may get one too.
 	//
 	// A body that is no such event stays unchanged.
 	UnwrapEventBridge bool
@@ -51,7 +51,8 @@ type SourceConfig struct {
 	FallBackToMessageID bool
 
 	// Prefetch is the maximum number of messages that the source holds, from 1 to 10,000.
-	// Each has up to 1 MiB. Under a backlog, one receive runs at once for every 20. Defaults to 200.
+	// Each has up to 1 MiB. Under a backlog, the source runs one concurrent receive for every 20 messages
+	// of Prefetch. Defaults to 200.
 	Prefetch int
 
 	// WaitTime is the duration of a long poll, in whole seconds from 1 to 20. An idle source
@@ -91,8 +92,9 @@ type PublisherConfig struct {
 	QueueURLOf func(*handler.Message) string
 
 	// TenantOf returns the message group for a standard queue, by which SQS's fair queues tell tenants apart.
-	// An empty result sets none, and one that SQS would refuse is hashed like a key. It is not
-	// called for a FIFO queue, whose group is the key. It must be safe for concurrent use. Defaults to no group.
+	// An empty result sets no group. A result that SQS would refuse is hashed like a key: see the package
+	// comment. TenantOf is not called for a FIFO queue, whose group is the key. It must be safe for concurrent
+	// use. Defaults to no group.
 	TenantOf func(*handler.Message) string
 }
 

@@ -26,7 +26,8 @@ func (e envelope) fill(msg *handler.Message) {
 	}
 }
 
-// unwrapSNS gives msg the payload and the headers that raw message delivery would have.
+// unwrapSNS gives msg the payload and the headers that it would have with SNS's raw message delivery. If the
+// payload is no notification of SNS, msg stays unchanged.
 func unwrapSNS(msg *handler.Message) envelope {
 	var n struct {
 		Type, MessageID, TopicARN, Subject, Timestamp string
@@ -54,7 +55,8 @@ func unwrapSNS(msg *handler.Message) envelope {
 	return envelope{id: n.MessageID, time: n.Timestamp}
 }
 
-// unwrapEventBridge makes an event's detail the payload of msg, byte for byte.
+// unwrapEventBridge makes an event's detail the payload of msg, byte for byte. If the payload is no event of
+// EventBridge, msg stays unchanged.
 func unwrapEventBridge(msg *handler.Message) envelope {
 	var e struct {
 		ID, Source, Time, Account, Region string
@@ -63,7 +65,7 @@ func unwrapEventBridge(msg *handler.Message) envelope {
 		Detail     json.RawMessage
 		Resources  []string
 
-		// A value of another type must not keep the event from being unwrapped.
+		// ReplayName is decoded separately, so that a value that is no string does not fail the whole event.
 		ReplayName json.RawMessage `json:"replay-name"`
 	}
 	err := json.Unmarshal(msg.Payload, &e)

@@ -36,6 +36,7 @@ const (
 	invalid
 )
 
+// classify returns the kind of err. It returns uncertain for nil.
 func classify(err error) failure {
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 		return unavailable
@@ -50,7 +51,8 @@ func classify(err error) failure {
 		"ReceiptHandleIsInvalid", "MessageNotInflight":
 		return invalid
 	}
-	// SQS and KMS spell throttling in four ways, and send it with the status of a refusal.
+	// SQS and KMS have four codes for throttling. They send them with the HTTP status of a refusal, so this
+	// check comes before that of the status.
 	if strings.Contains(code, "Throttl") || code == "OverLimit" {
 		return unavailable
 	}
@@ -66,7 +68,8 @@ func classify(err error) failure {
 // entryID names the entry at index i of a batch.
 func entryID(i int) *string { return aws.String(strconv.Itoa(i)) }
 
-// entryResults returns the result of each of a batch's n entries. They fail separately, under the status 200.
+// entryResults returns the result of each of a batch's n entries. Each entry can fail on its own, even
+// though SQS answers the request with the status 200.
 func entryResults[T any](n int, successful []T, idOf func(T) *string, failed []types.BatchResultErrorEntry) []error {
 	byID := make(map[string]error, n)
 	for _, entry := range successful {

@@ -24,20 +24,26 @@ const (
 	// maxLease stays just within the 12 hours after a receive, beyond which SQS refuses a renewal.
 	maxLease = 12*time.Hour - time.Minute
 
-	// linger is how long answered messages wait for the rest of their lease, to share its request.
+	// linger is how long answered messages wait for the other messages of their receive, so that one request
+	// can delete or release all of them.
 	linger = time.Second
 )
 
 var errLeaseEnded = errors.New("SQS hides a message for at most 12 hours")
 
 // lease holds the messages of one receive, until each is deleted or released. They are at most
-// ten, so one request serves all. One goroutine runs deliver. Another runs keep, and owns the state.
+// ten, so one request serves all. One goroutine runs [lease.deliver]. Another runs [lease.keep], and only that
+// one uses the lease's changing fields, so they need no mutex.
 //
 // SQS gives out no message of a FIFO group while an earlier one is hidden. So order needs no
 // coordination between leases: each delivers its own messages in order, without a gap.
 type lease struct {
-	run  *run
+	run *run
+
+	// ends is the time until which the lease can keep its messages hidden: see maxLease.
 	ends time.Time
+
+	// held has the messages that are neither deleted nor released yet, in the order of the receive.
 	held []*receipt
 
 	// answers has room for every message, so that the sink never waits.
@@ -46,12 +52,14 @@ type lease struct {
 	// revoke takes back the deliveries that have not started.
 	revoke func()
 
-	// polling is the run's pollsEnded, or nil once that is closed.
+	// polling is closed during a shutdown, when the run's last receive has ended. collect then sets it to nil.
+	// A shutdown releases no message before that: see [lease.finish].
 	polling <-chan struct{}
 }
 
 // receipt is one held message.
 type receipt struct {
+	// handle is the receipt handle, by which requests to SQS name the message.
 	handle string
 
 	// group is the message's FIFO group. On a standard queue, each message has its own.
@@ -63,6 +71,7 @@ type receipt struct {
 	lost bool
 }
 
+// state is the sink's answer to a delivery.
 type state int
 
 const (
@@ -76,7 +85,8 @@ type answer struct {
 	state   state
 }
 
-// startLease takes the messages of a receive that was sent at the time asked.
+// startLease starts the goroutines that deliver and keep the messages of one receive. The argument asked is
+// the time at which that receive began.
 func (r *run) startLease(ctx context.Context, received []types.Message, asked time.Time) {
 	delivering, stopDelivering := context.WithCancel(ctx)
 	revoked := make(chan struct{})
@@ -105,7 +115,7 @@ func (r *run) startLease(ctx context.Context, received []types.Message, asked ti
 	r.leasing.Go(func() { l.keep(ctx) })
 }
 
-// deliver passes the deliveries to the sink in order. When ctx ends, it returns the remaining ones.
+// deliver passes the deliveries to the sink in order. When ctx ends, it marks the remaining ones as returned.
 func (l *lease) deliver(ctx context.Context, deliveries []*handler.Delivery) {
 	for len(deliveries) > 0 && l.run.source.awaitResume(ctx) {
 		offered := *deliveries[0] // a copy, because a sink may replace its callbacks and then refuse it
@@ -128,7 +138,7 @@ func (l *lease) keep(ctx context.Context) {
 	interval := l.run.settings.visibility / 3
 	renewAt := time.Now().Add(interval)
 	for next := renewAt; len(l.held) > 0; {
-		l.collect(next)
+		l.collect(next) // next is the time of the next renewal, or of the retry after a failure
 		began := time.Now()
 		var err error
 		if !began.Before(renewAt) {
@@ -143,6 +153,7 @@ func (l *lease) keep(ctx context.Context) {
 			next = renewAt
 			continue
 		}
+
 		next = time.Now().Add(min(tries.fail(ctx, err), interval/2))
 		// An unavailable SQS must not hold up the shutdown. It will redeliver the messages. One quick failure
 		// is no outage yet, so that request is repeated.
@@ -153,7 +164,8 @@ func (l *lease) keep(ctx context.Context) {
 	}
 }
 
-// untilRenewal shortens the last interval, so that renew notices the end of the lease in time.
+// untilRenewal returns the time until the next renewal. It shortens the last interval before l.ends, so that
+// renew notices the end of the lease in time.
 func (l *lease) untilRenewal(interval time.Duration) time.Duration {
 	if left := time.Until(l.ends); left >= time.Second {
 		return min(interval, left)
@@ -162,8 +174,8 @@ func (l *lease) untilRenewal(interval time.Duration) time.Duration {
 }
 
 // collect records answers until the deadline, or until all messages are answered, or the run's last
-// receive has ended. Once a whole group is answered, it waits at most for linger. SQS charges for each
-// request, so answers should share one.
+// receive has ended. Once all messages of one FIFO group are answered, it waits at most for linger. It does
+// not return at each answer, because SQS charges for each request.
 func (l *lease) collect(deadline time.Time) {
 	due := time.After(time.Until(deadline))
 	var lingered <-chan time.Time
@@ -199,7 +211,7 @@ func (l *lease) isGroupAnswered(group string) bool {
 // renew keeps the messages hidden. That includes settled ones, whose deletion may be failing.
 func (l *lease) renew(ctx context.Context) (failed error) {
 	timeout := min(l.run.settings.visibility, time.Until(l.ends))
-	if timeout < time.Second {
+	if timeout < time.Second { // SQS takes whole seconds, and zero would release the messages
 		for _, m := range l.held {
 			l.lose(ctx, m, errLeaseEnded)
 		}
@@ -218,7 +230,8 @@ func (l *lease) renew(ctx context.Context) (failed error) {
 	return failed
 }
 
-// lose notes that SQS may give m to another consumer.
+// lose notes that SQS may give m to another consumer. If the sink has not answered m yet, lose also revokes
+// all deliveries of the lease that have not started.
 func (l *lease) lose(ctx context.Context, m *receipt, cause error) {
 	if h := &l.run.source.health; !m.lost && h.lossLog.allow() {
 		h.log.WarnContext(ctx, "visibility timeout has ended: SQS may deliver a copy", slog.Any("error", cause))
@@ -233,7 +246,8 @@ func (l *lease) lose(ctx context.Context, m *receipt, cause error) {
 func (l *lease) finish(ctx context.Context) error {
 	q := l.run.source.queue
 	err := l.drop(ctx, l.request(ctx, q.delete, func(m *receipt) bool { return m.state == settled }))
-	// During a shutdown, each open poll of this run would take a released message, and use up one of its receives.
+	// During a shutdown, releases wait until this run has no open receive. Such a receive would take a released
+	// message again, which counts against the message's maxReceiveCount.
 	if ctx.Err() != nil && l.polling != nil {
 		return err
 	}
@@ -241,7 +255,9 @@ func (l *lease) finish(ctx context.Context) error {
 	return cmp.Or(err, l.drop(ctx, released))
 }
 
-// drop forgets each message whose last request has succeeded. It gives up on a lost one, which SQS redelivers.
+// drop takes the results of a deletion or a release, and removes the successful messages from the lease. It
+// also removes a lost message whose request has failed, because SQS redelivers it. The other messages stay
+// for a retry, and drop returns one of their errors.
 func (l *lease) drop(ctx context.Context, results map[*receipt]error) (failed error) {
 	for m, err := range results {
 		if classify(err) == invalid {
@@ -260,7 +276,8 @@ func (l *lease) drop(ctx context.Context, results map[*receipt]error) (failed er
 func (l *lease) request(ctx context.Context, send func(context.Context, []string) []error, choose func(*receipt) bool) map[*receipt]error {
 	var chosen []*receipt
 	var handles []string
-	// A batch is not atomic. The first message of a group comes last, so it blocks the group until the end.
+	// SQS does not apply a batch atomically. So the first message of a FIFO group comes last in the batch,
+	// and blocks its group until SQS has applied the entries of the later messages.
 	for _, m := range slices.Backward(l.held) {
 		if choose(m) {
 			chosen, handles = append(chosen, m), append(handles, m.handle)

@@ -38,11 +38,12 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 	if sent, err := strconv.ParseInt(m.Attributes["SentTimestamp"], 10, 64); err == nil {
 		msg.Origin.Time = time.UnixMilli(sent).UTC()
 	}
+
 	var notification, event envelope
 	if s.config.UnwrapSNS {
 		notification = unwrapSNS(msg)
 	}
-	err := decode(msg)
+	err := decode(msg) // undoes the wire format of Semel's publisher: see the package comment
 	msg.Key = keyOf(msg.Headers, s.groupOf(m))
 	if err != nil { // leave the id empty, so that the inbox does not pass the undecoded bytes to the handler
 		if s.health.formatLog.allow() {
@@ -54,6 +55,7 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 		event = unwrapEventBridge(msg)
 	}
 	msg.ReadHeaders()
+
 	hasOwnID := msg.ID != ""
 	// The first id wins: the producer's, then EventBridge's, SNS's and SQS's. The nearer to the producer
 	// an id was given, the more copies of the message share it.
@@ -97,7 +99,8 @@ func headersOf(attributes map[string]types.MessageAttributeValue) (headers handl
 	return headers
 }
 
-// groupOf returns "" on a standard queue, where a group names a tenant and gives no order.
+// groupOf returns the FIFO group of m. It returns "" on a standard queue, where a group names a tenant and
+// gives no order.
 func (s *Source) groupOf(m *types.Message) string {
 	if !isFIFO(s.queue.url) {
 		return ""
@@ -105,6 +108,8 @@ func (s *Source) groupOf(m *types.Message) string {
 	return m.Attributes["MessageGroupId"]
 }
 
+// keyOf returns a message's key: its header message-key, or else its FIFO group. A group that Semel's
+// publisher has made up for a message without a key does not count.
 func keyOf(headers handler.Headers, group string) []byte {
 	if key, _ := headers.First(handler.HeaderKey); len(key) > 0 {
 		return key

@@ -46,7 +46,8 @@ func (p *Publisher) KeepsOrder() bool { return true }
 // Publish sends msgs in batches of up to ten, and waits for the answers until ctx ends.
 //
 // A message waits for the confirmation of its key's previous one, and fails if that has failed.
-// In one batch, SQS could accept it and refuse its predecessor. So each message of a key takes a round trip.
+// If both were in one batch, SQS could accept the later message and refuse the earlier one. So each message
+// of a key takes a round trip.
 //
 // For 5 minutes, a FIFO queue confirms and drops a repeat with the same id, fields, headers and payload.
 // Only the trace context and a relay's header publish-attempt may differ.
@@ -65,6 +66,8 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 	for i, msg := range msgs {
 		all[i] = p.prepare(msg)
 	}
+
+	// Each round sends at most one message of each key, and all its batches run concurrently.
 	for round := link(all); len(round) > 0; round = successors(round) {
 		var requests errgroup.Group
 		requests.SetLimit(maxRequests)
@@ -76,6 +79,7 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 		}
 		_ = requests.Wait() // each message has its own error
 	}
+
 	results := make([]error, len(all))
 	for i, m := range all {
 		if m.err != nil {
@@ -97,6 +101,7 @@ type outgoing struct {
 	next *outgoing
 }
 
+// prepare chooses the queue of msg and encodes it. If that fails, the result holds a permanent error.
 func (p *Publisher) prepare(msg *handler.Message) *outgoing {
 	m := &outgoing{queueURL: p.config.QueueURL}
 	if msg == nil {
@@ -154,7 +159,8 @@ type batch struct {
 	size     int
 }
 
-// batches divides the messages that have not failed.
+// batches divides the messages that have not failed into requests. Each has one queue, and stays within SQS's
+// limits on the number and the size of its messages.
 func batches(round []*outgoing) (all []*batch) {
 	open := map[string]*batch{}
 	for _, m := range round {
@@ -171,7 +177,7 @@ func batches(round []*outgoing) (all []*batch) {
 	return all
 }
 
-// send sets the result of each message of a batch.
+// send sends one batch, and sets the result of each of its messages.
 func (p *Publisher) send(ctx context.Context, messages []*outgoing) {
 	entries := make([]types.SendMessageBatchRequestEntry, len(messages))
 	for i, m := range messages {
@@ -182,7 +188,7 @@ func (p *Publisher) send(ctx context.Context, messages []*outgoing) {
 		switch {
 		case err == nil:
 			m.err = p.mark(results[i])
-		case classify(err) == invalid && len(messages) > 1: // SQS does not say which message it means
+		case classify(err) == invalid && len(messages) > 1: // SQS does not name the invalid message, so send each alone
 			p.send(ctx, messages[i:i+1])
 		default:
 			m.err = p.mark(err)
@@ -190,7 +196,8 @@ func (p *Publisher) send(ctx context.Context, messages []*outgoing) {
 	}
 }
 
-// mark tells a relay whether the message may have caused err. It returns nil for nil.
+// mark wraps err so that a relay knows whether the message has caused it: certainly (Permanent), possibly
+// (Unavailable), or not (BrokerDown). It returns nil for nil.
 func (p *Publisher) mark(err error) error {
 	switch kind := classify(err); {
 	case kind == invalid:

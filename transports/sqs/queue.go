@@ -17,7 +17,8 @@ const (
 	// requestTimeout bounds a request of the source. The SDK sets no limit of its own.
 	requestTimeout = 10 * time.Second
 
-	// minVisibility lets a renewal be slow, or fail and be repeated. A queue's own timeout may be zero.
+	// minVisibility is the least visibility timeout that the source uses, because a queue's own may be zero.
+	// It leaves time for a renewal that is slow, or that fails and is repeated.
 	minVisibility = 10 * time.Second
 )
 
@@ -31,7 +32,8 @@ type queue struct {
 type settings struct {
 	visibility time.Duration
 
-	// maxReceives is 0 without a redrive policy.
+	// maxReceives is the number of receives after which the queue's redrive policy moves a message to a
+	// dead-letter queue. It is 0 without such a policy.
 	maxReceives int
 }
 
@@ -44,7 +46,7 @@ func (q queue) settings(ctx context.Context) (settings, error) {
 	if err != nil {
 		return settings{}, fmt.Errorf("read the visibility timeout: %w", err)
 	}
-	var policy struct{ MaxReceiveCount json.Number } // with or without quotes
+	var policy struct{ MaxReceiveCount json.Number } // accepts the number with or without quotes
 	_ = json.Unmarshal([]byte(attributes["RedrivePolicy"]), &policy)
 	maxReceives, _ := strconv.Atoi(policy.MaxReceiveCount.String())
 	return settings{visibility: max(time.Duration(visibility)*time.Second, minVisibility), maxReceives: maxReceives}, nil
@@ -68,8 +70,8 @@ func (q queue) attributes(ctx context.Context, names ...types.QueueAttributeName
 	return out.Attributes, nil
 }
 
-// receive outlasts ctx. SQS can still give messages to a cancelled poll, and they would
-// stay hidden for a whole visibility timeout.
+// receive asks for up to n messages with a long poll. The end of ctx does not cancel it: SQS can still give
+// messages to a cancelled poll, and they would stay hidden for a whole visibility timeout.
 func (q queue) receive(ctx context.Context, attemptID string, n int, wait, visibility time.Duration) ([]types.Message, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait+requestTimeout)
 	defer cancel()

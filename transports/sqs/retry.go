@@ -23,10 +23,12 @@ const (
 type health struct {
 	log *slog.Logger
 
-	// mu guards failing.
+	// mu guards failing, which holds the last error of each goroutine whose requests keep failing.
 	mu      sync.Mutex
 	failing map[*retry]error
 
+	// These fields limit the source's warnings: of a failed request, of a visibility timeout that has ended,
+	// of an unreadable encoding, and of an ignored CloudEvent id.
 	failureLog, lossLog, formatLog throttle
 	ignoredIDLog                   sync.Once
 }
@@ -41,8 +43,9 @@ func (h *health) outage() error {
 	return nil
 }
 
-// retry counts the failures in a row of one goroutine, which must call reset when it stops trying.
-// So a successful receive does not hide a failing delete, and a past failure is not reported.
+// retry counts the failures in a row of one goroutine. Each goroutine has its own, so that a successful
+// receive does not hide a failing delete. The goroutine must call reset after a success and when it stops
+// trying. Otherwise [health.outage] would keep reporting its last failure.
 type retry struct {
 	health   *health
 	failures int
@@ -60,6 +63,7 @@ func (r *retry) fail(ctx context.Context, err error) time.Duration {
 		h.failing[r] = err
 		h.mu.Unlock()
 	}
+	// This is exponential backoff with full jitter. The limit of 10 keeps the shift from overflowing.
 	return rand.N(min(retryDelay<<min(r.failures, 10), maxRetryDelay))
 }
 

@@ -11,7 +11,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// longVisibility is the timeout above which the source warns.
+// longVisibility is the queue's visibility timeout above which the source warns. After a crash, messages stay
+// hidden for that timeout.
 const longVisibility = 5 * time.Minute
 
 // run is one call of [Source.Run]. It receives messages, and gives those of each receive to a [lease].
@@ -25,12 +26,14 @@ type run struct {
 	// batch is the number of messages that a receive asks for.
 	batch int
 
-	// room limits the held messages, and helpers the goroutines that receive beside poll.
+	// room limits the messages that the run holds to SourceConfig.Prefetch. A lease frees a message's room when
+	// it has deleted or released that message. helpers limits the goroutines of [run.help].
 	room, helpers *semaphore.Weighted
 
 	// helping and leasing count the goroutines of help and of the leases.
 	helping, leasing sync.WaitGroup
 
+	// failed holds the receives that must be repeated under their id: see attempt.go.
 	failed unansweredReceives
 
 	// pollsEnded is closed after the run's last receive.
@@ -72,6 +75,7 @@ func (r *run) poll(ctx context.Context) error {
 	}
 }
 
+// readSettings reads the queue's visibility timeout and redrive policy, unless an earlier call has read them.
 func (r *run) readSettings(ctx context.Context) (err error) {
 	if r.settings == (settings{}) && r.source.awaitResume(ctx) {
 		r.settings, err = r.source.queue.settings(ctx)
@@ -94,7 +98,8 @@ func (r *run) receive(ctx context.Context) (full bool, err error) {
 	}
 	asked := r.failed.next(r.settings.visibility)
 	received, err := r.source.queue.receive(ctx, asked.id, r.batch, r.source.config.WaitTime, r.settings.visibility)
-	if err != nil && classify(err) != invalid { // repeat it under the same id (see attempt.go), unless SQS may have refused that id
+	// A failed receive is repeated under the same id, unless SQS may have refused that id.
+	if err != nil && classify(err) != invalid {
 		r.failed.add(asked)
 	}
 	r.room.Release(int64(r.batch - len(received)))
@@ -109,8 +114,8 @@ func (r *run) receive(ctx context.Context) (full bool, err error) {
 	return full, nil
 }
 
-// help receives beside poll while there is a backlog. One receive at a time would allow only
-// ten messages for each round trip. It leaves failures to poll, which meets them too.
+// help receives concurrently with poll while there is a backlog. One receive at a time would allow only
+// ten messages for each round trip. help just ends at a failure, because poll meets it too and reports it.
 func (r *run) help(ctx context.Context) {
 	defer r.helpers.Release(1)
 	for full := true; full; {

@@ -25,7 +25,7 @@ var (
 type Source struct {
 	config SourceConfig
 	queue  queue
-	name   string
+	name   string // the queue's name, which is the last part of its URL
 	health health
 
 	// configErr is the reason why the source cannot run.
@@ -64,6 +64,9 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 	if s.configErr != nil {
 		return fmt.Errorf("consume from SQS: %w", s.configErr)
 	}
+
+	// The run makes one concurrent receive for every two batches of Prefetch. poll is one of them, and
+	// helpers are the others.
 	r := &run{
 		source:     s,
 		sink:       sink,

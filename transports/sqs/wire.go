@@ -32,10 +32,13 @@ const (
 	groupOfHashedKey = "semel-key-"
 	groupWithoutKey  = "semel-none-"
 
-	// maxHeaders bounds the memory of a received message, where one byte can stand for a header.
+	// maxHeaders bounds the memory of a received message. In the attribute semel-headers, a single "&" is
+	// enough to add a header.
 	maxHeaders = 10_000
 )
 
+// These are SQS's rules for the name of an attribute and for a message group. reservedName also has the
+// names of Semel's own two attributes.
 var (
 	validName    = regexp.MustCompile(`^[\w-]+(\.[\w-]+)*$`)
 	reservedName = regexp.MustCompile(`(?i)^(aws\.|amazon\.|semel-body$|semel-headers$)`)
@@ -83,7 +86,8 @@ func isText(value []byte) bool {
 	return len(bytes.TrimSpace(value)) > 0 && utf8.Valid(value) && !bytes.ContainsFunc(value, forbidden)
 }
 
-// encodeHeaders returns all attributes of a message. It sorts headers.
+// encodeHeaders returns all attributes of a message. A header that cannot have an attribute of its own is
+// packed into the attribute semel-headers. encodeHeaders sorts headers in place, by [rank].
 func encodeHeaders(headers handler.Headers, bodyEncoding string) map[string]string {
 	attributes := map[string]string{}
 	if bodyEncoding != "" {
@@ -95,7 +99,7 @@ func encodeHeaders(headers handler.Headers, bodyEncoding string) map[string]stri
 	for i, h := range headers {
 		free := maxAttributes - len(attributes)
 		if len(packed) > 0 || i < len(headers)-1 {
-			free-- // for semel-headers
+			free-- // keep an attribute for semel-headers, which is needed already or may be for a later header
 		}
 		if free > 0 && !seen[h.Name] && fitsAttribute(h) {
 			attributes[h.Name] = string(h.Value)
@@ -124,7 +128,8 @@ func fitsAttribute(h handler.Header) bool {
 	return len(h.Name) <= 256 && validName.MatchString(h.Name) && !reservedName.MatchString(h.Name) && isText(h.Value)
 }
 
-// pack never returns "", because an attribute cannot be empty.
+// pack returns h as one pair of the URL query in semel-headers. A nil value has no "=". pack never returns
+// "", because an attribute cannot be empty.
 func pack(h handler.Header) string {
 	if h.Value == nil && h.Name != "" {
 		return url.QueryEscape(h.Name)
@@ -132,9 +137,11 @@ func pack(h handler.Header) string {
 	return url.QueryEscape(h.Name) + "=" + url.QueryEscape(string(h.Value))
 }
 
-// deduplicationID covers the headers, because a consumer may tell messages apart by one, such as a tenant.
+// deduplicationID returns the id by which a FIFO queue recognizes and drops a repeat of msg. It is a hash of
+// the payload and the headers, which include the message's id. The other headers count too, because a consumer
+// may tell messages apart by one of them, such as a tenant.
 func deduplicationID(msg *handler.Message, headers handler.Headers) string {
-	if msg.ID == "" { // equal content does not make it a copy
+	if msg.ID == "" { // without an id, two messages with equal content need not be copies
 		return rand.Text()
 	}
 	hash := sha256.New()
@@ -149,6 +156,8 @@ func deduplicationID(msg *handler.Message, headers handler.Headers) string {
 	return hex.EncodeToString(hash.Sum(nil))
 }
 
+// groupID returns the message group for a key. A key that SQS would refuse is hashed. A message without a key
+// needs no order, so it gets a group of its own.
 func groupID(key []byte, deduplicationID string) string {
 	switch {
 	case len(key) == 0:
