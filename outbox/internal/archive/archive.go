@@ -25,7 +25,7 @@ var (
 	ErrRestoreConflict = errors.New("event in the outbox differs from its archived copy")
 )
 
-// Store is outbox.ArchiveStore.
+// Store keeps the files of the archive. It has the methods of outbox.ArchiveStore, which has the contract.
 type Store interface {
 	Create(ctx context.Context, name string, data []byte, retainUntil time.Time) error
 	Read(ctx context.Context, name string) ([]byte, error)
@@ -56,15 +56,17 @@ func New(schemaName string) Table {
 // SQL returns a statement, for the tests of its plan.
 func (s Table) SQL(name string) string { return s.sql(name) }
 
-// Purge describes one purge.
+// Purge has the parameters of one purge. outbox.Store.Purge fills them in.
 type Purge struct {
 	To        Store
-	Retention time.Duration
-	Before    pgtype.Timestamptz
-	Heap      heapwalk.Tables
-	Blocks    int64
-	Batch     int
-	Progress  func(int64, float64)
+	Retention time.Duration      // Retention is how long the archive must keep an object.
+	Before    pgtype.Timestamptz // Before selects the events that were published or discarded earlier.
+	Heap      heapwalk.Tables    // Heap walks through the outbox table, block by block.
+	Blocks    int64              // Blocks is the size of that table, in PostgreSQL's blocks.
+	Batch     int                // Batch limits the events of one object.
+
+	// Progress, if set, gets the total of deleted events, and the scanned fraction of the table.
+	Progress func(int64, float64)
 }
 
 // Purge finishes an interrupted batch, then archives and deletes old events.

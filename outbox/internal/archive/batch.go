@@ -13,9 +13,11 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// archiveBatch is the database record of one object's contents. After a crash,
-// the next purge resumes with exactly these events. One batch is open at a
-// time.
+// archiveBatch is a row of the table archive_batches. It records which events go into one object, a
+// file of the archive. After a crash, the next purge resumes with exactly these events.
+//
+// A batch is open until it is done, and only one is open at a time. It is begun without events, and
+// is then filled with their ids. Each change of its state is a commit of its own:
 //
 //	begun ──► filled ──► (object, manifest) ──► verified ──► (rows deleted) ──► done
 //	             └─► given up: its rows changed before there was an object
@@ -25,8 +27,8 @@ type archiveBatch struct {
 	// ids is nil until the batch is filled.
 	ids []pgtype.UUID
 
-	object string
-	events int
+	object string // object is the name of the file.
+	events int    // events is the number of its lines.
 
 	// sum is the hash of the uncompressed lines.
 	sum [sha256.Size]byte
@@ -35,7 +37,9 @@ type archiveBatch struct {
 	lastSeq     int64
 	archivedAt  time.Time
 	retainUntil time.Time
-	verified    bool
+
+	// verified is set once a purge has read the object back. Rows may be deleted from then on.
+	verified bool
 }
 
 // openBatch returns the open batch, or nil.
@@ -54,6 +58,7 @@ func (a *archiving) openBatch(ctx context.Context) (*archiveBatch, error) {
 	return open[0], nil
 }
 
+// decodeBatch reads a row of queries/archive_open.sql. A batch that is not filled has only its id.
 func decodeBatch(row pgx.CollectableRow) (*archiveBatch, error) {
 	b := &archiveBatch{}
 	var (
@@ -87,7 +92,8 @@ func (a *archiving) begin(ctx context.Context) error {
 	return nil
 }
 
-// fill commits the contents of a batch, unless another purge has filled it.
+// fill makes the rows of c the contents of the batch, and names its object. It changes nothing if
+// another purge has filled the batch already.
 func (a *archiving) fill(ctx context.Context, b *archiveBatch, c *archiveCopy) error {
 	ids := make([]pgtype.UUID, len(c.rows))
 	for i, r := range c.rows {
@@ -110,6 +116,7 @@ func (a *archiving) markVerified(ctx context.Context, b *archiveBatch) (bool, er
 	return n > 0, nil
 }
 
+// giveUp deletes the record of a batch that is not verified. Its events stay in the outbox.
 func (a *archiving) giveUp(ctx context.Context, b *archiveBatch) error {
 	if _, err := a.exec(ctx, a.sql("archive_give_up"), b.id); err != nil {
 		return fmt.Errorf("abandon archive object %q: %w", b.object, err)

@@ -19,14 +19,14 @@ import (
 // or deleting and reinserting it, creates another version.
 type rowVersion struct {
 	id         uuid.UUID
-	ctid, xmin string
+	ctid, xmin string // These system columns are the row's place, and the transaction that wrote it.
 
-	// hash is the hash of the row's line.
+	// hash is the hash of the row's line of JSON in the archive.
 	hash [sha256.Size]byte
 }
 
-// archiveCopy is a set of rows encoded as an object, with the data for its
-// manifest.
+// archiveCopy is a set of outbox rows, encoded in memory as an object: a file of the archive, with one
+// line for each row. It also has the data for the manifest, the file that describes the object.
 type archiveCopy struct {
 	rows []rowVersion
 
@@ -86,6 +86,7 @@ func infinity() pgtype.Timestamptz {
 	return pgtype.Timestamptz{InfinityModifier: pgtype.Infinity, Valid: true}
 }
 
+// nextLine scans the current row of queries/archive_load.sql, and encodes it as a line.
 func nextLine(rows pgx.Rows) (line []byte, row *Row, version rowVersion, err error) {
 	row = &Row{}
 	if err := row.scan(rows, &version); err != nil {
@@ -103,7 +104,7 @@ func firstAndLast(lines []Line) (first, last time.Time) {
 		if at.IsZero() {
 			at = Finite(l.Row.DiscardedAt)
 		}
-		if y := at.Year(); at.IsZero() || y > 9999 || y < 0 { // set manually; JSON cannot encode it
+		if y := at.Year(); at.IsZero() || y > 9999 || y < 0 { // The manifest's JSON cannot hold such a time.
 			continue
 		}
 		if first.IsZero() || at.Before(first) {

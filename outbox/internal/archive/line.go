@@ -15,9 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// Row is an outbox row in the format of an archive line. It has all
-// columns except the generated shard. NULL values are omitted. An encoded
-// payload stays encoded, and the last header names its key.
+// Row is an outbox row as the archive stores it: one line of JSON. It has all columns except shard,
+// which the database computes. NULL values are omitted. A payload that a codec has encoded stays
+// encoded, and the last header names its key. json.go has the types stamp, for times, and blob, for bytes.
 //
 // Fields are written in this order, so a row always produces the same line.
 type Row struct {
@@ -117,19 +117,21 @@ func readLine(line []byte) (*Row, error) {
 	return r, nil
 }
 
-// Each line ends with its own checksum, which locates damage. The hash of the
-// object only detects it.
+// Each line ends with its own checksum of 8 hexadecimal digits, which shows where a file is damaged.
+// The hash of the whole file shows only that it is damaged.
 const (
 	checksumBegin = `,"crc32c":"`
 	checksumEnd   = `"}`
 	checksumSize  = len(checksumBegin) + 8 + len(checksumEnd)
 )
 
+// withChecksum adds the checksum to a JSON object, as its last field. It covers all bytes before that field.
 func withChecksum(object []byte) []byte {
 	open := object[:len(object)-1] // without }
 	return fmt.Appendf(open, "%s%08x%s", checksumBegin, checksum(open), checksumEnd)
 }
 
+// verifyAndDecode checks the field that [withChecksum] has added, and decodes the other fields into v.
 func verifyAndDecode(line []byte, v any) error {
 	cut := len(line) - checksumSize
 	if cut < 0 {

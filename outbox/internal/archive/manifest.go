@@ -45,8 +45,8 @@ const (
 	archiveFormat = 1
 )
 
-// Manifest describes an archive object. It is stored next to the object as one
-// line of JSON.
+// Manifest describes an object, which is a file of archived events. It is stored next to the object as
+// one line of JSON. outbox.Manifest is converted from this type, so both need the same fields.
 type Manifest struct {
 	Format int    `json:"format"`
 	Object string `json:"object"`
@@ -101,7 +101,8 @@ func readManifest(name string, data []byte) (*Manifest, error) {
 	return m, nil
 }
 
-// check compares an object, its decoded lines and their hash with the manifest.
+// check compares an object with the manifest. object is its name, data its compressed bytes, and sum
+// the hash of its uncompressed lines.
 func (m *Manifest) check(object string, data []byte, lines []Line, sum [sha256.Size]byte) error {
 	wrong := func(line int, format string, args ...any) error {
 		return &Error{Object: object, Line: line, Err: fmt.Errorf(format, args...)}

@@ -11,8 +11,10 @@ import (
 	"github.com/semel-go/semel/internal/postgres/heapwalk"
 )
 
-// archiving is one purge with an archive. It scans the table and writes an
-// object whenever it has collected enough rows.
+// archiving is one call of [Table.Purge], whose parameter [Purge] explains the settings. It scans the
+// outbox for old events. Whenever it has collected enough, it writes them to an object, which is a file
+// of the archive, and deletes their rows. A batch in the database records the progress of each object,
+// see [archiveBatch].
 type archiving struct {
 	Table
 	heap      heapwalk.Tables
@@ -23,6 +25,7 @@ type archiving struct {
 	// before is the cutoff for the time of publication or discard.
 	before pgtype.Timestamptz
 
+	// batch limits the events of one object.
 	batch int
 
 	// found holds the events collected for the next object, and bytes their size.
@@ -64,8 +67,9 @@ func (a *archiving) checkColumns(ctx context.Context) error {
 	return nil
 }
 
-// step collects old rows in a range of the table. When it has enough for an
-// object, it archives them and makes the walk repeat the range.
+// step is a [heapwalk.Step]: it collects the old rows in a range of the table's blocks. When it has enough
+// for an object, it archives them. The range may have more old rows, so step then returns limit as the
+// number of rows found, which makes the walk repeat the range.
 func (a *archiving) step(ctx context.Context, from, to pgtype.TID, limit int) (found, deleted int64, err error) {
 	room, n := limit-len(a.found), 0
 	rows, err := a.db.Query(ctx, a.sql("archive_find"), from, to, a.before, room)
@@ -109,7 +113,7 @@ func (a *archiving) flush(ctx context.Context) (deleted int64, err error) {
 			if err := a.begin(ctx); err != nil {
 				return deleted, err
 			}
-			continue // another purge may have been faster
+			continue // Load the open batch, which another purge may have begun first.
 		case b.ids != nil: // filled by another purge
 			n, err := a.resume(ctx)
 			deleted += n
@@ -151,7 +155,8 @@ func (a *archiving) resume(ctx context.Context) (deleted int64, err error) {
 	return a.storeAndDelete(ctx, b, c)
 }
 
-// storeAndDelete writes and verifies the object of a batch, then deletes its rows.
+// storeAndDelete writes and verifies the object of a batch, then deletes its rows. c is a fresh copy of
+// those rows. If the batch was given up, storeAndDelete deletes nothing.
 func (a *archiving) storeAndDelete(ctx context.Context, b *archiveBatch, c *archiveCopy) (deleted int64, err error) {
 	stored, err := a.writeAndVerify(ctx, b, c)
 	if err != nil || stored == nil {

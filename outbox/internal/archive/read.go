@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// Line is a decoded line with a valid checksum.
+// Line is one event of an object, which is a file of the archive. Its checksum was verified.
 type Line struct {
 	Row *Row
 
@@ -69,6 +69,8 @@ func readLines(object string, data []byte) (lines []Line, sum [sha256.Size]byte,
 		case errors.Is(err, io.EOF):
 			return lines, sum, errors.New("data is truncated")
 		}
+
+		// If the gzip stream is damaged, line may be incomplete too. The result then has both errors.
 		row, lineErr := readLine(bytes.TrimSuffix(line, []byte("\n")))
 		if err := errors.Join(lineErr, err); err != nil {
 			return lines, sum, err

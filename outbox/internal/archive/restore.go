@@ -12,7 +12,8 @@ import (
 // restoredAtOnce is the number of rows sent in one batch.
 const restoredAtOnce = 500
 
-// Restore inserts the lines of an object into the outbox. It skips identical rows.
+// Restore inserts the events of an archived file, the object, into the outbox. It skips an event that
+// the outbox has already. If that event differs from its line, the error wraps [ErrRestoreConflict].
 func (s Table) Restore(ctx context.Context, tx pgx.Tx, object string, lines []Line) (restored, skipped int, err error) {
 	for len(lines) > 0 {
 		part := lines[:min(restoredAtOnce, len(lines))]
@@ -45,7 +46,8 @@ func (s Table) restore(ctx context.Context, tx pgx.Tx, lines []Line) (existing [
 	return existing, err
 }
 
-// compare returns an error unless the outbox rows match the archived lines.
+// compare returns an error unless the outbox rows match the archived lines. It encodes the rows as a
+// purge does, and compares the hashes. A row that is neither published nor discarded never matches.
 func (s Table) compare(ctx context.Context, tx pgx.Tx, lines []Line) error {
 	if len(lines) == 0 {
 		return nil

@@ -11,8 +11,9 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// writeAndVerify writes a batch to the archive, reads it back and returns the
-// verified lines. It returns nil if the batch was abandoned because its rows
+// writeAndVerify writes the two files of a batch: the object with the events, and its manifest. It
+// reads them back, and returns the verified lines. b is the database's record of the batch, and c is
+// a fresh copy of its rows. writeAndVerify returns nil if the batch was abandoned because its rows
 // changed before they were archived.
 //
 // It is idempotent: after a crash, or next to another purge, it writes only the
@@ -23,7 +24,7 @@ func (a *archiving) writeAndVerify(ctx context.Context, b *archiveBatch, c *arch
 		switch {
 		case b.verified: // the object may be the only copy of some rows
 			return nil, fmt.Errorf("object %q has disappeared from the archive: restore it, no event is purged until then: %w", b.object, err)
-		case c.sum != b.sum:
+		case c.sum != b.sum: // the rows have changed since the batch was filled
 			return nil, a.giveUp(ctx, b)
 		}
 		if err := a.archive.Create(ctx, b.object, c.object, b.retainUntil); err != nil {
@@ -105,8 +106,9 @@ func (a *archiving) syncObjects(ctx context.Context, b *archiveBatch, object []b
 // deletedAtOnce is how many rows of an object one transaction deletes.
 const deletedAtOnce = 1000
 
-// deleteArchived deletes the rows that match their archived lines. A changed
-// row stays and is archived again later.
+// deleteArchived deletes the rows of c that match their archived lines. archived has the hashes of those
+// lines by event id. The statement also checks that each row still has the version that c has read. A
+// changed row stays and is archived again later.
 func (a *archiving) deleteArchived(ctx context.Context, c *archiveCopy, archived map[[16]byte][sha256.Size]byte) (deleted int64, err error) {
 	var ids []pgtype.UUID
 	var ctids, xmins []string

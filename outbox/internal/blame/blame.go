@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// outageAfter is how many new failures indicate an outage, if their events were all sent after
-	// the last confirmed event.
+	// The judge assumes an outage after outageAfter new failures, if their events were all sent after the
+	// last confirmed event. A failure is new unless its event has failed in the same way before.
 	outageAfter = 3
 
 	// An event can itself cause a short outage each time it is sent, so that it never fails alone.
@@ -32,7 +32,8 @@ type Judge struct {
 	tickets   int64 // tickets is the last ticket that was given out.
 	confirmed int64 // confirmed is the highest ticket of a confirmed attempt.
 
-	// doubts has the highest tickets of new failures that may be an outage, ascending.
+	// doubts has the highest tickets of the failures that may be an outage, in ascending order. An event
+	// that fails again as before adds no ticket.
 	doubts [outageAfter]int64
 
 	// part is nil unless events wait for an unavailable part of the broker, such as a partition.
@@ -41,11 +42,12 @@ type Judge struct {
 	// These fields describe the time since the last confirmation.
 	streak     *streak // streak is nil until an attempt fails.
 	permanents int     // permanents counts the permanent failures that spent an attempt.
-	blameless  int     // blameless counts the blameless failures.
+	blameless  int     // blameless counts the failures that their events cannot have caused.
 	failures   int     // failures counts the events that spent their first attempt.
 }
 
-// streak stands for all failures between two confirmations.
+// streak stands for all failures between two confirmations. The histories of the failed events point
+// to the same streak, so that the later success of one event can clear the others.
 type streak struct {
 	// outage is set if one of the failed events was published later. The streak was then an outage,
 	// and is no evidence against its other events.
@@ -54,13 +56,14 @@ type streak struct {
 
 // History is the evidence against one event. Its zero value has none.
 type History struct {
-	// first and last are the tickets of two failed attempts with the same symptom.
-	// first moves when the evidence starts again.
+	// last is the ticket of the latest failed attempt. first is the ticket of the failure with which the
+	// evidence begins. The evidence begins again if the event fails with another symptom, or if the
+	// streak of first turns out to be an outage. Both are 0 before the first failure.
 	first, last             int64
 	firstStreak, lastStreak *streak
-	symptom                 int
+	symptom                 int // symptom is the kind of those failures, see [Failure].
 
-	failures int
+	failures int       // failures counts all failures, whatever their cause.
 	passes   int       // passes counts how often another event was confirmed between two failures.
 	suspect  bool      // suspect is set if the last failure spent no attempt.
 	blamed   int       // blamed counts the failures in a row that the event caused.
@@ -75,11 +78,11 @@ type History struct {
 // IsSuspect reports whether the event's last failure spent no attempt. h may be nil.
 func (h *History) IsSuspect() bool { return h != nil && h.suspect }
 
-// NeedsOwnBatch reports whether the event may have failed a whole batch, as a
-// timeout does. It must then be sent alone. h may be nil.
+// NeedsOwnBatch reports whether the event may have made a whole batch fail, for example by causing a
+// timeout. It must then be sent alone. Any failure with a symptom counts as such. h may be nil.
 func (h *History) NeedsOwnBatch() bool { return h != nil && h.symptom != 0 }
 
-// Due returns the earliest retry of a suspect. It is zero if any time will do.
+// Due returns the earliest retry of a suspect. It is zero if the suspect may be retried at once.
 func (h *History) Due() time.Time {
 	if h.part != nil && h.part.isOver {
 		return time.Time{}
@@ -100,13 +103,15 @@ func (j *Judge) Ticket() int64 {
 	return j.tickets
 }
 
-// InOutage reports whether the latest events all failed.
+// InOutage reports whether the broker seems to be down: at least outageAfter attempts that were sent after
+// the last confirmed one have failed, and an outage may be the cause.
 func (j *Judge) InOutage() bool { return j.doubts[0] > j.confirmed }
 
 // WorthRetrying reports whether another attempt of a suspect can lead to a verdict.
 // Otherwise the attempt would only test whether the broker is available.
 func (j *Judge) WorthRetrying(h *History) bool {
 	if h.part != nil {
+		// The event waits for a part of the broker. It is retried unless the whole broker may be down.
 		return j.blameless < maxBlameless
 	}
 	return h.blamed > 0 || j.passed(h)
@@ -119,6 +124,8 @@ func (j *Judge) Confirm(h *History, ticket int64) {
 	if h == nil {
 		return
 	}
+
+	// The event has failed before and works now, so the cause of its failures was an outage.
 	if h.firstStreak != nil {
 		h.firstStreak.outage, h.lastStreak.outage = true, true
 	}
@@ -127,10 +134,12 @@ func (j *Judge) Confirm(h *History, ticket int64) {
 	}
 }
 
-// passed reports whether an event that was sent after the last failure was confirmed.
+// passed reports whether the broker has confirmed an event that was sent after the last failure of h.
 func (j *Judge) passed(h *History) bool { return j.confirmed > h.last }
 
-// fail records a failed attempt and reports whether the event caused it.
+// fail records a failed attempt and reports whether the event caused it. The event is the cause if it
+// fails as before, although the broker has confirmed a later event and seems to work. It is also the
+// cause if other events have passed it blameAfter times.
 func (j *Judge) fail(h *History, ticket int64, symptom int) bool {
 	if j.streak == nil {
 		j.streak = &streak{}
@@ -149,7 +158,8 @@ func (j *Judge) fail(h *History, ticket int64, symptom int) bool {
 	return failsAsBefore && brokerWorks || causesOutages
 }
 
-// doubt records that the last failure may be an outage. A repeated failure adds no evidence.
+// doubt makes the event a suspect, because its last failure may be an outage. Only a new failure is
+// evidence of an outage: its ticket replaces the lowest one in j.doubts. A repeated failure adds none.
 func (j *Judge) doubt(h *History, isNew bool) {
 	h.suspect, h.blamed, h.due = true, 0, time.Time{}
 	if isNew {

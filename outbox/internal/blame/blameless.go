@@ -20,22 +20,28 @@ const maxPartDelay = 10 * time.Second
 // relay then retries the events of a partial outage only one at a time.
 const maxBlameless = 100
 
-// partialOutage is shared by the events that wait for a partition, a queue or an encryption key.
+// partialOutage is shared by the events that wait for a part: a partition, a queue or an encryption key.
 // Once the broker confirms one of them, the others are due at once.
 type partialOutage struct{ isOver bool }
 
 // decideBlameless returns [Grace] if other events still succeed, so that only this event's
 // aggregate waits. Otherwise it returns [Doubt], which slows down the whole type.
 func (j *Judge) decideBlameless(h *History, f Failure, retries Retries, now time.Time) Verdict {
-	isNew := h.last == 0
+	isNew := h.last == 0 // The event has not failed before.
+
+	// Other events succeed if the broker has confirmed one from the same batch, or one that was sent
+	// after this attempt or the previous one. The publisher may also say that only a part is down.
 	othersPass := f.OthersConfirmed || errors.Is(f.Err, relayhint.ErrPartial) || j.confirmed > f.Ticket || !isNew && j.passed(h)
 	h.last = f.Ticket
 	j.blameless++
+
+	// An event that already waits for a part goes on waiting for it, unless all recent events have failed.
 	if !othersPass && (h.part == nil || j.InOutage()) {
 		h.part = nil
 		j.doubt(h, isNew)
 		return Verdict{Kind: Doubt, Outage: f.Err}
 	}
+
 	if j.part == nil {
 		j.part = &partialOutage{}
 	}

@@ -15,9 +15,9 @@ const (
 	// event is published.
 	maxPermanents = 10
 
-	// maxFailures limits how many events in a row spend their first attempt. Further failures count
-	// as an outage, which would otherwise block aggregates until their type stops at MaxBlocked.
-	// Blocked aggregates are still retried, which detects recovery.
+	// maxFailures limits how many events in a row spend their first attempt. Further failures count as an
+	// outage. Otherwise they would block more and more aggregates, until the relay stops their type at its
+	// limit MaxBlocked. The relay still retries the blocked aggregates, and so notices a recovery.
 	maxFailures = 100
 
 	// An event may fail as "unavailable" while other events succeed. It seems to be at fault, but a
@@ -31,14 +31,14 @@ var (
 	errManyFailures   = errors.New("too many failed events in a row")
 )
 
-// Retries has the relay's settings for retries.
+// Retries has the settings RetryDelay, RetryMaxDelay and MaxAge of outbox.RelayConfig.
 type Retries struct{ Delay, MaxDelay, MaxAge time.Duration }
 
 // Failure is a failed attempt.
 type Failure struct {
 	Err     error
-	Ticket  int64
-	Symptom int // Symptom is equal for failures of one kind.
+	Ticket  int64 // Ticket is the number that [Judge.Ticket] gave to the attempt.
+	Symptom int   // Symptom is equal for failures of one kind, such as one HTTP status. It is 0 if unknown.
 
 	Blameless       bool // Blameless is set if the event cannot have caused the failure.
 	ClaimsOutage    bool // ClaimsOutage is set if the broker was unavailable or did not answer.
@@ -60,7 +60,8 @@ type Verdict struct {
 type Kind int
 
 const (
-	// Doubt means that the failure may be an outage. The event becomes a suspect.
+	// Doubt means that the failure may be an outage. The event becomes a suspect: it blocks its
+	// aggregate in memory, and spends no attempt.
 	Doubt Kind = iota + 1
 
 	// Grace means that the event fails while others succeed, but spends no attempt yet. It stays a
@@ -80,13 +81,14 @@ func (j *Judge) Decide(h *History, f Failure, retries Retries, now time.Time) Ve
 	blamed := j.fail(h, f.Ticket, f.Symptom)
 	outage := j.possibleOutage(f, blamed)
 	if outage != nil && !blamed {
-		j.doubt(h, h.first == h.last)
+		j.doubt(h, h.first == h.last) // The two tickets are equal unless the event has failed as before.
 		if asked, ok := handler.RetryDelay(f.Err); ok {
 			h.due = now.Add(min(asked, maxGrace))
 		}
 		return Verdict{Kind: Doubt, Outage: outage}
 	}
 
+	// The event seems to be at fault. If its error looks like an outage, it first gets a time of grace.
 	h.blamed++
 	if h.blamed == 1 {
 		h.blamedAt = now
@@ -110,7 +112,8 @@ func (j *Judge) Decide(h *History, f Failure, retries Retries, now time.Time) Ve
 	return Verdict{Kind: Spend, Age: age}
 }
 
-// possibleOutage returns the reason why a failure may be an outage, or nil.
+// possibleOutage returns the reason why a failure may be an outage, or nil. blamed is set if
+// [Judge.fail] has found that the event caused the failure.
 func (j *Judge) possibleOutage(f Failure, blamed bool) error {
 	switch {
 	case f.ClaimsOutage:

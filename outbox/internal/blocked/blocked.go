@@ -24,24 +24,24 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
-// Aggregate is the unit of ordering.
+// Aggregate is the entity whose events keep their order. Kind is its aggregate type, such as "order".
 type Aggregate struct{ Kind, ID string }
 
 // Event identifies an event.
 type Event struct {
 	Aggregate Aggregate
-	Seq       int64
+	Seq       int64 // Seq is its number from the outbox's sequence, which orders the aggregate's events.
 	ID        pgtype.UUID
-	Lease     lease.ID
-	Retry     bool // Retry is set if the reader loaded the event as the head of a block.
+	Lease     lease.ID // Lease covers the aggregate's shard. Only its owner may publish the event.
+	Retry     bool     // Retry is set if the reader loaded the event as the head of a block.
 }
 
 // block keeps the events of one aggregate back.
 type block struct {
 	head      Event
 	transient bool
-	attempts  int            // attempts counts those that the head spent under the present grant.
-	history   *blame.History // history is nil unless the head has failed in this run.
+	attempts  int            // attempts counts the head's attempts since this relay acquired the lease.
+	history   *blame.History // history is the evidence against the head. It is nil if only the row is known.
 
 	// due is the time of the next attempt. It is zero while the failure is being
 	// recorded, and while the head is in quarantine.
@@ -80,6 +80,7 @@ func (s *Set) Holds(a Aggregate, seq int64) bool {
 // IsHead reports whether the event blocks its aggregate.
 func (s *Set) IsHead(e Event) bool { return s.headedBy(e) != nil }
 
+// headedBy returns the block whose head is e, or nil.
 func (s *Set) headedBy(e Event) *block {
 	if b := s.blocks[e.Aggregate]; b != nil && b.head.Seq == e.Seq {
 		return b
@@ -87,7 +88,8 @@ func (s *Set) headedBy(e Event) *block {
 	return nil
 }
 
-// HistoryOf returns the evidence against an event, or nil if it has not failed in this run.
+// HistoryOf returns the evidence against an event that is being retried. It returns nil for a new event,
+// and for a head whose failures the set knows only from its row.
 func (s *Set) HistoryOf(e Event) *blame.History {
 	if !e.Retry {
 		return nil
@@ -137,7 +139,7 @@ func (s *Set) Quarantine(e Event, attempts int) {
 // room for another suspect. The reader must then return to the event.
 func (s *Set) Suspect(e Event, h *blame.History, now time.Time) bool {
 	switch b := s.headedBy(e); {
-	case b != nil:
+	case b != nil: // The event has failed again, and keeps its block.
 		b.history = h
 	case e.Retry || s.Holds(e.Aggregate, e.Seq):
 		// The aggregate's block has changed during the attempt, and the new one decides.

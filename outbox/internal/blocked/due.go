@@ -7,7 +7,8 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
-// Relay answers the questions that [Set.Due] has about the rest of the relay.
+// Relay answers the questions that [Set.Due] has about the rest of the relay. The shared state of
+// package relay implements it.
 type Relay interface {
 	// InMemory reports whether the relay is processing the event with this seq.
 	InMemory(seq int64) bool
@@ -15,14 +16,15 @@ type Relay interface {
 	// Owns reports whether the relay holds a lease.
 	Owns(id lease.ID) bool
 
-	// MayRetry reports whether the head's lease is readable and its type does not back off.
+	// MayRetry reports whether the relay may read the events of the head's lease, and is not pausing the
+	// head's aggregate type after failures.
 	MayRetry(head Event, now time.Time) bool
 }
 
 // Due lists the heads that may be sent again now. A head is the failed event that blocks its
 // aggregate.
 type Due struct {
-	Retries []Event // Retries has the heads of stored blocks that may be sent again.
+	Retries []Event // Retries has the due heads whose rows record their last failure.
 
 	// Suspects has the suspects that may be sent again, and Sending those that
 	// are being sent. Both are by aggregate type.
@@ -38,7 +40,7 @@ type Suspect struct {
 	History *blame.History
 }
 
-// Due returns the heads to retry.
+// Due returns the heads to retry. It also drops the blocks of suspects whose lease the relay has lost.
 func (s *Set) Due(now time.Time, relay Relay) Due {
 	var due Due
 	for _, b := range s.blocks {
@@ -51,6 +53,7 @@ func (s *Set) Due(now time.Time, relay Relay) Due {
 	return due
 }
 
+// check adds the head of b to due, or notes the time at which it becomes due. The head is no suspect.
 func (s *Set) check(b *block, now time.Time, relay Relay, due *Due) {
 	switch {
 	case b.due.IsZero() || relay.InMemory(b.head.Seq):
@@ -62,6 +65,7 @@ func (s *Set) check(b *block, now time.Time, relay Relay, due *Due) {
 	}
 }
 
+// checkSuspect is [Set.check] for a suspect, whose history can delay the retry further.
 func (s *Set) checkSuspect(b *block, now time.Time, relay Relay, due *Due) {
 	if due.Suspects == nil {
 		due.Suspects, due.Sending = make(map[string][]Suspect), make(map[string][]Suspect)
@@ -83,6 +87,7 @@ func (s *Set) checkSuspect(b *block, now time.Time, relay Relay, due *Due) {
 	}
 }
 
+// comesAt lowers d.Next to t, the time at which a block becomes due.
 func (d *Due) comesAt(t time.Time) {
 	if d.Next.IsZero() || t.Before(d.Next) {
 		d.Next = t

@@ -10,14 +10,15 @@ import (
 // publish events out of order. So when a type has too many stored blocks, the type stops: the
 // reader takes none of its new events until there are fewer.
 type Limits struct {
-	// Stored and Suspects limit the blocks of one aggregate type.
+	// Stored and Suspects limit the two kinds of blocks of one aggregate type. A stored block is recorded
+	// in the row of its failed event. A suspect, whose failure may be an outage, blocks only in memory.
 	Stored, Suspects int
 
 	// AllTypes limits each of these two kinds over all types.
 	AllTypes int
 }
 
-// LimitsOf returns the limits for the setting MaxBlocked.
+// LimitsOf returns the limits for the setting outbox.RelayConfig.MaxBlocked, which documents these numbers.
 func LimitsOf(maxBlocked int) Limits {
 	return Limits{Stored: maxBlocked, Suspects: max(10_000, maxBlocked), AllTypes: max(50_000, 2*maxBlocked)}
 }
@@ -53,7 +54,8 @@ func (s *Set) RoomForRows(leases lease.Set) int {
 	return room
 }
 
-// Stops reports whether the reader must pass over all events of a type, except the heads that are due.
+// Stops reports whether a type is stopped. The reader then takes none of its events, except the failed
+// ones whose retry is due.
 func (s *Set) Stops(kind string) bool { return s.stopped[kind] }
 
 // Recount stops each type whose stored blocks are too many, or were not all loaded. It resumes the
@@ -82,6 +84,7 @@ func (s *Set) Recount() (stopped, resumed []string) {
 	return without(s.stopped, before), without(before, s.stopped)
 }
 
+// without returns the types that are in kinds, but not in others.
 func without(kinds, others map[string]bool) (rest []string) {
 	for kind := range kinds {
 		if !others[kind] {

@@ -9,11 +9,11 @@ import (
 // Row is a block that was read from the table. Its head is the failed event that blocks the aggregate.
 type Row struct {
 	Head     Event
-	Attempts int       // Attempts counts those that the head spent under the present grant.
-	Due      time.Time // Due is zero for a head in quarantine.
+	Attempts int       // Attempts counts the head's attempts since this relay acquired the lease.
+	Due      time.Time // Due is the time of the next attempt. It is zero for a head in quarantine.
 }
 
-// Rows is the stored blocks of some leases.
+// Rows is the blocks that the table records for the shards of some leases.
 type Rows struct {
 	Leases      lease.Set
 	ByAggregate map[Aggregate]Row
@@ -28,6 +28,9 @@ type Rows struct {
 // whether the relay is processing the event with a seq.
 func (s *Set) Merge(rows Rows, inMemory func(seq int64) bool) (ended []Event) {
 	s.noteIncomplete(rows.Leases, rows.Incomplete)
+
+	// Drop the blocks that the table no longer has. If the rows of a type are incomplete, such a block may
+	// still exist, so it does not count as ended. That type stops instead.
 	for a, b := range s.blocks {
 		_, found := rows.ByAggregate[a]
 		gone := !found && rows.Leases.Has(b.head.Lease)
@@ -38,6 +41,8 @@ func (s *Set) Merge(rows Rows, inMemory func(seq int64) bool) (ended []Event) {
 			delete(s.blocks, a)
 		}
 	}
+
+	// Add the blocks of the table, or replace those in memory.
 	for a, row := range rows.ByAggregate {
 		if !rows.Leases.Has(row.Head.Lease) {
 			continue
@@ -49,7 +54,7 @@ func (s *Set) Merge(rows Rows, inMemory func(seq int64) bool) (ended []Event) {
 			continue
 		case known.head.Seq == row.Head.Seq:
 			fresh.history = known.history
-		case known.head.Seq < row.Head.Seq:
+		case known.head.Seq < row.Head.Seq: // A later event blocks now, so the events before it are free.
 			ended = append(ended, known.head)
 		}
 		s.blocks[a] = fresh

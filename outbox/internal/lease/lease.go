@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	shardsEach = 4
-	count      = 64
+	shardsEach = 4  // shardsEach is the number of shards in one lease.
+	count      = 64 // count is the number of leases, and of the bits in a Set.
 )
 
 // ID names a lease by its first shard.
@@ -52,7 +52,7 @@ func (s Set) Has(id ID) bool { return s&(1<<id.index()) != 0 }
 // All iterates over the leases in ascending order.
 func (s Set) All() iter.Seq[ID] {
 	return func(yield func(ID) bool) {
-		for left := uint64(s); left != 0; left &= left - 1 {
+		for left := uint64(s); left != 0; left &= left - 1 { // Each step clears the lowest set bit.
 			if !yield(ID(bits.TrailingZeros64(left) * shardsEach)) {
 				return
 			}

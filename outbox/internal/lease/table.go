@@ -2,13 +2,15 @@ package lease
 
 import "time"
 
-// Table is the leases that a relay believes it owns. Its zero value is empty.
+// Table is the leases that a relay believes it owns, each with the epoch of its [Grant]. The relay
+// changes the table as it acquires, renews and releases leases. It asks the table before it reads or
+// sends an event. The zero value is empty.
 //
 // A lease passes through these states:
 //
-//	held      Its blocked aggregates are unknown, so the relay reads nothing yet.
-//	loaded    The relay reads and sends its events until the lease's deadline.
-//	leaving   It is in another relay's share. Events in memory finish, and no more are read.
+//	held      The relay does not know yet which aggregates wait behind a failed event, so it reads nothing.
+//	loaded    The relay has loaded those blocked aggregates. It reads and sends events until the deadline.
+//	leaving   The lease is in another relay's [Share]. Events in memory finish, and no more are read.
 type Table struct {
 	held    Grants
 	loaded  Set
@@ -39,7 +41,7 @@ func (t *Table) Drop(leases Set) {
 }
 
 // Renew moves the deadline of the leases that the database has renewed under the
-// same epoch. It returns the others, which the caller must drop.
+// same epoch. It returns the table's other leases, which are lost. The caller must drop them.
 func (t *Table) Renew(renewed *Grants, deadline time.Time) (lost Set) {
 	kept := t.StillHeld(renewed)
 	for id := range kept.All() {
@@ -112,7 +114,7 @@ func (t *Table) MaySend(g Grant, now time.Time) bool {
 
 // before reports whether now is before t by both the monotonic and the wall
 // clock. The monotonic clock misses a suspend, and the wall clock can be set
-// back.
+// back. Round(0) removes the monotonic reading from a time.
 func before(now, t time.Time) bool {
 	return now.Before(t) && now.Round(0).Before(t.Round(0))
 }

@@ -5,7 +5,8 @@ import "time"
 // lateAfter is the longest usual time between two heartbeats, which come once a second.
 const lateAfter = 3 * time.Second
 
-// Term decides when a relay renews its leases, and for how long.
+// Term decides when a relay renews its leases, and for how long. The relay asks it at each heartbeat:
+// a periodic statement that lists the live relays, and also renews the leases if that is due.
 //
 // A short lease frees the shards of a dead relay soon. But on an overloaded machine or pool, it
 // would expire between two renewals. So after a late heartbeat, the relay takes a long lease.
@@ -36,12 +37,14 @@ func (t *Term) Length(now time.Time) time.Duration {
 // that they do not expire before the next renewal.
 func (t *Term) Current() time.Duration { return t.length }
 
-// IsDue reports whether a heartbeat that begins now must renew the leases.
+// IsDue reports whether a heartbeat that begins now must renew the leases. It must if a third of their
+// length has passed, or if a late heartbeat calls for a longer lease.
 func (t *Term) IsDue(now time.Time) bool {
 	return now.Sub(t.renewed) >= t.length/3 || t.Length(now) > t.length
 }
 
-// Answered records a heartbeat that has renewed nothing.
+// Answered records a heartbeat that has renewed nothing. If that heartbeat is late, the next renewal is
+// a long one. If the lease was short until now, the wait of [Term.MayTakeExpired] also begins.
 func (t *Term) Answered(now time.Time) {
 	if t.isLate(now) {
 		t.wasLate = true
@@ -59,7 +62,8 @@ func (t *Term) Renewed(length time.Duration, began, now time.Time) {
 	t.length, t.renewed = length, began
 }
 
-// Left records that the relay has given up its registration, so the next heartbeat must renew.
+// Left records that the relay has deleted its row in the table relays. Only a renewal creates that row
+// again, so the next heartbeat must renew.
 func (t *Term) Left() { t.renewed = time.Time{} }
 
 // MayTakeExpired reports whether the relay may take the expired leases of other relays. During a

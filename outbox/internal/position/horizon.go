@@ -13,19 +13,19 @@ const NoRewind = math.MaxInt64
 // Horizon limits how far the reader may read, and tracks where events may still
 // appear at positions that it has passed.
 //
-// An event gets its seq before its transaction commits, so it can appear after
-// the reader has passed that seq. The next event of its aggregate may follow
-// immediately and must not be published first. So the reader tracks the
-// transactions that may hold a passed seq, and rewinds when one ends.
+// An event gets its seq, a number from the outbox's sequence, before its transaction commits. So it
+// can appear after the reader has passed that seq. The next event of its aggregate may follow
+// immediately and must not be published first. So the reader tracks the transactions that may hold
+// a passed seq, and rewinds when one ends.
 //
-// The reader ignores seqs assigned after the last refresh, because they may
-// follow an event of an untracked transaction. It also refreshes before it
-// accepts a read, which may contain a transaction's second event without the
-// first.
+// The reader ignores seqs assigned after the last [Horizon.Move], because they may follow an event of
+// an untracked transaction. It may also call Move before it accepts a read, because that read may
+// contain a transaction's second event without the first.
 type Horizon struct {
 	last int64
 
-	// writers has the open transactions. Each may hold the seqs above its value.
+	// writers has the open transactions that write to the outbox, by their virtual transaction ids from
+	// pg_locks. Each may hold any seq above its value in the map.
 	writers map[string]int64
 }
 
@@ -52,13 +52,15 @@ func (h *Horizon) Move(last int64, writers []string) (rewindTo int64) {
 	for _, w := range writers {
 		from, known := h.writers[w]
 		switch {
-		case strings.HasPrefix(w, "-1/"): // Preparing a transaction changes its id.
+		case strings.HasPrefix(w, "-1/"): // A prepared transaction had another id before, so it may hold any seq.
 			from = 0
-		case !known:
+		case !known: // It began to write after the last Move.
 			from = h.last
 		}
 		running[w] = from
 	}
+
+	// Each transaction that has ended may have committed events behind the reader.
 	for w, from := range h.writers {
 		if _, ok := running[w]; !ok {
 			rewindTo = min(rewindTo, from)

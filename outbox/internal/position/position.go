@@ -1,6 +1,9 @@
 // Package position decides where a relay's reader continues in the outbox. It
 // does no I/O, and its types are not safe for concurrent use.
 //
+// The reader reads events in the order of seq, their number from the outbox's sequence. A cursor is the
+// seq after which a read begins. A poll is one round of reads, at most one for each cursor.
+//
 // One rule keeps the order of an aggregate. Once the reader has passed over an
 // event, it takes no later one before it has returned to that event. [Position]
 // applies the rule to events that the reader has seen, and [Horizon] to events that
@@ -45,8 +48,9 @@ type Position struct {
 	leases   lease.Set            // leases are those for which the cursors are valid.
 	sweep    sweep
 
-	// invalid is set when a lease was gained, or an event was passed over because of its
-	// lease. No event is taken until the next poll starts at seq 0.
+	// invalid is set when the cursors may be past unread events, for example because the relay has gained
+	// a lease, or has dropped an event of an expired one. No event is taken until the next poll starts
+	// at seq 0.
 	invalid bool
 
 	// revisits is set when a cursor has returned to events that were held back.
@@ -75,9 +79,10 @@ func (p *Position) Begin(leases lease.Set) (backlog bool) {
 		p.invalid, p.leases, p.revisits = false, leases, true
 		p.Rewind(0)
 	}
-	// A newly detached type starts no later than the shared cursor. Earlier events
-	// may be unread: after a rewind, in another span, or if the log announced the
-	// event that detached it.
+
+	// A newly detached type starts no later than the shared cursor, because it may have unread events
+	// before the skipped one. That happens after a rewind, if another statement reads their range of
+	// shards, or if the skipped event came from PostgreSQL's log.
 	for _, d := range p.detached {
 		if !d.anchored {
 			d.next, d.anchored = min(d.next, p.shared+1), true
@@ -143,8 +148,10 @@ func (p *Position) Advance(c Cursor, reached int64, more bool, now time.Time) {
 			p.sweep.running, p.sweep.took = false, now.Sub(p.sweep.began)
 		}
 	case more || p.detached[c.Kind].next != nothingSkipped:
+		// The type stays detached. Skip keeps the lower seq if this read has skipped an event.
 		p.Skip(c.Kind, reached+1)
 	default:
+		// The shared cursor has ignored this type's events, so it continues no later than the end of this read.
 		delete(p.detached, c.Kind)
 		p.shared = min(p.shared, reached)
 	}
