@@ -25,9 +25,9 @@ const (
 
 // announcement is a commit from the log, with its events in the reader's shards.
 type announcement struct {
-	xid   uint32
+	xid   uint32 // xid is the id of the transaction.
 	ids   []*pgtype.UUID
-	taken time.Time
+	taken time.Time // taken is when the reader took the commit from the feed, the queue that the engine fills.
 }
 
 // readLog enqueues the events that the log has announced, and returns the delay
@@ -57,12 +57,16 @@ func (r *reader) readLog(ctx context.Context, p *plan) (delay time.Duration, err
 		r.counters.fromLog.Add(int64(found.taken))
 		f.unseen = slices.DeleteFunc(f.unseen, func(a announcement) bool { return seen.includes(a.xid) })
 	}
+
+	// The longer the oldest commit has been unseen, the less often the reader checks it.
 	delay = r.nextPollDelay(p, found)
 	var waited time.Duration
 	if len(f.unseen) > 0 {
 		waited = time.Since(f.unseen[0].taken)
 		delay = min(delay, max(minUnseen, waited/4))
 	}
+
+	// A load that has reached its byte limit may have left out announced events. Polling finds them.
 	if found.truncated || waited > maxUnseen {
 		f.leave()
 		return 0, nil

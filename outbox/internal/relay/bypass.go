@@ -13,7 +13,8 @@ import (
 // almost idle, while the events of other aggregates wait in the table.
 //
 // A bypass solves that. The reader removes most events of those few aggregates from the queue, and
-// ignores their rows while it scans the table for other aggregates.
+// ignores their rows while it scans the table for other aggregates. Each type's [stream], which holds
+// its queue, has one bypass. [reader.plan] updates the bypass before each poll.
 //
 // The order is kept: when the bypass ends, the reader first returns to the earliest event that it
 // has removed or ignored.
@@ -61,9 +62,11 @@ func (b *bypass) postpone(until time.Time) {
 // planBypass begins, widens or ends the bypass of a type. The caller holds state.mu, and no read is in progress.
 func (r *reader) planBypass(p *plan, stream *stream, now time.Time) {
 	s, b := r.state, &stream.bypass
+
+	// A detached type has events in the table that the reader has skipped.
 	isFull := s.position.Detached(stream.kind) && !s.streams.isHalfEmpty(stream)
 	switch {
-	case !isFull, b.notBefore.IsZero():
+	case !isFull, b.notBefore.IsZero(): // The wait of bypassAfter begins, or begins again.
 		b.postpone(now.Add(bypassAfter))
 	case b.from == nil && now.Before(b.notBefore):
 		p.wakeAt(b.notBefore, now)
@@ -73,6 +76,8 @@ func (r *reader) planBypass(p *plan, stream *stream, now time.Time) {
 	if b.from == nil {
 		return
 	}
+
+	// A bypass is in progress. It ends once its scan is over and a bypassed aggregate needs more events.
 	p.wakeAt(now.Add(bypassPoll), now)
 	isScanning := s.position.Detached(stream.kind) && !isFull && !stream.backsOff(now)
 	if b.took == 0 && !isScanning {
@@ -93,6 +98,8 @@ func (r *reader) trimQueue(stream *stream, now time.Time) bool {
 	if aggregates >= r.sender.window() || aggregates > kept || len(b.from) >= kept {
 		return false
 	}
+
+	// Each aggregate keeps an equal number of its first events. places counts the events seen so far.
 	places := make(map[blocked.Aggregate]int)
 	stream.queue = slices.DeleteFunc(stream.queue, func(e *event) bool {
 		places[e.aggregate]++

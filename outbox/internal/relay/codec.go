@@ -17,10 +17,11 @@ func (e *undecodedError) Unwrap() error { return e.err }
 
 func isUndecoded(err error) bool { return errors.As(err, new(*undecodedError)) }
 
-// lacksKey reports whether a payload cannot be decoded because its key is unavailable.
+// lacksKey reports whether a payload cannot be decoded because its encryption key is temporarily unavailable.
 func lacksKey(err error) bool { return isUndecoded(err) && msgrow.IsAway(err) }
 
-// decode decodes the payload before the validator and the publisher see it.
+// decode decodes a payload that the writer's codec has encoded, for example by encrypting it. The sender
+// calls it before the validator and the publisher see the message.
 func (e *event) decode(ctx context.Context, codec handler.Codec) error {
 	if !e.encoded.Encoded {
 		return nil
@@ -29,6 +30,8 @@ func (e *event) decode(ctx context.Context, codec handler.Codec) error {
 	if err != nil {
 		return &undecodedError{err}
 	}
+
+	// e.plain and e.encoded hold the encoded payload, which is no longer needed.
 	msg := *e.msg
 	msg.Payload = payload
 	e.msg, e.encoded, e.plain = &msg, msgrow.Payload{}, handler.Message{}

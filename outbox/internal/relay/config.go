@@ -23,6 +23,7 @@ type Config struct {
 	Continue bool // Continue is set if a quarantined event does not block its aggregate.
 	Delete   bool // Delete is set if published rows are deleted instead of marked.
 
+	// Engine is an outbox.Engine, which finds new events in PostgreSQL's log. Without one, the relay polls.
 	Engine interface {
 		Follow(context.Context, commitlog.Source)
 	}
@@ -33,7 +34,8 @@ type Config struct {
 	Logger       *slog.Logger
 }
 
-// Quarantined converts to outbox.Quarantined.
+// Quarantined describes an event that the relay has stopped retrying. It is converted to
+// outbox.Quarantined, so both need the same fields.
 type Quarantined struct {
 	Message  *handler.Message
 	Attempts int

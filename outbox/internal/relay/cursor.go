@@ -11,9 +11,12 @@ import (
 	"github.com/semel-go/semel/outbox/internal/position"
 )
 
-// This file reads pending events from the table, in the order of seq. All aggregate types share one
-// cursor. A type that has fallen behind is detached: it has its own cursor until it has caught up.
-// Package position stores the cursors, and the horizon: the highest seq that is safe to read.
+// This file reads pending events from the table, in the order of seq, their number from the outbox's
+// sequence. [reader.poll] calls [reader.readTable], with a [plan] that lists the cursors to read from.
+//
+// A cursor is the seq after which the reader continues. All aggregate types share one cursor. A type
+// that has fallen behind is detached: it has its own cursor until it has caught up. Package position
+// stores the cursors, and the horizon: the highest seq that is safe to read.
 //
 // One read runs a statement for each span, which is a range of adjacent shards that this relay
 // owns. Each new event is either taken into its queue, or held back: it stays in the table, for
@@ -25,16 +28,17 @@ const horizonFor = 100 * time.Millisecond
 // cursor holds the parameters of one read from a [position.Cursor].
 type cursor struct {
 	name  position.Cursor
-	pace  *cursorPace
-	limit int   // limit is how many events to take at most.
-	after int64 // after is the seq after which the read starts.
+	pace  *cursorPace // pace has the measurements of the cursor's last read, see pace.go.
+	limit int         // limit is how many events to take at most.
+	after int64       // after is the seq after which the read starts.
 
 	// upTo is the highest seq to read: a copy of the horizon at the start of the read. The horizon
 	// itself may move between two spans. If the second span used the newer value, the cursor would
 	// advance past events of the first span that were never read.
 	upTo int64
 
-	// [rangeLimit.apply] sets these fields. isShortened reports that upTo is before the horizon.
+	// [rangeLimit.apply] sets these fields while reads are slow. isShortened reports that upTo is before
+	// the horizon. The server cancels the read after cancelAfter, unless that is 0.
 	isShortened bool
 	cancelAfter time.Duration
 }
@@ -46,11 +50,13 @@ type progress struct {
 	torn      bool  // torn is set if the read may have missed events, so that none was accepted.
 	truncated bool  // truncated is set if the read reached its byte limit.
 
+	// taken counts the events that entered their queues, and heldBack those that must wait in the table.
 	taken, heldBack int
 }
 
 // isSparse reports whether so many events were held back that the next read
-// should omit payloads. If events are large, a few are enough.
+// should omit payloads. They must outnumber the taken events, and make up half a batch. If the read
+// has reached its byte limit, the events are large, and fewer than half a batch are enough.
 func (p progress) isSparse(batch int) bool {
 	return p.heldBack > p.taken && (p.truncated || p.heldBack >= batch/2)
 }
@@ -91,7 +97,8 @@ func (r *reader) nextPacedRead(now time.Time) time.Time {
 	return next
 }
 
-// needsOwnRead reports whether a type is detached and accepts events. The caller holds state.mu.
+// needsOwnRead reports whether a type is detached, and its queue accepts events: it is at least half
+// empty, and is not paused after failures. The caller holds state.mu.
 func (r *reader) needsOwnRead(stream *stream, now time.Time) bool {
 	s := r.state
 	return s.position.Detached(stream.kind) && s.streams.isHalfEmpty(stream) && !stream.backsOff(now)
@@ -112,6 +119,7 @@ func (r *reader) readTable(ctx context.Context, p *plan) (delay time.Duration, e
 		got, err := r.readFrom(ctx, c, p)
 		got, err = r.rangeLimit.adapt(c, got, err)
 		if err != nil || got.torn {
+			// The cursor returns to where this read began, and the next poll repeats the read.
 			r.advance(c, p, progress{last: c.after, more: true, torn: got.torn})
 			r.torn = err == nil
 			return 0, err
@@ -120,9 +128,12 @@ func (r *reader) readTable(ctx context.Context, p *plan) (delay time.Duration, e
 		found.taken += got.taken
 		found.more = found.more || got.more
 	}
+
+	// If the table has no more events, a reader with an engine may now switch to PostgreSQL's log.
 	return r.follower.join(found, r.nextPollDelay(p, found)), nil
 }
 
+// start sets the range of seqs for a cursor's read. [reader.advance] must follow.
 func (r *reader) start(c *cursor, p *plan) {
 	r.state.mu.Lock()
 	defer r.state.mu.Unlock()
@@ -273,7 +284,9 @@ func (r *reader) mayAccept(ctx context.Context, c *cursor, p *plan) (bool, error
 	return rewindTo >= c.after, nil
 }
 
-// refreshHorizon moves the horizon before a read of the table, unless it is fresh enough.
+// refreshHorizon moves the horizon before a read of the table, unless it is fresh enough. After a torn
+// read it is fresh, because [reader.mayAccept] has just moved it. A reader that has not reached the
+// horizon yet keeps it for horizonFor.
 func (r *reader) refreshHorizon(ctx context.Context) error {
 	fresh := r.torn || r.behind && time.Since(r.horizonAt) < horizonFor
 	r.torn = false

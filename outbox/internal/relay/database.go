@@ -13,12 +13,12 @@ import (
 )
 
 var (
-	// errServerChanged ends a run. After a failover or a restore, events that the relay has read
-	// may be gone, and the database may give their seqs to new events.
+	// errServerChanged ends a [run], so that the relay starts again with an empty state. After a failover
+	// or a restore, events that the relay has read may be gone, and new events may get their numbers.
 	errServerChanged = errors.New("another server is the primary, or the server has restarted")
 
-	// errReadOnly refuses a read. A standby lags and lists no open writers, and a former
-	// primary gets no new events.
+	// errReadOnly refuses a read from a read-only server. A standby lags, and cannot list the transactions
+	// that are writing events. A former primary gets no new events.
 	errReadOnly = primary.ErrReadOnly
 )
 
@@ -30,7 +30,7 @@ var (
 type database struct {
 	pool *primary.Pool
 
-	// server is the one on which the run began. Before a run it is nil, and any server will do.
+	// server is the one on which the run began. Before a run it is nil, and reads accept any server.
 	server *durable.Server
 }
 
@@ -77,7 +77,8 @@ func (d database) read(ctx context.Context, b *pgx.Batch) (seen durable.Server, 
 	return seen, err
 }
 
-// readOn is [database.read] on a given connection. It adds no round trip.
+// readOn is [database.read] on a given connection. The check of the server is part of the batch, so it
+// adds no round trip.
 func (d database) readOn(ctx context.Context, conn *pgx.Conn, b *pgx.Batch) (durable.Server, error) {
 	var seen serverState
 	seen.queue(b)
@@ -106,7 +107,7 @@ func (d database) readPrimary(ctx context.Context, b *pgx.Batch) error {
 	})
 }
 
-// use calls f with a connection of the pool.
+// use calls f with a connection of the pool. It closes that connection if f has met a read-only server.
 func (d database) use(ctx context.Context, f func(*pgx.Conn) error) error {
 	conn, err := d.pool.Acquire(ctx)
 	if err != nil {

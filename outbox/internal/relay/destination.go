@@ -14,7 +14,7 @@ import (
 // destination of ordinary events. Both checks need a publisher that describes its destination.
 
 // peers compares this relay's destination with those of the other relays. Relays share the
-// events, so each of two destinations would get only a part. Only the keeper uses it.
+// events, so each of two destinations would get only a part. Only the [keeper] uses it, at each heartbeat.
 type peers struct {
 	*env
 	own *relayhint.KnownDestination // own is nil if it is unknown.
@@ -23,12 +23,15 @@ type peers struct {
 	compared map[[16]byte]bool
 }
 
-// compare warns once about each of the live relays that has another destination.
+// compare warns once about each live relay that has another destination. members has the ids of all
+// live relays, including this one.
 func (p *peers) compare(ctx context.Context, members [][16]byte) {
 	if p.own == nil || len(members) < 2 {
 		p.compared = nil
 		return
 	}
+
+	// Forget the relays that have stopped. No query is needed if all live ones were compared.
 	compared := make(map[[16]byte]bool, len(members))
 	for _, id := range members {
 		if p.compared[id] {
@@ -56,15 +59,15 @@ func (p *peers) compare(ctx context.Context, members [][16]byte) {
 	}
 }
 
-// deadLetterCheck notices dead letters that go where ordinary events go. A letter keeps its
-// type and has a new id, so a consumer there takes it for a new event. It is safe for
-// concurrent use.
+// deadLetterCheck notices dead letters that go where ordinary events go. An inbox can publish a dead
+// letter as an event of the outbox. That event keeps the message's type and has a new id, so an ordinary
+// consumer takes it for a new event. The sender uses the check, which is safe for concurrent use.
 type deadLetterCheck struct {
 	log *slog.Logger
 	own *relayhint.KnownDestination // own is nil if it is unknown.
 
-	mu     sync.Mutex // mu guards the fields below.
-	seen   map[sample]bool
+	mu     sync.Mutex        // mu guards the fields below.
+	seen   map[sample]bool   // seen has the samples that were checked.
 	places map[string]sample // places has the first sample that went to each place.
 }
 

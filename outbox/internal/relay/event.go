@@ -12,20 +12,20 @@ import (
 // event is a row that a relay is processing. It belongs to one component at a time: the
 // reader, then the sender, then the recorder.
 type event struct {
-	seq       int64
+	seq       int64 // seq is its number from the outbox's sequence.
 	id        pgtype.UUID
 	aggregate blocked.Aggregate
 	size      int // size is that of its payload and headers as they are stored.
 
 	// The reader sets these fields.
-	grant lease.Grant // grant is the ownership under which the event was read.
+	grant lease.Grant // grant is the lease of the event's shard, with the epoch that it had at the read.
 	retry bool        // retry is set if the event blocks its aggregate, and was loaded for another attempt.
 
 	// The sender uses these fields.
-	msg     *handler.Message
-	plain   handler.Message // plain is the target of msg, unless the payload was decoded.
-	encoded msgrow.Payload  // encoded is the stored payload until msg has it decoded.
-	ticket  int64           // ticket numbers the running attempt for the blame.Judge.
+	msg     *handler.Message // msg is the message for the publisher.
+	plain   handler.Message  // plain is the message as it was read. msg points to it until a payload is decoded.
+	encoded msgrow.Payload   // encoded is a payload that the codec must still decode. Otherwise it is zero.
+	ticket  int64            // ticket numbers the running attempt for the blame.Judge.
 
 	// The recorder uses these fields.
 	recorded   bool // recorded is set once its result needs no more writing.

@@ -19,22 +19,26 @@ import (
 // an attempt, which its row records. If the cause may be an outage, the event becomes a suspect: it
 // blocks its aggregate only in memory, and spends no attempt.
 //
+// A [stream] is the queue of one aggregate type. After a possible outage, it either searches, by trying
+// other aggregates, or backs off; outage.go explains both.
+//
 // All methods here run inside [sender.applyAnswers], which holds state.mu.
 
 // waitLogEvery is the shortest interval between two logs of [sender.reportWait] for one type.
 const waitLogEvery = 10 * time.Second
 
-// outcome collects the consequences of one attempt.
+// outcome collects the consequences of one attempt to publish a batch.
 type outcome struct {
 	stream    *stream
-	results   []result // results is for the recorder.
-	confirmed int
-	failed    map[blocked.Aggregate]bool
+	results   []result                   // results is for the recorder.
+	confirmed int                        // confirmed counts the events that the broker has confirmed.
+	failed    map[blocked.Aggregate]bool // failed has the aggregates with a failed event in the batch.
 
 	outage            error // outage is the last failure that may be an outage.
 	brokerUnavailable bool  // brokerUnavailable is set if claimsOutage is true for any such failure.
 }
 
+// noteOutage records a failure that may be an outage. [sender.slowDown] acts on it.
 func (o *outcome) noteOutage(err error) {
 	o.outage = err
 	o.stream.searched++
@@ -50,7 +54,8 @@ func (s *sender) fail(o *outcome, e *event, err error) {
 	case asksForPause(err):
 		o.noteOutage(err)
 		s.state.skip(e)
-		if len(o.stream.queue) == 0 { // The reader would bring the event back at once.
+		if len(o.stream.queue) == 0 {
+			// The reader would bring the event back at once. With this count, the stream backs off instead.
 			o.stream.searched = searchStep
 		}
 	default:
@@ -62,7 +67,8 @@ func (s *sender) fail(o *outcome, e *event, err error) {
 	o.failed[e.aggregate] = true
 }
 
-// blockAggregate blocks the aggregate of a failed event.
+// blockAggregate asks the stream's judge for the cause of a failure, and blocks the event's aggregate
+// as the verdict requires. [blame.Kind] explains the three verdicts.
 func (s *sender) blockAggregate(o *outcome, e *event, err error) {
 	history := cmp.Or(s.state.blocked.HistoryOf(e.ref()), &blame.History{})
 	verdict := o.stream.judge.Decide(history, blame.Failure{
@@ -88,9 +94,11 @@ func (s *sender) blockAggregate(o *outcome, e *event, err error) {
 	case blame.Grace:
 		s.suspect(e, history)
 		switch {
-		case !s.state.blocked.Holds(e.aggregate, e.seq): // There are too many suspects, so the reader reads the event again.
+		case !s.state.blocked.Holds(e.aggregate, e.seq):
+			// There are too many suspects, so the stream backs off, and the reader then reads the event again.
 			o.outage, o.stream.searching = err, false
 		case !o.stream.judge.WorthRetrying(history):
+			// The whole broker may be down, so the next attempt is a single trial after a delay.
 			o.stream.nextTrial = time.Now().Add(o.stream.backoff.NextBackOff())
 		}
 	case blame.Spend:
@@ -170,7 +178,8 @@ func asksForPause(err error) bool {
 }
 
 // symptomOf returns a number that is equal for similar failures. Package blame uses it to see
-// whether an event fails in the same way as before.
+// whether an event fails in the same way as before. A publisher may supply a positive number, such as
+// an HTTP status. Without one, errors that claim an outage get -1, and all others 0.
 func symptomOf(err error) int {
 	symptom := relayhint.Symptom(err)
 	if symptom == 0 && claimsOutage(err) {

@@ -14,6 +14,12 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
+// This file runs the reader's statements that return events. They go through [table.query], which checks
+// that the server, the table and the sequence are still those on which the relay began.
+//
+// A seq is an event's number from that sequence, and a span is a range of shards that the relay owns. An
+// event is ready if its row is not published, discarded, quarantined or waiting for a retry.
+
 const (
 	// maxRead limits the payload bytes of one read.
 	maxRead = 8 << 20
@@ -26,13 +32,15 @@ const (
 type page struct {
 	events    []*event
 	truncated bool // truncated is set if the read stopped at maxRead, so that rows may be missing.
-	server    durable.Server
+
+	// server has answered the read. [table.awaitStandby] waits for its standby.
+	server durable.Server
 }
 
 // lastSeq must not be called on an empty page.
 func (p page) lastSeq() int64 { return p.events[len(p.events)-1].seq }
 
-// read returns up to limit ready events of a span, between two seqs.
+// read returns up to limit ready events of a span, with a seq above after and not above upTo.
 func (t *table) read(ctx context.Context, span lease.Span, after, upTo int64, limit int, cancelAfter time.Duration) (found page, err error) {
 	b := t.newBatch(cancelAfter)
 	b.Queue(t.sql("read"), after, span.Lo, span.Hi, limit, upTo).Query(t.collectInto(&found))
@@ -64,7 +72,7 @@ func (t *table) newBatch(cancelAfter time.Duration) *pgx.Batch {
 	return b
 }
 
-// load returns those of these events that are still to be published.
+// load returns the events with these ids, unless they are published, discarded or quarantined.
 func (t *table) load(ctx context.Context, ids []pgtype.UUID) (found page, err error) {
 	b := &pgx.Batch{}
 	b.Queue(t.sql("load"), ids).Query(t.collectInto(&found))
@@ -72,8 +80,9 @@ func (t *table) load(ctx context.Context, ids []pgtype.UUID) (found page, err er
 	return found, err
 }
 
-// loadAnnounced returns those of these events that are ready. The snapshot is taken
-// first, so the load has seen every commit that the snapshot includes.
+// loadAnnounced returns the ready events among those that PostgreSQL's log has announced, see
+// announced.go. seen tells which commits were visible. That snapshot is taken first, so the load has
+// seen every commit that the snapshot includes.
 func (t *table) loadAnnounced(ctx context.Context, ids []*pgtype.UUID) (found page, seen snapshot, err error) {
 	var last int64
 	b := &pgx.Batch{}

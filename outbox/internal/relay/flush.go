@@ -19,18 +19,20 @@ const flushPoll = 20 * time.Millisecond
 //
 // It reads the table and not the relay's memory, because other relays own some of the shards.
 func (r *Relay) Flush(ctx context.Context) error {
+	// last is the highest sequence number to wait for. The first successful read sets it.
 	last, notified := int64(math.MaxInt64), false
 	for {
 		newest, err := r.newestPending(ctx, last)
 		switch {
 		case sqlstate.IsMisinstalled(err):
 			return err
-		case err != nil: // One broken connection is no outage, and an outage may end.
+		case err != nil: // Flush tries again after a broken connection or an outage.
 		case newest == 0:
 			return nil
 		default:
 			last = newest // Later events must not prolong the wait.
 			r.Wake()
+			// The relays of other processes are woken only once.
 			notified = notified || Notify(ctx, r.env.db.pool, ChannelOf(r.env.cfg.Schema), "") == nil
 		}
 		pace.Sleep(flushPoll, ctx.Done())

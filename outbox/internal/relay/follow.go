@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// A reader that follows the log still reads the table once in sweepPolls times
-	// Poll. The log does not show rows that an operator has made pending again.
+	// A reader that follows the log still reads the table after sweepPolls intervals of [Config.Poll],
+	// because the log does not show rows that an operator has made pending again.
 	sweepPolls = 5
 
 	// joinPoll is the longest delay of a reader that is about to follow the log.
@@ -24,8 +24,8 @@ const (
 //
 // The feed has only new commits. So the reader may rely on it only while each pending event of its
 // shards is in memory, waits behind a failed event, or is still to come from the feed. The feed has
-// the order of commits, which is the order of seq within an aggregate. So no event is lost or
-// overtaken.
+// the order of commits, which is also the order of an aggregate's events in the table. So no event is
+// lost or overtaken.
 //
 // Whenever that condition may be false, the reader leaves the log and polls. It joins the log again
 // in three steps:
@@ -35,7 +35,7 @@ const (
 //     One of them may be in the log already, and not yet visible.
 //  3. It reads the table to its end.
 //
-// Reading the log moves no cursor, so the reader may poll at any time.
+// Reading the log does not advance the reader's position in the table, so the reader may poll at any time.
 type follower struct {
 	*env
 	state *state
@@ -45,7 +45,7 @@ type follower struct {
 	listed    bool      // listed is set once step 2 knows its transactions.
 	awaited   []string  // awaited has those of them that are still open.
 	swept     time.Time // swept is the last time that step 3 was taken.
-	following bool
+	following bool      // following is set from step 3 until the reader leaves the log.
 
 	// unseen has the commits that were taken from the feed and are not yet visible.
 	unseen []announcement
@@ -70,7 +70,7 @@ func (f *follower) runEngine(ctx context.Context) {
 	}
 }
 
-// readsLog decides whether a poll reads the log.
+// readsLog decides whether a poll reads the log. It leaves the log if the feed has missed a commit.
 func (f *follower) readsLog() bool {
 	if !f.hasEngine() {
 		return false
@@ -96,8 +96,9 @@ func (f *follower) leave() {
 	f.setFollowing(false)
 }
 
-// awaitWriters takes step 2, with a horizon that was moved at movedAt. It is called
-// between the refresh of the horizon and the read.
+// awaitWriters takes step 2, without blocking. The horizon lists the transactions that were writing at
+// movedAt, and that list counts only if it is newer than step 1. The reader calls awaitWriters between
+// the refresh of the horizon and the read.
 func (f *follower) awaitWriters(horizon *position.Horizon, movedAt time.Time) {
 	if !f.hasEngine() || !movedAt.After(f.restarted) {
 		return
@@ -114,7 +115,7 @@ func (f *follower) join(found progress, delay time.Duration) time.Duration {
 	switch {
 	case !f.hasEngine() || !f.feed.Intact():
 		return delay
-	case found.more:
+	case found.more: // The table has a backlog, so the steps begin again.
 		f.leave()
 	case f.listed && len(f.awaited) == 0:
 		f.swept = time.Now()

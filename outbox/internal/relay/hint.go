@@ -15,8 +15,8 @@ import (
 // hint, a wake-up in memory, to the relays of its process. Another process may own the event's
 // shard, so those relays forward the hint with NOTIFY.
 //
-// Unlike a user's call of Wake, a hint never makes the reader poll sooner than quickPoll after its
-// last poll. So steady traffic still forms batches.
+// Unlike a user's call of Wake, a hint never makes the reader poll sooner than quickPoll (see pace.go)
+// after its last poll. So steady traffic still forms batches.
 
 const (
 	// If a process runs more than maxHinted relays with one schema name, a write wakes none of
@@ -24,8 +24,8 @@ const (
 	// write would otherwise make the relays of all tenants poll.
 	maxHinted = 4
 
-	// forwardEvery is the minimum interval between hints to other processes. Their readers poll
-	// three times meanwhile.
+	// forwardEvery is the minimum interval between hints to other processes. After a hint, their readers
+	// poll at short intervals, three times within forwardEvery.
 	forwardEvery = 4 * quickPoll
 
 	// hintPayload marks a notification as a hint.
@@ -57,11 +57,13 @@ func Hint(schemaName string) {
 // hintReceiver passes the hints of this process to a run's reader, and to the other relays.
 type hintReceiver struct {
 	*env
-	state           *state
+	state *state
+
+	// [Hint] sends both signals. reader wakes the relay's own reader, and forward wakes [hintReceiver.run].
 	reader, forward signal
 }
 
-// run receives hints until ctx ends.
+// run forwards the hints of this process to the other relays, until ctx ends.
 func (h *hintReceiver) run(ctx context.Context) {
 	h.register()
 	defer h.unregister()
@@ -82,7 +84,7 @@ func (h *hintReceiver) run(ctx context.Context) {
 func (h *hintReceiver) ownsAllShards() bool {
 	h.state.mu.Lock()
 	defer h.state.mu.Unlock()
-	return h.state.leases.Held() == lease.Share(0, 1)
+	return h.state.leases.Held() == lease.Share(0, 1) // The share of a single relay has all leases.
 }
 
 func (h *hintReceiver) register() {

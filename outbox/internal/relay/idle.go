@@ -10,7 +10,7 @@ import (
 // empty outbox. So once the reader is at rest, which means that empty polls have raised its delay
 // to [Config.Poll], it first makes a check of one round trip.
 //
-// If no event is ready or blocks its aggregate, and the sequence has assigned no new seq, a poll
+// If no event is ready or blocks its aggregate, and the outbox's sequence has not advanced, a poll
 // would find nothing. Skipping it changes none of the reader's state, so it is as safe as a longer
 // [Config.Poll].
 func (r *reader) isStillIdle(ctx context.Context) (bool, error) {
@@ -21,8 +21,9 @@ func (r *reader) isStillIdle(ctx context.Context) (bool, error) {
 	if r.rangeLimit.isLimited() { // The check reads the index from its start, which is too slow now.
 		return false, nil
 	}
-	var last int64
-	var unfinished bool
+
+	var last int64      // last is the sequence's last number. The horizon has its value from the last poll.
+	var unfinished bool // unfinished is set if an event is ready, or blocks its aggregate.
 	b := &pgx.Batch{}
 	b.Queue(r.sql("idle_check")).QueryRow(func(row pgx.Row) error { return row.Scan(&last, &unfinished) })
 	_, err := r.table.query(ctx, b)

@@ -21,25 +21,29 @@ import (
 var errNoLeaseRows = errors.New("the table relay_leases lacks rows, as after pg_dump --schema-only, so events are not published: " +
 	"run in Semel's schema: INSERT INTO relay_leases (lo, hi) SELECT lo, lo + 3 FROM generate_series(0, 252, 4) AS lo ON CONFLICT DO NOTHING")
 
-// keeper acquires, renews and releases the relay's leases. The live relays divide the leases
-// evenly, and each relay's part is its share. At each heartbeat the keeper computes that share,
-// releases the leases outside it, and acquires the missing ones. It records the result in the
-// lease.Table, which the other components read.
+// keeper acquires, renews and releases the relay's leases. A lease gives one relay the events of four
+// shards, see package lease. The live relays divide the leases evenly, and each relay's part is its share.
+//
+// At each heartbeat, usually once a second, the keeper computes that share, releases the leases outside
+// it, and acquires the missing ones. It records the result in the lease.Table, which the other
+// components read.
 //
 // The keeper does not acquire a lease while events from an earlier ownership of that lease are in
 // memory. Otherwise a newly read event could overtake one that is still being sent.
 type keeper struct {
 	*env
 	state *state
-	owner uuid.UUID
-	peers peers
-	term  *lease.Term
+	owner uuid.UUID   // owner is this relay's id in the tables relays and relay_leases.
+	peers peers       // peers warns if another relay publishes to another destination.
+	term  *lease.Term // term decides when the leases are renewed, and for how long.
 
 	// waiting is active while other relays hold leases of the share.
 	waiting trouble
 }
 
 func newKeeper(env *env, shared *state, self member, destination *relayhint.KnownDestination) *keeper {
+	// The keeper has its own view of the pool, so that it can renew the leases while slow statements
+	// hold all connections.
 	own := *env
 	own.db.pool = env.db.pool.ForLeases()
 	return &keeper{
@@ -70,6 +74,7 @@ func (k *keeper) run(ctx, work context.Context) {
 	}
 }
 
+// maintain does the work of one heartbeat.
 func (k *keeper) maintain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, min(k.cfg.StatementTimeout, k.cfg.Lease/3))
 	defer cancel()
@@ -88,9 +93,9 @@ func (k *keeper) maintain(ctx context.Context) error {
 	return k.reportWait(ctx, share)
 }
 
-// reportWait logs the start and the end of a wait for other relays' leases. After a crash
-// that wait takes up to a lease, and the relay would seem to hang. A wait for a lease
-// without a row would never end, so it is an error.
+// reportWait logs the start and the end of a wait for other relays' leases. If another relay has
+// crashed, the wait lasts until its leases expire, and without a log this relay would seem to hang. A
+// wait for a lease without a row would never end, so it is an error.
 func (k *keeper) reportWait(ctx context.Context, share lease.Set) error {
 	k.state.mu.Lock()
 	missing := share &^ k.state.leases.Held()
@@ -116,10 +121,11 @@ func (k *keeper) reportWait(ctx context.Context, share lease.Set) error {
 	return nil
 }
 
-// share returns the leases that belong to this relay.
+// share returns the leases that belong to this relay. members has the sorted ids of the live relays.
 func (k *keeper) share(members [][16]byte) lease.Set {
 	rank := slices.Index(members, [16]byte(k.owner))
-	if rank < 0 { // The registration has expired after a clock change or a long freeze.
+	if rank < 0 {
+		// This relay's row has expired after a clock change or a long freeze. It counts itself as the last.
 		return lease.Share(len(members), len(members)+1)
 	}
 	return lease.Share(rank, len(members))
@@ -140,6 +146,7 @@ func (k *keeper) heartbeat(ctx context.Context) (members [][16]byte, err error) 
 	return members, err
 }
 
+// members returns the live relays, and renews nothing.
 func (k *keeper) members(ctx context.Context, conn *pgx.Conn) (members [][16]byte, _ error) {
 	var id [16]byte
 	if err := pgscan.Each(ctx, conn, []any{&id}, func() { members = append(members, id) }, k.sql("members")); err != nil {
@@ -175,8 +182,9 @@ func (k *keeper) keepOnly(ctx context.Context, renewed *lease.Grants, deadline t
 	readable := s.leases.Readable(now).Leases()
 	lost := s.leases.Renew(renewed, deadline)
 	s.giveUp(lost)
-	// If the answer to an acquiring statement was lost, the relay owns leases that it does not
-	// know.
+
+	// If the answer to an acquiring statement was lost, the renewal returns leases that the relay does not
+	// know. The relay adopts them, unless events from an earlier ownership are still in memory.
 	if unknown := renewed.Leases() &^ s.leases.Held(); unknown != 0 {
 		s.gain(renewed.Only(unknown&^s.memory.leases()), deadline)
 	}

@@ -22,7 +22,8 @@ const (
 	notifySQL = `SELECT pg_notify($1, $2)`
 )
 
-// Notify sends a notification.
+// Notify sends a NOTIFY, which wakes the relays that listen on the channel. The payload is empty, or
+// marks the notification as a hint (see hint.go).
 func Notify(ctx context.Context, pool *primary.Pool, channel, payload string) error {
 	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
 	defer cancel()
@@ -39,13 +40,17 @@ func ChannelOf(schemaName string) string {
 	return "semel_outbox_" + hex.EncodeToString(sum[:8])
 }
 
-// listener wakes the reader on each notification. The reader polls in any case.
+// listener subscribes a relay to the notifications of its schema, which wake the reader. They only shorten
+// the delay of events, because the reader polls in any case.
 type listener struct {
 	*env
+
+	// A hint (see hint.go) signals hinted, and any other notification signals written. The reader waits on both.
 	written, hinted signal
 }
 
-// run listens until ctx ends, on the connection of the run's pool and server.
+// run stays subscribed until ctx ends, and logs the faults of the connection. The relays of a pool share
+// that connection, which sends the signals itself, see listenconn.go.
 func (l listener) run(ctx context.Context) {
 	sub := &subscriber{channel: ChannelOf(l.cfg.Schema), written: l.written, hinted: l.hinted, broken: make(chan error, 1)}
 	conn := l.listenConns.join(ctx, l.env, sub)
@@ -58,7 +63,7 @@ func (l listener) run(ctx context.Context) {
 			l.log.InfoContext(ctx, "relay polls", slog.Duration("at_rest_every", l.cfg.Poll), slog.Any("because", errNoNotifications))
 			return
 		case err := <-broken:
-			broken = nil // One log line is enough.
+			broken = nil // A nil channel is never ready, so only the first failure is logged.
 			l.log.InfoContext(ctx, "relay lost its LISTEN connection: polling until it reconnects", slog.Any("error", err))
 		}
 	}

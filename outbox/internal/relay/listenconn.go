@@ -43,9 +43,9 @@ func listenConnsOf(pool *pgxpool.Pool) *listenConns {
 
 // subscriber is a running relay that receives notifications from a listenConn.
 type subscriber struct {
-	channel string
-	written signal
-	hinted  signal
+	channel string     // channel is the notification channel of the relay's schema.
+	written signal     // written wakes the relay's reader.
+	hinted  signal     // hinted does the same for a hint, which is less urgent, see hint.go.
 	broken  chan error // broken has capacity 1, for the first failure of the connection.
 }
 
@@ -93,13 +93,15 @@ type listenConn struct {
 
 	mu sync.Mutex // mu guards the fields below.
 
-	// subscribers has the runs by their channel. One schema may have several relays.
+	// subscribers has the relays by their channel. One schema may have several relays.
 	subscribers map[string][]*subscriber
 
 	// interrupt ends the current wait for notifications, because the channels have changed.
 	interrupt context.CancelFunc
 }
 
+// add adds a subscriber. It interrupts the wait for notifications, so that the connection listens to the
+// new channel.
 func (l *listenConn) add(sub *subscriber) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -139,6 +141,7 @@ func (l *listenConn) run(ctx context.Context) {
 	}
 }
 
+// report passes a failure of the connection to the subscribers, which log it. It never blocks.
 func (l *listenConn) report(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -152,6 +155,8 @@ func (l *listenConn) report(err error) {
 	}
 }
 
+// listenOnce listens on one connection until that fails, or ctx ends. It calls onListening once the test
+// notification has arrived.
 func (l *listenConn) listenOnce(ctx context.Context, onListening func()) error {
 	pooled, err := l.db.pool.Acquire(ctx)
 	if err != nil {
@@ -167,6 +172,8 @@ func (l *listenConn) listenOnce(ctx context.Context, onListening func()) error {
 		return err
 	}
 	onListening()
+
+	// listening has the session's channels. The test channel has no subscriber, so the first update drops it.
 	listening := map[string]bool{testChannel: true}
 	for ctx.Err() == nil {
 		if err := l.listenUntilChange(ctx, conn, listening); err != nil {
@@ -205,8 +212,8 @@ func (l *listenConn) checkNotifications(ctx context.Context, conn *pgx.Conn) err
 			return errNoNotifications
 		case err == nil && got.Payload == word:
 			return nil
-		case err == nil:
-		case ctx.Err() == nil && waiting.Err() != nil:
+		case err == nil: // This is the test notification of another connection.
+		case ctx.Err() == nil && waiting.Err() != nil: // The notification has not arrived in time.
 			return errNoNotifications
 		default:
 			return fmt.Errorf("test notification delivery: %w", err)
@@ -243,7 +250,7 @@ func (l *listenConn) listenUntilChange(ctx context.Context, conn *pgx.Conn, list
 }
 
 // changes updates listening to the channels of the subscribers, and returns the statements
-// that do the same in the session. The next subscriber calls interrupt.
+// that do the same in the session. It also stores interrupt, which is called when the next subscriber joins.
 func (l *listenConn) changes(listening map[string]bool, interrupt context.CancelFunc) (statements string, added []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -6,10 +6,10 @@ import (
 
 // memory holds the events that the relay is processing: queued, being sent, or being recorded.
 // Their rows are still pending, so a read can return them again. The reader looks here to avoid
-// taking an event twice.
+// taking an event twice. It finds an event by its seq, the number from the outbox's sequence.
 type memory struct {
 	bySeq map[int64]*event
-	top   int64 // top is the highest seq that was ever added. It saves most lookups.
+	top   int64 // top is the highest seq that was ever added. Most new events are above it, and need no lookup.
 	bytes int   // bytes is the size of all events.
 
 	// finished has the events whose results are recorded. They stay until the next

@@ -3,8 +3,8 @@ package relay
 import "time"
 
 // Frequent reads shorten the delay of events, but load the database. This file balances the two:
-// pollInterval chooses the time between polls, and pace the size and the time of one cursor's
-// reads.
+// pollInterval chooses the time between the reader's polls. A poll reads from one or more cursors, which
+// are positions in the table (see cursor.go). cursorPace chooses the size and the time of those reads.
 
 const (
 	// quickPoll is the delay after a poll that found events. Each empty poll doubles the delay, up
@@ -25,7 +25,7 @@ const (
 
 // pollInterval decides how long a reader that has caught up waits between polls.
 type pollInterval struct {
-	longest     time.Duration
+	longest     time.Duration // longest is [Config.Poll].
 	delay       time.Duration // delay is the previous delay.
 	polled      time.Time     // polled is when the last poll ended.
 	gatherUntil time.Time     // gatherUntil defers wake-ups, so that a batch can form.
@@ -54,8 +54,8 @@ func (r *pollInterval) reset() { r.delay, r.atRest = 0, false }
 
 // cursorPace sizes and times a cursor's next read, based on its last one.
 type cursorPace struct {
-	fit    int           // fit is how many events fit into the byte limit. Zero means no such limit.
-	sparse bool          // sparse is set if most events were held back.
+	fit    int           // fit is how many events fit into maxRead bytes. It is 0 while events are small.
+	sparse bool          // sparse is set if most events had to wait. The next read then omits payloads.
 	took   time.Duration // took is the duration of the read.
 	due    time.Time     // due is the time of the next read, if the last one only skipped events.
 }
@@ -69,8 +69,9 @@ func (p *cursorPace) limit(room int) int {
 	return room
 }
 
-// adapt sizes the next read after one that requested limit events. The size doubles
-// with each full read, until it reaches the capacity of a queue.
+// adapt sizes the next read after one that requested limit events. If that read has reached the byte
+// limit, the next one requests only as many events as it got. The size then doubles with each full
+// read, until it reaches the capacity of a queue.
 func (p *cursorPace) adapt(got page, limit, capacity int) {
 	switch {
 	case got.truncated:
@@ -84,8 +85,9 @@ func (p *cursorPace) adapt(got page, limit, capacity int) {
 }
 
 // skipDelay returns how long a busy relay delays a cursor whose last read only skipped events. Such
-// a cursor looks for events of other types behind a backlog. If the relay has seen only one type,
-// there are probably none, so the delay is longer. It is capped so that one slow read does not
+// a cursor looks for events of other types behind a backlog. The delay is a multiple of the read's
+// duration, so that these reads take about a tenth of the time. If the relay has seen only one type,
+// there are probably no others, so the delay is longer. It is capped so that one slow read does not
 // cause a long delay.
 func (p *cursorPace) skipDelay(onlyType bool, poll time.Duration) time.Duration {
 	delay := 10 * p.took

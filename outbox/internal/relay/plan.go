@@ -40,11 +40,11 @@ func (r *reader) plan(fromLog bool) *plan {
 	now := time.Now()
 	p := &plan{grants: s.leases.Readable(now), rewindTo: position.NoRewind, maxDelay: r.cfg.Poll}
 
-	r.stoppedTypes.update(s)
+	r.stoppedTypes.update(s) // A type stops while too many of its aggregates wait behind failed events.
 	r.planRetries(p, now)
 	for _, stream := range s.streams.byKind {
 		p.wakeAt(stream.backoffUntil, now)
-		if !r.sender.ordered {
+		if !r.sender.ordered { // Only a publisher that keeps no order needs a bypass, see bypass.go.
 			r.planBypass(p, stream, now)
 		}
 	}

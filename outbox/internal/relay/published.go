@@ -12,6 +12,10 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
+// This file is the part of the [recorder] that marks events as published, after the broker has confirmed
+// them. The statement changes a row only if the event's grant is still valid: the relay owns the lease
+// of the event's shard, under the same epoch as when it read the event. See package lease.
+
 // recordConfirmed marks the confirmed events among the results as published, normally in one
 // statement. One locked or rejected row fails that whole statement. Its events then go to
 // [recorder.markAfterRefusal], so that this row does not delay the others.
@@ -72,7 +76,7 @@ func (r *recorder) markRows(ctx context.Context, events []*event, grants *lease.
 	if r.cfg.Delete {
 		sql = r.sql("delete_published")
 	}
-	var stale int64
+	var stale int64 // stale counts the events whose rows the statement has not changed.
 	b := &pgx.Batch{}
 	b.Queue(r.sql("force_index"))
 	b.Queue(sql, eventIDs(events), grants.Leases().FirstShards(), grants.Epochs(), r.owner).Exec(func(tag pgconn.CommandTag) error {
@@ -90,8 +94,8 @@ func (r *recorder) markRows(ctx context.Context, events []*event, grants *lease.
 	return nil
 }
 
-// finishPublished finishes and counts published events. If one of them has blocked its aggregate,
-// that block is released.
+// finishPublished counts published events, and lets the reader forget them. If an event had failed
+// before, it has blocked the later events of its aggregate. That block is released.
 func (r *recorder) finishPublished(events []*event) {
 	r.counters.addSent(events)
 	s := r.state

@@ -9,7 +9,8 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// minRange is a number of seqs that is quick to read, even if all their rows are dead.
+// minRange is a number of seqs that is quick to read, even if all their rows are dead. A seq is an
+// event's number from the outbox's sequence, by which the reader reads the table (see cursor.go).
 const minRange = 1000
 
 // rangeLimit limits the range of seqs that one read covers. Its zero value sets no limit.
@@ -51,15 +52,20 @@ func (r *rangeLimit) apply(c *cursor, timeout time.Duration) {
 	}
 }
 
-// adapt changes the range after a read, and returns the progress of its cursor.
+// adapt changes the range after a read, and returns the progress of its cursor. got and err are the
+// result of that read.
 func (r *rangeLimit) adapt(c *cursor, got progress, err error) (progress, error) {
 	switch {
 	case c.cancelAfter > 0 && sqlstate.Is(err, sqlstate.Cancelled):
+		// The range was too long. That is no error: the cursor stays, and tries a shorter range.
 		r.seqs = max(min(r.seqs, c.upTo-c.after)/8, minRange)
 		return progress{last: c.after, more: true}, nil
 	case !r.isLimited(), err != nil, got.torn, got.more:
+		// There is no limit, or the read has not reached the end of its range.
 		return got, err
 	}
+
+	// A read is quick if it takes little longer than one of minRange, and is far from being cancelled.
 	if r.seqs == minRange {
 		r.overhead = c.pace.took
 	}
@@ -70,6 +76,8 @@ func (r *rangeLimit) adapt(c *cursor, got progress, err error) (progress, error)
 	case isQuick && c.after == 0: // One read covers the whole table again.
 		r.seqs = 0
 	}
+
+	// The read has covered its whole range, so the cursor moves to the end, even if it found no event.
 	got.last, got.more = max(c.after, c.upTo), c.isShortened
 	return got, nil
 }

@@ -21,16 +21,19 @@ type reader struct {
 	written signal // written tells the reader that events were written.
 	hinted  signal // hinted does the same, but leaves time for a batch to form.
 
-	reloader     *reloader
-	follower     *follower
-	stoppedTypes *stoppedTypes
-	rangeLimit   rangeLimit
-	pollInterval pollInterval
-	paces        map[position.Cursor]*cursorPace
+	reloader     *reloader     // reloader loads the aggregates that wait behind a failed event.
+	follower     *follower     // follower chooses between PostgreSQL's log and the table.
+	stoppedTypes *stoppedTypes // stoppedTypes reports the types with too many such aggregates.
+	rangeLimit   rangeLimit    // rangeLimit shortens the reads while dead rows make them slow.
+	pollInterval pollInterval  // pollInterval chooses the delay between polls.
 
+	// paces sizes and times the reads of each cursor. A cursor is a position in the table, see cursor.go.
+	paces map[position.Cursor]*cursorPace
+
+	// horizon has the highest sequence number that is safe to read.
 	horizon   position.Horizon
 	horizonAt time.Time // horizonAt is when the horizon was last moved.
-	behind    bool      // behind is set if the shared cursor has not reached the horizon.
+	behind    bool      // behind is set if the cursor that all types share has not reached the horizon.
 	torn      bool      // torn is set if the last poll must be repeated, see [reader.mayAccept].
 
 	// polledLeases are the leases that the relay had at the start of its last poll.
@@ -85,11 +88,13 @@ func (r *reader) run(ctx context.Context) {
 			backoff.Reset()
 			r.log.InfoContext(ctx, "relay reads the outbox again")
 		}
+
 		hinted := r.hinted
 		if err != nil || r.follower.following { // A hint must not end a backoff, and the log needs none.
 			hinted = nil
 		}
 		if r.wait(ctx, delay, r.written, hinted) {
+			// Events were written. A busy reader still waits a little, so that a batch can form.
 			r.pollInterval.reset()
 			r.wait(ctx, r.wakeDelay(), nil, nil)
 		}
@@ -122,7 +127,7 @@ func (r *reader) wait(ctx context.Context, d time.Duration, written, hinted sign
 	case <-written:
 		return true
 	case <-hinted:
-		r.pollInterval.reset() // If the commit is still to come, the next polls find it.
+		r.pollInterval.reset() // A hint can precede its commit, so the next polls follow quickly.
 		steady := max(quickPoll, r.pollInterval.gatherUntil.Sub(began))
 		return r.wait(ctx, min(d, steady)-time.Since(began), written, nil)
 	}
@@ -138,11 +143,14 @@ func (r *reader) wakeDelay() time.Duration {
 	case r.follower.following:
 		return 0
 	}
-	// An engine wakes the reader at each commit, which is too often to poll the table.
+	// The engine, which reads PostgreSQL's log, wakes the reader at each commit. That is too often for
+	// polls of the table.
 	return max(gathering, NotifyEvery-time.Since(r.horizonAt))
 }
 
-// nextPollDelay returns the delay after a poll that has read.
+// nextPollDelay returns the delay after a poll that has read the table or the log. If more events follow,
+// the next poll starts at once. The exception is a poll that has only skipped the backlog of a type that
+// has fallen behind: the reader then waits for the time that [reader.advance] has set.
 func (r *reader) nextPollDelay(p *plan, found progress) time.Duration {
 	s := r.state
 	s.mu.Lock()

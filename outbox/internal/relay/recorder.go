@@ -32,7 +32,7 @@ type recorder struct {
 	*env
 	state   *state
 	results *resultQueue
-	owner   uuid.UUID
+	owner   uuid.UUID // owner is this relay's id. A write changes a row only if this relay has its lease.
 
 	failing  trouble // failing is active while writes fail as a whole, as in an outage.
 	refusing trouble // refusing is active while single rows are locked or rejected, see refused.go.
@@ -91,7 +91,7 @@ func (r *recorder) isUrgent() bool {
 }
 
 // toRetry returns the results that the recorder must write again after an error. If the database
-// has refused a row, and the relay is giving up that row's lease, toRetry drops the result.
+// has refused a row (see refused.go), and the relay is giving up that row's lease, toRetry drops the result.
 // Retrying it would delay the handover, so the next owner publishes the event again.
 func (r *recorder) toRetry(results []result, cause error) (unrecorded []result) {
 	if cause == nil {
@@ -117,6 +117,7 @@ func (r *recorder) toRetry(results []result, cause error) (unrecorded []result) 
 	return unrecorded
 }
 
+// logTrouble takes the result of each write. It logs an error only for the first failure of a series.
 func (r *recorder) logTrouble(ctx context.Context, err error) {
 	switch {
 	case err == nil:
@@ -139,7 +140,7 @@ func (r *recorder) logTrouble(ctx context.Context, err error) {
 type failedRow struct {
 	quarantined   bool
 	attempts      int
-	leaseAttempts int // leaseAttempts counts the attempts under the present grant.
+	leaseAttempts int // leaseAttempts counts the attempts since this relay acquired the event's lease.
 }
 
 // recordFailed writes a failed attempt to its row, which then blocks the aggregate for
@@ -157,11 +158,11 @@ func (r *recorder) recordFailed(ctx context.Context, res result) error {
 	return nil
 }
 
-// writeFailure updates the row and its block. It finds no row if the event was published
-// or discarded meanwhile, or if the lease is lost.
+// writeFailure updates the event's row, and then the block in memory that keeps its aggregate's later
+// events back. It finds no row if the event was published or discarded meanwhile, or if the lease is lost.
 func (r *recorder) writeFailure(ctx context.Context, res result) (row failedRow, found bool, err error) {
 	e, s := res.event, r.state
-	s.blockRows.Lock()
+	s.blockRows.Lock() // The reader must not load the old row now, and then replace the new block with it.
 	defer s.blockRows.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()

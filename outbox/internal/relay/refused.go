@@ -33,9 +33,9 @@ func isRefusal(err error) bool {
 	return isLocked || sqlstate.IsRefusedRow(err)
 }
 
-// markAfterRefusal marks all of these events that the database accepts, and returns the reason why
-// it refuses the others. It sets wasRefused, so that their retries do not fail the statement for
-// newer events.
+// markAfterRefusal takes the events of a refused statement. It marks those that the database accepts as
+// published, and returns the reason why the database refuses the others. It sets wasRefused, so that
+// the recorder retries these events separately from newer ones.
 func (r *recorder) markAfterRefusal(ctx context.Context, events []*event) error {
 	if len(events) == 0 {
 		return nil
@@ -71,7 +71,8 @@ func (r *recorder) markByHalves(ctx context.Context, events []*event) error {
 	return cmp.Or(r.markByHalves(ctx, left[half:]), firstErr)
 }
 
-// findLocked returns the unmarked rows that another transaction has locked.
+// findLocked returns the unmarked rows that another transaction has locked. These are the unmarked rows
+// that a query with SKIP LOCKED leaves out.
 func (r *recorder) findLocked(ctx context.Context, ids []*pgtype.UUID) (map[pgtype.UUID]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout)
 	defer cancel()

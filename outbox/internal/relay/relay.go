@@ -33,10 +33,11 @@ type Relay struct {
 	// usable reports that the start checks passed when they last ran.
 	usable atomic.Bool
 
-	// reportSetup keeps the repeated checks of Ready and reopen out of the log.
+	// reportSetup logs a missing Citus set-up only once, although Ready and reopen repeat the check.
 	reportSetup sync.Once
 
-	// attempts is cancelled by EndAttempts.
+	// EndAttempts cancels the context attempts, and with it all present and future attempts to publish.
+	// A semel.Service calls it during its shutdown.
 	attempts    context.Context //nolint:containedctx // It is a signal for all runs.
 	EndAttempts context.CancelFunc
 }
@@ -48,7 +49,7 @@ type env struct {
 	sql         sqlfiles.Set
 	log         *slog.Logger // log adds the relay's name to each line.
 	counters    *counters
-	listenConns *listenConns
+	listenConns *listenConns // listenConns has the LISTEN connections that the relays of the pool share.
 }
 
 // on returns a copy of e whose reads fail unless this server answers them.
@@ -81,8 +82,8 @@ func (r *Relay) Wake() { r.written.send() }
 
 // Run publishes events until ctx ends. outbox.Relay.Run has the contract.
 //
-// The relay's positions and blocks are valid only for one server, one table and one sequence. If
-// any of them is replaced, the current [run] ends, and a new one starts with an empty state.
+// The relay's state, such as its position in the table, is valid only for one server, one table and one
+// sequence. If any of them is replaced, the current [run] ends, and a new one starts with an empty state.
 func (r *Relay) Run(ctx context.Context) error {
 	outbox, err := r.open(ctx)
 	if err != nil {
@@ -92,7 +93,7 @@ func (r *Relay) Run(ctx context.Context) error {
 		return fmt.Errorf("start relay: %w", err)
 	}
 	self := r.newMember()
-	defer self.activity.Attend(nil)()
+	defer self.activity.Attend(nil)() // This records the relay's start now, and its shutdown on return.
 	for outbox != nil {
 		r.newRun(outbox, self).publish(ctx, r.attempts)
 		outbox = r.reopen(ctx)
@@ -112,7 +113,8 @@ func (r *Relay) Ready(ctx context.Context) error {
 	return r.env.db.pool.RequireWritable(ctx)
 }
 
-// open checks the schema and the role's rights, and returns the outbox.
+// open runs the start checks, and returns the outbox. It checks the schema's version, the role's rights,
+// the layout of the tables, and the outbox's sequence.
 func (r *Relay) open(ctx context.Context) (_ *table, err error) {
 	defer func() { r.usable.Store(err == nil) }()
 	pool, cfg := r.env.db.pool.Pool, r.env.cfg
@@ -135,7 +137,7 @@ func (r *Relay) open(ctx context.Context) (_ *table, err error) {
 	return openTable(ctx, r.env)
 }
 
-// reopen waits until the relay could start again, and logs the obstacle once a
+// reopen repeats the start checks until they pass, and logs the obstacle once a
 // minute. It returns nil when ctx has ended.
 func (r *Relay) reopen(ctx context.Context) *table {
 	var logged time.Time

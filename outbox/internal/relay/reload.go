@@ -18,9 +18,9 @@ const (
 	// reloadEvery is the shortest interval at which all blocks are read again.
 	reloadEvery = 500 * time.Millisecond
 
-	// maxBlockRows limits the additional rows of already known blocks that one load reads for a
-	// type. An aggregate can have many waiting rows if an operator has parked them, by setting
-	// next_attempt_at by hand.
+	// Only the first waiting row of an aggregate defines its block. But an aggregate can have many such
+	// rows if an operator has parked them, by setting next_attempt_at by hand. maxBlockRows limits these
+	// further rows that one load reads for an aggregate type.
 	maxBlockRows = 100_000
 
 	// blockPage is the number of rows in one statement.
@@ -40,6 +40,8 @@ type reloader struct {
 	due time.Time // due is when all blocks are read again.
 }
 
+// reload runs before each read of the reader. It loads the blocks of the leases that are not loaded yet,
+// or those of all leases if that is due.
 func (r *reloader) reload(ctx context.Context) error {
 	began := time.Now()
 	all := !began.Before(r.due)
@@ -55,16 +57,17 @@ func (r *reloader) reload(ctx context.Context) error {
 			return fmt.Errorf("read blocked aggregates: %w", err)
 		}
 	}
-	if all {
+	if all { // Full reloads take at most a fifth of the reader's time.
 		r.due = time.Now().Add(max(reloadEvery, 4*time.Since(began)))
 	}
 	return nil
 }
 
-// reloadSpan loads the blocks of a span.
+// reloadSpan loads the blocks of a span, which is a range of adjacent leases. The reader then returns to
+// the events whose blocks have ended, and the queues drop the events that are blocked now.
 func (r *reloader) reloadSpan(ctx context.Context, span lease.Span, grants *lease.Grants) error {
 	s := r.state
-	s.blockRows.Lock()
+	s.blockRows.Lock() // The recorder must not write a failure between this read and the merge.
 	defer s.blockRows.Unlock()
 	s.mu.Lock()
 	room := s.blocked.RoomForRows(span.Leases)
@@ -89,7 +92,11 @@ func (r *reloader) reloadSpan(ctx context.Context, span lease.Span, grants *leas
 // Once a type is beyond a limit, the next pages leave it out.
 func (r *reloader) readRows(ctx context.Context, span lease.Span, grants *lease.Grants, room int) (blocked.Rows, error) {
 	found := blocked.Rows{ByAggregate: make(map[blocked.Aggregate]blocked.Row), Incomplete: make(map[string]bool)}
+
+	// For each type, blocks counts the blocked aggregates, and further their rows after the first.
 	blocks, further := make(map[string]int), make(map[string]int)
+
+	// Each row is scanned into last, and the next page begins after it. Shard -1 precedes all rows.
 	last := blockingRow{shard: -1}
 	keepFirst := func() error { // The first row of an aggregate defines its block.
 		a := last.head.Aggregate
@@ -123,10 +130,10 @@ func (r *reloader) readRows(ctx context.Context, span lease.Span, grants *lease.
 type blockingRow struct {
 	head        blocked.Event
 	shard       int16
-	attempts    int   // attempts counts those that were spent under epoch.
-	epoch       int64 // epoch is that of the lease at the last failure.
+	attempts    int   // attempts counts the failed attempts under epoch.
+	epoch       int64 // epoch is that of the lease at the last failure. Each new owner gets a higher one.
 	quarantined bool
-	secondsLeft float64
+	secondsLeft float64 // secondsLeft is the time until the next attempt.
 }
 
 func (r *blockingRow) targets() []any {
@@ -134,6 +141,8 @@ func (r *blockingRow) targets() []any {
 	return []any{&h.Aggregate.Kind, &h.Aggregate.ID, &r.shard, &h.Seq, &h.ID, &r.attempts, &r.epoch, &r.quarantined, &r.secondsLeft}
 }
 
+// block converts the row for package blocked. The attempts count only if they were made under the relay's
+// present epoch, so a new owner starts with a short backoff.
 func (r *blockingRow) block(grants *lease.Grants) blocked.Row {
 	row := blocked.Row{Head: r.head}
 	row.Head.Lease = lease.Of(r.shard)

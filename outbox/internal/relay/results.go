@@ -11,17 +11,18 @@ type result struct {
 	event *event
 	err   error         // err is nil if the broker has confirmed the event.
 	delay time.Duration // delay is the time until the next attempt.
-	age   time.Duration // age is how long the event failed before it spent an attempt.
+	age   time.Duration // age is how long the event was at fault before this first recorded failure, or 0.
 }
 
-// delaysOthers reports whether later events of the aggregate wait for this result.
+// delaysOthers reports whether later events of the aggregate wait for this result. They do if the event
+// has failed, now or in an earlier attempt.
 func (r result) delaysOthers() bool { return r.err != nil || r.event.retry }
 
 // resultQueue passes results from the sender to the recorder. It is safe for concurrent
 // use, with one goroutine that takes results.
 type resultQueue struct {
-	added   signal
-	emptied signal
+	added   signal // added wakes the recorder.
+	emptied signal // emptied wakes [resultQueue.awaitEmpty] at shutdown.
 
 	mu      sync.Mutex // mu guards the fields below.
 	waiting []result

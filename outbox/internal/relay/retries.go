@@ -16,9 +16,10 @@ import (
 // A failed event leaves memory, and blocks its aggregate: it is the head of that block. This file
 // chooses the heads that get another attempt, and loads them by their ids.
 //
-// A head that has spent an attempt is retried after its delay. A suspect, whose failure may be an
-// outage, is retried when the result can show the cause, see [blame.Judge.WorthRetrying]. The other
-// suspects of a type are sent one at a time, as trials that test whether the broker is back.
+// A head whose row records its failure has spent an attempt, and is retried after its delay. A suspect is
+// a head whose failure may be an outage. It is retried when the result can show the cause, see
+// [blame.Judge.WorthRetrying]. The other suspects of an aggregate type are sent one at a time, as trials
+// that test whether the broker is back.
 
 // planRetries chooses the heads that a poll loads. The caller holds state.mu.
 func (r *reader) planRetries(p *plan, now time.Time) {
@@ -42,7 +43,8 @@ func (r *reader) planRetries(p *plan, now time.Time) {
 
 // limitRetries returns a random subset of the heads. Retries often hang until their timeout.
 // Without a limit they would occupy the memory, the queues and the publisher, and new events would
-// wait. The caller holds state.mu.
+// wait. So retries get half of maxBytes. Each type may have one batch of them, or half of the
+// concurrent attempts of a publisher that keeps no order. The caller holds state.mu.
 func (r *reader) limitRetries(heads []blocked.Event) []blocked.Event {
 	inMemory, size := make(map[string]int), 0
 	for _, e := range r.state.memory.bySeq {
@@ -90,6 +92,8 @@ func (r *reader) splitSuspects(stream *stream, suspects []blocked.Suspect) (retr
 // the broker too. The caller holds state.mu.
 func (r *reader) needsTrial(stream *stream, sending []blocked.Suspect, now time.Time) bool {
 	s := r.state
+
+	// A detached type has events in the table that the reader has skipped so far.
 	untriedAggregates := s.position.Detached(stream.kind) && !s.readerFull && s.blocked.HasRoomForSuspect(stream.kind)
 	hasTrial := slices.ContainsFunc(sending, func(c blocked.Suspect) bool { return !stream.judge.WorthRetrying(c.History) })
 	return !untriedAggregates && !hasTrial && !now.Before(stream.nextTrial) && s.memory.bytes < maxBytes
@@ -135,7 +139,7 @@ func (r *reader) readRetries(ctx context.Context, p *plan) error {
 		delete(missing, e.id)
 		e.grant, e.retry = p.grants.Of(e.grant.Lease), true
 		switch {
-		case !s.leases.MayAdmit(e.grant, now):
+		case !s.leases.MayAdmit(e.grant, now): // The event's lease has expired, or is being given up.
 			s.passOverLease()
 		case s.blocked.IsHead(e.ref()) && !s.memory.has(e.seq) && !s.stopped:
 			s.admit(e)

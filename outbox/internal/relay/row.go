@@ -26,12 +26,13 @@ type eventRow struct {
 	attempts int
 	payload  []byte
 	occurred pgtype.Timestamptz
-	names    msgrow.Names
+	names    msgrow.Names // names and values are those of the headers.
 	values   [][]byte
-	targets  [17]any
+	targets  [17]any // targets has the destination of each column for Scan, which skips a nil one.
 }
 
-// The text columns of queries/read.sql, which are read from the raw values.
+// These are the indexes of the text columns in queries/read.sql. [eventRow.scan] skips those columns, and
+// [eventRow.event] takes them from the row's raw bytes.
 const (
 	kindColumn        = 3
 	aggregateColumn   = 4
@@ -58,13 +59,16 @@ func (f *eventRow) scan(rows pgx.Rows) error {
 	return rows.Scan(f.targets[:]...)
 }
 
-// event builds the event of the scanned row. The reader adds the epoch of its grant later.
+// event builds the event of the scanned row. text has the raw bytes of the row's columns. The event's
+// grant names only its lease so far. The reader adds the epoch under which the relay owns that lease.
 func (f *eventRow) event(text [][]byte, interner interner) *event {
 	e := &event{seq: f.seq, id: f.id, grant: lease.Grant{Lease: lease.Of(f.shard)}, size: len(f.payload)}
 	for _, value := range f.values {
 		e.size += len(value)
 	}
 	e.aggregate = blocked.Aggregate{Kind: interner.text(text[kindColumn]), ID: string(text[aggregateColumn])}
+
+	// If a codec has encoded the payload, the last header names its key. Unmark removes that header.
 	stored, names, values, tags := msgrow.Unmark(f.names, f.values, string(text[tagsColumn]))
 	if stored.Encoded {
 		e.encoded, e.encoded.Bytes = stored, f.payload
@@ -90,7 +94,8 @@ func (f *eventRow) event(text [][]byte, interner interner) *event {
 	return e
 }
 
-// interner keeps one copy of each recurring string.
+// interner keeps one copy of each recurring string, such as an event type, so that not every row
+// allocates it again.
 type interner map[string]string
 
 // maxInterned and maxInternedSize (bytes) bound an interner, because event

@@ -20,7 +20,8 @@ import (
 type member struct {
 	id uuid.UUID
 
-	// term outlasts a run too, so that the run after a failover knows that heartbeats were late.
+	// term chooses the length of the relay's leases, which is longer after a late heartbeat. It outlasts a
+	// run too, so that the run after a failover knows that heartbeats were late.
 	term *lease.Term
 
 	// activity records the relay's starts, its outages and the backlog for package story.
@@ -40,13 +41,13 @@ func (r *Relay) newMember() member {
 // replaced, the relay starts a new run.
 type run struct {
 	*env
-	keeper   *keeper
-	listener listener
-	hints    *hintReceiver
-	reader   *reader
-	sender   *sender
-	recorder *recorder
-	results  *resultQueue
+	keeper   *keeper       // keeper maintains the leases, which give this relay its part of the outbox.
+	listener listener      // listener wakes the reader on a NOTIFY.
+	hints    *hintReceiver // hints passes on the wake-ups from this process's writers.
+	reader   *reader       // reader finds the events to publish.
+	sender   *sender       // sender gives them to the publisher.
+	recorder *recorder     // recorder writes the results to the table.
+	results  *resultQueue  // results leads from the sender to the recorder.
 }
 
 func (r *Relay) newRun(outbox *table, self member) *run {
@@ -71,8 +72,10 @@ func (r *Relay) newRun(outbox *table, self member) *run {
 // the attempts in progress, records their results, and releases the leases. When the context
 // attempts ends, the attempts in progress are cancelled.
 func (r *run) publish(ctx, attempts context.Context) {
+	// The shutdown has stages, so there are three contexts. ctx ends the reading. work outlives ctx, so that
+	// the relay can still record results and release its leases. sending ends with work or with attempts.
 	ctx, stopReading := context.WithCancel(ctx)
-	work, stopWorking := context.WithCancel(context.WithoutCancel(ctx)) // The drain outlives ctx.
+	work, stopWorking := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopWorking()
 	sending, stopSending := context.WithCancel(work)
 	defer stopSending()

@@ -34,13 +34,14 @@ type sender struct {
 	state    *state
 	results  *resultQueue
 	activity *activity.Recorder
-	retries  blame.Retries
-	letters  *deadLetterCheck
+	retries  blame.Retries    // retries has the settings for the delay after a failure.
+	letters  *deadLetterCheck // letters warns if dead letters go to the destination of ordinary events.
 
 	publisher handler.Publisher
 	ordered   bool // ordered is set if the publisher keeps the order within a batch.
 	atOnce    int  // atOnce is how many events the publisher sends at once.
 
+	// work is the context of all attempts. [run.publish] sets it.
 	work       context.Context //nolint:containedctx // The reader starts attempts, and they outlive its context.
 	goroutines sync.WaitGroup
 }
@@ -116,7 +117,8 @@ func (s *sender) serveInOrder(stream *stream) {
 	}
 }
 
-// takeBatch takes the next batch. If there is none, the stream is no longer running.
+// takeBatch takes the next batch of new events. If there is none, the stream is no longer running. It
+// first drops the queued events that must no longer be sent, and starts the queued retries.
 func (s *sender) takeBatch(stream *stream, n int) []*event {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
@@ -139,7 +141,7 @@ func (s *sender) startRetries(stream *stream) {
 		s.attempt(stream, batch)
 		s.state.mu.Lock()
 		defer s.state.mu.Unlock()
-		clear(stream.inFlight)
+		clear(stream.inFlight) // With an ordered publisher, it lists only this batch of retries.
 		s.startStreams()
 	})
 }
@@ -156,7 +158,7 @@ func (s *sender) serveInParallel(stream *stream) {
 		}
 		for _, e := range free {
 			select {
-			case next <- e:
+			case next <- e: // An idle goroutine has taken the event.
 			default:
 				s.goroutines.Go(func() { s.attemptEach(stream, next) })
 				next <- e
@@ -219,6 +221,8 @@ func (s *sender) send(batch []*event) []error {
 		return answers
 	}
 	published := s.publisher.Publish(ctx, msgs)
+
+	// published has an answer only for each event that was sent, in the same order.
 	for i := range answers {
 		switch {
 		case answers[i] != nil:

@@ -22,18 +22,18 @@ const maxBytes = 64 << 20
 type state struct {
 	wakeReader signal
 
-	// blockRows is held while a failure is written to its row, and while such rows are
-	// read. So the reader never replaces a block with an older row. It is taken before mu.
+	// blockRows is held while the recorder writes a failure to its row, and while the reader loads such
+	// rows. So the reader never replaces an entry of blocked with an older row. It is taken before mu.
 	blockRows sync.Mutex
 
-	mu         sync.Mutex // mu guards the fields below. It is never held across a statement or a publish.
-	leases     lease.Table
-	position   position.Position
-	blocked    *blocked.Set
-	memory     memory
-	streams    streams
-	stopped    bool // stopped is set at shutdown: no further attempt starts.
-	readerFull bool // readerFull is set while the reader waits for events to finish.
+	mu         sync.Mutex        // mu guards the fields below. It is never held across a statement or a publish.
+	leases     lease.Table       // leases has the shards that this relay owns.
+	position   position.Position // position is where the reader continues in the table.
+	blocked    *blocked.Set      // blocked has the aggregates that wait behind a failed event.
+	memory     memory            // memory has the events that were read and are not finished.
+	streams    streams           // streams has a queue for each aggregate type.
+	stopped    bool              // stopped is set at shutdown: no further attempt starts.
+	readerFull bool              // readerFull is set while the reader waits for events to finish.
 }
 
 func newState(env *env, streamCapacity int) *state {
@@ -76,13 +76,15 @@ func (s *state) passOverLease() {
 // offer reports whether an event that a cursor has found may enter its queue. If not,
 // no later event of its aggregate enters before the reader has returned to this one.
 func (s *state) offer(c position.Cursor, e blocked.Event, now time.Time) bool {
+	// The cursor may pass an event that is in memory already. It may also pass one that waits behind a failed
+	// event, or whose type has too many blocked aggregates, because the reader returns when that wait ends.
 	known := s.memory.at(e.Seq)
 	isRead := known != nil && known.id == e.ID
 	if s.stopped || isRead || s.blocked.Stops(e.Aggregate.Kind) || s.blocked.Holds(e.Aggregate, e.Seq) {
 		return false
 	}
 	stream := s.streams.of(e.Aggregate.Kind)
-	if stream.bypass.passesOver(e) {
+	if stream.bypass.passesOver(e) { // The aggregate has a long backlog and lets others pass, see bypass.go.
 		return false
 	}
 	// After the sequence was lowered, another event may have this seq. It must leave memory first.
@@ -105,7 +107,7 @@ func (s *state) prune(stream *stream, now time.Time) {
 		switch {
 		case !s.leases.MaySend(e.grant, now):
 			s.passOverLease()
-		case e.retry || !s.blocked.Holds(e.aggregate, e.seq):
+		case e.retry || !s.blocked.Holds(e.aggregate, e.seq): // A retry is the blocking event itself, so it stays.
 			return false
 		}
 		s.memory.drop(e)
@@ -130,7 +132,8 @@ func (s *state) skipQueue(stream *stream) {
 	stream.queue = nil
 }
 
-// finish ends an event whose result needs no more writing.
+// finish ends an event whose result needs no more writing. It wakes the reader if that waits for room in
+// memory, or if the event was a retry, for which later events may wait.
 func (s *state) finish(e *event) {
 	e.recorded = true
 	s.memory.finish(e)

@@ -6,14 +6,15 @@ import (
 	"sync/atomic"
 )
 
-// Stats is the part of outbox.Stats that a relay counts.
+// Stats is the part of outbox.Stats that a relay counts. The fields are documented there.
 type Stats struct {
 	Kinds                               map[string]KindStats
 	Outages, Stale, LeasesLost, FromLog int64
 	FollowsLog                          bool
 }
 
-// KindStats converts to outbox.KindStats.
+// KindStats has the counts of one aggregate type. It is converted to outbox.KindStats, so both need the
+// same fields.
 type KindStats struct{ Sent, Failed, Quarantined int64 }
 
 // Stats returns a snapshot of the counters.
@@ -27,6 +28,7 @@ func (r *Relay) Stats() Stats {
 	}
 }
 
+// counters holds the current values of [Stats]. It is safe for concurrent use.
 type counters struct {
 	outages, stale, leasesLost, fromLog atomic.Int64
 	followsLog                          atomic.Bool

@@ -14,13 +14,17 @@ import (
 	"github.com/semel-go/semel/outbox/internal/blocked"
 )
 
-// searchStep is how many events of a searching stream fail in a row before it backs off.
+// searchStep is how many events of a searching stream fail in a row before it backs off. A stream
+// searches while it tries other aggregates after a failure, see outage.go.
 const searchStep = 32
 
 // stream is the queue of one aggregate type, and the health of its destination. A slow
-// topic delays only its own stream.
+// topic delays only its own stream. The reader fills the queue, and the sender empties it. state.mu
+// guards the fields.
+//
+// A publisher is ordered if it keeps the order within a batch. An unordered one gets single events.
 type stream struct {
-	kind    string
+	kind    string // kind is the aggregate type.
 	queue   []*event
 	running bool // running is set while a goroutine of the sender serves the stream.
 
@@ -29,9 +33,10 @@ type stream struct {
 	inFlight map[blocked.Aggregate]bool
 
 	// An unordered publisher needs these fields.
-	bypass  bypass
+	bypass  bypass // bypass has the aggregates whose long backlog the reader passes over.
 	changed signal // changed announces new events and finished attempts.
 
+	// These fields slow the stream down in an outage. It takes no events until backoffUntil.
 	breaker      *breaker.Breaker
 	backoff      *backoff.ExponentialBackOff
 	backoffUntil time.Time
@@ -64,7 +69,8 @@ func (s *stream) queued() map[blocked.Aggregate]bool {
 	return found
 }
 
-// takeNew takes up to n events for an ordered publisher. It leaves the retries, and the events behind them.
+// takeNew takes up to n events for an ordered publisher. It leaves the retries, which are events that have
+// failed before. It also leaves the later events of their aggregates.
 func (s *stream) takeNew(n int) []*event {
 	waiting := maps.Clone(s.inFlight)
 	return s.take(n, func(e *event) bool {
@@ -91,7 +97,7 @@ func (s *stream) takeRetries(n int, alone func(*event) bool) []*event {
 }
 
 // takeFree takes the first event of each aggregate that has none in flight, until window
-// events are in flight.
+// events are in flight. While the broker seems to be down, the window has at most searchStep events.
 func (s *stream) takeFree(window int) []*event {
 	if s.judge.InOutage() {
 		window = min(window, searchStep)
@@ -105,7 +111,8 @@ func (s *stream) takeFree(window int) []*event {
 	})
 }
 
-// take removes the first n events that choose accepts from the queue, and gives them their tickets.
+// take removes the first n events that choose accepts from the queue. It gives each a ticket: the number
+// by which the judge knows the order of attempts.
 func (s *stream) take(n int, choose func(*event) bool) (taken []*event) {
 	left := s.queue[:0]
 	for _, e := range s.queue {

@@ -18,33 +18,37 @@ import (
 // inspectEvery is how often a relay inspects its table and sequence, apart from its reads.
 const inspectEvery = time.Second
 
-// errTableChanged ends a run: its positions and blocks refer to another table or sequence.
+// errTableChanged ends a [run], because the relay's state refers to another table or sequence.
 var errTableChanged = errors.New("the outbox has changed")
 
 // table reads the outbox, and checks that it is still the one on which the run began. Only the
 // reader uses it.
 //
-// The reader's position is a seq, which is valid only for one server, one table and one sequence.
+// The reader's position is a seq: a number from the outbox's sequence. It is valid only for one server,
+// one table and one sequence.
+//
 // Suppose that the sequence is restarted, and grows past that position between two polls. The
 // reader would then miss the new events with lower seqs. So every read also checks all three, see
 // [table.query].
 type table struct {
 	*env
-	identity  identity
-	barrier   *durable.Barrier
-	inspected time.Time
-	interner  interner
+	identity  identity         // identity is the one with which the run began.
+	barrier   *durable.Barrier // barrier waits until a synchronous standby has the events that were read.
+	inspected time.Time        // inspected is the time of the last inspection, see [table.watch].
+	interner  interner         // interner shares recurring strings among the events.
 }
 
 // identity holds the columns of queries/identity.sql, and the server that returned them.
 type identity struct {
+	// oid changes when the table is replaced. sequenceFile is the sequence's relfilenode, which changes when
+	// the sequence is replaced, restarted or altered.
 	oid, sequenceFile int64
 	server            durable.Server
 }
 
 // inspection holds the columns of queries/inspect.sql.
 type inspection struct {
-	otherSequence string // otherSequence names the table's sequence, unless that is the one that the reader watches.
+	otherSequence string // otherSequence names the table's sequence. It is empty if that is outbox_seq_seq.
 	isCached      bool   // isCached is set if each writer draws its own range of the sequence.
 	beyond        bool   // beyond is set if a ready event has a higher seq than the sequence.
 }
@@ -57,7 +61,7 @@ func openTable(ctx context.Context, env *env) (*table, error) {
 		return nil, err
 	}
 	own := pgx.Identifier{t.cfg.Schema, "outbox_seq_seq"}.Sanitize()
-	if found.isCached { // ALTER SEQUENCE changes the identity, so a running relay comes here too
+	if found.isCached { // A running relay logs this too, because ALTER SEQUENCE starts a new run.
 		t.log.ErrorContext(ctx, "a sequence has a CACHE above 1: its rows lose their order",
 			slog.String("table", "outbox"), slog.String("todo", sequences.Uncache(own)))
 	}
@@ -75,10 +79,12 @@ func openTable(ctx context.Context, env *env) (*table, error) {
 func (t *table) checkSequence(ctx context.Context) error {
 	reading, cancel := context.WithTimeout(ctx, t.cfg.StatementTimeout)
 	defer cancel()
+
+	// drawn is the sequence's last value, and highest is the highest seq of a pending event.
 	var drawn, highest int64
 	err := t.db.pool.QueryRow(reading, t.sql("sequence")).Scan(&drawn, &highest)
 	switch {
-	case err != nil && reading.Err() != nil && ctx.Err() == nil: // Many published rows await vacuum.
+	case err != nil && reading.Err() != nil && ctx.Err() == nil: // Dead rows can make the query too slow.
 		t.log.WarnContext(ctx, "relay skips the check of the outbox sequence: timed out")
 		return nil
 	case err != nil:
@@ -149,6 +155,7 @@ func (t *table) sendAndIdentify(ctx context.Context, b *pgx.Batch) (id identity,
 	return id, err
 }
 
+// compare returns errTableChanged if id has another table or sequence than the start of the run.
 func (t *table) compare(id identity) error {
 	switch {
 	case id.oid != t.identity.oid:
