@@ -58,7 +58,7 @@ func (d DirectoryArchive) Create(_ context.Context, name string, data []byte, _ 
 	draft := path.Join(folder, draftName(name, data))
 	err = writeDraft(root, draft, data)
 	if err == nil {
-		err = root.Link(draft, name)
+		err = root.Link(draft, name) // Unlike a rename, a link never replaces an existing file.
 	}
 	if err != nil {
 		err = afterFailedWrite(root, name, data, err)
@@ -107,7 +107,8 @@ func (d DirectoryArchive) explain(err *error, doing, name string) {
 	}
 }
 
-// sameFile reports whether the file exists. Different contents are an error.
+// sameFile reports whether the file exists with exactly this data. If it exists with other contents, the
+// error is [ErrArchiveConflict].
 func sameFile(root *os.Root, name string, data []byte) (exists bool, err error) {
 	old, err := root.ReadFile(name)
 	switch {
@@ -121,9 +122,9 @@ func sameFile(root *os.Root, name string, data []byte) (exists bool, err error) 
 	return true, nil
 }
 
-// draftName returns the temporary name of a file. It is derived from the
-// contents, so all writers of a draft write the same bytes. A draft left by a
-// crash is overwritten.
+// draftName returns the name of the draft: the temporary file that Create links under the final name.
+// The name is derived from the contents, so all writers of a draft write the same bytes. A draft left
+// by a crash is overwritten.
 func draftName(name string, data []byte) string {
 	h := sha256.New()
 	_, _ = io.WriteString(h, name+"\x00")
@@ -131,6 +132,8 @@ func draftName(name string, data []byte) string {
 	return ".draft-" + hex.EncodeToString(h.Sum(nil))
 }
 
+// writeDraft writes and syncs a draft. The draft is writable for its owner, so that a later call can
+// overwrite it after a crash. [syncFile] makes the finished file read-only.
 func writeDraft(root *os.Root, draft string, data []byte) (err error) {
 	file, err := root.OpenFile(draft, os.O_CREATE|os.O_WRONLY, fileMode|0o200)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/outbox/internal/archive"
 )
 
-// ArchiveError is returned when an object or its manifest differs from the data
-// that was archived.
+// ArchiveError is returned when an object, which is a file of an [ArchiveStore], or its [Manifest]
+// differs from the data that was archived.
 type ArchiveError struct {
 	Object string
 	Line   int // starts at 1; 0 refers to the whole object
@@ -94,6 +94,8 @@ func recordOf(r *archive.Row) Record {
 	for i, v := range r.HeaderValues {
 		values[i] = v
 	}
+
+	// If a codec has encoded the payload, the last header names its key. Unmark removes that header.
 	stored, names, values, tags := msgrow.Unmark(names, values, orZero(r.HeaderTags))
 
 	// Only published and discarded events are archived.
@@ -119,7 +121,7 @@ func recordOf(r *archive.Row) Record {
 		Encoded:       stored.Encoded,
 		KeyID:         stored.KeyID,
 		Seq:           r.Seq,
-		Shard:         int(hashOf(r.AggregateType, r.AggregateID)[0]),
+		Shard:         int(hashOf(r.AggregateType, r.AggregateID)[0]), // as the database computes it
 		State:         state,
 		CreatedAt:     archive.Finite(r.CreatedAt),
 		PublishedAt:   archive.Finite(r.PublishedAt),
@@ -147,16 +149,16 @@ func orZero[T any](p *T) (v T) {
 // tx.
 //
 // Debezium would publish every restored event, including discarded ones. So Restore
-// returns an error while a permanent slot may read the outbox: see [Store.Slots].
-// While a relay runs, it accepts a slot unless a publication lists the outbox by name.
+// returns an error while a permanent replication slot may read the outbox: see [Store.Slots].
+// While a relay runs, Restore accepts a slot unless a publication lists the outbox by name.
 //
 // The next purge deletes restored events again, after archiving them if it has
 // an archive. To publish old events again, write new ones. Under the original
 // ids, consumers that have purged those ids would repeat the effects.
 //
-// The role needs the privileges of both an application and a relay. If a byte is damaged, semel
-// outbox restore names the file and line, and restores nothing. With -list, it only prints the
-// events, and needs no database.
+// The role needs the privileges of both an application and a relay. If a byte is damaged, the command
+// "semel outbox restore" names the file and line, and restores nothing. With -list, that command only
+// prints the events, and needs no database.
 func (s Store) Restore(ctx context.Context, tx pgx.Tx, a *Archived) (restored, skipped int, err error) {
 	if err := s.checkUnread(ctx, tx); err != nil {
 		return 0, 0, fmt.Errorf("restore the events of object %q: %w", a.Manifest.Object, err)
@@ -164,8 +166,9 @@ func (s Store) Restore(ctx context.Context, tx pgx.Tx, a *Archived) (restored, s
 	return s.queries().archive.Restore(ctx, tx, a.Manifest.Object, a.lines)
 }
 
-// checkUnread returns an error if the reader of a slot may publish every inserted row.
-// A relay's own slot is temporary, and the relay looks at the state of each row.
+// checkUnread returns an error if a program such as Debezium may read the outbox from a replication slot,
+// and so publish every inserted row. A relay's own slot is temporary and does not count, because the
+// relay looks at the state of each row.
 func (s Store) checkUnread(ctx context.Context, tx pgx.Tx) error {
 	slots, err := s.Slots(ctx, tx)
 	if err != nil {

@@ -34,8 +34,9 @@ var ErrBadEvent = errors.New("unusable event")
 // AggregateID and Type are required.
 type Event struct {
 	// ID is how consumers recognise copies: a UUID in lower case, canonical
-	// form. Defaults to a new one, see [NewID]. A handler that runs again after lost
-	// commits then writes another id, unless it derives ID from [handler.Cause.MessageID].
+	// form. Defaults to a new one, see [NewID]. If the database loses commits, as it can in a failover,
+	// a handler may run again. It then writes another id, unless it derives ID from
+	// [handler.Cause.MessageID].
 	ID string
 
 	// AggregateType is the kind of aggregate, such as "order". By default it
@@ -50,8 +51,8 @@ type Event struct {
 	Type string
 
 	// Version is the aggregate's sequence number, assigned by the writer. It is
-	// sent as the header message-version. Zero means none, and passes a version
-	// guard. To count from 0, add that header with the value "0" to Headers.
+	// sent as the header message-version. Zero means none, and a consumer's version guard lets such
+	// an event pass. To count from 0, add that header with the value "0" to Headers.
 	Version int64
 
 	// Payload is the body. Nil is a tombstone on Kafka, else the same as empty.
@@ -144,8 +145,9 @@ func (e *Event) inherit(by *handler.Cause) {
 	e.inheritTrace(msg.Headers, by.Trace)
 }
 
-// inheritTrace adds the valid part of the attempt's trace context, or else of the
-// received one. It does not change the caller's slice.
+// inheritTrace adds the valid part of a trace context to the event's headers. ofAttempt has the trace
+// context of the handler's own attempt. Without one, the event inherits from received, the headers of the
+// handled message. A header that the caller has set takes precedence, and its slice is not changed.
 func (e *Event) inheritTrace(received, ofAttempt handler.Headers) {
 	trace, altered := msgrow.Trace(received)
 	if own, _ := msgrow.Trace(ofAttempt); own != nil {

@@ -37,9 +37,9 @@ type MarkConfig struct {
 	// this slot or from its own snapshot. Otherwise Trust loses events.
 	Trust bool
 
-	// SinceConnect is for a server without a superuser. The slot's start time is then
-	// the moment when its reader began its current stream. The role must be that of
-	// the reader, or a member of pg_read_all_stats.
+	// SinceConnect is for a server without a superuser, where the slot's start time cannot be set as
+	// [Store.MarkPublished] describes. The start time is then the moment when the slot's reader began its
+	// current stream. The role must be that of the reader, or a member of pg_read_all_stats.
 	//
 	// Events that are pending when the reader reconnects stay pending. If the slot
 	// was not replaced, one call with Trust marks them.
@@ -118,9 +118,11 @@ type slotMarking struct {
 	result MarkResult
 }
 
-// seqRun is a range of seqs, including both ends.
+// seqRun is a range of consecutive values of the outbox's column seq, including both ends.
 type seqRun struct{ first, last int64 }
 
+// run lists the pending events, waits until the slot has confirmed a later position in the WAL, and then
+// marks the listed events. mark_slot_state.go has the checks of the slot, and the wait.
 func (m *slotMarking) run(ctx context.Context) error {
 	if m.cfg.Wait < 0 || m.cfg.Batch < 0 {
 		return fmt.Errorf("wait %s and batch %d must not be negative", m.cfg.Wait, m.cfg.Batch)
@@ -152,8 +154,9 @@ func (m *slotMarking) run(ctx context.Context) error {
 	return m.mark(ctx, runs, since, first.now)
 }
 
-// pending lists the committed events of a period. It returns an error if one of
-// them is older than the changes of the publication.
+// pending lists the committed, pending events that were written between since and until. changes has the
+// ids of the transactions that last changed the publication. If an event is older than those, the slot
+// may never send it, so pending returns an error.
 func (m *slotMarking) pending(ctx context.Context, since, until pgtype.Timestamptz, changes string) (runs []seqRun, err error) {
 	rows, err := m.db.Query(ctx, m.q.sql("mark_slot_runs"), since, until, changes)
 	if err != nil {

@@ -112,6 +112,8 @@ func (m *slotMarking) noStartError() error {
 // more after the confirmation.
 func (m *slotMarking) await(ctx context.Context, first slotState) error {
 	began := time.Now()
+
+	// target is the end of the WAL at the first inspection of the loop. It is -1 until then.
 	target, passed := int64(-1), false
 	for {
 		s, err := m.inspect(ctx)

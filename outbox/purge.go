@@ -71,8 +71,8 @@ func (s Store) Purge(ctx context.Context, db Querier, olderThan time.Duration, c
 
 func (s Store) purge(ctx context.Context, db Querier, olderThan time.Duration, cfg PurgeConfig) (deleted int64, err error) {
 	q := s.queries()
-	var before pgtype.Timestamptz
-	var blocks int64
+	var before pgtype.Timestamptz // before is the cutoff, by the database's clock.
+	var blocks int64              // blocks is the size of the table, which the purge walks block by block.
 	if err := pgscan.Into(ctx, db, []any{pgscan.Time(&before), &blocks}, q.sql("purge_start"), olderThan, q.schema); err != nil {
 		return 0, err
 	}

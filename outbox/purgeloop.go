@@ -12,12 +12,16 @@ import (
 // KeepForever is the [RelayConfig.Retention] of a relay that purges nothing.
 const KeepForever time.Duration = -1
 
-// purge deletes old events periodically until ctx ends. One relay at a time has the lease for that.
+// purge deletes old events periodically until ctx ends. Every relay runs this loop, but a lease in the
+// database lets only one of them purge at a time.
 func (r *Relay) purge(ctx context.Context) {
 	if r.cfg.Retention < 0 {
 		return
 	}
 	store := NewStore(r.cfg.Schema)
+
+	// Every is the interval between purges, and Check the longest wait before a relay asks for the lease.
+	// A short retention shortens both.
 	rhythm := r.purges
 	rhythm.Every = min(rhythm.Every, r.cfg.Retention)
 	rhythm.Check = min(rhythm.Check, rhythm.Every)

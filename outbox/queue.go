@@ -13,8 +13,8 @@ func Queue(ctx context.Context, b *pgx.Batch, events ...Event) error {
 	return Writer{}.Queue(ctx, b, events...)
 }
 
-// Queue is [Writer.Write] for a [handler.Queued]: it adds one statement to b and sends
-// nothing. Pass the handler's context, from which the events inherit their cause. Outside a
+// Queue is [Writer.Write] for a [handler.Queued]: it adds one statement to b and sends nothing. Pass the
+// handler's context, from which the events inherit defaults such as [Event.CausationID]. Outside a
 // handler, send b in the transaction of the change that the events describe.
 //
 // If an event is refused with [ErrBadEvent], or the codec fails, b is unchanged. Queue

@@ -93,6 +93,8 @@ func decodeRecord(row pgx.CollectableRow) (Record, error) {
 	if err != nil {
 		return Record{}, err
 	}
+
+	// If a codec has encoded the payload, the last header names its key. Unmark removes that header.
 	stored, given, values, tagText := msgrow.Unmark(names, values, tags.String)
 
 	r.ID = id.String()

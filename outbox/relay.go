@@ -37,7 +37,8 @@ type Relay struct {
 	purged purgeCounter
 }
 
-// controlled lets a semel.Service control the relay.
+// controlled lets a semel.Service cancel the relay's attempts at shutdown. Relay embeds this unexported
+// alias, so that its public API does not grow.
 type controlled = control.Handle[control.Relay]
 
 // NewRelay returns a relay that sends the outbox to publisher. It does no I/O
@@ -81,14 +82,14 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // It closes the connections of the pool on which it meets a read-only server.
 //
 // If the outbox table or its sequence is replaced or restarted meanwhile, Run logs an
-// error and gives its shards back. It continues as soon as it could start on the new table.
+// error and gives its shards back. It continues as soon as its start checks pass on the new table.
 //
 // # Several relays
 //
 // Up to 64 relays share the 256 shards. While a relay waits for the leases of a running or a killed
-// one, it logs that. The relays and semel doctor warn if Semel's publishers name different systems,
-// addresses, topics, exchanges or endpoints. They cannot see the destination of your own publisher,
-// or of a routing function.
+// one, it logs that. The relays and semel doctor warn if two relays publish to different systems,
+// addresses, topics, exchanges or endpoints. They see the destination only of Semel's publishers, and
+// not that of your own publisher or of a routing function.
 //
 // A relay that is frozen or cut off beyond its [RelayConfig.Lease] loses its shards. When it returns,
 // its attempts in progress can still reach the broker, as copies behind later events. A compacted
@@ -119,12 +120,12 @@ func (r *Relay) Wake() { r.inner.Wake() }
 //
 // # Replacing the outbox table or its sequence
 //
-// Run notices such a change, and starts again. If the sequence needs a repair, it logs the
-// statement every minute, and waits for it. The events in a replaced table are not published, and
-// the view semel.events still shows that table.
+// Run notices such a change, and starts again. If the sequence needs a repair, Run logs the necessary
+// statement every minute, and waits for the repair. The events in a replaced table are not published,
+// and the view semel.events still shows that table.
 //
 // Before you restart or lower the sequence, wait until no event is pending or in quarantine.
-// Otherwise new events overtake those for good. Also stop the relays before you use setval, because
+// Otherwise new events overtake those permanently. Also stop the relays before you use setval, because
 // they can miss that change.
 func (r *Relay) Run(ctx context.Context) error { return r.inner.Run(ctx) }
 

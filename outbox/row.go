@@ -13,6 +13,8 @@ import (
 // row is a validated event with its encoded payload.
 type row struct {
 	Event
+
+	// stored is the payload for the table. It differs from Event.Payload only if the writer has a codec.
 	stored msgrow.Payload
 }
 
@@ -76,14 +78,14 @@ func columns(rows []row) []any {
 	}
 }
 
-// arrays returns the header columns. All are NULL without headers, and tags is
-// NULL if no header has a tag.
+// arrays returns the three header columns, which are all NULL without headers. tags has one letter for each
+// header: its AMQP type, or msgrow.NoTag. It is NULL if no header has a tag.
 func (r *row) arrays() (names []string, values [][]byte, tags *string) {
 	if len(r.Headers) == 0 && !r.stored.Encoded {
 		return nil, nil, nil
 	}
 	n := len(r.Headers)
-	// The spare element is for the header with the key id, which Mark may add.
+	// For an encoded payload, Mark adds a header with the id of its key. The spare element is for that header.
 	names, values = make([]string, n, n+1), make([][]byte, n, n+1)
 	letters, tagged := make([]byte, n), false
 	for i, h := range r.Headers {
@@ -118,7 +120,7 @@ func nullTime(t time.Time) *time.Time {
 }
 
 // lockNumber returns the number of an aggregate's advisory lock: the first 8
-// bytes of its hash.
+// bytes of its hash. The SQL function outbox_lock computes the same number.
 func lockNumber(parts ...string) int64 {
 	return int64(binary.BigEndian.Uint64(hashOf(append([]string{"semel.outbox"}, parts...)...)))
 }
@@ -139,7 +141,7 @@ func hashOf(parts ...string) []byte {
 func (r *row) sqlArgs() []any {
 	args := r.args()
 	names, values, _ := r.arrays()
-	if names != nil {
+	if names != nil { // The last three parameters are the headers' names, values and tags.
 		args[len(args)-3], args[len(args)-2] = textArray(names), byteaArray(values)
 	}
 	return args

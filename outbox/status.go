@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// maxCounted bounds the cost of a status with a large backlog.
+// maxCounted limits the events that one statement counts, so that a large backlog does not make it slow.
 const maxCounted = 1_000_000
 
 // Status is a snapshot of an outbox.
@@ -101,6 +101,8 @@ func (s Store) status(ctx context.Context, q Querier) (*Status, error) {
 		st.Kinds = append(st.Kinds, k)
 	}
 	targets := []any{&k.AggregateType, &k.Pending, &k.Waiting, &k.Quarantined, &seconds}
+
+	// Semel's own callers can set a lower limit in ctx.
 	limit := control.CountLimit(ctx, int64(queries.maxCounted))
 	err := pgscan.Each(ctx, q, targets, addKind, queries.sql("kinds"), limit)
 	if err != nil {

@@ -56,8 +56,11 @@ func (s Store) Slots(ctx context.Context, q Querier) ([]SlotStatus, error) {
 
 func (s Store) slots(ctx context.Context, q Querier) ([]SlotStatus, error) {
 	queries := s.queries()
-	var horizons []*string // horizons holds the catalog_xmin of each slot.
-	var readable bool      // readable reports that the role may read the outbox.
+
+	// horizons holds the catalog_xmin of each slot. Transactions below that id ended before the slot's
+	// confirmed position, so their events do not count for its Lag.
+	var horizons []*string
+	var readable bool // readable reports that the role may read the outbox.
 	decode := func(row pgx.CollectableRow) (SlotStatus, error) {
 		slot := SlotStatus{Lag: -1}
 		var xmin *string

@@ -24,8 +24,8 @@ import (
 // With the context of a handler of package inbox or idempotency, it does so when that handler's transaction ends.
 // Otherwise it does so at once, and the relays poll at intervals that double from 25 ms.
 //
-// It wakes none if the process runs more than four with this schema's name, as with a database for each
-// tenant. Events then wait up to [RelayConfig.Poll], unless you use [Writer.AfterCommit].
+// A writer wakes no relay if the process runs more than four relays with this schema's name, as with a
+// database for each tenant. Events then wait up to [RelayConfig.Poll], unless you use [Writer.AfterCommit].
 type Writer struct {
 	// q is nil in the zero value, which uses the default schema.
 	q *writerQueries
@@ -40,7 +40,8 @@ type Writer struct {
 type writerQueries struct {
 	sql sqlfiles.Set
 
-	// hint wakes the relays of the schema in this process.
+	// hint wakes the relays of the schema in this process. control.AtTxEnd gets its address, and so
+	// recognises the repeated writes of one transaction.
 	hint func()
 }
 
@@ -123,7 +124,9 @@ func (w Writer) insert(rows []row) (statement string, args []any) {
 	return w.queries().sql("insert_many"), columns(rows)
 }
 
-// wakeAfter arranges the wake-up of the relays. Only the transaction of a handler reports its commit.
+// wakeAfter arranges the wake-up of the relays after a write. Inside a handler, the wake-up waits for the
+// handler's transaction. Elsewhere the writer cannot see the commit. It then sends the default hint at
+// once, and does not call the function of [Writer.AfterCommit].
 func (w Writer) wakeAfter(ctx context.Context) {
 	if w.wake == nil {
 		control.AtTxEnd(ctx, &w.queries().hint)
@@ -179,7 +182,8 @@ func (w Writer) rowsOf(ctx context.Context, events []Event) ([]row, error) {
 		if e.ID == "" {
 			e.ID = NewID()
 		}
-		e.Headers = msgrow.WithoutAdded(e.Headers) // a handler may have copied those of its message
+		// A handler may have copied its message's headers. Those that Semel has added are left out.
+		e.Headers = msgrow.WithoutAdded(e.Headers)
 		e.inherit(cause)
 		if err := e.check(); err != nil {
 			return nil, fmt.Errorf("write event %d of %d (%.64q) to the outbox: %w", i+1, len(events), e.Type, err)

@@ -2,7 +2,8 @@ package replication
 
 import "sync/atomic"
 
-// confirmable finds the position in the log that a session may confirm to the server.
+// confirmable finds the position in PostgreSQL's log that a [session] may confirm to the server. The server
+// may then remove the WAL before that position.
 //
 // If synchronous_standby_names changes to "*", the server counts the relay as a synchronous standby
 // at once, and uses its last confirmation. A commit that waits for a standby could then succeed
@@ -11,7 +12,8 @@ import "sync/atomic"
 //
 // The session therefore notes which transactions were open when it received a position, and
 // confirms that position only after they have ended. An open transaction retains its WAL anyway.
-// Without synchronous standbys no commit waits, so the position is safe after the next probe.
+// Without synchronous standbys no commit waits, so the position is safe after the next probe. A probe is
+// the session's periodic query of the server, see watch.go.
 type confirmable struct {
 	// position may be confirmed. Only this field is safe for concurrent use.
 	position atomic.Uint64
@@ -21,7 +23,8 @@ type confirmable struct {
 	nextXID   int64
 }
 
-// advance takes the result of a probe, and a position that was received before that probe.
+// advance takes the result of a probe, and a position that was received before that probe. If the
+// candidate is safe now, it may be confirmed, and received becomes the next candidate.
 func (s *confirmable) advance(received uint64, now probeResult) {
 	mayWait := now.standbys != "" && now.oldestXID < s.nextXID
 	if mayWait {

@@ -12,8 +12,9 @@ import (
 
 var errMalformed = errors.New("malformed replication message")
 
-// decoder turns the messages of pgoutput into commits. If it cannot list the events
-// of a commit, it tells the feed, and the relay reads the table.
+// decoder turns the messages of pgoutput, PostgreSQL's plugin for logical replication, into commits. It
+// adds them to the feed, the queue from which the relay takes them. If it cannot list the events of a
+// commit, it tells the feed, and the relay reads the table.
 type decoder struct {
 	schema string
 	feed   *commitlog.Feed
@@ -21,20 +22,22 @@ type decoder struct {
 	// outbox is nil until the server has described the table.
 	outbox *layout
 
+	// commit collects the events of the transaction that is being decoded.
 	commit commitlog.Commit
 
 	// unlisted is set if commit cannot list all events of the transaction.
 	unlisted bool
 
-	// inStream is set within a part of a large transaction, which may still abort.
+	// The server streams a large transaction in parts, before it commits or aborts. inStream is set within
+	// such a part. The decoder does not list the events of those transactions.
 	inStream bool
 }
 
 // layout has the positions of the columns in a row of the outbox.
 type layout struct {
-	relation            uint32
-	columns             int
-	id, kind, aggregate int
+	relation            uint32 // relation is the table's id in the messages.
+	columns             int    // columns is the number of columns.
+	id, kind, aggregate int    // These are the indexes of id, aggregatetype and aggregateid.
 }
 
 // decode handles one message. It returns a position before which all commits are
@@ -52,7 +55,7 @@ func (d *decoder) decode(data []byte) (pglogrepl.LSN, error) {
 		return 0, errMalformed
 	}
 	if pglogrepl.MessageType(wal.WALData[0]) == pglogrepl.MessageTypeInsert && (d.inStream || d.unlisted) {
-		return 0, nil
+		return 0, nil // The relay finds this transaction's events in the table, so parsing is not needed.
 	}
 	msg, err := parse(wal.WALData, d.inStream)
 	if err != nil {
@@ -71,6 +74,7 @@ func parse(data []byte, inStream bool) (msg pglogrepl.Message, err error) {
 	return pglogrepl.ParseV2(data, inStream)
 }
 
+// apply handles a parsed message. For a commit it returns the position of the transaction's end, and else 0.
 func (d *decoder) apply(msg pglogrepl.Message) (pglogrepl.LSN, error) {
 	switch msg := msg.(type) {
 	case *pglogrepl.RelationMessageV2:
@@ -117,7 +121,8 @@ func (d *decoder) describe(table *pglogrepl.RelationMessage) error {
 	return nil
 }
 
-// event reports false for a row that does not match the layout. l may be nil.
+// event returns the id and the shard of an inserted row. It reports false for a row that does not match
+// the layout. l may be nil.
 func (l *layout) event(insert *pglogrepl.InsertMessage) (e commitlog.Event, ok bool) {
 	if l == nil || insert.RelationID != l.relation || len(insert.Tuple.Columns) != l.columns {
 		return e, false

@@ -14,8 +14,8 @@
 // transaction with more than 1,000 events. [outbox.Stats] shows the current source.
 //
 // The engine shortens the delay of events, and does not raise the throughput. The
-// updates of published rows limit both engines. A server without a free core drains a
-// backlog slower with this engine, because it also decodes those updates.
+// updates that mark rows as published limit the relay, with or without the engine. A server without
+// a free core drains a backlog slower with the engine, because it also decodes those updates.
 //
 // # Requirements
 //

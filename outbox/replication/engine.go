@@ -34,11 +34,12 @@ type Engine struct {
 var _ outbox.Engine = Engine{}
 
 const (
-	// The delay between two sessions grows from minDelay to maxDelay.
+	// A session is one replication connection. When it ends, the engine starts another after a delay, which
+	// grows from minDelay to maxDelay. A session that has streamed for maxDelay resets the delay.
 	minDelay = 100 * time.Millisecond
 	maxDelay = 10 * time.Second
 
-	// remindEvery is how often an unchanged obstacle is logged.
+	// remindEvery is how often the engine logs the same error, while that error keeps it from streaming.
 	remindEvery = 10 * time.Minute
 )
 

@@ -11,11 +11,13 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// confirmEvery is how often a session confirms its position and asks for the
-// server's. It must be well below probeEvery.
+// confirmEvery is how often a session confirms its position in PostgreSQL's log, and asks for the server's
+// position. It must be well below probeEvery. Otherwise, without new events, the session would not learn
+// the server's position in time, and would seem to lag (see watch.go).
 const confirmEvery = 100 * time.Millisecond
 
-// receive reads the stream until ctx ends or the connection fails.
+// receive reads the replication stream until ctx ends or the connection fails. Its decoder passes the
+// commits on to the relay.
 func (s *session) receive(ctx context.Context) error {
 	d := &decoder{schema: s.Schema, feed: s.Feed}
 	// A deadline on the socket is cheaper than a context for each message.
@@ -32,7 +34,7 @@ func (s *session) receive(ctx context.Context) error {
 		if err == nil {
 			err = s.handle(d, msg)
 		}
-		if err != nil && !pgconn.Timeout(err) {
+		if err != nil && !pgconn.Timeout(err) { // A timeout only means that the next confirmation is due.
 			return fmt.Errorf("read the log: %w", err)
 		}
 	}
@@ -53,6 +55,7 @@ func (s *session) confirm(ctx context.Context, next time.Time) error {
 	})
 }
 
+// handle decodes one message of the server, and advances the received position.
 func (s *session) handle(d *decoder, msg pgproto3.BackendMessage) error {
 	switch msg := msg.(type) {
 	case *pgproto3.CopyData:

@@ -43,8 +43,9 @@ func (s *session) checkServer(ctx context.Context) (version int, err error) {
 	return version, errors.Join(errs...)
 }
 
-// ensurePublication creates or replaces the publication unless it is correct, and
-// returns its revision.
+// ensurePublication creates or replaces the publication, unless it already sends exactly the outbox's
+// inserts. It returns the publication's revision, by which the session notices a later change. version
+// is the server's major version.
 func (s *session) ensurePublication(ctx context.Context, version int) (revision string, err error) {
 	revision, err = s.revision(ctx)
 	if revision != "" || err != nil {
@@ -58,7 +59,7 @@ func (s *session) ensurePublication(ctx context.Context, version int) (revision 
 	if revision != "" || err != nil { // another relay may have been faster
 		return revision, err
 	}
-	if failure == nil {
+	if failure == nil { // The replication connection has created the publication, but the pool does not see it.
 		return "", errOtherServer
 	}
 	advice, err := s.publicationAdvice(ctx, statement)
@@ -74,7 +75,7 @@ func (s *session) publicationAdvice(ctx context.Context, statement string) (stri
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	var database, databaseOwner, outboxOwner, otherOwner string
-	var mayCreate bool
+	var mayCreate bool // mayCreate is set if the owner of the outbox may create a publication.
 	row := s.pool.QueryRow(ctx, s.sql("owners"), s.Schema, s.publication)
 	if err := row.Scan(&database, &databaseOwner, &outboxOwner, &mayCreate, &otherOwner); err != nil {
 		return "", fmt.Errorf("find the owner of the outbox: %w", err)
@@ -83,15 +84,15 @@ func (s *session) publicationAdvice(ctx context.Context, statement string) (stri
 	if !mayCreate {
 		steps = append(steps, fmt.Sprintf("as role %s, run GRANT CREATE ON DATABASE %s TO %s", databaseOwner, database, outboxOwner))
 	}
-	if otherOwner != "" {
+	if otherOwner != "" { // The publication exists, and the owner of the outbox may not drop it.
 		steps = append(steps, fmt.Sprintf("as role %s, run DROP PUBLICATION %s", otherOwner, s.publication))
 	}
 	steps = append(steps, fmt.Sprintf("as role %s, run %s", outboxOwner, statement))
 	return strings.Join(steps, "; then "), nil
 }
 
-// publicationStatement returns the SQL that replaces the publication, which blocks no writer. From
-// PostgreSQL 15 on, its column list keeps the payloads out of the stream.
+// publicationStatement returns the SQL that replaces the publication. That SQL blocks no writer. From
+// PostgreSQL 15 on, a column list keeps the payloads out of the stream.
 func (s *session) publicationStatement(version int) string {
 	table := pgx.Identifier{s.Schema, "outbox"}.Sanitize()
 	if version >= 15 {
@@ -101,7 +102,8 @@ func (s *session) publicationStatement(version int) string {
 		"WITH (publish = 'insert', publish_via_partition_root = true)", s.publication, table)
 }
 
-// revision changes with the publication. It is empty unless the publication is correct.
+// revision returns a text that changes whenever the publication does. It is empty if the publication is
+// missing, or does not send exactly the outbox's inserts.
 func (s *session) revision(ctx context.Context) (revision string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()

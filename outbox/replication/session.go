@@ -25,7 +25,7 @@ import (
 // by reading the table.
 type session struct {
 	commitlog.Source
-	pool              *primary.Pool // pool is Source.Pool.
+	pool              *primary.Pool // pool wraps Source.Pool, and closes its connections to a silent server.
 	sql               sqlfiles.Set
 	publication, slot string
 
@@ -38,6 +38,7 @@ type session struct {
 	// it.
 	received atomic.Uint64
 
+	// confirmable has the position up to which the server may remove its log. It follows received.
 	confirmable confirmable
 }
 
@@ -84,7 +85,7 @@ func (s *session) connect(ctx context.Context, config *pgx.ConnConfig) (err erro
 	}
 	config.RuntimeParams["replication"] = "database"
 	config.RuntimeParams["application_name"] = s.slot // matches no name of a synchronous standby
-	config.RuntimeParams["client_encoding"] = "UTF8"  // for commitlog.Shard
+	config.RuntimeParams["client_encoding"] = "UTF8"  // commitlog.Shard hashes names in UTF-8
 	s.conn, err = pgconn.ConnectConfig(ctx, &config.Config)
 	switch {
 	case sqlstate.Is(err, sqlstate.Forbidden):
@@ -146,8 +147,8 @@ func (s *session) createSlot(ctx context.Context) error {
 func (s *session) startStream(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	// Position 0 is the slot's own. Without streaming, the server would decode a
-	// large transaction only at its commit, and delay all later ones.
+	// Position 0 makes the server start at the slot's own position. Without the option streaming, the
+	// server would decode a large transaction only at its commit, and delay all later ones.
 	err := pglogrepl.StartReplication(ctx, s.conn, s.slot, 0, pglogrepl.StartReplicationOptions{
 		Mode:       pglogrepl.LogicalReplication,
 		PluginArgs: []string{"proto_version '2'", "streaming 'on'", "binary 'true'", "publication_names '" + s.publication + "'"},

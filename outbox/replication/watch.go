@@ -12,7 +12,7 @@ import (
 // regularly probes the server: it queries the end of the log, its slot and its publication.
 
 const (
-	// probeEvery is how often a session compares its position with the server's. It
+	// probeEvery is how often a session compares its position with the server's. The session
 	// lags if it has not reached the position of the previous probe.
 	probeEvery = 250 * time.Millisecond
 
@@ -61,10 +61,11 @@ func (s *session) probe(ctx context.Context) (now probeResult, err error) {
 	return now, nil
 }
 
-// watch probes the server, and advances the confirmable position. While the stream lags, watch
-// suspends the feed, so that the relay polls the table. It returns an error if the stream may be
-// incomplete.
+// watch probes the server, and advances the position that the session may confirm. While the stream lags,
+// watch suspends the feed, which is the relay's queue of commits, so that the relay polls the table. It
+// returns an error if the stream may be incomplete. revision is that of the publication at the start.
 func (s *session) watch(ctx context.Context, revision string) error {
+	// goal is the end of the log at the previous probe. current is when the session last reached its goal.
 	var goal uint64
 	lagging, current := false, time.Now()
 	for {
