@@ -20,6 +20,8 @@ func CheckAccess(ctx context.Context, db DB, schemaName string, role Role) (err 
 	if err := CheckName(schemaName); err != nil {
 		return err
 	}
+
+	// The query takes two parallel arrays, with one element for each privilege that the role requires.
 	var relations, privileges []string
 	for _, r := range grantsOf[role] {
 		if r.unchecked {
@@ -36,7 +38,7 @@ func CheckAccess(ctx context.Context, db DB, schemaName string, role Role) (err 
 	defer rollback(ctx, tx, &err)
 
 	rows, err := tx.Query(ctx, accessSQL, pgx.QueryExecModeExec, orDefault(schemaName), relations, privileges)
-	var grants []string
+	var grants []string // grants has a line for each finding, usually the GRANT that is missing.
 	if err == nil {
 		grants, err = pgx.CollectRows(rows, pgx.RowTo[string])
 	}

@@ -23,8 +23,8 @@ var (
 	ErrForbidden = errors.New("the database role lacks a privilege")
 )
 
-// isLockTimeout reports an expired lock_timeout. It excludes the error that some
-// migrations raise themselves, because that one names the remedy.
+// isLockTimeout reports an expired lock_timeout. Some migrations use RAISE to report the same code, with a
+// message that already names the remedy. Those errors come from the routine exec_stmt_raise, and do not count.
 func isLockTimeout(err error) bool {
 	refusal, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && refusal.Code == sqlstate.LockTimeout && refusal.Routine != "exec_stmt_raise"

@@ -85,11 +85,13 @@ func (r grant) on() string {
 	return "semel." + r.object
 }
 
+// execute is the grant that allows calls of a function.
 func execute(function string) grant {
 	return grant{privileges: "EXECUTE", object: function, unchecked: true}
 }
 
-// records is the grant on a table of activity. A program works without it.
+// records is the grant on one of the activity tables, in which consumers and relays record their counts,
+// starts and outages for operators. A program works without it.
 func records(table string) grant {
 	return grant{privileges: "SELECT, INSERT, UPDATE, DELETE", object: table, unchecked: true}
 }
@@ -197,9 +199,11 @@ var grantsOf = map[Role][]grant{
 	}, slices.Concat(letterReader, sequenceReader)...),
 }
 
+// recordLook lets a role record in the audit that it has viewed a payload, even if the role may only read.
 var recordLook = execute("record_look(text, int, uuid, bigint, uuid, text)")
 
-// letterReader lists the grants for groups, jobs and decisions. A consumer runs without them.
+// letterReader lists the grants for reading the groups of dead letters, the jobs that replay or discard
+// them, and the operators' decisions. A consumer runs without them.
 var letterReader = []grant{
 	{privileges: "SELECT", object: "dead_letter_changes", unchecked: true},
 	{privileges: "SELECT", object: "dead_letter_backlog", unchecked: true},

@@ -19,9 +19,12 @@ type DB interface {
 	Begin(ctx context.Context) (pgx.Tx, error)
 }
 
-// Bookkeeping statements. The lock is taken first, so that reads see the
-// commits of its previous holder. The existence checks use the public catalog,
-// to distinguish a missing table from a missing privilege.
+// These statements maintain the table schema_migrations, which has a row for each applied migration. A
+// migration takes the lock first, so that its reads see the commits of the previous holder. The existence
+// checks use the catalog, which every role may read, to distinguish a missing table from a missing privilege.
+//
+// Queries run with pgx.QueryExecModeExec, which leaves no prepared statement on the connection. Behind
+// PgBouncer in transaction mode, the next transaction may get another connection.
 const (
 	readCommitted = `SET TRANSACTION ISOLATION LEVEL READ COMMITTED`
 	takeLock      = `SELECT pg_catalog.pg_advisory_xact_lock($1)`
@@ -33,10 +36,12 @@ const (
 	recordDown    = `DELETE FROM semel.schema_migrations WHERE version = $1`
 )
 
-// boundWaits limits a migration's wait for a table, because all later users of that
-// table queue behind it. It follows takeLock, whose wait blocks no worker.
+// boundWaits limits a migration's wait for the lock of a table, because all later users of that table queue
+// behind the migration. It keeps a lock_timeout that the session has set. It runs after takeLock, because
+// the wait for another migration blocks no worker, and needs no limit.
 const boundWaits = `SELECT pg_catalog.set_config('lock_timeout', '5s', true) WHERE pg_catalog.current_setting('lock_timeout') = '0'`
 
+// cleanupTimeout limits a rollback, which also runs after the caller's context has ended.
 const cleanupTimeout = 5 * time.Second
 
 // Up applies the missing migrations up to target, or all if target is 0, and
@@ -63,10 +68,11 @@ func Down(ctx context.Context, db DB, schemaName string, target int) ([]Migratio
 type run struct {
 	schemaName string
 	target     int
-	known      []Migration
+	known      []Migration // known has the embedded migrations. Version n has the index n-1.
 }
 
-// migrate repeats step, one transaction each, until it finds nothing to do.
+// migrate repeats step, which is [run.up] or [run.down], until that returns no migration. Each step has
+// its own transaction.
 func migrate(ctx context.Context, db DB, schemaName string, target int, step func(*run, context.Context, pgx.Tx) (*Migration, error)) ([]Migration, error) {
 	if err := CheckName(schemaName); err != nil {
 		return nil, err
@@ -100,8 +106,8 @@ func (r *run) locked(ctx context.Context, db DB, step func(*run, context.Context
 	}
 	defer rollback(ctx, tx, &err)
 
-	// A snapshot taken before the wait would miss the previous lock holder's
-	// commit.
+	// At a higher isolation level, the transaction would keep a snapshot from before its wait for the
+	// lock, and would miss the previous holder's commit.
 	if _, err = tx.Exec(ctx, readCommitted); err != nil {
 		return nil, err
 	}
@@ -231,6 +237,7 @@ func explainEmpty(ctx context.Context, tx pgx.Tx, schemaName string) error {
 		"disable row security on Semel's tables, or add policies that admit this role", ErrForbidden, quote(schemaName))
 }
 
+// found runs one of the counting queries above for a schema's name, and reports whether it counted a row.
 func found(ctx context.Context, tx pgx.Tx, sql, name string) (bool, error) {
 	var n int
 	if err := tx.QueryRow(ctx, sql, pgx.QueryExecModeExec, name).Scan(&n); err != nil {
@@ -252,7 +259,8 @@ func lockKey(schemaName string) int64 {
 	return int64(binary.BigEndian.Uint64(sum[:8]))
 }
 
-// rollback ends a transaction that was not committed, also after ctx ended.
+// rollback ends a transaction that was not committed, also after ctx ended. It stores its own failure in
+// *err, unless that has an error already.
 func rollback(ctx context.Context, tx pgx.Tx, err *error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()

@@ -56,7 +56,7 @@ var (
 	// fileName matches a name such as "0001_create_tables.up.sql".
 	fileName = regexp.MustCompile(`^(\d{4})_([a-z0-9_]+)\.up\.sql$`)
 
-	// oldestBinary matches the first line of a migration.
+	// oldestBinary matches the first line of a migration, which states [Migration.OldestBinary].
 	oldestBinary = regexp.MustCompile(`\A-- semel: oldest-binary (\d+)\n`)
 )
 
@@ -80,6 +80,7 @@ func embedded() ([]Migration, error) {
 	return all, nil
 }
 
+// parse reads a migration from the embedded up file with this name, and from the matching down file.
 func parse(name string) (Migration, error) {
 	parts := fileName.FindStringSubmatch(path.Base(name))
 	if parts == nil {

@@ -43,11 +43,12 @@ func CheckName(name string) error {
 func Qualify(sql, schemaName string) string {
 	prefix := quote(schemaName) + "."
 	var out strings.Builder
-	copied := 0
+	copied := 0 // out has the text of sql up to this index.
 	for i := 0; i < len(sql); i++ {
 		switch c := sql[i]; {
 		case c == '\'' || c == '"':
-			// A doubled quote reads as two literals. An unclosed quote skips nothing.
+			// Skip to the closing quote. An escaped quote is doubled, and so counts as the end of one literal
+			// and the start of the next. Without a closing quote, IndexByte returns -1, and i stays.
 			i += 1 + strings.IndexByte(sql[i+1:], c)
 		case c == '-' && strings.HasPrefix(sql[i:], "--"):
 			comment, _, _ := strings.Cut(sql[i:], "\n")

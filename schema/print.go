@@ -65,12 +65,16 @@ func printDown(b *strings.Builder, m Migration, schemaName string) {
 		m.Version, m.Name, lockStatement(schemaName), inOrder, record, m.Version, Qualify(m.down, schemaName))
 }
 
+// lockStatement returns the SQL that takes the advisory lock of [Up], and then limits the waits for tables.
 func lockStatement(schemaName string) string {
 	return fmt.Sprintf("SELECT pg_advisory_xact_lock(%d);\n%s;", lockKey(schemaName), boundWaits)
 }
 
-// refusal returns a statement that fails if the record of a version meets a condition.
-// psql continues after an error, and would otherwise skip a migration that has timed out.
+// refusal returns a statement that keeps the migrations of a script in order. psql continues after an
+// error, and would otherwise skip a migration that has timed out.
+//
+// The statement fails if the row of version in schema_migrations meets the condition, which is "EXISTS" or
+// "NOT EXISTS". remedy is the verb for its message: "apply" or "revert".
 func refusal(schemaName, condition string, version int, remedy string) string {
 	const statement = `DO $$ BEGIN
     IF %[1]s (SELECT FROM semel.schema_migrations WHERE version = %[2]d) THEN

@@ -24,7 +24,7 @@ func Status(ctx context.Context, db DB, schemaName string) ([]Migration, error) 
 			all[m.Version-1].Applied, all[m.Version-1].AppliedAt = true, m.AppliedAt
 			continue
 		}
-		all = append(all, m)
+		all = append(all, m) // This binary does not know the migration, usually because a newer one applied it.
 	}
 	return all, nil
 }

@@ -96,8 +96,9 @@ func readOnly(content string) *fstest.MapFile {
 	return &fstest.MapFile{Data: []byte(content), Mode: 0o444}
 }
 
-// gooseFile turns goose's transaction off, which would hold the locks of one migration
-// during the next. Goose sends each step as one query, which is one transaction.
+// gooseFile returns a file for goose, with both directions. The file turns goose's own transaction off,
+// because that would hold the locks of one migration during the next. Goose sends each [step] as one query,
+// which is one transaction.
 func gooseFile(migrations []Migration, schemaName string) string {
 	var b strings.Builder
 	section := func(direction string, steps []string) {
@@ -112,12 +113,15 @@ func gooseFile(migrations []Migration, schemaName string) string {
 	return b.String()
 }
 
-// golangMigrateFile is sent as one query, in which each COMMIT starts another transaction.
-// After an explicit BEGIN, an error would leave the tool's connection in a failed transaction.
+// golangMigrateFile joins steps into a file for golang-migrate. The tool sends the file as one query, in
+// which each COMMIT starts another transaction. The file has no BEGIN, because an error would then leave
+// the tool's connection in a failed transaction.
 func golangMigrateFile(steps []string) string {
 	return strings.Join(steps, "\nCOMMIT;\n\n")
 }
 
+// upSteps returns a [step] that applies each migration. A step does nothing if its migration is applied
+// already, and fails if an earlier one is missing.
 func upSteps(migrations []Migration, schemaName string) []string {
 	const body = `    IF applied >= %[1]d THEN
         RETURN;
@@ -141,6 +145,8 @@ func upSteps(migrations []Migration, schemaName string) []string {
 	return steps
 }
 
+// downSteps returns a [step] that reverts each migration, newest first. A step does nothing if its
+// migration is not applied, and fails if a later one still is.
 func downSteps(migrations []Migration, schemaName string) []string {
 	const body = `    IF applied < %[1]d THEN
         RETURN;
@@ -182,7 +188,8 @@ BEGIN
 	return fmt.Sprintf("-- %s\n%s;\n%s\nDO %s;\n", title, readCommitted, lockStatement(schemaName), code)
 }
 
-// createMissingSchema avoids IF NOT EXISTS, for the reason given at [run.createSchema].
+// createMissingSchema returns the SQL that creates the schema if it is missing. CREATE SCHEMA IF NOT EXISTS
+// would require the CREATE privilege on the database even if the schema exists.
 func createMissingSchema(schemaName string) string {
 	const statement = `    IF NOT EXISTS (SELECT FROM pg_catalog.pg_namespace WHERE nspname = E'%s') THEN
         CREATE SCHEMA %s;
@@ -192,7 +199,8 @@ func createMissingSchema(schemaName string) string {
 	return fmt.Sprintf(statement, escaped, quote(schemaName))
 }
 
-// dollarQuote returns lines as a literal. A schema name may contain the tag, which then grows.
+// dollarQuote returns lines as a dollar-quoted literal, such as $tag$...$tag$. The lines contain the schema's
+// name, which could contain that delimiter. In that case the tag is extended until it is unique.
 func dollarQuote(tag, lines string) string {
 	for strings.Contains(lines, "$"+tag+"$") {
 		tag += "_"
