@@ -15,6 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
+// Each request of [Keys.Handler] enters at serve. answer reads the request and calls attempt, which runs
+// one [transaction] with the application's handler. If a step fails, failure chooses the client's response.
+
 const (
 	// maxAttempts bounds the transactions of a request that collides with others, in a deadlock or a
 	// serialization failure.
@@ -32,7 +35,9 @@ func (k *Keys) serve(w http.ResponseWriter, r *http.Request, h handlerFunc) {
 	req := &request{original: r, reserved: reservation{memory: &k.memory}}
 	defer req.reserved.release()
 	defer req.removeUploads()
-	outcome := &k.requests.Failed // also after a panic
+
+	// outcome is the counter for the metrics. It starts as Failed, so that a panic is counted too.
+	outcome := &k.requests.Failed
 	defer func() { req.count(outcome) }()
 
 	resp, err := k.answer(ctx, w, req, h)
@@ -44,7 +49,8 @@ func (k *Keys) serve(w http.ResponseWriter, r *http.Request, h handlerFunc) {
 		}
 	case resp.replayed:
 		outcome = &k.requests.Repeated
-		req.reserved.holdResponse(resp.size()) // a codec may have stored it in fewer bytes
+		// So far only the stored size counts towards MaxBuffered, and the decoded response may be larger.
+		req.reserved.holdResponse(resp.size())
 	default:
 		outcome = &k.requests.Ran
 	}
@@ -69,7 +75,8 @@ func (k *Keys) answer(ctx context.Context, w http.ResponseWriter, req *request, 
 	}
 }
 
-// attempt runs one transaction, and returns its response once no failover can take that back.
+// attempt runs one transaction. It returns the handler's response, or the stored response of an earlier
+// request with the same key. It first waits until a synchronous standby, if there is one, has that response.
 func (k *Keys) attempt(ctx context.Context, req *request, h handlerFunc) (*response, error) {
 	t := &transaction{keys: k, req: req}
 	resp, found, err := t.run(ctx, h)
@@ -83,7 +90,8 @@ func (k *Keys) attempt(ctx context.Context, req *request, h handlerFunc) (*respo
 	if err := k.barrier.Wait(context.WithoutCancel(ctx), t.server); err != nil {
 		return nil, err
 	}
-	if found != nil {
+
+	if found != nil { // an earlier request has used the key, so the handler has not run
 		return found.replay(ctx, k.cfg.Codec, req.custom)
 	}
 	k.warnings.check(ctx, req, resp)
@@ -111,6 +119,7 @@ func (e *refusalError) Error() string {
 
 func (e *refusalError) Unwrap() error { return e.cause }
 
+// refuse returns an error that ends the request with this status. The client reads detail in the body.
 func refuse(status int, detail string) error {
 	return &refusalError{response: problem(status, detail)}
 }
@@ -124,12 +133,14 @@ func (k *Keys) failure(ctx context.Context, req *request, err error) *response {
 		resp = refusal.response
 	case errors.Is(err, errOverloaded):
 		resp = problem(http.StatusServiceUnavailable, "Too many requests are in progress. This one has not run: repeat it later.")
-	case req.keyless: // clients and proxies repeat after a 503, which could double the effect
+	case req.keyless: // clients and proxies repeat after a 503, which without a key could double the effect
 		resp = problem(http.StatusInternalServerError, "The request may have taken effect. Only a request with an Idempotency-Key is safe to repeat.")
 	case ctx.Err() != nil || isUnavailable(err):
 		resp = problem(http.StatusServiceUnavailable, advice)
 	}
-	// Clients also give up during an outage. So a disconnect excuses only the error that it has caused.
+
+	// Clients also disconnect during an outage, which must still be logged as an error. So a disconnect
+	// lowers the level only if err is the cancellation that the disconnect has caused.
 	disconnected := r.Context().Err() != nil && errors.Is(err, context.Canceled)
 	level := slog.LevelError
 	if resp.status < http.StatusInternalServerError || disconnected {
@@ -139,7 +150,7 @@ func (k *Keys) failure(ctx context.Context, req *request, err error) *response {
 	return resp
 }
 
-// isUnavailable reports whether the same request may succeed later, with the same program.
+// isUnavailable reports whether the same request may succeed later, without a change to the program.
 func isUnavailable(err error) bool {
 	database := sqlstate.IsOutage(err) || sqlstate.IsUnanswered(err) || sqlstate.IsTimeout(err) || sqlstate.IsCollision(err)
 	return database || errors.Is(err, errDatabase) || errors.Is(err, durable.ErrUnconfirmed) || handler.IsUnavailable(err)
@@ -148,7 +159,7 @@ func isUnavailable(err error) bool {
 // errDatabase marks the failure of a statement of this package.
 var errDatabase = errors.New("database")
 
-// databaseError describes such a failure, with its remedy if one is known.
+// databaseError wraps err in [errDatabase], and adds the remedy if one is known.
 func databaseError(operation string, err error) error {
 	switch {
 	case sqlstate.Is(err, sqlstate.NoTable, sqlstate.NoSchema):

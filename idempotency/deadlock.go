@@ -8,11 +8,15 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// deadlockWatch remembers whether a statement of a handler was the victim of a deadlock. After a
-// rollback to a savepoint, the connection no longer shows that. It is safe for concurrent use.
+// deadlockWatch remembers whether a statement of a handler was the victim of a deadlock. A handler can
+// roll back to a savepoint and ignore that error. Its transaction then commits without the writes of
+// the savepoint, so [Keys.attempt] logs a warning.
+//
+// [handlerTx] passes the errors of statements to note. The wrappers below do the same for the errors that
+// pgx returns later, with the results. A deadlockWatch is safe for concurrent use.
 type deadlockWatch struct{ seen atomic.Bool }
 
-// note returns err unchanged.
+// note sets seen if err is a deadlock. It returns err unchanged.
 func (w *deadlockWatch) note(err error) error {
 	if err != nil && sqlstate.Is(err, sqlstate.Deadlock) {
 		w.seen.Store(true)

@@ -10,7 +10,7 @@ import (
 // defaultFingerprint returns the hash that tells a repeat from a different request with the same key. It
 // is stored, and processes of all releases compare it. So its formula never changes.
 func (req *request) defaultFingerprint() dedup.ID {
-	if req.form != nil { // outer middleware has consumed the body: see form.go
+	if req.form != nil { // outer middleware has parsed the body as a form, so hash the text of describeForm
 		return req.hash([]byte("form"), req.form)
 	}
 	return req.hash(req.body)

@@ -12,6 +12,10 @@ import (
 	"slices"
 )
 
+// A request's fingerprint is a hash that includes its body. Outer middleware, such as a CSRF check, may
+// already have consumed that body by parsing it as a form. [Keys.read] then calls describeForm, and the
+// fingerprint covers the parsed fields and files instead.
+
 // errConsumed fails a request whose body is gone. All such bodies would look the same, so
 // another request with the same key would get the first one's response.
 var errConsumed = errors.New("outer middleware has read the body: it must restore Request.Body")
@@ -24,7 +28,7 @@ func describeForm(r *http.Request, limit int64) ([]byte, error) {
 		return nil, errConsumed
 	}
 	var text []byte
-	var size int64 // a chunked request declares none
+	var size int64 // a chunked request has no Content-Length, so its size is checked here
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		for _, value := range fields[name] {
 			size += int64(len(name) + len(value))
@@ -69,8 +73,8 @@ func hashFile(header *multipart.FileHeader) ([]byte, error) {
 	return hash.Sum(nil), errors.Join(err, file.Close())
 }
 
-// removeUploads removes the temporary files of the forms that were parsed from copies.
-// The server does that only for its own request.
+// removeUploads removes the temporary files of the forms that the application has parsed from its copies
+// of the request. net/http does that only for the original request.
 func (req *request) removeUploads() {
 	if req.original.MultipartForm != nil { // the copies share the files of outer middleware
 		return

@@ -82,7 +82,7 @@ func (tx *handlerTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns
 	return n, tx.deadlocks.note(err)
 }
 
-// hasEnded reports whether the server says that the connection is idle ('I'), outside any transaction.
+// hasEnded reports whether the connection is outside any transaction. The server's status for that is 'I'.
 func (tx *handlerTx) hasEnded() bool { return tx.Conn().PgConn().TxStatus() == 'I' }
 
 // refusal returns the results of a statement that was not sent.

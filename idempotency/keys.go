@@ -33,17 +33,18 @@ type Keys struct {
 	cfg     Config
 	log     *slog.Logger
 	pool    *primary.Pool
-	sql     sqlfiles.Set
-	barrier *durable.Barrier
+	sql     sqlfiles.Set     // returns the statement of a file in queries/
+	barrier *durable.Barrier // waits until a synchronous standby has a commit
 
 	warnings warnings
-	requests control.Requests
+	requests control.Requests // counts the requests by outcome, for the metrics
 
-	memory  memory
-	permits *permits
-	trials  trials
+	memory  memory   // enforces Config.MaxBuffered
+	permits *permits // enforces Config.MaxConcurrent
+	trials  trials   // lets one request at a time claim its key, after a claim has timed out
 
-	// shared holds the permits of a service's handlers, once that service calls Run on the same pool.
+	// shared limits the connections that these requests and the consumers of a semel.Service hold together.
+	// It is nil until a service with the same pool calls Run.
 	shared atomic.Pointer[semaphore.Weighted]
 }
 
@@ -107,10 +108,10 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // frees its key and its place for other requests. Its client gets an answer only when h returns.
 //
 // h must not end tx, use it concurrently, or use it after returning. Commit and Rollback return an
-// error, and a COMMIT in SQL fails. Writes on tx.Conn() after a ROLLBACK cannot be prevented, nor
-// those in the ROLLBACK's own string. h must return the error of each statement, because the server
-// cannot know of one that pgx has not sent. If h ignores an error of the server, the client gets
-// 500.
+// error, and a COMMIT in SQL fails. After a ROLLBACK in SQL, two kinds of writes cannot be prevented:
+// those on tx.Conn(), and those in the same SQL string as the ROLLBACK. h must return the error of each
+// statement, because the server cannot know of a statement that pgx has not sent. If h ignores an error
+// of the server, the client gets 500.
 //
 // If h changes the role, it must restore it. It should not wait for a second connection of
 // the pool, because other handlers may hold them all.

@@ -44,7 +44,7 @@ type reservation struct {
 	started bool
 }
 
-// grow adds n bytes. It must precede assign.
+// grow reserves n more bytes, or returns errOverloaded. It charges no account, so it must precede assign.
 func (r *reservation) grow(n int) error {
 	m := r.memory
 	m.mu.Lock()
@@ -97,7 +97,7 @@ func (r *reservation) holdResponse(n int) {
 	r.size, r.response = r.size+change, r.response+change
 }
 
-// release may be called repeatedly.
+// release frees all bytes of the reservation. It may be called repeatedly.
 func (r *reservation) release() {
 	m := r.memory
 	m.mu.Lock()
@@ -111,7 +111,8 @@ func (r *reservation) release() {
 	r.size, r.response, r.account = 0, 0, ""
 }
 
-// readAll reserves the bytes as they arrive, so a client cannot reserve memory by only declaring a length.
+// readAll reads body and reserves its bytes as they arrive, so a client cannot reserve memory by only
+// declaring a length. At the limit, it discards the rest of the body and returns errOverloaded.
 func (r *reservation) readAll(body io.Reader) ([]byte, error) {
 	err := r.grow(requestOverhead)
 	var content []byte
@@ -126,5 +127,5 @@ func (r *reservation) readAll(body io.Reader) ([]byte, error) {
 	return nil, err
 }
 
-// Write reserves the size of p.
+// Write reserves the size of p. The TeeReader of readAll calls it for each piece of the body.
 func (r *reservation) Write(p []byte) (int, error) { return len(p), r.grow(len(p)) }

@@ -26,9 +26,10 @@ type permits struct {
 	waiting []*waiter
 }
 
+// waiter is a request that has asked for a permit.
 type waiter struct {
 	account string
-	granted chan struct{}
+	granted chan struct{} // closed when the request gets its permit
 }
 
 func newPermits(limit int) *permits { return &permits{limit: limit, held: map[string]int{}} }
@@ -48,12 +49,13 @@ func (p *permits) acquire(ctx context.Context, account string) error {
 		return nil
 	case <-ctx.Done():
 	}
-	if !p.withdraw(w) {
+	if !p.withdraw(w) { // the permit was granted just as ctx ended
 		p.release(account)
 	}
 	return ctx.Err()
 }
 
+// request returns a new waiter, which either has its permit already or is last in the queue.
 func (p *permits) request(account string) *waiter {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -66,7 +68,7 @@ func (p *permits) request(account string) *waiter {
 	return w
 }
 
-// withdraw returns false if w has got its permit meanwhile.
+// withdraw removes w from the queue. It returns false if w has got its permit meanwhile.
 func (p *permits) withdraw(w *waiter) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -77,6 +79,7 @@ func (p *permits) withdraw(w *waiter) bool {
 	return i >= 0
 }
 
+// release frees a permit of account, and grants permits to the oldest waiters that may have one.
 func (p *permits) release(account string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -33,14 +33,16 @@ var errDamaged = errors.New("the stored response is damaged")
 
 // record is the row of an earlier request with the same key.
 type record struct {
-	// sameRequest is set if the default fingerprints are equal.
+	// sameRequest is set if both requests have the same default fingerprint: the hash of the method, the
+	// path, the query and the body.
 	sameRequest bool
 
 	status  int
-	content msgrow.Payload
+	content msgrow.Payload // the stored form, which Config.Codec may have encoded
 }
 
-// replay returns the answer to a later request, whose custom fingerprint may be "".
+// replay returns the stored response for a later request with the same key. custom is the custom
+// fingerprint of that request, or "". If neither fingerprint matches, the error refuses the request with 422.
 func (r *record) replay(ctx context.Context, codec handler.Codec, custom string) (*response, error) {
 	if !r.sameRequest && custom == "" {
 		return nil, anotherRequest()
@@ -65,7 +67,8 @@ func anotherRequest() error {
 	return refuse(http.StatusUnprocessableEntity, "This Idempotency-Key was used for a request with another method, path, query or body.")
 }
 
-// storedFor returns the response that the row of req holds.
+// storedFor returns r as it is stored for req, with the custom fingerprint if there is one. A request
+// without a key has no repeats to answer, so only its status is stored.
 func (r *response) storedFor(req *request) *response {
 	switch {
 	case req.keyless:
@@ -94,6 +97,7 @@ func (r *response) marshal() []byte {
 	return append(append(content, '\n'), r.body...)
 }
 
+// unmarshal parses the stored form.
 func unmarshal(status int, content []byte) (*response, error) {
 	if !isStatus(status) || status < http.StatusOK {
 		return nil, errDamaged

@@ -24,30 +24,33 @@ const maxKey, maxScope = 255, 255
 type request struct {
 	original *http.Request
 	body     []byte
-	reserved reservation
-	counted  sync.Once
+	reserved reservation // the request's share of Config.MaxBuffered
+	counted  sync.Once   // see count
 
 	// form stands for the body, if outer middleware has consumed that by parsing a form.
 	form []byte
 
-	// copies are the requests that the application has got.
+	// copies are the clones of original that were passed to the handler and to the functions of Config.
+	// removeUploads deletes their temporary files.
 	copies []*http.Request
 
 	key   string
-	scope []byte
+	scope []byte // the account that owns the key, from Config.Scope
 
-	// keyless is set if the client sent no key. Its row has no response, and expires at once.
+	// keyless is set if the client sent no key, so that key is a random one. The row of such a request
+	// keeps only the status of the response, and expires at once.
 	keyless bool
 
 	// fingerprint tells two requests with one key apart. It leaves out the headers, because
 	// a repeat may have a new token or trace.
 	fingerprint dedup.ID
 
-	// custom is a second fingerprint, or "". A repeat needs to match only one of the two.
+	// custom is a second fingerprint, from Config.Fingerprint, or "". A repeat needs to match only one of
+	// the two.
 	custom string
 }
 
-// read completes req from its original.
+// read fills in the key, the body, the scope and the fingerprints of req from req.original.
 func (k *Keys) read(ctx context.Context, w http.ResponseWriter, req *request) (err error) {
 	r := req.original
 	req.key, err = k.headerKey(r)
@@ -55,13 +58,14 @@ func (k *Keys) read(ctx context.Context, w http.ResponseWriter, req *request) (e
 		return err
 	}
 	req.body, err = req.readBody(ctx, w, int64(k.cfg.MaxBody))
-	if errors.Is(err, errConsumed) {
+	if errors.Is(err, errConsumed) { // if outer middleware has parsed a form, that form stands for the body
 		req.form, err = describeForm(r, int64(k.cfg.MaxBody))
 		err = cmp.Or(err, req.reserved.grow(int(max(r.ContentLength, 0))))
 	}
 	if err != nil {
 		return err
 	}
+
 	if req.key == "" {
 		req.key, req.keyless, err = k.otherKey(ctx, req)
 		if err != nil {
@@ -93,8 +97,9 @@ func (req *request) copy(ctx context.Context) *http.Request {
 	return r
 }
 
-// copyForSetting returns a copy for a function of [Config] that identifies a request. A consumed
-// body fails to read, because an empty one would give all forms the same identity.
+// copyForSetting returns a copy for [Config.FallbackKey] or [Config.Fingerprint]. If outer middleware has
+// consumed the body, reads of the copy's body fail. With an empty body, those functions would give all
+// forms the same key or fingerprint.
 func (req *request) copyForSetting(ctx context.Context) *http.Request {
 	r := req.copy(ctx)
 	if req.form != nil {
@@ -107,11 +112,14 @@ type consumedBody struct{}
 
 func (consumedBody) Read([]byte) (int, error) { return 0, errConsumed }
 
-// routeOf names a request for operators. Its path could hold a secret.
+// routeOf names a request for operators, by its pattern or else its method. It avoids the path, which
+// could hold a secret.
 func routeOf(r *http.Request) string {
 	return msgrow.MakeStorable(fmt.Sprintf("%.200s", cmp.Or(r.Pattern, r.Method)))
 }
 
+// readBody reads at most limit bytes, and counts them towards [Config.MaxBuffered]. It returns
+// [errConsumed] if outer middleware has already read or closed the body.
 func (req *request) readBody(ctx context.Context, w http.ResponseWriter, limit int64) ([]byte, error) {
 	r := req.original
 	if r.ContentLength > limit {
@@ -145,8 +153,8 @@ func bodyTooLarge(limit int64) error {
 	return refuse(http.StatusRequestEntityTooLarge, fmt.Sprintf("The body must have at most %d bytes.", limit))
 }
 
-// interruptReads makes reads of the body fail when ctx ends, until stop is called. A deadline
-// that is set in advance would replace a shorter ReadTimeout of the server.
+// interruptReads makes reads of the body fail when ctx ends, until stop is called. It sets the read
+// deadline only at that moment, because setting it in advance would replace a shorter ReadTimeout of the server.
 func interruptReads(ctx context.Context, w http.ResponseWriter) (stop func()) {
 	interrupted := make(chan struct{})
 	prevent := context.AfterFunc(ctx, func() {

@@ -19,8 +19,9 @@ func (k *Keys) headerKey(r *http.Request) (string, error) {
 	return parseKey(values)
 }
 
-// otherKey returns the key of a request without the header. A keyless request gets a random
-// one, so that its transaction has the same guards and the same durability as all others.
+// otherKey returns the key of a request without the header, from [Config.FallbackKey]. If there is no key
+// and the settings allow that, keyless is true. The request then gets a random key, so that its
+// transaction has the same guards and the same durability as all others.
 func (k *Keys) otherKey(ctx context.Context, req *request) (key string, keyless bool, err error) {
 	if k.cfg.FallbackKey != nil {
 		key = k.cfg.FallbackKey(req.copyForSetting(ctx))
@@ -37,6 +38,7 @@ var quotedKey = regexp.MustCompile(`^"((?:[^"\\]|\\["\\])*)"$`)
 
 // parseKey accepts a key with quotes, as the IETF's draft writes it, and without, as most clients do.
 func parseKey(values []string) (key string, err error) {
+	// The longest form of a valid key has a backslash before each character, and two quotes.
 	if len(values) != 1 || len(values[0]) > 2*maxKey+2 {
 		return "", invalidKey()
 	}

@@ -58,12 +58,14 @@ func (r *response) send(w http.ResponseWriter) {
 	_, _ = w.Write(r.body) // a client that misses it repeats the request
 }
 
-// recorder is the [http.ResponseWriter] of a handler. It follows the rules of net/http.
+// recorder is the [http.ResponseWriter] of a handler. It buffers the response, which must not reach the
+// client before the commit. It follows the rules of net/http.
 type recorder struct {
 	header http.Header
-	limit  int
+	limit  int // Config.MaxResponse
 
-	// written has the status 0 until the handler writes. Later changes of header do not reach it.
+	// written is the response so far. Its status is 0 until the handler writes. The first write copies
+	// header into it, so later changes of header have no effect.
 	written response
 
 	// size counts the bytes of the headers and the body, also those beyond the limit.

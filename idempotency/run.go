@@ -35,12 +35,15 @@ const (
 // missing, too old or too new, or if the role lacks a privilege that requests need. It
 // also refuses tables that Citus distributes. Other errors, such as an outage, are logged and retried.
 func (k *Keys) Run(ctx context.Context) error {
+	// A service passes two things in ctx: the semaphore that limits the connections of its handlers, and
+	// the list of APIs that its Telemetry reports. Without a service, these steps do nothing.
 	if shared := control.Permits(ctx, k.pool.Pool); shared != nil {
 		maxConns := k.pool.Config().MaxConns
 		k.permits.lower(k.cfg.concurrency(int(maxConns), control.HandlerConns(maxConns)))
 		k.shared.CompareAndSwap(nil, shared)
 	}
 	control.AddAPI(ctx, &k.requests)
+
 	store, checked := responses.NewStore(k.cfg.Schema), false
 	for {
 		var err error
@@ -60,11 +63,13 @@ func (k *Keys) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(jitter.Draw(purgeEvery, purgeEvery, 1)):
+		case <-time.After(jitter.Draw(purgeEvery, purgeEvery, 1)): // a random delay of up to purgeEvery
 		}
 	}
 }
 
+// check verifies the installation: the version of the schema, the tables under Citus, and the role's
+// privileges.
 func (k *Keys) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -89,6 +94,7 @@ func (k *Keys) check(ctx context.Context) error {
 	return nil
 }
 
+// isMisinstalled reports whether err is a fault of the installation, which a retry cannot cure.
 func isMisinstalled(err error) bool {
 	return errors.Is(err, schema.ErrOutdated) || errors.Is(err, schema.ErrTooNew) || errors.Is(err, schema.ErrForbidden) ||
 		errors.Is(err, layout.ErrUnsupported)

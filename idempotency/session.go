@@ -21,26 +21,25 @@ const (
 	cancelTimeout = time.Second
 )
 
-// session holds the resources of a transaction that other requests and consumers need too.
-// A field is zero while its resource is not held.
-//
-// They are a permit under [Config.MaxConcurrent], the turn of [trials], a permit of those that all
-// handlers of a service share, and a connection.
+// session holds the resources of one [transaction] that other requests and consumers need too. open takes
+// them in the order of the fields, and release gives them back. A field is zero while its resource is
+// not held.
 type session struct {
 	keys *Keys
 	req  *request
 
-	hasPermit bool
-	isTrial   bool
-	shared    *semaphore.Weighted
+	hasPermit bool                // a permit under Config.MaxConcurrent
+	isTrial   bool                // the turn of [trials]
+	shared    *semaphore.Weighted // a permit of the semaphore that all handlers of a service share
 	conn      *primary.Conn
 }
 
-// trials lets one request at a time try its claim, after a claim has run out of time. Otherwise the
-// requests to one tenant's locked table would hold the permits and connections of all tenants.
+// trials lets one request at a time try its claim, the insert of its key's row, after a claim has run out
+// of time. Tenants with a schema each may share a pool. If the table of one tenant is locked, its waiting
+// requests would otherwise hold the permits and connections of all tenants.
 type trials struct {
-	needed atomic.Bool
-	turn   *semaphore.Weighted
+	needed atomic.Bool         // the latest claim has run out of time
+	turn   *semaphore.Weighted // has size 1; a request holds it until its claim has ended
 }
 
 // open waits for the permits and the connection. Call release also after an error.
@@ -64,6 +63,7 @@ func (s *session) open(ctx context.Context) (err error) {
 		}
 		s.shared = shared
 	}
+	// Other requests' responses may have exceeded MaxBuffered while this request waited.
 	if err := s.req.reserved.start(); err != nil {
 		return fmt.Errorf("account %q: %w", s.req.scope, err)
 	}
@@ -87,7 +87,8 @@ func (s *session) endTrial() {
 	}
 }
 
-// release may be called repeatedly. The error is that of the transaction.
+// release gives back all resources, and may be called repeatedly. err is the error of the transaction. If
+// it says that the server is read-only, the connection is closed and not reused.
 func (s *session) release(ctx context.Context, err error) {
 	if s.conn != nil {
 		s.conn.ReleaseAfter(ctx, err)
@@ -105,8 +106,9 @@ func (s *session) release(ctx context.Context, err error) {
 // watch abandons the session if user code outlasts the deadline of ctx. The caller must not use
 // s until stop has returned.
 //
-// Unlike a consumer's handler, this one stays on its caller's goroutine. Routers reuse their
-// context for another request as soon as ServeHTTP returns, and a stuck handler still refers to it.
+// A consumer runs its handler in a separate goroutine, and can leave a stuck one behind. An HTTP handler
+// must stay on its caller's goroutine. Routers reuse their context for another request as soon as
+// ServeHTTP returns, and a stuck handler would still refer to that context.
 func (s *session) watch(ctx context.Context) (stop func()) {
 	deadline, _ := ctx.Deadline()
 	route, abandoned := slog.String("route", routeOf(s.req.original)), make(chan struct{})
@@ -117,15 +119,16 @@ func (s *session) watch(ctx context.Context) (stop func()) {
 		s.keys.log.ErrorContext(ctx, "handler is stuck: it ignores its cancelled context", route)
 	})
 	return func() {
-		if !watchdog.Stop() {
+		if !watchdog.Stop() { // the watchdog has fired, so wait until it no longer uses s
 			<-abandoned
 			s.keys.log.WarnContext(ctx, "stuck handler returned", route)
 		}
 	}
 }
 
-// abandon leaves the connection to user code that may still use it. Closing the socket makes the
-// server roll back. A session that waits for a lock would not notice that, so its statement is cancelled.
+// abandon frees the resources of a stuck handler. It removes the connection from the pool, because the
+// handler may still use it. Closing the socket makes the server roll back. A server process that waits for
+// a lock would not notice the closed socket, so abandon also cancels the running statement.
 func (s *session) abandon(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTimeout)
 	defer cancel()

@@ -34,13 +34,14 @@ type transaction struct {
 	req  *request
 	tx   pgx.Tx
 
-	// server is the server that answered the claim.
+	// server is the PostgreSQL server that answered the claim. [Keys.attempt] waits for its standby.
 	server durable.Server
 
 	// cause collects the functions that the handler wants to run after the commit.
 	cause handler.Cause
 
-	// txEnd is the context of the handler.
+	// txEnd is the context of the handler. If the handler writes events, txEnd postpones the wake-up of
+	// the outbox's relays until the transaction has ended.
 	txEnd control.TxEnd
 
 	deadlocks deadlockWatch
@@ -77,7 +78,8 @@ func (t *transaction) run(ctx context.Context, h handlerFunc) (_ *response, _ *r
 	return resp, nil, t.commit(ctx)
 }
 
-// respond has the steps that run user code: the handler, and the codec of its response.
+// respond runs the handler and stores its response. Both steps call user code, the handler and
+// [Config.Codec], so both run under the session's watchdog.
 func (t *transaction) respond(ctx context.Context, s *session, h handlerFunc) (*response, error) {
 	defer s.watch(ctx)()
 	resp, err := t.work(ctx, h)
@@ -117,8 +119,8 @@ func (t *transaction) claim(ctx context.Context) (claimed bool, err error) {
 	return claimed, nil
 }
 
-// load reads the record of a key that this request did not get. A taken lock does not prove
-// a request in progress, because another repeat may hold it.
+// load reads the row of a key that this request could not claim. Only a missing row means that the first
+// request is still in progress. A taken advisory lock does not prove that, because another repeat may hold it.
 func (t *transaction) load(ctx context.Context) (*record, error) {
 	var found record
 	var keyID pgtype.Text
@@ -154,12 +156,14 @@ func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error
 		return nil, fmt.Errorf("the handler returned nil after its context ended: %w", ctx.Err())
 	case pg.IsBusy():
 		return nil, errors.New("the handler left a query open: close its rows before it returns")
-	case pg.TxStatus() == 'E':
+	case pg.TxStatus() == 'E': // the server's status for a failed transaction
 		return nil, errors.New("the handler ignored a failed statement: return its error, or guard it with a savepoint (tx.Begin)")
 	}
 	return resp, nil
 }
 
+// store adds the response to the row of the claim. It also closes the cursor that claim has opened, which
+// allows the COMMIT.
 func (t *transaction) store(ctx context.Context, resp *response) error {
 	content, err := msgrow.Encode(ctx, t.keys.cfg.Codec, resp.storedFor(t.req).marshal())
 	if err != nil {
@@ -170,7 +174,7 @@ func (t *transaction) store(ctx context.Context, resp *response) error {
 	batch.Queue(t.keys.sql("unguard"))
 	batch.Queue(t.keys.sql("store"), append(t.row(), resp.status, content.Bytes, keyID)...)
 	switch err := t.tx.SendBatch(ctx, batch).Close(); {
-	case sqlstate.Is(err, noCursor): // the cursor has ended with the transaction of the claim
+	case sqlstate.Is(err, noCursor): // the handler has ended the transaction, and the cursor with it
 		return errEnded
 	case err != nil:
 		return databaseError("store the response", err)
@@ -178,8 +182,9 @@ func (t *transaction) store(ctx context.Context, resp *response) error {
 	return nil
 }
 
-// commit does not resolve a COMMIT without an answer. The client's repeat does: its claim
-// fails until that transaction has ended, and then finds the result.
+// commit sends the COMMIT. If the server does not answer, commit does not try to learn the outcome. The
+// client's repeat learns it: the repeat gets 409 until this transaction has ended, and then either finds
+// the stored response or claims the free key.
 func (t *transaction) commit(ctx context.Context) error {
 	switch err := end(ctx, t.tx.Commit); {
 	case sqlstate.IsRefusedRow(err): // a deferred constraint refuses the handler's writes
