@@ -20,25 +20,30 @@ const (
 	loseAnswer          // The server executes the statement, and then the connection breaks.
 )
 
-// attempt follows the statements of one run of the handler.
+// attempt follows the statements of one run of the handler. The pool's [tracer] calls it before and after
+// each statement. It injects the fault that the scenario has chosen. It also reports two mistakes: a write
+// outside the transaction, and an ignored error.
 type attempt struct {
-	conn   *pgx.Conn
-	cancel context.CancelFunc
-	fail   func(mistake error)
+	conn   *pgx.Conn           // conn carries the handler's transaction.
+	cancel context.CancelFunc  // cancel ends the handler's context.
+	fail   func(mistake error) // fail ends the scenario.
 
+	// cleanups holds the handler's deferred statements, whose errors the handler may ignore.
 	cleanups *cleanups
 
 	fault       fault
-	faultAt     int // faultAt is the index of the statement that gets the fault.
-	commitFault fault
+	faultAt     int   // faultAt is the index of the statement that gets the fault.
+	commitFault fault // commitFault is injected at the inbox's COMMIT, after the handler has returned.
 
 	mu         sync.Mutex // guards the fields below until the handler returns
-	statements int
+	statements int        // statements counts the handler's statements so far.
 	failures   []failure
-	injected   bool
-	returned   bool
+	injected   bool // injected is set once the handler has reached the statement at faultAt.
+	returned   bool // returned is set once the handler has returned.
 }
 
+// run calls handle, and then fails the scenario if the handler has ignored a failed statement. The tracer
+// finds the attempt both through the connection and through the handler's context.
 func (a *attempt) run(ctx context.Context, handle func(context.Context) error) (err error) {
 	a.conn.PgConn().CustomData()[connKey] = a
 	defer func() {
@@ -55,6 +60,8 @@ func (a *attempt) run(ctx context.Context, handle func(context.Context) error) (
 	return handle(context.WithValue(ctx, attemptKey{}, a))
 }
 
+// beforeStatement injects a fault if one is due at this statement. A rollback to a savepoint marks the
+// earlier failures as undone.
 func (a *attempt) beforeStatement(sql string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -76,6 +83,8 @@ func (a *attempt) beforeStatement(sql string) {
 	a.statements++
 }
 
+// afterStatement records a failed statement. A missing row or a failed scan does not count, because the
+// server has executed the statement.
 func (a *attempt) afterStatement(sql string, err error) {
 	executed := err == nil || errors.Is(err, pgx.ErrNoRows) || errors.As(err, new(pgx.ScanArgError))
 	if executed || isSavepoint(sql) {
@@ -86,7 +95,8 @@ func (a *attempt) afterStatement(sql string, err error) {
 	a.failures = append(a.failures, failure{sql: sql, err: err})
 }
 
-// wroteOutside ignores writes after the handler has returned, such as those of AfterCommit.
+// wroteOutside fails the scenario because the handler has written on another connection than conn. It
+// allows writes after the handler has returned, such as those of AfterCommit.
 func (a *attempt) wroteOutside(sql string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

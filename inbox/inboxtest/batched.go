@@ -11,7 +11,8 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// setBasedBatch is the MaxBatch for a set-based or queued handler whose configuration has none.
+// setBasedBatch is the MaxBatch for a set-based handler whose configuration has none. In this package, a
+// set-based handler is a [handler.Batch] or a [handler.Queued]. Both are written for shared transactions.
 const setBasedBatch = 100
 
 // watchedTx notices a [handler.Batch] or a [handler.Queued] behind any routes and middleware.
@@ -20,14 +21,16 @@ type watchedTx struct {
 	setBased *atomic.Bool
 }
 
-// Collect is called by those handlers, which then handle their message at once.
+// Collect is the method with which those two handlers ask their transaction to add a message to a batch.
+// It returns false, which means "no batch", so they handle their message at once.
 func (tx watchedTx) Collect(*func(context.Context, pgx.Tx, []*handler.Message, []*handler.Cause) error, *handler.Message, *handler.Cause) bool {
 	tx.setBased.Store(true)
 	return false
 }
 
-// maxBatch returns the size of the batches in which the handler must work. A handler
-// that never shares a transaction may rely on that, for example with SET LOCAL.
+// maxBatch returns the size of the batches in which the handler must work. Without a MaxBatch, an ordinary
+// handler gets 0 and is not checked in batches. It may rely on a transaction of its own, for example
+// with SET LOCAL.
 func (c *check) maxBatch() int {
 	if c.config.MaxBatch == 0 && c.setBased.Load() {
 		return setBasedBatch
@@ -37,7 +40,8 @@ func (c *check) maxBatch() int {
 
 // batched delivers the first messages of all keys together, then the second ones, and so on.
 func (s *scenario) batched(ctx context.Context) error {
-	// The tracing of statements would count as middleware that uses the transaction, and split the batches.
+	// This inbox bypasses [scenario.handle]. That wrapper uses the transaction to follow the statements, and
+	// middleware that uses the transaction splits the batches.
 	err := s.open(1, s.maxBatch(), func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		return withShortDelay(s.handler(ctx, tx, msg))
 	})
@@ -47,7 +51,7 @@ func (s *scenario) batched(ctx context.Context) error {
 	for _, round := range s.rounds() {
 		err := poll(ctx, func() (bool, error) {
 			_, err := s.inbox.ProcessBatch(ctx, round)
-			if errors.Is(err, inbox.ErrOutage) {
+			if errors.Is(err, inbox.ErrOutage) { // deliver again, as a source would
 				return false, nil
 			}
 			return true, err
@@ -62,7 +66,8 @@ func (s *scenario) batched(ctx context.Context) error {
 	return s.verify(ctx, errWrongInBatch)
 }
 
-// rounds returns the first message of each lane, then the second of each, and so on.
+// rounds returns the first message of each lane, then the second of each, and so on. A lane is a group of
+// messages that must keep their order.
 func (s *settings) rounds() (rounds [][]*handler.Message) {
 	for _, lane := range s.lanes() {
 		for i, msg := range lane {

@@ -67,6 +67,7 @@ type check struct {
 	setBased atomic.Bool
 }
 
+// run plays the scenarios one after another, and returns the first mistake of the handler.
 func (c *check) run(ctx context.Context) error {
 	if c.db == nil || c.newHandler == nil {
 		return errors.New("the database or the handler is nil")
@@ -80,9 +81,12 @@ func (c *check) run(ctx context.Context) error {
 	switch {
 	case c.config.Serial:
 		c.logf("inboxtest: order, lost updates and batches are not checked, because Config.Serial is set")
-	case len(c.lanes()) == 1:
+	case len(c.lanes()) == 1: // all messages form one group that must keep its order
 		c.logf("inboxtest: order and lost updates are not checked: add a message with another key")
 	}
+
+	// The checks of one DB take turns, because each points the pool at its own copies. Afterwards the pool
+	// connects to the original database again.
 	c.db.checking <- struct{}{}
 	defer func() {
 		c.db.use(c.db.name)
@@ -93,7 +97,9 @@ func (c *check) run(ctx context.Context) error {
 			return fmt.Errorf("create Semel's tables: %w", err)
 		}
 	}
-	// Each scenario excludes a cause of differences in the later ones.
+
+	// The order matters. Each scenario that passes rules out one mistake, so a different effect in a later
+	// scenario can be attributed to the mistake that this later scenario looks for.
 	for _, s := range []struct {
 		name string
 		play func(*scenario, context.Context) error
@@ -112,6 +118,8 @@ func (c *check) run(ctx context.Context) error {
 			return fmt.Errorf("%w\n  scenario: %s", err, s.name)
 		}
 	}
+
+	// This scenario is not in the list, because maxBatch depends on what the others have seen: see setBased.
 	if c.config.Serial || c.maxBatch() <= 1 {
 		return nil
 	}
@@ -121,6 +129,8 @@ func (c *check) run(ctx context.Context) error {
 	return nil
 }
 
+// inCopy plays one scenario in a new copy of the database. It returns the scenario's first failure, which
+// any goroutine can report by cancelling the context with a cause.
 func (c *check) inCopy(ctx context.Context, play func(*scenario, context.Context) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, scenarioTimeout,
 		fmt.Errorf("no result after %s: the handler is blocked, or there are too many messages", scenarioTimeout))

@@ -9,8 +9,9 @@ import (
 // maxHold ends the wait for a handler that is blocked outside the database.
 const maxHold = 5 * time.Second
 
-// concurrent lets no handler commit until each of the others has returned or waits for
-// a lock. All unlocked reads thus precede the first COMMIT, which forces a lost update.
+// concurrent is the scenario that finds lost updates. It delivers all lanes at once, where a lane is a group
+// of messages that must keep their order. No handler commits until each of the others has returned or waits
+// for a lock. All their reads without a lock thus precede the first COMMIT, which provokes the lost update.
 func (s *scenario) concurrent(ctx context.Context) error {
 	lanes := s.lanes()
 	r := &rendezvous{lanes: len(lanes), open: make(chan struct{})}
@@ -36,13 +37,14 @@ func (s *scenario) concurrent(ctx context.Context) error {
 
 // rendezvous holds handlers before COMMIT.
 type rendezvous struct {
-	mu    sync.Mutex // guards all fields
-	lanes int        // lanes counts those that have unsettled messages.
-	held  int
-	since time.Time // since is the time of the latest arrival.
-	open  chan struct{}
+	mu    sync.Mutex    // guards all fields
+	lanes int           // lanes counts the lanes that still have messages to deliver.
+	held  int           // held counts the handlers that wait in hold.
+	since time.Time     // since is the time of the latest arrival in hold.
+	open  chan struct{} // open is closed to let the held handlers commit, and then replaced.
 }
 
+// hold runs after the handler, and delays the COMMIT until release allows it. A failed handler does not wait.
 func (r *rendezvous) hold(ctx context.Context, _ *attempt, err error) error {
 	if err != nil {
 		return err
@@ -59,13 +61,15 @@ func (r *rendezvous) hold(ctx context.Context, _ *attempt, err error) error {
 	}
 }
 
+// leave records that a lane has ended.
 func (r *rendezvous) leave() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.lanes--
 }
 
-// release opens the rendezvous if no further handler can arrive. It reports whether all lanes have ended.
+// release lets the held handlers commit if no further handler can arrive, or after maxHold. blocked is the
+// number of sessions that wait for a lock. It reports whether all lanes have ended.
 func (r *rendezvous) release(blocked int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

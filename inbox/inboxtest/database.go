@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	workers      = 8
+	workers      = 8 // The inbox of a scenario runs at most this many handlers at once.
 	adminConns   = 7 // A database and the six copies of one check are dropped together.
 	closeTimeout = 5 * time.Second
 	dropTimeout  = 2 * time.Minute
@@ -35,13 +35,13 @@ type DB struct {
 	// server's original database. Release all connections before a check.
 	Pool *pgxpool.Pool
 
-	name    string
-	admin   *pgxpool.Pool
+	name    string                 // name is the database that the checks copy.
+	admin   *pgxpool.Pool          // admin connects to the database of the URL, to create and drop the others.
 	current atomic.Pointer[string] // current names the database of new connections.
 
-	// checking has capacity 1. The running check holds it, and so may change created.
+	// checking is a lock: a channel of capacity 1, which the running check fills. It guards created.
 	checking chan struct{}
-	created  []string
+	created  []string // created names the database and its copies, for drop.
 }
 
 // Database calls [DatabaseOn] with the server of DATABASE_URL. If that variable
@@ -96,6 +96,9 @@ func (db *DB) open(url string) error {
 	if err != nil {
 		return err
 	}
+
+	// The handler's pool connects to the current copy. Its tracer sees each statement, and its sockets can
+	// inject faults.
 	db.current.Store(&db.name)
 	config.MaxConns = workers + 2
 	config.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
@@ -123,11 +126,13 @@ func (db *DB) create(ctx context.Context, name, template string) error {
 	return nil
 }
 
+// use points Pool at the named database, and closes its connections to the previous one.
 func (db *DB) use(name string) {
 	db.current.Store(&name)
 	db.Pool.Reset()
 }
 
+// useCopy creates a new copy of the database, and points Pool at it.
 func (db *DB) useCopy(ctx context.Context) error {
 	name := fmt.Sprintf("%s_%d", db.name, len(db.created))
 	db.use(name) // first, because a template must have no connections
@@ -146,7 +151,8 @@ func (db *DB) blocked(ctx context.Context) (n int, err error) {
 	return n, nil
 }
 
-// drop removes the databases concurrently, so that they share a checkpoint.
+// drop removes the databases. Each DROP DATABASE waits for a checkpoint of the server, so they run
+// concurrently and share one.
 func (db *DB) drop() error {
 	defer db.admin.Close()
 	closed := make(chan struct{})

@@ -18,11 +18,14 @@ var generatedSQL string
 // effect holds the rows of all [Effect] queries as sorted lines.
 type effect []string
 
+// column identifies a column as PostgreSQL's catalog does: by the OID of its table and its attribute number.
 type column struct {
 	Table  uint32
 	Number uint16
 }
 
+// readEffect runs the [Effect] queries. It leaves out the generated columns, such as those with a sequence
+// or a clock as their default, because their values differ between scenarios.
 func (c *check) readEffect(ctx context.Context) (effect, error) {
 	rows, _ := c.db.Pool.Query(ctx, generatedSQL) // CollectRows returns the error
 	generated, err := pgx.CollectRows(rows, pgx.RowToStructByPos[column])
@@ -43,6 +46,7 @@ func (c *check) readEffect(ctx context.Context) (effect, error) {
 	return e, nil
 }
 
+// format returns a row as one line, such as: id="1" note=NULL.
 func format(row pgx.CollectableRow, ignored []column) string {
 	var pairs []string
 	for i, field := range row.FieldDescriptions() {
@@ -69,7 +73,7 @@ func (e effect) stable() (stable effect) {
 	return stable
 }
 
-// without removes one occurrence for each line of other.
+// without returns the lines of e that other lacks. Each line of other removes only one equal line of e.
 func (e effect) without(other effect) (rest effect) {
 	count := map[string]int{}
 	for _, line := range other {
@@ -84,6 +88,7 @@ func (e effect) without(other effect) (rest effect) {
 	return rest
 }
 
+// list formats the first lines of e for an error message, each after label.
 func (e effect) list(label string) (text string) {
 	const maxLines = 10
 	for i, line := range e {

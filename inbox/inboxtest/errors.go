@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Each mistake is one sentence with its remedy.
+// These errors are the mistakes that [Check] reports. Each is one sentence with its remedy.
 var (
 	errWritesOutside = errors.New("the handler writes outside its transaction, so a rollback leaves the write behind: run every write on tx")
 	errCallsInside   = errors.New("the handler calls a service in its transaction, so retries repeat the call: use the outbox, or handler.Prepared with calls.Step")
@@ -21,6 +21,7 @@ var (
 	errNoEffect      = errors.New("the messages have no visible effect: query the handler's tables in Effect")
 )
 
+// withStatement adds the beginning of the offending statement to mistake, on one line.
 func withStatement(mistake error, sql string) error {
 	return fmt.Errorf("%w\n  statement: %.200s", mistake, strings.Join(strings.Fields(sql), " "))
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// Fire lets h handle a consumer's timer of that id or name now, and returns after the commit. It changes
-// the rows of db. Meanwhile h also gets the consumer's other messages that are ready.
+// Fire lets h handle a timer of the consumer now, and returns after the commit. id is the timer's id or its
+// name. Fire changes the rows of db. Meanwhile h also gets the consumer's other messages that are ready.
 //
 // The test fails with t.Fatalf if there is no such timer, as after a cancel. It also fails if the first
 // attempt fails, or if a failed message blocks the timer's key. Of the options only [Config] applies,
@@ -34,16 +34,20 @@ func Fire(t testing.TB, db *DB, consumer, id string, h handler.Func, options ...
 	}
 }
 
+// fire makes the timer due, and runs an inbox until the timer is handled or has become a dead letter.
 func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg inbox.Config) error {
 	if db == nil {
 		return errors.New("the database is nil")
 	}
+
+	// With a single attempt, a failure becomes a dead letter at once. The last step looks for that letter.
 	cfg.QuickAttempts, cfg.Retry, cfg.RetryOf = 1, inbox.Retry{Attempts: 1}, nil
 	cfg.Workers, cfg.WorkAhead, cfg.Logger = workersOf(cfg), 0, cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	in, err := inbox.New(db.Pool, consumer, h, cfg)
 	if err != nil {
 		return err
 	}
+
 	store := inbox.NewStore(cfg.Schema)
 	timer, err := store.Load(ctx, db.Pool, consumer, id)
 	if errors.Is(err, inbox.ErrNotFound) {
@@ -52,10 +56,13 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 	if err != nil {
 		return err
 	}
-	id = timer.Message.ID // its handler may give the name to a further timer
+	id = timer.Message.ID // id may have been a name, which the handler may give to a further timer
 	if _, err := store.RunRecordNow(ctx, db.Pool, &timer.Record); err != nil {
 		return err
 	}
+
+	// One goroutine runs the inbox. The other stops it once the timer has left the inbox table, or is parked
+	// there as the placeholder of its dead letter.
 	group, running := errgroup.WithContext(ctx)
 	working, stop := context.WithCancel(running)
 	group.Go(func() error { return in.Work(working) })
@@ -77,6 +84,7 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 	if err := group.Wait(); err != nil {
 		return err
 	}
+
 	letters, err := dlq.NewStore(cfg.Schema).List(ctx, db.Pool, dlq.Filter{Consumer: consumer, State: dlq.Open})
 	for i := range letters {
 		if letters[i].Message.ID == id {
@@ -86,7 +94,8 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 	return err
 }
 
-// obstacleOf returns an error if a waiting timer will not run soon.
+// obstacleOf returns an error if a waiting timer will not run soon: either a failed earlier message blocks
+// its key, or the inbox has postponed the timer itself.
 func obstacleOf(timer *inbox.Whole) error {
 	if timer.State == inbox.StateBehind && len(timer.Before) > 0 {
 		if first := timer.Before[0]; first.State == inbox.StateParked || first.State == inbox.StateDelayed {

@@ -6,6 +6,10 @@ import (
 	"sync"
 )
 
+// This file decides whether a handler has ignored a failed statement. [attempt.run] asks after each run of
+// the handler. A failure counts as ignored if the handler went on, and returned nil or the error of a later
+// statement. Two cases are allowed: the handler rolled back to a savepoint, or the statement is a cleanup.
+
 // failure is a statement that failed in one run of the handler.
 type failure struct {
 	sql string
@@ -15,16 +19,16 @@ type failure struct {
 	undone bool
 }
 
-// cleanups holds the statements that the handler has sent after an error which it then
-// returned. Such a statement is deferred, and the handler may drop its error: if it fails,
-// the engine commits nothing. It is safe for concurrent use.
+// cleanups holds the SQL of the handler's deferred statements. A statement counts as deferred once it has
+// failed after the failure that the handler returned. The handler may drop the error of such a statement,
+// because the inbox commits nothing if it fails. cleanups is safe for concurrent use.
 type cleanups struct{ statements sync.Map }
 
 // ignored returns a failed statement that the handler has ignored, or "". The failures are
 // those of one run, which returned err.
 //
-// Faults reach the statements of a run in order. So a deferred statement is known
-// before it is the first to fail.
+// It also adds to c. [scenario.interrupted] injects a fault at the first statement, then in a new run at the
+// second, and so on. So an earlier run has added a deferred statement before that statement gets the fault.
 func (c *cleanups) ignored(failures []failure, err error) (sql string) {
 	returned := indexOfReturned(failures, err)
 	for i, f := range failures {
@@ -40,12 +44,13 @@ func (c *cleanups) ignored(failures []failure, err error) (sql string) {
 }
 
 // indexOfReturned returns the index of the failure that the handler returned as err, or the
-// number of failures if err is nil. In doubt it is the first, which accuses no statement.
+// number of failures if err is nil. In doubt it returns 0, so that no failure counts as ignored.
 func indexOfReturned(failures []failure, err error) int {
 	if err == nil {
 		return len(failures)
 	}
-	if errors.As(err, new(interface{ Unwrap() []error })) { // one of them may translate the first failure
+	// If err joins several errors, one of them may be the handler's own error for the first failure.
+	if errors.As(err, new(interface{ Unwrap() []error })) {
 		return 0
 	}
 	return max(0, slices.IndexFunc(failures, func(f failure) bool { return errors.Is(err, f.err) }))

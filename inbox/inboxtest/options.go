@@ -66,6 +66,8 @@ func Config(config inbox.Config) Option {
 	return func(s *settings) { s.config = config }
 }
 
+// settings collects the options of one check. It divides the messages into lanes: groups that must keep
+// their order, because they share a key or a call of [InOrder].
 type settings struct {
 	messages []*handler.Message
 	laneOf   []int // laneOf has, for each message, the index of the first message of its lane.
@@ -75,6 +77,8 @@ type settings struct {
 	err      error // err joins the errors of invalid options.
 }
 
+// add converts value to a message, and appends it to a lane. lane is the index of that lane's first message.
+// A key that is not nil replaces the message's own.
 func (s *settings) add(value any, key []byte, lane int) {
 	var msg handler.Message
 	var err error
@@ -112,6 +116,7 @@ func (s *settings) validate() error {
 	return s.err
 }
 
+// calls returns the sum of the counters that were passed to [Calls].
 func (s *settings) calls() (n int) {
 	for _, count := range s.counters {
 		n += count()
@@ -136,6 +141,7 @@ func (s *settings) findLanes() error {
 	return nil
 }
 
+// joinLanes merges two lanes. The lower index names the result, because that message is its first.
 func (s *settings) joinLanes(a, b int) {
 	for i, lane := range s.laneOf {
 		if lane == max(a, b) {

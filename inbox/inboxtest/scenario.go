@@ -22,20 +22,24 @@ import (
 
 const consumer = "inboxtest"
 
-// scenario is a consumer in one copy of the database.
+// scenario runs the handler behind a real inbox, in one copy of the database. [check.inCopy] creates one for
+// each scenario of [Check]. This file has the steps that the scenarios share. The scenarios themselves are in
+// sequential.go, concurrent.go and batched.go.
 type scenario struct {
 	*check
 	handler handler.Func
 	inbox   *inbox.Inbox
 	fail    context.CancelCauseFunc // fail ends the scenario. Only the first cause is reported.
 
+	// cleanups holds the handler's deferred statements, whose errors the handler may ignore.
 	cleanups cleanups
 
 	mu      sync.Mutex // guards letters
 	letters []dlq.Letter
 }
 
-// hooks run around the handler, in its transaction. Both are optional.
+// hooks run around the handler, in its transaction. Both are optional. after gets the handler's error, and
+// its result replaces that error. deliver passes the hooks to handle in the context, under hooksKey.
 type hooks struct {
 	before func(*attempt)
 	after  func(context.Context, *attempt, error) error
@@ -58,12 +62,12 @@ func workersOf(cfg inbox.Config) int {
 	return workers
 }
 
-// open sets the scenario's inbox.
+// open creates the scenario's inbox from the user's configuration, with short delays between retries.
 func (s *scenario) open(workers, maxBatch int, h handler.Func) (err error) {
 	cfg := s.config
 	cfg.Workers, cfg.MaxBatch, cfg.WorkAhead = workers, maxBatch, 0
 	cfg.QuickAttempts, cfg.QuickDelay, cfg.QuickMaxDelay = 0, time.Millisecond, time.Millisecond
-	// A message may fail until each of the others is handled.
+	// A message may fail until each of the others is handled, so the attempts grow with their number.
 	cfg.Retry = inbox.Retry{Attempts: 10 + 2*len(s.messages), Delay: 5 * time.Millisecond, MaxDelay: 200 * time.Millisecond}
 	cfg.RetryOf, cfg.OnDeadLetter = nil, s.recordLetter
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
@@ -74,6 +78,8 @@ func (s *scenario) open(workers, maxBatch int, h handler.Func) (err error) {
 	return err
 }
 
+// handle is the handler of the scenario's inbox. It runs the user's handler between the hooks, as an
+// [attempt] that follows its statements.
 func (s *scenario) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -85,7 +91,8 @@ func (s *scenario) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) 
 	err := a.run(ctx, func(ctx context.Context) error {
 		return withShortDelay(s.handler(ctx, watchedTx{Tx: tx, setBased: &s.setBased}, msg))
 	})
-	// The first pass of a Prepared handler never commits, so the hook waits for the second.
+	// A [handler.Prepared] runs twice. Its first pass only asks the inbox to run the prepare function, and
+	// never commits. So the hook waits for the second pass, unless the first one has met the fault.
 	awaitsSecondPass := twopass.Asked(ctx) && !a.injected
 	if h.after != nil && !awaitsSecondPass {
 		return h.after(ctx, a, err)
@@ -134,8 +141,9 @@ func (s *scenario) deliver(ctx context.Context, h hooks, messages ...*handler.Me
 	return nil
 }
 
-// abort runs the handler once with a fault, and reports whether the fault occurred.
-// It then cancels the delivery, so that the engine rolls back and counts no attempt.
+// abort runs the handler once, and injects f at the statement with that index. It then cancels the
+// delivery, so that the inbox rolls back and counts no attempt. injected is false if the handler sent too
+// few statements, or if f is noFault.
 func (s *scenario) abort(ctx context.Context, msg *handler.Message, f fault, statement int) (injected bool, err error) {
 	errInjected, errCompleted := errors.New("fault injected"), errors.New("handler completed")
 	ctx, stop := context.WithCancelCause(ctx)

@@ -10,8 +10,12 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// baseline records the expected effect. Only one handler runs at a time, so a
-// service call during its transaction is its own.
+// This file has the scenarios that deliver one message at a time. [check.run] plays each in its own copy of
+// the database. An effect is the result of the user's [Effect] queries.
+
+// baseline delivers each message once, and records the effect that the other scenarios must match. It also
+// finds calls to a service inside the transaction. Only one handler runs at a time, so that handler has
+// made any call that [Calls] counts during its transaction.
 func (s *scenario) baseline(ctx context.Context) error {
 	initial, err := s.readEffect(ctx)
 	if err != nil {
@@ -47,6 +51,8 @@ func (s *scenario) baseline(ctx context.Context) error {
 	return nil
 }
 
+// rolledBack rolls each message back once, and then delivers it again. It finds a handler that writes
+// outside its transaction, repeats a call, or keeps state in memory.
 func (s *scenario) rolledBack(ctx context.Context) error {
 	atStart := s.calls()
 	for _, msg := range s.messages {
@@ -62,14 +68,15 @@ func (s *scenario) rolledBack(ctx context.Context) error {
 		return err
 	case s.calls()-atStart > s.wantCalls:
 		return errCallsAgain
-	case slices.Equal(got.stable(), s.want.stable()):
+	case slices.Equal(got.stable(), s.want.stable()): // the effects differ at most in times and UUIDs
 		return s.compare(s.want, got, errVolatile)
 	default:
 		return s.compare(s.want, got, errKeepsState)
 	}
 }
 
-// rollBack finds outside writes that the tracer cannot attribute, because they use another context.
+// rollBack runs the handler, rolls its transaction back, and checks that the effect has not changed. That
+// also finds outside writes that the [tracer] misses, because they do not use the handler's context.
 func (s *scenario) rollBack(ctx context.Context, msg *handler.Message) error {
 	before, err := s.readEffect(ctx)
 	if err != nil {
@@ -85,6 +92,7 @@ func (s *scenario) rollBack(ctx context.Context, msg *handler.Message) error {
 	return s.compare(before, after, errWritesOutside)
 }
 
+// reversed delivers the keys in reverse order. The messages of one key keep their order.
 func (s *scenario) reversed(ctx context.Context) error {
 	lanes := s.lanes()
 	slices.Reverse(lanes)
@@ -94,9 +102,11 @@ func (s *scenario) reversed(ctx context.Context) error {
 	return s.verify(ctx, errNeedsOrder)
 }
 
+// interrupted injects faults into the attempts of each message, and then lets the message commit.
 func (s *scenario) interrupted(ctx context.Context) error {
 	for _, msg := range s.messages {
 		for _, f := range []fault{cutConnection, cancelHandler} {
+			// Each run gets the fault one statement later, until the handler returns before the fault.
 			for statement, injected := 0, true; injected; statement++ {
 				var err error
 				if injected, err = s.abort(ctx, msg, f, statement); err != nil {
@@ -104,6 +114,8 @@ func (s *scenario) interrupted(ctx context.Context) error {
 				}
 			}
 		}
+
+		// The first COMMIT does not reach the server. The second one does, but its answer is lost.
 		faults := []fault{cutConnection, loseAnswer}
 		atCommit := func(_ context.Context, a *attempt, err error) error {
 			if err == nil && len(faults) > 0 {
@@ -127,6 +139,8 @@ func (s *scenario) verify(ctx context.Context, mistake error) error {
 	return s.compare(s.want, got, mistake)
 }
 
+// compare returns nil if the effects are equal. Otherwise it returns mistake, with the rows that differ and
+// the scenario's dead letters.
 func (s *scenario) compare(want, got effect, mistake error) error {
 	if slices.Equal(want, got) {
 		return nil

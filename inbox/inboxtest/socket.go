@@ -9,7 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// socket is a connection that can lose an answer of the server.
+// socket is a connection that can lose an answer of the server. Each connection of [DB.Pool] has one, and
+// [attempt.inject] sets dropAnswer for the fault loseAnswer.
 type socket struct {
 	net.Conn
 	dropAnswer atomic.Bool
@@ -25,6 +26,7 @@ func (s *socket) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// socketOf returns the socket under a connection of [DB.Pool].
 func socketOf(conn *pgx.Conn) *socket {
 	c := conn.PgConn().Conn()
 	if encrypted, ok := c.(*tls.Conn); ok {

@@ -45,7 +45,8 @@ func Start(ctx context.Context, progress io.Writer) (url string, stop func(), er
 	return startFrom(ctx, installedFolders(), progress)
 }
 
-// startFrom prefers the programs of the installed folders to a download.
+// startFrom chooses the PostgreSQL programs and starts a server. installed lists the folders to try before
+// a download.
 func startFrom(ctx context.Context, installed []string, progress io.Writer) (url string, stop func(), err error) {
 	p, err := choosePrograms(ctx, installed, progress)
 	if err != nil {

@@ -7,10 +7,12 @@ import (
 	"syscall"
 )
 
-// nameTheUser maps a user id without a name, as in many containers, to one that has a name.
-// initdb refuses to run without one.
+// nameTheUser prepares a command for a user id without a name, as in many containers. initdb refuses to run
+// as such a user. So the command gets a Linux user namespace, in which its user appears as
+// [unprivilegedID], the usual id of "nobody".
 func nameTheUser(attributes *syscall.SysProcAttr) {
-	// Without cgo, package os/user misses the names of a directory service, and trusts $USER.
+	// The program id fails for a user without a name. Package os/user cannot replace it: without cgo, it
+	// misses the names of a directory service, and trusts $USER.
 	var unnamed *exec.ExitError
 	if err := exec.Command("id", "-un").Run(); !errors.As(err, &unnamed) {
 		return

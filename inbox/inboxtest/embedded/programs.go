@@ -20,8 +20,8 @@ type programs struct {
 	major   int
 }
 
-// choosePrograms follows the environment. If that chooses nothing, it takes the first
-// usable one of the installed folders, or else the pinned build.
+// choosePrograms follows SEMEL_PG_BIN, or else SEMEL_PG_VERSION. If neither is set, it takes the first
+// usable one of the installed folders, or else the pinned build, which fetch downloads.
 func choosePrograms(ctx context.Context, installed []string, progress io.Writer) (programs, error) {
 	if folder := os.Getenv("SEMEL_PG_BIN"); folder != "" {
 		return inspect(ctx, folder)

@@ -18,9 +18,12 @@ import (
 	"time"
 )
 
-// supervisor runs the programs of $1 in the folder $2, with the settings $3, until its
-// standard input closes. The kernel closes that pipe however the caller's process ends.
-// The first line of the input is the password's verifier.
+// supervisor is a shell script that owns the server, so that the server stops and its data is deleted
+// even if the Go process is killed. $1 is the folder with initdb and postgres, $2 the temporary folder, and
+// $3 the settings. The first line of its input is the password's verifier: see verifierOf.
+//
+// The script prints "ready" once the server runs, or else the log on standard error. It stops the server
+// when its standard input closes. The kernel closes that pipe however the Go process ends.
 //
 // The server is a child of the shell, so it leaves no zombie in a container without init.
 const supervisor = `
@@ -65,7 +68,7 @@ const startTimeout = 3 * time.Minute
 // errPortTaken means that another process took the free port before the server did.
 var errPortTaken = errors.New("the port is in use")
 
-// start starts a server with the programs in folder.
+// start starts a server with the programs in folder. After errPortTaken it tries again with another port.
 func start(ctx context.Context, folder string) (url string, stop func(), err error) {
 	for range 3 {
 		url, stop, err = startOnce(ctx, folder)
@@ -116,6 +119,9 @@ func supervise(ctx context.Context, cmd *exec.Cmd, verifier string) (stop func()
 		_ = in.Close()
 		_ = cmd.Wait()
 	})
+
+	// If ctx ends first, the signal stops initdb or the server. The script then exits, which ends the read.
+	// disarm returns false if that signal is already under way.
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	disarm := context.AfterFunc(ctx, func() { terminateGroup(cmd) })

@@ -10,14 +10,16 @@ import (
 	"syscall"
 )
 
-// unprivilegedID is the server's user and group under root, which PostgreSQL refuses.
+// unprivilegedID is the server's user and group if this process runs as root, because PostgreSQL refuses
+// to run as root. It is the usual id of "nobody".
 const unprivilegedID = 65534
 
 // asServerUser lets cmd run as the server's user, without the caller's PG variables and locale.
 func asServerUser(cmd *exec.Cmd) {
 	cmd.Dir = "/"
 	cmd.Env = []string{"PATH=/usr/bin:/bin:" + os.Getenv("PATH"), "LC_ALL=C", "TZ=UTC"}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not prevent the cleanup
+	// In a process group of its own, the command gets no Ctrl-C, which must not prevent the cleanup.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if os.Geteuid() == 0 {
 		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: unprivilegedID, Gid: unprivilegedID}
 		return
@@ -31,7 +33,8 @@ func terminateGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.
 // makeServerFolder returns a new temporary folder that belongs to the server's user.
 func makeServerFolder() (string, error) {
 	if os.Geteuid() != 0 {
-		parent, err := filepath.Abs(os.TempDir()) // the supervisor removes the folder from within
+		// The path must be absolute, because the supervisor script removes the folder while it runs in it.
+		parent, err := filepath.Abs(os.TempDir())
 		if err != nil {
 			return "", err
 		}
