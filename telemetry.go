@@ -25,7 +25,8 @@ type Telemetry interface {
 	AddRelay(*outbox.Relay)
 }
 
-// observed returns the settings of a consumer that reports to t, which may be nil.
+// observed adds t to a consumer's settings: as a further observer, and as its tracer if it has none.
+// If t is nil, the settings stay as they are.
 func observed(cfg inbox.Config, t Telemetry) inbox.Config {
 	if t == nil {
 		return cfg
@@ -39,19 +40,22 @@ func observed(cfg inbox.Config, t Telemetry) inbox.Config {
 	return cfg
 }
 
-// traced returns the publisher of a relay that reports to t, which may be nil.
+// traced lets t wrap the publisher of a relay, if t has the optional method Publisher. t may be nil.
 func traced(publisher handler.Publisher, t Telemetry) handler.Publisher {
 	wrapper, ok := t.(interface {
 		Publisher(handler.Publisher) handler.Publisher
 	})
-	if !ok || publisher == nil { // the relay must still refuse nil
+	if !ok || publisher == nil { // a wrapper would hide a nil publisher, which the relay must refuse
 		return publisher
 	}
 	return wrapper.Publisher(publisher)
 }
 
-// addParts passes all consumers and relays to t, which may be nil. Each one carries s.apis, the counts of
-// requests with idempotency keys, because [Telemetry] has no method that takes these counts.
+// addParts passes all consumers and relays to t, which may be nil.
+//
+// The metrics also need s.apis, the counts of requests with idempotency keys, but [Telemetry] has no method
+// that takes them. So addParts attaches s.apis to the internal controls of each consumer and relay, where
+// the telemetry modules find it.
 func (s *Service) addParts(t Telemetry) {
 	if t == nil {
 		return

@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/telemetry/internal/figures"
 )
 
-// The conventions have no attributes for these facts.
+// OpenTelemetry's semantic conventions have no attributes for these facts.
 const (
 	keyConsumer = attribute.Key("semel.consumer.name")
 	keyType     = attribute.Key("semel.message.type")
@@ -29,7 +29,8 @@ const (
 	keyRetryIn  = attribute.Key("semel.retry_in")
 )
 
-// operation returns the name of a span, and the attributes that are bounded enough for metrics.
+// operation returns the name of a span, such as "process orders", and its basic attributes. Metrics use
+// these attributes too, so t.systems and t.destinations limit the number of their distinct values.
 func (t *Telemetry) operation(kind attribute.KeyValue, system, destination string) (string, []attribute.KeyValue) {
 	name := kind.Value.AsString()
 	attrs := []attribute.KeyValue{kind, semconv.MessagingOperationName(name), semconv.MessagingSystemNameKey.String(t.systems.Of(system))}
@@ -41,7 +42,7 @@ func (t *Telemetry) operation(kind attribute.KeyValue, system, destination strin
 }
 
 // describe returns the attributes of one message, for spans only. It omits the key, which
-// is often personal data.
+// is often personal data. figures.Text makes each text valid UTF-8, and cuts it to 255 bytes.
 func describe(msg *handler.Message) trace.SpanStartOption {
 	attrs := []attribute.KeyValue{
 		semconv.MessagingMessageID(figures.Text(msg.ID)),
@@ -56,7 +57,8 @@ func describe(msg *handler.Message) trace.SpanStartOption {
 	return trace.WithAttributes(attrs...)
 }
 
-// errorType classifies err, and is "" for nil. The text of an error may quote a payload.
+// errorType returns the value of the attribute error.type, or "" for nil. Spans carry only this class,
+// because the text of an error may quote a payload.
 func errorType(err error) string {
 	var panicked *inbox.PanicError
 	var open *breaker.OpenError
@@ -80,7 +82,7 @@ func errorType(err error) string {
 	return semconv.ErrorTypeOther.Value.AsString()
 }
 
-// endSpan marks the span as failed unless failure is "".
+// endSpan ends span. Unless failure is "", it first marks the span as failed, with that error.type.
 func endSpan(span trace.Span, failure string) {
 	if failure != "" {
 		span.SetAttributes(semconv.ErrorTypeKey.String(failure))

@@ -14,6 +14,10 @@ import (
 	"github.com/semel-go/semel/telemetry/internal/figures"
 )
 
+// The inbox calls StartStep around each step of a message. The outermost step becomes a process span, which
+// lasts until the message has its outcome. The spans prepare, handle and batch lie inside it. The package
+// comment shows the whole tree.
+
 // processing is the state of a process span. Only the goroutine of its message changes it.
 type processing struct {
 	consumer string
@@ -21,22 +25,25 @@ type processing struct {
 	span     trace.Span
 
 	// failure is the error type of the last failed attempt, or the reason of the
-	// dead letter.
+	// dead letter. Observe sets it.
 	failure string
 }
 
+// These are context keys. The last two are aliases of unnamed struct types, which the library declares too.
+// So both modules have equal keys, and this one still compiles with older versions of the library.
 type (
+	// processingKey holds the *processing of a message, for Observe.
 	processingKey struct{}
 
-	// batchKey holds the cause whose trace contains the span of a batch.
+	// batchKey is set inside a batch span. It holds the *handler.Cause of the batch's first message, whose
+	// trace contains that span. [Writer.traced] reads it.
 	batchKey struct{}
 
-	// groupKey holds the Kafka consumer group of a delivery. It repeats the type in the library's
-	// internal/control, which older libraries lack.
+	// groupKey holds the Kafka consumer group of a delivery. The library declares it in internal/control.
 	groupKey = struct{ SemelConsumerGroup struct{} }
 
 	// storedTraceKey holds a pointer to the headers that a message gains if it is stored.
-	// It repeats the type in the library's inbox. Older libraries set no such value.
+	// The library declares it in package inbox. Older versions of the library set no such value.
 	storedTraceKey = struct{ SemelStoredTrace struct{} }
 )
 
@@ -58,6 +65,8 @@ func (t *Telemetry) StartStep(ctx context.Context, s inbox.Step) (context.Contex
 	return ctx, func(_ handler.Outcome, err error) { endSpan(span, errorType(err)) }
 }
 
+// startProcess starts the process span of a delivery, a direct call such as Process, or a stored message. The
+// returned function ends the span, and records the messaging metrics.
 func (t *Telemetry) startProcess(ctx context.Context, s inbox.Step) (context.Context, func(handler.Outcome, error)) {
 	began, msg, stored := time.Now(), s.Message, s.Kind == inbox.StepStored
 	name, attrs := t.operation(semconv.MessagingOperationTypeProcess, cmp.Or(msg.Origin.Transport, t.system), msg.Origin.Topic)
@@ -70,6 +79,9 @@ func (t *Telemetry) startProcess(ctx context.Context, s inbox.Step) (context.Con
 	ctx, links := t.parentOf(ctx, s.Kind, carried)
 	ctx, span := t.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindConsumer), links,
 		trace.WithAttributes(attrs...), describe(msg), trace.WithAttributes(keyStored.Bool(stored)))
+
+	// If the inbox stores the message, its later process spans should stay in this trace. Unless they can
+	// join the producer's trace, the stored message must carry this span in its headers.
 	if headers, ok := ctx.Value(storedTraceKey{}).(*handler.Headers); ok && !stored && !t.joinsProducer(carried) {
 		*headers = inject(ctx)
 	}
@@ -81,31 +93,33 @@ func (t *Telemetry) startProcess(ctx context.Context, s inbox.Step) (context.Con
 
 	return ctx, func(outcome handler.Outcome, err error) {
 		failure := errorType(err)
+		// With these outcomes, err does not tell the handler's failure. Observe has recorded it, if there was one.
 		if outcome == handler.Stored || outcome == handler.Dead || outcome == handler.Mismatch {
 			failure = p.failure
 		}
 		attrs = withFailure(attrs, failure)
-		if outcome != 0 {
+		if outcome != 0 { // 0 means that the message has no outcome
 			attrs = append(attrs, keyOutcome.String(outcome.String()))
 			span.SetAttributes(keyOutcome.String(outcome.String()))
 		}
 		measured := metric.WithAttributes(attrs...)
 		t.instruments.process.Record(ctx, time.Since(began).Seconds(), measured)
-		if !stored { // its delivery was counted
+		if !stored { // a stored message was already counted when it arrived
 			t.instruments.consumed.Add(ctx, 1, measured)
 		}
 		endSpan(span, failure)
 	}
 }
 
-// parentOf prefers the span of a caller, then the span that stored the message, then the producer's.
-// The span around Run or Work belongs to no single message, so it is only linked.
+// parentOf returns a context with the parent of a process span, and the links of that span. It prefers the
+// span of the code that called Process or Store, then the span that stored the message, then the producer's.
+// A span around Run or Work belongs to no single message, so it is only linked.
 func (t *Telemetry) parentOf(ctx context.Context, kind inbox.StepKind, c contexts) (context.Context, trace.SpanStartOption) {
 	ambient := trace.SpanContextFromContext(ctx)
 	if kind == inbox.StepCall && ambient.IsValid() {
 		return ctx, linksTo(c.sent, c.created)
 	}
-	if c.isRecurring() {
+	if c.isRecurring() { // each run starts a new trace, or one trace would grow for years
 		return trace.ContextWithSpanContext(ctx, trace.SpanContext{}), linksTo(c.stored, ambient)
 	}
 	parent := c.stored
@@ -117,6 +131,8 @@ func (t *Telemetry) parentOf(ctx context.Context, kind inbox.StepKind, c context
 
 func (t *Telemetry) joinsProducer(c contexts) bool { return c.sent.IsValid() && !t.newTraces }
 
+// startAttempt starts a prepare or a handle span. It also writes the span into cause.Trace, so that the
+// events which the handler writes continue from this span.
 func (t *Telemetry) startAttempt(ctx context.Context, name string, cause *handler.Cause) (context.Context, trace.Span) {
 	ctx, span := t.tracer.Start(ctx, name+" "+cause.Consumer, trace.WithAttributes(keyAttempt.Int(cause.Attempt), keyReplay.Bool(cause.Replay)))
 	cause.Trace = inject(ctx)

@@ -18,7 +18,7 @@ type instruments struct {
 }
 
 func newInstruments(meter metric.Meter) (instruments, error) {
-	// The conventions advise these bounds. The SDK's default suits milliseconds.
+	// The conventions advise these bounds, in seconds. The SDK's default bounds are made for milliseconds.
 	buckets := metric.WithExplicitBucketBoundaries(0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10)
 	consumed, consumedErr := messagingconv.NewClientConsumedMessages(meter)
 	sent, sentErr := messagingconv.NewClientSentMessages(meter)
@@ -28,8 +28,8 @@ func newInstruments(meter metric.Meter) (instruments, error) {
 		errors.Join(consumedErr, sentErr, processErr, sendingErr)
 }
 
-// observeFigures registers one callback for the whole catalogue, so that a collection
-// reads the database once.
+// observeFigures creates the metrics whose names begin with "semel", which figures.Catalogue lists. It
+// registers one callback for all of them, so that a collection reads the database once.
 func (t *Telemetry) observeFigures(meter metric.Meter) (metric.Registration, error) {
 	catalogue := figures.Catalogue()
 	byMetric, all := make([]metric.Float64Observable, len(catalogue)), make([]metric.Observable, len(catalogue))

@@ -10,8 +10,9 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// addedTag marks the headers that an inbox has added. It repeats a constant of the library's
-// internal/msgrow, which older libraries lack.
+// addedTag is the Tag of a header that an inbox has added to a stored message. It tells that header from
+// a producer's header of the same name. It is a copy of a constant in the library's internal/msgrow, which
+// older versions of the library lack.
 const addedTag = '+'
 
 // contexts holds the spans that the headers of a message name. Each may be invalid.
@@ -23,9 +24,11 @@ type contexts struct {
 	stored trace.SpanContext
 }
 
-// isRecurring reports whether a timer was set by its own previous run. It repeats a constant of the library's inbox.
+// isRecurring reports whether the message is a timer that its own previous run has set. The library marks
+// such a timer with the tracestate semel=link: see onlyLinked in package inbox.
 func (c contexts) isRecurring() bool { return c.stored.TraceState().Get("semel") == "link" }
 
+// contextsOf reads the spans from headers. A CloudEvent's traceparent replaces a missing one of the producer.
 func contextsOf(headers handler.Headers) contexts {
 	received, added := splitTraces(headers)
 	c := contexts{sent: extract(received), created: extractCloudEvent(headers), stored: extract(added)}
@@ -52,8 +55,8 @@ func splitTraces(headers handler.Headers) (received, added handler.Headers) {
 	return received, added
 }
 
-// extract returns the W3C trace context in headers, under the outbox's bounds. The
-// result is invalid if there is none.
+// extract returns the W3C trace context in headers. It reads only the parts that the outbox would forward,
+// which msgrow.Trace selects. The result is invalid if there is none.
 func extract(headers handler.Headers) trace.SpanContext {
 	valid, _ := msgrow.Trace(headers)
 	if valid == nil {
@@ -104,7 +107,7 @@ func withTrace(ctx context.Context, headers handler.Headers) handler.Headers {
 	return append(result, injected...)
 }
 
-// linksTo skips invalid contexts.
+// linksTo returns an option that links a new span to each valid one of contexts.
 func linksTo(contexts ...trace.SpanContext) trace.SpanStartOption {
 	var links []trace.Link
 	for _, c := range contexts {

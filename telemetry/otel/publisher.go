@@ -53,7 +53,8 @@ func (p *publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 	errs := p.next.Publish(ctx, msgs)
 	took := time.Since(began).Seconds()
 
-	timed := make(map[attribute.Distinct]bool) // a call is one operation for each destination and result
+	// All messages share the duration of the call. So it is recorded only once for each destination and result.
+	timed := make(map[attribute.Distinct]bool)
 	for i, s := range sendings {
 		if s.span == nil {
 			continue
@@ -74,12 +75,15 @@ func (p *publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 	return errs
 }
 
-// start returns msg if it has a trace context. Otherwise it returns a copy that carries the send span.
+// start starts the send span of msg, and returns the message to publish. If msg already has a trace context
+// for its consumers, it stays unchanged, and the span has the kind Client. Otherwise the span has the kind
+// Producer, and start returns a copy of msg that carries this span.
 func (p *publisher) start(ctx context.Context, msg *handler.Message) (*handler.Message, sending) {
 	given, added := splitTraces(msg.Headers)
 	created, kind := extract(given), trace.SpanKindClient
 	if !created.IsValid() {
-		created, kind = extract(added), trace.SpanKindProducer // publishers do not send added headers
+		// A trace that an inbox has added can be the parent. But publishers do not send added headers.
+		created, kind = extract(added), trace.SpanKindProducer
 	}
 	name, attrs := p.t.operation(semconv.MessagingOperationTypeSend, p.t.system, outbox.AggregateType(msg))
 	ctx, span := p.t.tracer.Start(trace.ContextWithSpanContext(ctx, created), name,
@@ -114,7 +118,8 @@ func (p *publisher) AttemptTimeout() time.Duration {
 	return 0
 }
 
-// SemelWrapped lets a relay record its destination, and so warn of relays with another one.
+// SemelWrapped gives a relay access to the wrapped publisher. The relay records the destination of that
+// publisher, and warns if other relays publish to a different one.
 func (p *publisher) SemelWrapped() handler.Publisher { return p.next }
 
 // Close lets a semel.Service close the wrapped publisher.

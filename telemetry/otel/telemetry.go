@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/telemetry/internal/figures"
 )
 
+// scope is the instrumentation scope: the name of this package's tracer and meter.
 const scope = "github.com/semel-go/semel/telemetry/otel"
 
 // Telemetry is a semel.Telemetry for a service. For an inbox without a service, it is an
@@ -26,10 +27,11 @@ type Telemetry struct {
 	newTraces bool
 
 	instruments  instruments
-	registration metric.Registration
-	process      figures.Process
-	backlog      *figures.Backlog
+	registration metric.Registration // the callback that reports the metrics named "semel"
+	process      figures.Process     // reads the consumers, relays and breakers of this process
+	backlog      *figures.Backlog    // reads the backlogs from the database
 
+	// systems and destinations limit the number of distinct values of those two attributes.
 	systems, destinations figures.Labels
 }
 
@@ -67,14 +69,14 @@ func New(cfg Config) (*Telemetry, error) {
 // [Config.Backlog], unless the meter provider has shut down.
 func (t *Telemetry) Close() error { return t.registration.Unregister() }
 
-// AddConsumer exports the figures of in and of its gates. Inboxes of one name are summed. Nil
-// and repeats are ignored.
+// AddConsumer exports the metrics of in, and of the breakers in its [inbox.Config.Gates]. Inboxes of one
+// name are summed. Nil and repeats are ignored.
 func (t *Telemetry) AddConsumer(in *inbox.Inbox) { t.process.AddConsumer(in) }
 
-// AddRelay exports the figures of r. Several relays are summed. Nil and repeats are ignored.
+// AddRelay exports the metrics of r. Several relays are summed. Nil and repeats are ignored.
 func (t *Telemetry) AddRelay(r *outbox.Relay) { t.process.AddRelay(r) }
 
-// AddBreaker exports the figures of b. Breakers of one name are summed. Nil and repeats
+// AddBreaker exports the metrics of b. Breakers of one name are summed. Nil and repeats
 // are ignored.
 func (t *Telemetry) AddBreaker(b *breaker.Breaker) { t.process.AddBreaker(b) }
 

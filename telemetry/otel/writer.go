@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Writer writes events with a create span for each, whose context travels with the event.
+// Writer writes events, and starts a span "create" for each. The event's headers carry the context of that span.
 // An event with a valid traceparent of its own keeps it and gets no span. A span does not
 // show whether the transaction commits.
 //
@@ -37,13 +37,16 @@ func (w *Writer) WriteSQL(ctx context.Context, tx *sql.Tx, events ...outbox.Even
 	return w.traced(ctx, events, func(events []outbox.Event) error { return w.next.WriteSQL(ctx, tx, events...) })
 }
 
+// traced starts the spans, calls write with copies of the events that carry them, and ends the spans.
 func (w *Writer) traced(ctx context.Context, events []outbox.Event, write func([]outbox.Event) error) error {
-	// In a batch function, the span in ctx belongs to the trace of the first message.
+	// In a [handler.BatchFunc], the span in ctx belongs to the trace of the batch's first message. If the
+	// caller writes for another message, with [handler.ContextOf], the events must join that message's trace.
 	first, cause := ctx.Value(batchKey{}), handler.CauseFrom(ctx)
 	forLaterMessage := first != nil && cause != nil && first != cause
 	if forLaterMessage {
 		ctx = trace.ContextWithSpanContext(ctx, extract(cause.Trace))
 	}
+
 	events = slices.Clone(events)
 	spans := make([]trace.Span, 0, len(events))
 	for i := range events {
@@ -51,13 +54,14 @@ func (w *Writer) traced(ctx context.Context, events []outbox.Event, write func([
 		if given, _ := splitTraces(e.Headers); extract(given).IsValid() {
 			continue
 		}
-		e.ID = cmp.Or(e.ID, outbox.NewID())
+		e.ID = cmp.Or(e.ID, outbox.NewID()) // the span names the id, so it cannot be left to the outbox
 		name, attrs := w.t.operation(semconv.MessagingOperationTypeCreate, w.t.system, e.AggregateType)
 		created, span := w.t.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(attrs...),
 			describe(&handler.Message{ID: e.ID, Type: e.Type, CorrelationID: e.CorrelationID, Payload: e.Payload}))
 		e.Headers = withTrace(created, e.Headers)
 		spans = append(spans, span)
 	}
+
 	err := write(events)
 	for _, span := range spans {
 		endSpan(span, errorType(err))

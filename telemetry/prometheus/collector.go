@@ -19,8 +19,8 @@ import (
 // serves all consumers, relays and breakers of a process, and keeps them for its whole life. It is
 // safe for concurrent use.
 type Collector struct {
-	process figures.Process
-	backlog *figures.Backlog
+	process figures.Process  // reads the consumers, relays and breakers of this process
+	backlog *figures.Backlog // reads the backlogs from the database
 
 	// families is indexed by figures.Metric.
 	families []family
@@ -28,10 +28,11 @@ type Collector struct {
 	duration *prometheus.HistogramVec
 }
 
+// family is the Prometheus form of one metric of figures.Catalogue.
 type family struct {
 	desc      *prometheus.Desc
 	valueType prometheus.ValueType
-	labels    int
+	labels    int // the number of labels
 }
 
 // New returns a collector for the caller to register. It does no I/O and reports all
@@ -62,19 +63,20 @@ func familyOf(d figures.Definition) family {
 	return family{desc: prometheus.NewDesc(name, d.Help, d.Labels, nil), valueType: valueType, labels: len(d.Labels)}
 }
 
-// AddConsumer exports the figures of in and of its gates. Durations and dead letters also need the
-// collector as [inbox.Config.Observer]. Inboxes of one name are summed. Nil and repeats are ignored.
+// AddConsumer exports the metrics of in, and of the breakers in its [inbox.Config.Gates]. Durations and dead
+// letters also need the collector as [inbox.Config.Observer]. Inboxes of one name are summed. Nil and repeats
+// are ignored.
 func (c *Collector) AddConsumer(in *inbox.Inbox) {
 	if in != nil {
 		c.process.AddConsumer(in)
-		c.duration.WithLabelValues(in.Consumer(), handler.Processed.String()) // starts at 0
+		c.duration.WithLabelValues(in.Consumer(), handler.Processed.String()) // creates the series, at 0
 	}
 }
 
-// AddRelay exports the figures of r. Several relays are summed. Nil and repeats are ignored.
+// AddRelay exports the metrics of r. Several relays are summed. Nil and repeats are ignored.
 func (c *Collector) AddRelay(r *outbox.Relay) { c.process.AddRelay(r) }
 
-// AddBreaker exports the figures of b. Breakers of one name are summed. Nil and repeats
+// AddBreaker exports the metrics of b. Breakers of one name are summed. Nil and repeats
 // are ignored.
 func (c *Collector) AddBreaker(b *breaker.Breaker) { c.process.AddBreaker(b) }
 

@@ -32,7 +32,8 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// buckets validates early, because the client would panic at the first message.
+// buckets returns the bounds of the duration histogram. It checks their order here, because the Prometheus
+// client would otherwise panic when it first uses the histogram.
 func (c Config) buckets() ([]float64, error) {
 	if len(c.Buckets) == 0 {
 		return []float64{0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60}, nil

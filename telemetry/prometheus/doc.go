@@ -68,12 +68,13 @@
 // (for a retry) or quarantined.
 //
 // A message with the outcome stored counts again with its final outcome. The duration includes
-// quick attempts and COMMIT, and is not measured for [inbox.Inbox.Store]. The engine may refund
-// failed attempts when a breaker opens. Their counter then rests until new failures make up for them.
+// quick attempts and COMMIT, and is not measured for [inbox.Inbox.Store]. When a breaker opens, the engine
+// may refund failed attempts. A counter cannot fall, so theirs keeps its value until the new failures
+// exceed the refunded ones.
 //
 // Requests are reported once the Run of their idempotency.Keys has started as a task of the
-// service. The outcome is ran for a commit, whatever its status, and repeated for a stored
-// response. Any other 4xx is refused. A 5xx, a panic, or work that a disconnect has ended is failed.
+// service. The outcome is "ran" for a commit, whatever its status, and "repeated" for a stored
+// response. Any other 4xx is "refused". A 5xx, a panic, or work that a disconnect has ended is "failed".
 //
 // # Backlogs
 //

@@ -1,7 +1,8 @@
-// Package figures gives the telemetry modules the names of package internal/operator/metrics.
+// Package figures is the stable interface between the library and the modules telemetry/prometheus and
+// telemetry/otel. It holds only aliases for package internal/operator/metrics, which defines and reads the metrics.
 //
-// A program may update the library without those modules, so these names must stay.
-// A new metric needs no name here: the modules find it in [Catalogue].
+// A program may update the library and keep an older telemetry module, which must still compile. So no name
+// here may be removed. A new metric needs no name here: the modules find it in [Catalogue].
 package figures
 
 import (
@@ -39,7 +40,7 @@ type (
 	Snapshot = metrics.Snapshot
 )
 
-// The kinds.
+// These are the values of [Kind].
 const (
 	Counter = metrics.Counter
 	Gauge   = metrics.Gauge
@@ -47,13 +48,13 @@ const (
 	Age     = metrics.Age
 )
 
-// The bounds of [Labels].
+// [Labels] keeps at most MaxLabels values of one label, and replaces further values with Others.
 const (
 	MaxLabels = metrics.MaxLabels
 	Others    = metrics.Others
 )
 
-// The metrics.
+// These are values of [Metric]. Each is an index into [Catalogue].
 const (
 	Messages          = metrics.Messages
 	FailedAttempts    = metrics.FailedAttempts
