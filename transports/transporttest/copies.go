@@ -7,7 +7,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// messagesPerCopy is the number of messages for which the filter hides one more copy.
+// The filter may hide one copy, and one more for every messagesPerCopy messages. That is its allowance.
 const messagesPerCopy = 10
 
 // copyFilter hides a broker's own copies from the rules; see [Features.Duplicates]. A copy is a
@@ -19,7 +19,7 @@ type copyFilter struct {
 	// mu guards the fields below, and those of the originals.
 	mu        sync.Mutex
 	originals map[content]*original
-	hidden    int
+	hidden    int // the number of copies hidden so far
 }
 
 // content is equal for a message and its copies.
@@ -27,10 +27,11 @@ type content struct{ id, payload string }
 
 // original is the latest delivery of a message that was no copy.
 type original struct {
-	sink    *Sink
-	hasCopy bool
+	sink    *Sink // the sink that received the delivery
+	hasCopy bool  // a copy is hidden already, so the filter hides no second one
 
-	// answered is closed when one of the two flags is set.
+	// The answer to a delivery is its call of Settled or Returned. answered is closed when one of the two
+	// flags is set.
 	answered          chan struct{}
 	settled, returned bool
 }
@@ -41,8 +42,10 @@ type filteredSink struct {
 	sink   *Sink
 }
 
+// Deliver passes d to the member's sink, unless d is a copy that the filter hides. For an original, it also
+// records the answer, which a hidden copy will share.
 func (s filteredSink) Deliver(ctx context.Context, d *handler.Delivery) error {
-	if isIncomplete(d) {
+	if isIncomplete(d) { // the sink reports this fault
 		return s.sink.Deliver(ctx, d)
 	}
 	o, isCopy := s.filter.originalOf(d.Message, s.sink)
@@ -97,8 +100,8 @@ func (f *copyFilter) hide(o *original) bool {
 	return true
 }
 
-// answerCopy gives a hidden copy the answer of its original. To settle it earlier could
-// delete a message that the rule is about to return.
+// answerCopy waits for the answer to the original, and gives the hidden copy d the same answer. Settling the
+// copy earlier could make the broker delete a message that the rule is about to return.
 func (f *copyFilter) answerCopy(ctx context.Context, o *original, d *handler.Delivery) {
 	select {
 	case <-o.answered:

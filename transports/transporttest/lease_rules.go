@@ -9,6 +9,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// leaseRules returns the rules for a broker that redelivers a message unless the source renews its lease.
+// See [Features.Lease].
 func leaseRules() []rule {
 	return []rule{
 		{
@@ -53,8 +55,10 @@ func checkLeaseIsRenewed(t *testing.T, b *bundle) {
 	}
 }
 
-// outlastLeases fills the sink of a member, interrupts that member, and waits for three leases.
-// A second member takes any message whose lease expires. Each message must arrive once.
+// outlastLeases fills the sink of a member, and leaves its deliveries in flight for the time of three leases.
+// Before that wait it calls interrupt, which may pause or stop the member, and afterwards it calls resume.
+// A second member takes any message whose lease expires. So each message arrives only once if the source has
+// renewed the leases. outlastLeases requires that, and returns the messages that have arrived.
 func (b *bundle) outlastLeases(t *testing.T, interrupt func(*member) (resume func())) []*handler.Message {
 	t.Helper()
 	const held = 5
@@ -70,6 +74,8 @@ func (b *bundle) outlastLeases(t *testing.T, interrupt func(*member) (resume fun
 	time.Sleep(3 * b.features.Lease)
 	resume()
 	settleBackward(out)
+
+	// Settle the first member's remaining deliveries, until all messages have arrived and no more come.
 	for deadline := time.Now().Add(b.features.Deadline); time.Now().Before(deadline); {
 		if soon(full.sink.hasWaiting) {
 			full.collect(t, 1)

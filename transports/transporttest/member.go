@@ -14,7 +14,8 @@ import (
 // errTestOver is used to return the remaining deliveries when a subtest ends.
 var errTestOver = errors.New("the test is over")
 
-// member is a running source of the group.
+// member is a running source of the consumer group, with the [Sink] that receives its deliveries. The checks
+// in the files *_rules.go start one with [bundle.join], and drive it with the methods below.
 type member struct {
 	Member
 	sink     *Sink
@@ -28,7 +29,7 @@ type member struct {
 	err error
 }
 
-// join starts a new member of the group that delivers to a sink of config.
+// join starts a new member of the group. It delivers to a new sink with this configuration.
 func (b *bundle) join(t *testing.T, config SinkConfig) *member {
 	t.Helper()
 	return b.run(t, b.NewMember(t), config)
@@ -49,6 +50,8 @@ func (b *bundle) run(t *testing.T, m Member, config SinkConfig) *member {
 		running.err = m.Source.Run(ctx, sink)
 		running.sink.RunReturned()
 	}()
+
+	// Run returns only when no delivery is in flight, so the cleanup returns them all and accepts no more.
 	t.Cleanup(func() {
 		running.sink.Refuse(errTestOver)
 		cancel()
@@ -67,19 +70,20 @@ func (m *member) next(t *testing.T) *handler.Delivery {
 	return m.sink.next(t, m.ended)
 }
 
-// hold takes n deliveries of different keys, and leaves them in flight. Under a limit
-// it takes those that arrive, but at least one.
+// hold takes n deliveries of different keys, and leaves them in flight. With [Features.LimitedInFlight]
+// it takes only those that arrive, but at least one.
 func (m *member) hold(t *testing.T, n int) []*handler.Delivery {
 	t.Helper()
 	return m.take(t, n, m.features.LimitedInFlight)
 }
 
-// holdOfKey is like hold, for messages of one key.
+// holdOfKey is like hold, for messages of one key. [Features.LimitedPerKey] can then limit them too.
 func (m *member) holdOfKey(t *testing.T, n int) []*handler.Delivery {
 	t.Helper()
 	return m.take(t, n, m.features.limitsKey())
 }
 
+// take returns n deliveries. If limited is set, it stops early when no further one arrives soon.
 func (m *member) take(t *testing.T, n int, limited bool) []*handler.Delivery {
 	t.Helper()
 	out := []*handler.Delivery{m.next(t)}
@@ -89,7 +93,8 @@ func (m *member) take(t *testing.T, n int, limited bool) []*handler.Delivery {
 	return out
 }
 
-// awaitBlocked waits until Deliver blocks. Under a limit that may never happen, so it waits briefly.
+// awaitBlocked waits until Deliver blocks on the full sink. With [Features.LimitedInFlight] that may never
+// happen, so it then waits only briefly.
 func (m *member) awaitBlocked(t *testing.T) {
 	t.Helper()
 	if m.features.LimitedInFlight {
@@ -99,8 +104,8 @@ func (m *member) awaitBlocked(t *testing.T) {
 	m.sink.AwaitBlocked(t)
 }
 
-// soon reports whether an optional event happens within the quiet time. It counts ticks,
-// so that a stall of the whole process does not use up the wait.
+// soon reports whether an optional event happens within the time [quiet]. It counts its sleeps and reads no
+// clock, so that a stall of the whole process does not use up the wait.
 func soon(happened func() bool) bool {
 	for range quiet / tick {
 		if happened() {

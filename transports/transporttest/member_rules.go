@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// memberRules returns the rules for a consumer group with several members, each of which is one source.
 func memberRules() []rule {
 	return []rule{
 		{
@@ -48,7 +49,7 @@ func checkMembersShare(t *testing.T, b *bundle) {
 }
 
 func checkMemberDies(t *testing.T, b *bundle) {
-	crashing := b.join(t, SinkConfig{})
+	crashing := b.join(t, SinkConfig{}) // it settles nothing, so the survivor must get all its messages
 	var survivor *member
 	if b.features.LimitedInFlight { // the first member may use up the limit of the whole group
 		b.publish(t, numbered(3)...)
@@ -84,6 +85,7 @@ func checkRevokedIsSignalled(t *testing.T, b *bundle) {
 	}
 	d.Returned(errRetry)
 
+	// After a revocation the first Run may continue or return, so either member may get the message again.
 	other := b.join(t, SinkConfig{})
 	require.Eventually(t, func() bool { return len(m.sink.Arrived())+len(other.sink.Arrived()) > 1 }, b.features.Deadline, tick,
 		"the message was not redelivered")

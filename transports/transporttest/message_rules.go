@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// messageRules returns the rules on the fields, payloads and headers that a transport must carry unchanged.
 func messageRules() []rule {
 	return []rule{
 		{
@@ -155,7 +156,7 @@ func headerCheck(headers handler.Headers) func(*testing.T, *bundle) {
 
 func checkHeaderOrder(t *testing.T, b *bundle) {
 	var headers handler.Headers
-	for i := range 20 {
+	for i := range 20 { // the factor 7 shuffles the names, so that a transport which sorts them fails
 		headers = append(headers, handler.Header{Name: fmt.Sprintf("x-%d", (i*7)%20), Value: []byte("v")})
 	}
 	b.publish(t, &handler.Message{ID: "evt_1", Headers: headers})

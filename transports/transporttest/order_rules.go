@@ -9,6 +9,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// orderRules returns the rules for a [handler.OrderedSource]. Most checks publish numbered messages of one key,
+// disturb their delivery, and publish more. All unsettled messages must then arrive in the order of their numbers.
 func orderRules() []rule {
 	return []rule{
 		{
@@ -60,6 +62,8 @@ func checkReturnedKeepsOrder(t *testing.T, b *bundle) {
 	m := b.join(t, SinkConfig{})
 	m.requireSequence(t, sequence[:1])
 	out := m.takeSequence(t, sequence[1:])
+
+	// Return only the last delivery. While earlier ones are in flight, the source must deliver nothing of this key.
 	earlier, last := out[:len(out)-1], out[len(out)-1]
 	last.Returned(errRetry)
 	b.publishSequence(t, sequenceLength+1, 2*sequenceLength)
@@ -122,6 +126,7 @@ func checkTakeoverKeepsOrder(t *testing.T, b *bundle) {
 	b.publishSequence(t, sequenceLength+1, 2*sequenceLength)
 	two.sink.RequireQuiet(t)
 
+	// The first member begins to stop. The standby must still wait, because deliveries are in flight.
 	one.cancel()
 	settled := settleFirstOfSeveral(out)
 	two.sink.RequireQuiet(t)
@@ -150,8 +155,8 @@ func sequenceIDs(first, last int) (sequence []string) {
 	return sequence
 }
 
-// takeSequence requires deliveries with these ids and leaves them in flight. Under a limit,
-// the start of the sequence is enough.
+// takeSequence requires deliveries with these ids and leaves them in flight. If the transport limits the
+// deliveries in flight for one key, the start of the sequence is enough.
 func (m *member) takeSequence(t *testing.T, sequence []string) []*handler.Delivery {
 	t.Helper()
 	out := m.holdOfKey(t, len(sequence))
@@ -162,7 +167,7 @@ func (m *member) takeSequence(t *testing.T, sequence []string) []*handler.Delive
 // requireSequence requires deliveries with these ids and settles them.
 func (m *member) requireSequence(t *testing.T, sequence []string) {
 	t.Helper()
-	if m.features.limitsKey() {
+	if m.features.limitsKey() { // the next message may arrive only after the previous one is settled
 		require.Equal(t, sequence, ids(m.collect(t, len(sequence))))
 		return
 	}
@@ -171,7 +176,8 @@ func (m *member) requireSequence(t *testing.T, sequence []string) {
 	}
 }
 
-// settleFirstOfSeveral leaves at least one delivery in flight. It returns how many it has settled.
+// settleFirstOfSeveral settles the first delivery, unless it is the only one. So at least one stays in
+// flight. It returns the number that it has settled, 0 or 1.
 func settleFirstOfSeveral(out []*handler.Delivery) int {
 	if len(out) == 1 {
 		return 0

@@ -14,8 +14,10 @@ import (
 // clockSkew is how far the broker's clock may be from ours.
 const clockSkew = time.Minute
 
+// errRetry is the error with which the checks return a delivery.
 var errRetry = errors.New("retry")
 
+// originRules returns the rules on [handler.Message.Origin], in which a source says where a delivery came from.
 func originRules() []rule {
 	return []rule{
 		{
@@ -87,6 +89,7 @@ func appendPosition(t *testing.T, seen []string, msg *handler.Message) []string 
 
 func checkBrokerTime(t *testing.T, b *bundle) {
 	before := time.Now()
+	// OccurredAt is a day old, so a source that reports it as the broker's time fails.
 	b.publish(t, &handler.Message{ID: "evt_1", OccurredAt: before.Add(-24 * time.Hour)})
 
 	origin := b.join(t, SinkConfig{}).collect(t, 1)[0].Origin

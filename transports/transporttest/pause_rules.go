@@ -8,6 +8,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// pauseRules returns the rules for a source that is a [handler.Pauser].
 func pauseRules() []rule {
 	return []rule{
 		{
@@ -69,6 +70,7 @@ func checkPausedBeforeRun(t *testing.T, b *bundle) {
 	m.stop(t)
 }
 
+// checkPauseAtAnyTime calls Pause and Resume before Run, while messages arrive, and after Run has returned.
 func checkPauseAtAnyTime(t *testing.T, b *bundle) {
 	idle := &member{Member: b.NewMember(t)}
 	p := pauser(t, idle)

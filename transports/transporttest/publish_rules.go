@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// publishRules returns the rules for a [handler.Publisher].
 func publishRules() []rule {
 	return []rule{
 		{
@@ -137,6 +138,8 @@ func checkBadIDs(t *testing.T, b *bundle) {
 	m := b.join(t, SinkConfig{Settle: true})
 	awaitIDs(t, b, append(want, "evt_last"), m.sink)
 	m.stop(t)
+
+	// Only the message without an id may arrive without one, and the transport must not have given it one.
 	for _, msg := range m.sink.Arrived() {
 		require.Equal(t, msg.ID == "", bytes.Equal(msg.Payload, []byte("no id")), "the transport generated an id: %.20q", msg.ID)
 	}

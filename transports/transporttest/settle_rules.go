@@ -12,6 +12,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// settleRules returns the rules on the end of a delivery. A settled message has its outcome, and the source
+// must acknowledge it. Any other message must be redelivered.
 func settleRules() []rule {
 	return []rule{
 		{
@@ -127,7 +129,7 @@ func checkReturnedIsRedelivered(t *testing.T, b *bundle) {
 
 	again := m.collect(t, len(msgs))
 
-	if len(first) == len(msgs) {
+	if len(first) == len(msgs) { // with Features.LimitedInFlight, hold may have got fewer
 		require.ElementsMatch(t, ids(msgs), first)
 	}
 	require.ElementsMatch(t, ids(msgs), ids(again))
@@ -139,7 +141,10 @@ func checkRefusedIsRedelivered(t *testing.T, b *bundle) {
 	m := b.join(t, SinkConfig{Limit: 1})
 	first := m.next(t)
 	m.awaitBlocked(t)
-	m.sink.Refuse(ErrRefused) // the second one is inside Deliver, unless a limit holds it back
+
+	// The second message is now blocked in Deliver, and is refused. With Features.LimitedInFlight it may
+	// arrive only after the first is settled, so the check then waits for the refusal.
+	m.sink.Refuse(ErrRefused)
 	first.Settled()
 	if b.features.LimitedInFlight {
 		m.sink.awaitRefusal(t)
@@ -205,6 +210,7 @@ func (b *bundle) requireNothingLeft(t *testing.T) {
 	b.requireOnly(t, ids(msgs))
 }
 
+// numbered returns n messages, each with its own id and its own key.
 func numbered(n int) []*handler.Message {
 	msgs := make([]*handler.Message, n)
 	for i := range msgs {

@@ -54,9 +54,10 @@ type Sink struct {
 	// active counts the calls of Deliver in progress.
 	active int
 
+	// refuse is the error that was passed to Refuse, or nil.
 	refuse error
 
-	// refused is set once a call of Deliver has returned refuse.
+	// refused is set once a call of Deliver has returned that error.
 	refused bool
 
 	// over is set once Run has returned.
@@ -65,7 +66,8 @@ type Sink struct {
 	// faults lists the source's violations of the contract.
 	faults []string
 
-	// changed is closed at the next change.
+	// changed is closed and replaced at each change of these fields. It works like a sync.Cond, but a
+	// goroutine can wait for it in a select, together with a deadline.
 	changed chan struct{}
 }
 
@@ -126,8 +128,11 @@ func (s *Sink) admit(ctx context.Context, d *handler.Delivery) error {
 			s.notify()
 			return nil
 		}
+
+		// The sink is full. Wake AwaitBlocked, but only in the first round: otherwise two blocked calls
+		// would wake each other without end.
 		s.blocked++
-		if first { // otherwise two blocked calls would wake each other without end
+		if first {
 			s.notify()
 		}
 		changed := s.changed
@@ -290,7 +295,8 @@ func (s *Sink) RequireNoFault(t testing.TB) {
 	}
 }
 
-// await waits until ok, which is called with the mutex held, reports true.
+// await waits until ok reports true. It calls ok with the mutex held. It fails the test at the deadline, or
+// when ended is closed, which means that the source's Run has returned. ended may be nil.
 func (s *Sink) await(t testing.TB, what string, ended <-chan struct{}, ok func() bool) {
 	t.Helper()
 	deadline := time.NewTimer(s.config.Deadline)
@@ -312,6 +318,7 @@ func (s *Sink) await(t testing.TB, what string, ended <-chan struct{}, ok func()
 	}
 }
 
+// update runs change with the mutex held, and wakes all waiting goroutines.
 func (s *Sink) update(change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// stopRules returns the rules for the shutdown of a source, which begins when the context of its Run ends.
 func stopRules() []rule {
 	return []rule{
 		{
@@ -55,7 +56,7 @@ func checkStopWaitsForDeliveries(t *testing.T, b *bundle) {
 	last.Settled()
 	m.stop(t)
 
-	if len(out) < len(msgs) {
+	if len(out) < len(msgs) { // with Features.LimitedInFlight, the second message may never have arrived
 		b.requireOnly(t, idsExcept(msgs, last))
 		return
 	}

@@ -99,7 +99,8 @@ type Features struct {
 	MaxPayload int
 
 	// LimitedInFlight: while one delivery is in flight, the transport may withhold all further
-	// messages. The suite then works with those that arrive. If false, it needs up to 30 at once.
+	// messages. The suite then works with those that arrive. If false, the suite needs up to 30
+	// deliveries in flight at once.
 	LimitedInFlight bool
 
 	// LimitedPerKey is like LimitedInFlight, but only among the messages of one key, and
@@ -134,12 +135,11 @@ type rule struct {
 	name     string
 	sentence string
 
-	// needs names the fields of Features without which the rule is skipped. It may
-	// be empty.
+	// needs names fields of Features, separated by spaces. The rule is skipped unless all of them are set.
+	// It may be empty.
 	needs string
 
-	// unless names the field of Features with which the rule is skipped. It may be
-	// empty.
+	// unless names one field of Features. The rule is skipped if that field is set. It may be empty.
 	unless string
 
 	check func(t *testing.T, b *bundle)
@@ -149,7 +149,7 @@ type rule struct {
 type bundle struct {
 	Transport
 	features Features
-	copies   copyFilter
+	copies   copyFilter // used only with Features.Duplicates
 }
 
 // Run checks a transport against the contract. Subtests run in parallel, each
@@ -186,6 +186,7 @@ func (r rule) run(t *testing.T, newTransport func(t *testing.T) Transport, featu
 	r.check(t, &bundle{Transport: newTransport(t), features: features})
 }
 
+// declare reports whether the field with this name is set.
 func (f Features) declare(field string) bool { return !reflect.ValueOf(f).FieldByName(field).IsZero() }
 
 // limitsKey reports whether a delivery in flight may hold back the other messages of its key.
