@@ -11,9 +11,9 @@ import (
 
 var errGoexit = errors.New("function Accept called runtime.Goexit")
 
-// cancellable wraps accept so that it returns when its context ends, even if
-// accept ignores the context. accept then finishes in the background, and the
-// next copy of the message finds its result.
+// cancellable wraps [Config.Accept] so that the call returns when its context ends, even if accept ignores
+// the context. The provider thus gets its response in time. accept then finishes in the background. If it
+// succeeds, the provider's retry is a duplicate.
 func cancellable(accept AcceptFunc) AcceptFunc {
 	type result struct {
 		outcome handler.Outcome
@@ -22,7 +22,7 @@ func cancellable(accept AcceptFunc) AcceptFunc {
 	return func(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 		done := make(chan result, 1) // buffered, so that a late result does not block
 		go func() {
-			r := result{err: errGoexit}
+			r := result{err: errGoexit} // remains only if accept neither returns nor panics
 			defer func() {
 				if value := recover(); value != nil {
 					r = result{err: fmt.Errorf("function Accept panicked: %v\n%s", value, debug.Stack())}

@@ -31,8 +31,8 @@ const (
 // additionalData or live. The signatures are in the body, so it is parsed before it is
 // verified. A request is refused if one item is wrong, or if it has more than 1,000.
 //
-// The message: each item is one, and its NotificationRequestItem is the payload. The id is
-// merchantAccountCode, pspReference, eventCode and success, joined by colons. The type is
+// The message: each item becomes one message, and its NotificationRequestItem is the payload.
+// The id is merchantAccountCode, pspReference, eventCode and success, joined by colons. The type is
 // eventCode, and the time eventDate. The key is originalReference, or else pspReference,
 // so a refund is ordered with its payment. Use no version guard: each event is a change.
 //
@@ -84,6 +84,7 @@ func (s adyen) verify(_ context.Context, r *Request) (time.Time, error) {
 	return time.Time{}, nil
 }
 
+// sign rebuilds the body, with the signature of each item in its additionalData.
 func (s adyen) sign(r *Request, _ time.Time) error {
 	items, _, err := readAdyenItems(r.Body)
 	if err != nil {
@@ -120,6 +121,7 @@ func withMember[T any](object []byte, name string, value T) (_ json.RawMessage, 
 	return json.Marshal(members)
 }
 
+// adyenEvents implements [Provider.Events]. An unreadable body gives one zero Event, which becomes a dead letter.
 func adyenEvents(r *Request) (events []Event) {
 	items, live, err := readAdyenItems(r.Body)
 	if err != nil {
@@ -188,6 +190,7 @@ func (d *adyenPlatformData) key(eventType string) string {
 	))
 }
 
+// adyenPlatformEvents implements [Provider.Events], with the rules that [AdyenPlatform] documents.
 func adyenPlatformEvents(r *Request) []Event {
 	var body struct {
 		Type, EventID, Environment, Timestamp, CreatedAt text
@@ -208,10 +211,10 @@ func adyenPlatformEvents(r *Request) []Event {
 		e.Key = adyenFamilies.key(e.Type, body.Data)
 	}
 	switch {
-	case data.ID != "" && err == nil && sequence > 0:
+	case data.ID != "" && err == nil && sequence > 0: // a transfer
 		e.ID = fmt.Sprintf("%s:%s:%d", body.Type, data.ID, sequence)
 		e.Version, e.Stable = sequence, body.Data
-	case body.EventID != "":
+	case body.EventID != "": // a token
 		e.ID, e.Stable = fmt.Sprintf("%s:%s", body.Type, body.EventID), body.Data
 	default:
 		// The hash includes the timestamp. Without it, a return to an earlier state would be a duplicate.
@@ -221,7 +224,7 @@ func adyenPlatformEvents(r *Request) []Event {
 	return []Event{e}
 }
 
-// adyenFamilies are the webhooks whose entity only their type reveals.
+// adyenFamilies locates the key for the types in which [adyenPlatformData.key] finds none. See [eventFamily].
 var adyenFamilies = families{
 	{"balancePlatform.mandate.", "mandate/id"},
 	{"balancePlatform.balanceAccount.balance.updated", "balanceAccountId currency"},

@@ -6,7 +6,11 @@ import (
 	"strings"
 )
 
-// These limits bound the parsing of Adyen's body, which any client can cause.
+// Adyen signs single fields of each item, and puts the signatures into the body. So the [Adyen] preset must
+// parse a body before it can trust it. This file is that parser. It is strict, because a body that two parsers
+// read differently could show a handler other values than the verified ones.
+
+// These limits bound the work of that parser, which any client can cause.
 const (
 	maxAdyenItems   = 1000
 	maxAdyenMembers = 4096 // of one object
@@ -19,7 +23,7 @@ type adyenItem struct {
 	value, currency, eventCode, success                                     string
 
 	eventDate, signature string
-	raw, additionalData  json.RawMessage
+	raw, additionalData  json.RawMessage // raw is the whole NotificationRequestItem
 }
 
 // signed returns the text that Adyen signs. Nothing in it is escaped.
@@ -33,9 +37,10 @@ func (n *adyenItem) signed() []byte {
 // isAmbiguous reports whether the signed text could belong to an item with other fields.
 //
 // Only one field may hold colons: the pspReference of a report, which is a file name, or else
-// merchantReference. So eventCode is always the last part but one, and decides the only reading.
+// merchantReference. So eventCode is always the last part but one of the signed text. It tells which field
+// holds the extra colons, and the text can then be split in only one way.
 func (n *adyenItem) isAmbiguous() bool {
-	const separators = 7
+	const separators = 7 // between the eight signed fields
 	free := n.merchantReference
 	if n.eventCode == "REPORT_AVAILABLE" {
 		free = n.pspReference
@@ -43,7 +48,7 @@ func (n *adyenItem) isAmbiguous() bool {
 	return bytes.Count(n.signed(), []byte(":")) != separators+strings.Count(free, ":")
 }
 
-// id is empty if the item cannot be told from others.
+// id returns the item's id for deduplication, or "" if it lacks the fields that tell it from other items.
 func (n *adyenItem) id() string {
 	if n.pspReference == "" || n.eventCode == "" {
 		return ""
@@ -51,7 +56,8 @@ func (n *adyenItem) id() string {
 	return strings.Join([]string{n.merchantAccountCode, n.pspReference, n.eventCode, n.success}, ":")
 }
 
-// readAdyenItems parses an unverified body. It returns at least one item, or an error of verify.
+// readAdyenItems parses an unverified body. It returns at least one item, or an error that refuses the
+// request. live reports whether the body says that it comes from Adyen's live environment.
 func readAdyenItems(body []byte) (items []*adyenItem, live bool, err error) {
 	body = withoutBOM(body)
 	if !json.Valid(body) {

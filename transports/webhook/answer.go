@@ -9,12 +9,15 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// disposition is how a request, or one of its events, ended.
+// disposition is how a request to a [Handler], or one of its events, ended. It selects the response in
+// answers, and the counter for [Stats].
 type disposition int
 
 const (
+	// pending means that the request has passed the checks so far, and has not ended.
 	pending disposition = iota
 
+	// The request was refused before its signature was checked. The texts in answers explain each value.
 	wrongMethod
 	encoded
 	wrongType
@@ -22,6 +25,7 @@ const (
 	slow
 	unreadable
 
+	// The signature or the signed time was refused.
 	unsigned
 	repeated
 	malformed
@@ -30,14 +34,16 @@ const (
 	tooOld
 	tooNew
 
+	// Config.Types or Config.RequireLive has dropped an event. These two are only counted.
 	ignored
 	notLive
 
+	// The request was not stored, because of an error or because Config.Timeout has passed.
 	failed
 	late
 
-	// settled ends a request whose events are all settled or dropped. It is also
-	// the base for counting messages: settled + outcome encodes each handler.Outcome.
+	// settled ends a request whose events are all settled or dropped. The values above it count
+	// messages: the counter of a handler.Outcome has the index settled + outcome.
 	settled
 
 	lastDisposition = settled + disposition(handler.Mismatch)
@@ -88,6 +94,7 @@ var answers = [settled]struct {
 	late:   {http.StatusServiceUnavailable, "not stored in time, try again later"},
 }
 
+// answer writes the response. The preset supplies the body of a 200, and advice for a wrong content type.
 func (h *Handler) answer(w http.ResponseWriter, end disposition) {
 	if end == settled {
 		respond(w, http.StatusOK, h.traits.answer)
@@ -101,7 +108,7 @@ func (h *Handler) answer(w http.ResponseWriter, end disposition) {
 	switch a.status {
 	case http.StatusMethodNotAllowed:
 		header.Set("Allow", http.MethodPost)
-	case http.StatusServiceUnavailable:
+	case http.StatusServiceUnavailable: // the delay is rounded up to whole seconds
 		header.Set("Retry-After", strconv.Itoa(int((h.cfg.RetryAfter+time.Second-1)/time.Second)))
 	}
 	respond(w, a.status, a.text+"\n")

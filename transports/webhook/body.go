@@ -37,11 +37,12 @@ func (h *Handler) read(ctx context.Context, w http.ResponseWriter, r *http.Reque
 	return body, pending
 }
 
-// readWithin reads the body into a buffer that doubles, and reserves each new size in room. If that
-// fails, it waits until it can reserve enough for the whole body.
+// readWithin reads the body into a buffer. Before it doubles that buffer, it reserves the new size in room.
+// If the memory for that step is not free, it waits until it can reserve enough for the whole body.
 func (h *Handler) readWithin(ctx context.Context, w http.ResponseWriter, r *http.Request, room *room) ([]byte, error) {
 	began, from := time.Now(), http.MaxBytesReader(w, r.Body, h.cfg.MaxBody)
-	whole := h.cfg.MaxBody + 1 // the last read needs a byte to find the end
+	// whole is the largest buffer that the body can need. One byte more lets the last read find the end.
+	whole := h.cfg.MaxBody + 1
 	if r.ContentLength > 0 {
 		whole = r.ContentLength + 1
 	}
@@ -56,7 +57,7 @@ func (h *Handler) readWithin(ctx context.Context, w http.ResponseWriter, r *http
 			return nil, err
 		case len(body) < cap(body):
 			continue
-		case int64(len(body)) >= whole: // a middleware has replaced the body
+		case int64(len(body)) >= whole: // longer than declared, so a middleware has replaced the body
 			whole = h.cfg.MaxBody + 1
 		}
 		size := min(2*int64(len(body))+1, whole)
@@ -74,7 +75,8 @@ func (h *Handler) readWithin(ctx context.Context, w http.ResponseWriter, r *http
 func awaitRoom(ctx context.Context, w http.ResponseWriter, room *room, size int64, left time.Duration) error {
 	deadline, _ := ctx.Deadline()
 	connection := http.NewResponseController(w)
-	_ = connection.SetReadDeadline(deadline) // HTTP/2 cannot extend a deadline that has passed
+	// Extend the read deadline before the wait, because HTTP/2 cannot extend a deadline that has passed.
+	_ = connection.SetReadDeadline(deadline)
 	err := room.awaitWhole(ctx, size)
 	if left < time.Until(deadline) {
 		_ = connection.SetReadDeadline(time.Now().Add(left))
@@ -82,8 +84,9 @@ func awaitRoom(ctx context.Context, w http.ResponseWriter, room *room, size int6
 	return err
 }
 
-// setReadDeadline applies [Config.ReadTimeout]. A middleware's writer can hide the connection.
-// It then warns, unless the server has a limit of its own, or there is no server, as in a test.
+// setReadDeadline applies [Config.ReadTimeout]. That fails if a middleware's writer hides the connection.
+// setReadDeadline then warns, unless the server has a ReadTimeout of its own, or there is no server, as in
+// a test.
 func (h *Handler) setReadDeadline(w http.ResponseWriter, r *http.Request) {
 	err := http.NewResponseController(w).SetReadDeadline(time.Now().Add(h.cfg.ReadTimeout))
 	if !errors.Is(err, http.ErrNotSupported) {

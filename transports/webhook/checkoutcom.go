@@ -8,7 +8,7 @@ import "net/http"
 // Signed: every byte of the body. No time is signed.
 //
 // The message: id, type, key and time are id, type, data.id and created_on.
-// data.id is no id of a notification: a payment shares it with its captures and refunds.
+// data.id does not identify a notification: a payment shares it with its captures and refunds.
 // Without data.id, the key is the id of the authentication, issued or digital card, issuing
 // dispute, identity check, payment instrument or sub-entity.
 //
@@ -35,6 +35,7 @@ func CheckoutCom(secrets ...string) Preset {
 	return p
 }
 
+// checkoutCom extends the HMAC scheme: it also finds a key for the events without data.id.
 type checkoutCom struct{ scheme }
 
 func (c checkoutCom) read(h http.Header, body []byte) event {
@@ -45,7 +46,8 @@ func (c checkoutCom) read(h http.Header, body []byte) event {
 	return found
 }
 
-// checkoutComFamilies are the events without data.id. The types of a sub-entity have no common beginning.
+// checkoutComFamilies locates the key of the events without data.id: see [eventFamily]. The last row matches
+// every type, because the types of a sub-entity have no common prefix.
 var checkoutComFamilies = families{
 	{"authentication_", "data/session_id"},
 	{"card_", "data/card_id"},

@@ -11,6 +11,10 @@ import (
 	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
+// A CloudEvent arrives over HTTP in one of two modes. In binary mode, its attributes are Ce-* headers, and the
+// body is its data. In structured mode, the body is a JSON envelope with both attributes and data.
+
+// cloudEventsJSON is the content type of structured mode.
 const cloudEventsJSON = "application/cloudevents+json"
 
 // readCloudEvent takes id, type and time from the headers of binary mode, if all
@@ -35,7 +39,8 @@ func (e *event) readCloudEvent(h http.Header) {
 	}
 }
 
-// callback is a verified request and the event that the preset found in it.
+// callback is one event that the preset has found in a verified request, with its headers and its payload.
+// [Handler.message] converts it to a message.
 type callback struct {
 	header http.Header
 	body   []byte
@@ -59,11 +64,15 @@ func (h *Handler) unwrap(c callback) callback {
 	if c.event.id != "" {
 		return c
 	}
+
+	// ReadHeaders recognises a structured CloudEvent. It then sets Envelope, makes the event's data the
+	// payload, and turns the attributes into ce_* headers.
 	m := handler.Message{ContentType: c.header.Get("Content-Type"), Payload: c.body}
 	m.ReadHeaders()
 	if m.Envelope == nil {
 		return c
 	}
+
 	arrived := c
 	c.envelope = &arrived
 	c.header, c.body = c.header.Clone(), wholePayload(m.Payload)
@@ -76,6 +85,7 @@ func (h *Handler) unwrap(c callback) callback {
 			}
 		}
 	}
+
 	c.event = h.scheme.read(c.header, c.body)
 	if c.event.id == "" {
 		c.event.readCloudEvent(c.header)

@@ -128,7 +128,8 @@ type hooks struct {
 	sign   func(*Request, time.Time) error
 }
 
-// custom is the scheme of a preset whose hooks do the work.
+// custom is the [scheme] of a preset whose hooks do the work. The hooks always replace its verify and read.
+// Its sign runs only if [Provider.Sign] is nil.
 type custom struct{}
 
 func (custom) verify(http.Header, []byte) (time.Time, error) { return time.Time{}, errWrong }

@@ -51,8 +51,8 @@
 //
 // # Responses
 //
-//	200  filtered out, or settled with any outcome; a resend would not help
-//	     a dead letter or a mismatch
+//	200  filtered out, or settled with any outcome; that includes a dead letter
+//	     and a mismatch, because a resend would not help them
 //	400  the body could not be read
 //	401  signature missing, malformed, wrong or outside the tolerance; not stored
 //	405  the method is not POST
@@ -62,7 +62,7 @@
 //	503  storing failed or timed out, or verification was unavailable; the
 //	     provider must resend (Retry-After)
 //
-// Storing fails if the database or its synchronous standby is unavailable or slow, and if the inbox
+// Storing fails if the database or its synchronous standby is unavailable or slow, or if the inbox
 // is full.
 //
 // The handler never responds with a redirect or 410. Register exactly the path
@@ -181,7 +181,7 @@
 //     do not say. Their presets assume 90 days, the longest time that others state. After the
 //     retention, a resend runs again.
 //   - Is a copy identical? That is open for Checkout.com, GoCardless, Mollie next-gen, PayPal,
-//     Razorpay and Square. If it is not, it becomes a dead letter mismatch.
+//     Razorpay and Square. A copy that differs becomes a dead letter with the reason mismatch.
 //   - Does a retry of Braintree keep its timestamp? If not, the example of [Custom] takes it for a
 //     new notification.
 package webhook

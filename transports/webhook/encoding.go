@@ -30,7 +30,7 @@ const (
 	Base64URL Encoding = "base64url"
 )
 
-// hash returns nil for an unknown algorithm.
+// hash returns the constructor of the hash, or nil for an unknown algorithm.
 func (a Algorithm) hash() func() hash.Hash {
 	switch a {
 	case SHA256:
@@ -60,6 +60,7 @@ func (e Encoding) bytes(text string) []byte {
 	}
 }
 
+// text encodes a signature. It has no case for [Text], which is valid only for secrets.
 func (e Encoding) text(raw []byte) string {
 	switch e {
 	case Base64:

@@ -2,15 +2,21 @@ package webhook
 
 import "strings"
 
-// eventFamily says where some types of events name their entity, if they lack the provider's usual id.
+// The key of a message is the id of the entity that its event is about. A provider usually puts that id
+// into one fixed field, such as data.id. Some types of events lack that field, so a preset lists them in a
+// table of families, such as [payPalFamilies].
+
+// eventFamily says where the events of some types have the id of their entity.
 //
-// Keys are stored, and a version guard skips the older of two events with one key. So a family
-// never changes an existing key, and it names the entity itself, not its owner.
+// Two rules apply to a new family. It must not change the key of an event that already has one, because keys
+// are stored. And it must name the entity itself, not its owner, because a version guard skips the older of
+// two events with one key.
 type eventFamily struct {
-	// types is the beginning of the types.
+	// types is the prefix that the family's event types share.
 	types string
 
-	// paths locates the parts of the id, as in "item/id location_id". The key joins them with slashes.
+	// paths locates the parts of the id in the JSON body, separated by spaces. For example,
+	// "item/id location_id" reads item.id and location_id. The key joins the values with slashes.
 	paths string
 }
 
@@ -30,6 +36,7 @@ func (fs families) key(eventType string, body []byte) string {
 	return ""
 }
 
+// id returns the joined values at f.paths, or "" if one of them is missing.
 func (f eventFamily) id(body []byte) string {
 	doc := document{children(withoutBOM(body))}
 	var parts []string

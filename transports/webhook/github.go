@@ -33,8 +33,8 @@ var errNoField = errors.New("form must be valid and have exactly one payload fie
 // repository, or else the login of the organization. There is no version and no
 // time, so a message is never too old.
 //
-// Without either, the key names the installation, Marketplace account, sponsorship, security
-// advisory or user who revoked an authorization, as in "installation:42".
+// Without a repository or an organization, the key names the installation, Marketplace account,
+// sponsorship, security advisory or user who revoked an authorization, as in "installation:42".
 //
 // Stable: all of the body. GitHub sends one event to several apps or hooks under one
 // id, with different bodies. The first to arrive is handled, and the others are duplicates
@@ -63,10 +63,11 @@ func GitHub(secrets ...string) Preset {
 				"x-github-enterprise-host", "x-github-enterprise-version",
 			},
 		},
-		err: checkSecrets(secrets, func(string) error { return nil }),
+		err: checkSecrets(secrets, func(string) error { return nil }), // GitHub's secrets have no fixed form
 	}
 }
 
+// github is the [scheme] of [GitHub].
 type github struct{ keys []key }
 
 func (g github) verify(h http.Header, body []byte) (time.Time, error) {
@@ -115,7 +116,7 @@ func (github) read(h http.Header, body []byte) event {
 	return found
 }
 
-// githubFamilies are the events that can lack a repository and an organization.
+// githubFamilies locates the key of the events that can lack a repository and an organization. See [eventFamily].
 var githubFamilies = families{
 	{"installation", "installation/id"},
 	{"marketplace_purchase", "marketplace_purchase/account/id"},
@@ -134,8 +135,9 @@ func githubEntity(eventType string, body []byte) string {
 	return ""
 }
 
-// githubRecipient names the hook or app that a delivery is for, or returns "". The result
-// is stored. The installation is only a fallback, because one app can have many.
+// githubRecipient names the hook or app that a delivery is for, or returns "". The result becomes the
+// message's Variant, which the inbox stores with its record. The installation is only a fallback, because
+// one app can have many.
 func githubRecipient(h http.Header, installation string) string {
 	hook, target := h.Get("X-GitHub-Hook-ID"), h.Get("X-GitHub-Hook-Installation-Target-ID")
 	switch {

@@ -8,13 +8,14 @@ import (
 // GoCardless is the preset of GoCardless. A secret is that of a webhook endpoint.
 //
 // The trap: one request holds up to 250 events of different resources, and an event can
-// return in another group. meta.webhook_id names only the request.
+// arrive again in a request with other events. meta.webhook_id names only the request.
 //
 // Signed: every byte of the body, but no time.
 //
-// The message: each element of events is one, and is its payload. Id and time are id and
-// created_at. The type is resource_type and action, such as "payments.failed". The key is
-// the link to that resource, which an export lacks. Use no version guard: each event is a change.
+// The message: each element of events becomes one message, and is its payload. Id and time are id
+// and created_at. The type is resource_type and action, such as "payments.failed". The key is
+// the id of that resource in links. The event of an export has no such link, and so no key.
+// Use no version guard: each event is a change.
 //
 // Stable: all of the event.
 //
@@ -51,6 +52,7 @@ func goCardlessEvent(raw json.RawMessage) Event {
 		Links        map[string]text
 	}
 	decode(raw, &e) // an event without an id becomes a dead letter
+	// The name of the link is the singular of the resource type: links.payment for "payments".
 	found := Event{ID: e.ID, Key: string(e.Links[strings.TrimSuffix(e.ResourceType, "s")]), OccurredAt: timeOf(e.CreatedAt), Payload: raw}
 	if e.ResourceType != "" && e.Action != "" {
 		found.Type = e.ResourceType + "." + e.Action

@@ -37,25 +37,29 @@ var errLate = errors.New("webhook response deadline exceeded")
 
 // Handler receives the callbacks of one endpoint. It is safe for concurrent use.
 type Handler struct {
+	// These are the three parts of the provider's [Preset].
 	scheme scheme
 	hooks  hooks
 	traits traits
-	cfg    Config
-	kept   []headerName
-	accept AcceptFunc
-	bulk   bulkStorer // nil if messages go to accept one by one
-	counts counters
-	memory memory
 
-	// storer is told how each request ends, also if the messages go to [Config.Accept].
+	cfg    Config
+	kept   []headerName // the request headers to copy into each message
+	accept AcceptFunc   // Config.Accept, or else the Store of the inbox
+	bulk   bulkStorer   // nil if messages go to accept one by one
+	counts counters     // for Stats
+	memory memory       // bounds the bodies of all requests together
+
+	// storer is the argument in of NewHandler. If it is an inbox, it is told how each request ends, also if
+	// the messages go to [Config.Accept].
 	storer Storer
 
-	// refused limits the log of each reason for a refusal, so that a scanner's requests hide no
-	// other reason. failed limits that of storage failures.
+	// refused limits the log lines of each reason for a refusal separately, so that a scanner's requests
+	// hide no other reason. failed limits the log lines of storage failures.
 	refused      refusalLimiters
 	failed       logLimiter
-	ignoredTypes display.TypeLog
+	ignoredTypes display.TypeLog // the dropped types that the log has already named
 
+	// Each of these warnings is logged only once: see logKeyLacksAccount and logReadTimeoutOff.
 	warnedOfAccount, warnedOfDeadline sync.Once
 }
 
@@ -89,7 +93,10 @@ func NewHandler(in Storer, preset Preset, cfg Config) (*Handler, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("create webhook handler for %s: %w", preset.named(cfg), err)
 	}
-	if cfg.Accept == nil { // the inbox may purge before the first request arrives
+
+	// The inbox must keep its records for as long as the provider can send a copy. Each request tells it that
+	// time, but the inbox may purge before the first request arrives. So tell it now too.
+	if cfg.Accept == nil {
 		control.AskRetention(in, preset.traits.retention)
 	}
 	if !control.IsInbox(in) {
@@ -106,6 +113,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	room := room{memory: h.memory}
 	defer room.release()
+
+	// The steps are read, verify and receive. end stays pending until one of them ends the request.
 	body, end := h.read(ctx, w, r, &room)
 	var signed time.Time
 	var check string
@@ -113,6 +122,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		signed, end, check = h.verify(ctx, r, body)
 	}
 	if end == pending {
+		// The context tells the inbox to store the messages during a pause, and how long to keep their records.
 		end = h.receive(control.WithRetention(control.AsWebhook(ctx), h.traits.retention), r, body, signed)
 	}
 	if end != settled { // the events of a settled request are already counted
@@ -124,6 +134,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // receive settles the events of a verified request.
 func (h *Handler) receive(ctx context.Context, r *http.Request, body []byte, signed time.Time) (end disposition) {
 	var msgs []*handler.Message
+	// dropped is the report to the inbox if no event becomes a message.
 	dropped := control.Webhook{Reason: "the request holds no event", Routine: true}
 	for _, c := range h.callbacks(r, body) {
 		switch {
@@ -148,13 +159,13 @@ func (h *Handler) receive(ctx context.Context, r *http.Request, body []byte, sig
 		end = h.settleEach(ctx, msgs)
 	}
 	if end == settled {
-		h.report(ctx, control.Webhook{})
+		h.report(ctx, control.Webhook{}) // without a Reason, the report says that the request left a message
 	}
 	return end
 }
 
-// verify checks the signature and the signed time, and returns that time.
-// After a refusal, check names the failed check if end does not say enough.
+// verify checks the signature and the signed time, and returns that time. end is pending if the request
+// has passed. After a refusal, check may describe the failed check for the log.
 func (h *Handler) verify(ctx context.Context, r *http.Request, body []byte) (signed time.Time, end disposition, check string) {
 	var err error
 	switch {
@@ -179,6 +190,7 @@ func (h *Handler) verify(ctx context.Context, r *http.Request, body []byte) (sig
 	return signed, end, check
 }
 
+// checkAge returns pending if the signed time is within [Config.Tolerance].
 func (h *Handler) checkAge(signed time.Time) disposition {
 	switch age := h.cfg.Clock().Sub(signed); {
 	case age > h.cfg.Tolerance:
@@ -259,7 +271,8 @@ func (h *Handler) count(ctx context.Context, id, kind string, outcome handler.Ou
 	return nil
 }
 
-// notStored logs why the provider must resend a request.
+// notStored logs why the provider must resend a request. It returns late after [Config.Timeout], and
+// otherwise failed.
 func (h *Handler) notStored(ctx context.Context, id, kind string, err error) disposition {
 	h.logNotStored(ctx, id, kind, err)
 	if ctx.Err() != nil {

@@ -22,19 +22,25 @@ const (
 	// endpoint is still tried regularly.
 	maxPause = 5 * time.Minute
 
-	// maxRefusals is the number of 401s and 403s in a row that are taken for the faults of their messages.
+	// maxRefusals is the number of refusals in a row that count as the faults of their messages. A refusal is
+	// a 401 or a 403. After more of them, the secret is probably wrong, and the publisher is locked out.
 	maxRefusals = 4
 
-	// lockedOutFor is the time between two trials after more refusals than that.
+	// lockedOutFor is the time between two trial requests while the publisher is locked out.
 	lockedOutFor = 30 * time.Second
 
-	// maxLimited bounds the memory of limited or forbidden messages. A forgotten one causes one more pause or request.
+	// maxLimited bounds the maps health.limited and health.forbidden. A full map is emptied. That costs
+	// only one more pause or request for each message that was in it.
 	maxLimited = 20_000
 )
 
 var errLockedOut = fmt.Errorf("rejects every request, so nothing was sent: %w", errCheckSecret)
 
-// health infers the availability of the endpoint from failed messages.
+// health decides whether a failure is the fault of one message or of the whole endpoint (ADR 18). A
+// [Publisher] calls admit before each request, and reports the result with answered, refused or failed.
+//
+// An answer is a response that shows a working endpoint, such as a 2xx or a 400. It resets the counts of
+// failures and refusals.
 type health struct {
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -43,17 +49,21 @@ type health struct {
 	// outageThreshold.
 	ids map[string]bool
 
+	// pausedUntil is the end of a Retry-After that applies to all messages.
 	pausedUntil time.Time
 
-	// answers counts the answers. limited has that count at each message's first Retry-After.
+	// answers counts the answers so far. For each message that has got a Retry-After, limited holds the value
+	// of answers at its first one. isOwnLimit compares the two.
 	answers int64
 	limited map[string]int64
 
-	// refusals counts the 401s and 403s since the last answer. nextTrial is set while the secret seems wrong.
+	// refusals counts the 401s and 403s since the last answer. While the publisher is locked out, nextTrial
+	// is the time of the next trial request. Otherwise it is zero.
 	refusals  int
 	nextTrial time.Time
 
-	// forbidden holds the messages that wait for that trial after 403s. If it is nil, all do.
+	// forbidden holds the ids of the messages that have got a 403. Only they must wait for nextTrial. It is
+	// nil after a 401, and all messages must then wait.
 	forbidden map[string]bool
 }
 
@@ -66,8 +76,9 @@ func (h *health) answered() {
 	h.refusals, h.nextTrial, h.forbidden = 0, time.Time{}, nil
 }
 
-// refused records a 401 or 403, and returns their number in a row. A 403 may concern one account, and
-// only the messages of others can show that. So it holds back only its own message, and a 401 all.
+// refused records a 401 or 403, and returns their number in a row. A 403 may concern only one account, and
+// only the messages of other accounts can show that. So during a lockout, a 403 holds back only its own
+// message, while a 401 holds back all messages.
 func (h *health) refused(id string, status int, now time.Time) (inARow int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -86,8 +97,9 @@ func (h *health) refused(id string, status int, now time.Time) (inARow int) {
 	return h.refusals
 }
 
-// failed records a failure and reports whether the endpoint counts as
-// unavailable. If so, the requested delay pauses all messages.
+// failed records a failure and reports whether the endpoint counts as unavailable. asked is the response's
+// Retry-After, or 0. If the endpoint is unavailable, that delay pauses all messages, unless it concerns only
+// this message.
 func (h *health) failed(id string, asked time.Duration, now time.Time) (unavailable bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -106,8 +118,10 @@ func (h *health) failed(id string, asked time.Duration, now time.Time) (unavaila
 	return unavailable
 }
 
-// isOwnLimit notes a Retry-After, and reports whether the endpoint has answered others since the message's
-// first one. The retries of one limited account would otherwise pause all, again and again. The caller holds mu.
+// isOwnLimit records that a message has got a Retry-After, and reports whether that limit concerns only this
+// message. It does if the endpoint has answered other requests since the message's first Retry-After. Without
+// this test, the retries of one rate-limited account would pause all messages again and again. The caller
+// holds mu.
 func (h *health) isOwnLimit(id string) bool {
 	if answers, known := h.limited[id]; known {
 		return answers < h.answers
@@ -126,7 +140,8 @@ func (h *health) admit(id string, now time.Time) error {
 	if wait := h.pausedUntil.Sub(now); wait > 0 {
 		return handler.RetryAfter(wait, fmt.Errorf("asked for a pause, which ends in %s: nothing was sent", wait.Round(time.Millisecond)))
 	}
-	if h.forbidden != nil && !h.forbidden[id] {
+
+	if h.forbidden != nil && !h.forbidden[id] { // only other messages have got a 403
 		return nil
 	}
 	if wait := h.nextTrial.Sub(now); wait > 0 {
@@ -135,7 +150,7 @@ func (h *health) admit(id string, now time.Time) error {
 		}
 		return handler.RetryAfter(wait, errLockedOut)
 	}
-	if !h.nextTrial.IsZero() {
+	if !h.nextTrial.IsZero() { // this request is the trial, so the others wait for the next one
 		h.nextTrial = now.Add(lockedOutFor)
 	}
 	return nil

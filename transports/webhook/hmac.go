@@ -122,12 +122,12 @@ func HMAC(cfg HMACConfig) Preset {
 	return Preset{scheme: s, traits: traits, hooks: hooks{events: cfg.Events}, err: err}
 }
 
-// hmacScheme is the scheme that an [HMACConfig] describes.
+// hmacScheme is the [scheme] that an [HMACConfig] describes: it verifies, reads and signs requests.
 type hmacScheme struct {
 	cfg   HMACConfig
-	parts []part
-	keys  []key
-	paths paths
+	parts []part // the parsed Template
+	keys  []key  // the decoded Secrets
+	paths paths  // the parsed JSON pointers
 }
 
 func (c HMACConfig) withDefaults() HMACConfig {
@@ -157,6 +157,7 @@ func (c HMACConfig) validate() error {
 	if c.Algorithm.hash() == nil {
 		refuse("Algorithm is %q; it must be %s, %s or %s", c.Algorithm, SHA256, SHA512, SHA1)
 	}
+	// Only an unknown encoding decodes the empty text to nil.
 	if c.Encoding == Text || c.Encoding.bytes("") == nil {
 		refuse("Encoding is %q; it must be %s, %s or %s", c.Encoding, Hex, Base64, Base64URL)
 	}
@@ -199,6 +200,7 @@ func (c HMACConfig) validate() error {
 	return errors.Join(errs...)
 }
 
+// add decodes a secret and adds it to the keys. [checkSecrets] puts "secret N" before its error.
 func (s *hmacScheme) add(secret string) error {
 	raw := s.cfg.KeyForm.bytes(secret)
 	if len(raw) == 0 {
@@ -208,7 +210,7 @@ func (s *hmacScheme) add(secret string) error {
 	return nil
 }
 
-// compile reads the template and the pointers.
+// compile parses the template and the JSON pointers.
 func (s *hmacScheme) compile() (err error) {
 	s.parts, err = parseTemplate(s.cfg.Template)
 	if err != nil {
@@ -233,6 +235,7 @@ func (s *hmacScheme) verify(h http.Header, body []byte) (signed time.Time, err e
 			signatures = append(signatures, s.cfg.Encoding.bytes(encoded))
 		}
 	}
+
 	var at string
 	if s.cfg.hasTimestamp() {
 		at, err = s.timestamp(h, texts)
@@ -244,6 +247,7 @@ func (s *hmacScheme) verify(h http.Header, body []byte) (signed time.Time, err e
 			return signed, err
 		}
 	}
+
 	parts, err := s.fill(h, at, body)
 	if err != nil {
 		return signed, err

@@ -44,9 +44,10 @@ type refusalLimiters struct {
 	byCause map[refusalCause]*logLimiter
 }
 
+// refusalCause is the reason why a request was refused.
 type refusalCause struct {
 	end   disposition
-	check string
+	check string // the text of a [checkError], or ""
 }
 
 func (l *refusalLimiters) of(cause refusalCause) *logLimiter {
@@ -104,7 +105,8 @@ func (h *Handler) logReadTimeoutOff() {
 // truncate shortens untrusted text for a log line.
 func truncate(text string) string { return text[:min(len(text), 255)] }
 
-// logIgnored names each type that [Config.Types] drops. After a rollback it may be one that the consumer needs.
+// logIgnored warns once about each type that [Config.Types] drops. After a rollback to an older release of
+// the application, Types may lack a type that the consumer needs.
 func (h *Handler) logIgnored(ctx context.Context, e event) {
 	if e.ping {
 		return

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// freeBytes is the part of each body that does not count. A connection's own buffers are larger.
+	// freeBytes is the size of a body's first buffer, which needs no reservation. It can be ignored, because
+	// the connection's own buffers are larger.
 	freeBytes = 4 << 10
 
 	// minHalf is the least size of each half of a handler's memory.
@@ -17,11 +18,13 @@ const (
 
 var errNoRoom = errors.New("other requests fill the handler's memory")
 
-// memory bounds the bodies of a handler's requests. It is safe for concurrent use.
+// memory bounds the bytes that the bodies of a handler's requests take together. [Handler.readWithin] reserves
+// them. It is safe for concurrent use.
 //
-// A body grows in the first half as it arrives, so a sender cannot take room by announcing a length.
-// But unfinished bodies could fill that half, and wait for each other. So a body that cannot grow
-// there waits for room for its whole length in the second half.
+// The memory has two halves. A request reserves bytes in the half growing as its body arrives, so a sender
+// cannot take memory by only announcing a length. But unfinished bodies could fill that half, and wait for
+// each other for ever. So a body that cannot grow there moves to the half whole. It waits until it can reserve
+// its whole length at once, and then needs nothing more.
 type memory struct{ growing, whole *semaphore.Weighted }
 
 func newMemory(maxBody int64) memory {
@@ -29,13 +32,13 @@ func newMemory(maxBody int64) memory {
 	return memory{growing: semaphore.NewWeighted(half), whole: semaphore.NewWeighted(half)}
 }
 
-// room is the bytes that one request has in each half.
+// room is the reservation of one request: the bytes that it holds in each half.
 type room struct {
 	memory         memory
 	growing, whole int64
 }
 
-// grow reports whether the request has room for size bytes, without a wait.
+// grow tries to raise the reservation to size bytes, and reports whether it has succeeded. It never waits.
 func (r *room) grow(size int64) bool {
 	if r.whole > 0 {
 		return true
@@ -47,7 +50,7 @@ func (r *room) grow(size int64) bool {
 	return fits
 }
 
-// awaitWhole moves the request to the second half.
+// awaitWhole waits for size bytes in the half whole, and then frees the request's earlier reservation.
 func (r *room) awaitWhole(ctx context.Context, size int64) error {
 	if r.memory.whole.Acquire(ctx, size) != nil {
 		return errNoRoom

@@ -17,7 +17,8 @@ const (
 	maxContentType = 255
 )
 
-// message converts a verified callback to a message.
+// message converts one event of a verified request to a message. signed is the time that the provider has
+// signed, or zero.
 func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 	header, body, e := c.header, c.body, c.event
 	msg := &handler.Message{
@@ -38,6 +39,7 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 	} else if part := h.scheme.stable(body); len(part) != len(body) {
 		msg.Stable = part
 	}
+
 	if e.key != "" {
 		msg.Key = []byte(e.key)
 	}
@@ -50,9 +52,10 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 			msg.Headers = append(msg.Headers, handler.Header{Name: name.lower, Value: []byte(lines[0])})
 		}
 	}
-	if e.versionZero { // Version cannot tell 0 from none
+	if e.versionZero { // a Version of 0 also means "no version", so a header states the real 0
 		msg.Headers = append(msg.Headers, handler.Header{Name: handler.HeaderVersion, Value: []byte("0")})
 	}
+
 	if h.cfg.Key != nil {
 		msg.Key = h.cfg.Key(msg)
 	} else if e.keyLacksAccount {

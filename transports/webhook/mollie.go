@@ -42,7 +42,7 @@ func Mollie(secrets ...string) Preset {
 type mollie struct{ keys []key }
 
 func (s mollie) verify(_ context.Context, r *Request) (time.Time, error) {
-	line := strings.Join(r.Header[mollieHeader], ",") // as a proxy may join the lines
+	line := strings.Join(r.Header[mollieHeader], ",") // the header may come twice, or already joined by a proxy
 	switch {
 	case line == "":
 		return time.Time{}, errUnsigned
@@ -117,6 +117,7 @@ func checkToken(token string) error {
 type mollieClassic struct{ tokens []string }
 
 func (s mollieClassic) verify(_ context.Context, r *Request) (time.Time, error) {
+	// A query has the same shape as a header, and the token too must occur exactly once.
 	got, err := singleHeader(map[string][]string(r.Query), "token")
 	if err != nil {
 		return time.Time{}, err
@@ -137,6 +138,8 @@ func (s mollieClassic) sign(r *Request, _ time.Time) error {
 // mollieID matches the id of an object, and captures its prefix.
 var mollieID = regexp.MustCompile(`^([a-z]{2,16})_[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
+// mollieClassicEvents implements [Provider.Events]. The event's id has a random part, because a retry looks the
+// same as a call for a new change. An invalid object id gives a zero Event, which becomes a dead letter.
 func mollieClassicEvents(r *Request) []Event {
 	form, _ := url.ParseQuery(string(r.Body)) // another malformed field does not matter
 	id := form.Get("id")

@@ -30,8 +30,10 @@ func Paddle(secrets ...string) Preset {
 	return p
 }
 
+// paddle is the HMAC scheme with its own method stable.
 type paddle struct{ scheme }
 
+// stable returns the payload without the value of notification_id, which differs between the copies of an event.
 func (paddle) stable(payload []byte) []byte {
 	var e struct {
 		NotificationID text `json:"notification_id"`

@@ -13,6 +13,9 @@ import (
 	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
+// This file has the helpers with which the presets read ids, types, keys and times from a JSON body. They are
+// lenient: a field that is missing or has an unexpected type stays empty.
+
 // text is a JSON string or the literal text of a number. Other values decode as
 // empty.
 type text string
@@ -72,7 +75,8 @@ func (p paths) read(body []byte) event {
 	return found
 }
 
-// eventTime reads a field that is known to hold a time, so even a small number is seconds.
+// eventTime parses a time in one of the forms that the package documentation lists, or returns the zero time.
+// The field is known to hold a time, so a number with fewer than 10 digits also counts as Unix seconds.
 func eventTime(text string) time.Time {
 	if at, err := parseUnixTime(text, time.Second); err == nil {
 		return at
@@ -83,7 +87,7 @@ func eventTime(text string) time.Time {
 // timeOf is [eventTime] for any kind of text.
 func timeOf[T ~string](at T) time.Time { return eventTime(string(at)) }
 
-// pointer is an unescaped JSON pointer. Nil matches nothing.
+// pointer is a JSON pointer (RFC 6901), split into its unescaped names. Nil matches nothing.
 type pointer []string
 
 func parsePointer(text string) (pointer, error) {
@@ -94,7 +98,7 @@ func parsePointer(text string) (pointer, error) {
 		return nil, errors.New("invalid JSON pointer")
 	}
 	tokens := strings.Split(text[1:], "/")
-	for i, token := range tokens {
+	for i, token := range tokens { // "~0" stands for "~" and "~1" for "/"; any other "~" is invalid
 		if strings.Contains(strings.NewReplacer("~0", "", "~1", "").Replace(token), "~") {
 			return nil, errors.New("invalid JSON pointer")
 		}
@@ -103,7 +107,8 @@ func parsePointer(text string) (pointer, error) {
 	return tokens, nil
 }
 
-// document looks up pointers in a body whose outermost level is read once.
+// document looks up pointers in a JSON body. root is the result of [children] for that body, so that several
+// lookups parse the outermost level only once.
 type document struct{ root any }
 
 // text is the string or number that p points to, empty if there is none.
@@ -151,9 +156,9 @@ func children(raw []byte) any {
 	return nil
 }
 
-// withoutNumber returns body without the digits of one top-level member. It
-// runs for every message, so it stops at that member and does not validate.
-// Invalid JSON is returned unchanged, or without those digits.
+// withoutNumber returns body without the digits of one top-level member. [Stripe] uses it to remove a count
+// that differs between the copies of an event. It runs for every message, so it stops at that member and does
+// not validate. Invalid JSON is returned unchanged, or without those digits.
 func withoutNumber(body []byte, name string) []byte {
 	depth := 0
 	for i := 0; i < len(body); i++ {

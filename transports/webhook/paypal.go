@@ -56,7 +56,7 @@ type PayPalConfig struct {
 // request is not checked, because a retry may keep the time of the first attempt.
 //
 // The message: id, type, key and time are id, event_type, resource.id and create_time.
-// resource.id is no id of a notification: all events of one capture share it.
+// resource.id does not identify a notification: all events of one capture share it.
 // A refund has its own key, so it is not ordered with its capture.
 //
 // Without resource.id, the key is the id of the dispute, invoice, payout batch, payout item,
@@ -154,6 +154,8 @@ func (s *payPal) sign(r *Request, at time.Time) error {
 	return nil
 }
 
+// payPalDigest returns the hash that PayPal signs. id and sent are the transmission's id and time, and
+// checksum is the CRC-32 of the body.
 func payPalDigest(id, sent, webhookID string, checksum uint32) []byte {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s|%s|%s|%d", id, sent, webhookID, checksum))
 	return sum[:]
@@ -183,7 +185,7 @@ func payPalEvents(r *Request) []Event {
 	return []Event{e}
 }
 
-// payPalFamilies are the events without resource.id.
+// payPalFamilies locates the key of the events without resource.id. See [eventFamily].
 var payPalFamilies = families{
 	{"CUSTOMER.DISPUTE.", "resource/dispute_id"},
 	{"RISK.DISPUTE.", "resource/dispute_id"},

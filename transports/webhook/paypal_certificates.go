@@ -26,8 +26,8 @@ const (
 	fetchTimeout  = 10 * time.Second
 
 	maxCertificateBytes = 64 << 10
-	maxChainLength      = 8
-	maxTrusted          = 8
+	maxChainLength      = 8 // certificates in one downloaded file
+	maxTrusted          = 8 // certificates kept in memory
 )
 
 // The patterns match a whole URL, so it has no user, port, query, escape or dot segment.
@@ -56,7 +56,8 @@ type certificates struct {
 	client  http.Client
 	roots   *x509.CertPool
 
-	// permit is full for fetchInterval after the start of a fetch.
+	// permit limits the rate of fetches. It is a lock: a channel of capacity 1, which stays full for
+	// fetchInterval after the start of a fetch.
 	permit chan struct{}
 
 	// mu guards the fields below.
@@ -127,20 +128,23 @@ func (c *certificates) keys(url string) (keys []*rsa.PublicKey, known bool) {
 	return keys, known
 }
 
-// load waits for the permit, and then for the certificate at url.
+// load fetches the certificate at url and adds it to the trusted ones, or waits for a fetch of url that is
+// in progress. It first waits for the permit.
 func (c *certificates) load(ctx context.Context, url string) error {
 	select {
 	case c.permit <- struct{}{}:
 	case <-ctx.Done():
 		return handler.Unavailable(fmt.Errorf("wait for a turn to fetch PayPal's certificate: %w", context.Cause(ctx)))
 	}
+
+	// Only a new fetch counts towards the rate. Otherwise the permit is free again at once.
 	f, started := c.join(ctx, url)
 	if started {
 		time.AfterFunc(fetchInterval, func() { <-c.permit })
 	} else {
 		<-c.permit
 	}
-	if f == nil {
+	if f == nil { // another request has fetched the certificate meanwhile
 		return nil
 	}
 	select {
@@ -205,7 +209,8 @@ func (c *certificates) get(ctx context.Context, url string) (trustedCertificate,
 }
 
 // failedCheck says why the first certificate is not trusted, or returns "". PayPal's file may
-// lack the issuer, so by default a verified host replaces the chain (ADR 24).
+// lack the issuer, so that no chain leads to a root. By default it is therefore enough that TLS has verified
+// the host from which the file came (ADR 24).
 func (c *certificates) failedCheck(chain []*x509.Certificate, verifiedHost bool) string {
 	leaf, now := chain[0], time.Now()
 	switch name := leaf.Subject.CommonName; {

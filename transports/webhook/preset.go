@@ -27,9 +27,9 @@ import (
 //   - The trap: a property of the provider that a handwritten receiver often misses.
 type Preset struct {
 	scheme scheme
-	hooks  hooks
+	hooks  hooks // functions that replace methods of scheme
 	traits traits
-	err    error
+	err    error // the fault of the constructor's arguments, which NewHandler and Sign report
 }
 
 const (
@@ -68,8 +68,9 @@ type traits struct {
 	// It is 0 if the general default is short enough.
 	timeout time.Duration
 
-	// retention is the longest time in which the provider sends a copy, plus two
-	// days. It is 0 if the provider is unknown, or the inbox's default is enough.
+	// retention is the time for which the inbox should keep the records of these messages:
+	// the longest time in which the provider sends a copy, plus two days.
+	// It is 0 if the provider is unknown, or the inbox's default is enough.
 	retention time.Duration
 
 	// live is set if the provider's events distinguish live mode from test mode.
@@ -81,7 +82,8 @@ type traits struct {
 	// typeAdvice ends the text of the response to a wrong content type.
 	typeAdvice string
 
-	// tokens are secrets in the URL. A proxy may copy that into a header, which is then not stored.
+	// tokens are secrets in the endpoint's URL. A proxy may copy the URL into a header, so a header that
+	// contains a token is not stored.
 	tokens []string
 }
 
@@ -101,7 +103,8 @@ type scheme interface {
 	stable(payload []byte) []byte
 }
 
-// event is the metadata of one callback.
+// event holds the facts that a preset has read about one notification. They become fields of the message,
+// where kind is the Type.
 type event struct {
 	id, kind string
 	key      string
@@ -190,7 +193,7 @@ func setBody(r *http.Request, body []byte) {
 	r.ContentLength = int64(len(body))
 }
 
-// failing returns p with a further error of its arguments, which may be nil.
+// failing returns p with err added to the faults of its constructor's arguments. err may be nil.
 func (p Preset) failing(err error) Preset {
 	p.err = errors.Join(p.err, err)
 	return p

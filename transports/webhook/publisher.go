@@ -31,16 +31,17 @@ type Publisher struct {
 
 	to     address
 	cfg    PublisherConfig
-	signer *standard
+	signer *standard // makes the Standard Webhooks signatures
 	http   *httpbreaker.Transport
 
 	// slots holds one element for each request in flight.
 	slots chan struct{}
 
+	// health tells an unavailable endpoint from failing messages, and may hold requests back.
 	health health
 }
 
-// described tells a relay the publisher's destination.
+// described tells a relay the publisher's destination. The alias keeps the embedded field out of the API.
 type described = relayhint.Description
 
 // NewPublisher returns a publisher that posts to url. The URL must use https,
@@ -74,7 +75,7 @@ func NewPublisher(url, secret string, cfg PublisherConfig) (*Publisher, error) {
 	}, nil
 }
 
-// describe names the endpoint by a digest of its path, because a path may be a secret.
+// describe names the endpoint by its host and a hash of its path, because a path may be a secret.
 func describe(to address) described {
 	digest := sha256.Sum256([]byte(cmp.Or(to.url.Path, "/")))
 	name := relayhint.Destination{System: "http", Addresses: []string{to.url.Host}, Target: fmt.Sprintf("path#%x", digest[:4])}
@@ -145,6 +146,8 @@ func groupByKey(msgs []*handler.Message) [][]int {
 	return groups
 }
 
+// publish sends one message, once a slot is free and p.health allows a request. Otherwise the message is
+// not at fault, so its error has the mark [handler.BrokerDown].
 func (p *Publisher) publish(ctx context.Context, msg *handler.Message) error {
 	if msg == nil {
 		return handler.Permanent(errors.New("publish to a webhook: message is nil"))
@@ -163,8 +166,8 @@ func (p *Publisher) publish(ctx context.Context, msg *handler.Message) error {
 	return publishError(msg, p.send(ctx, r, msg))
 }
 
-// acquireSlot waits for at most half of the remaining time. With less time
-// left, a request timeout would be no evidence against the endpoint.
+// acquireSlot waits until fewer than Concurrency requests are in flight. It waits for at most half of the time
+// that ctx has left. A request with less time could time out although the endpoint is healthy.
 func (p *Publisher) acquireSlot(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -209,6 +212,8 @@ func (p *Publisher) send(ctx context.Context, r *http.Request, msg *handler.Mess
 	if err == nil {
 		err = checkResponse(resp)
 	}
+
+	// If the request got no response, say which deadline has ended it: the caller's, or the request's own.
 	if lost, ok := asRequestError(err); ok {
 		switch {
 		case ctx.Err() != nil:

@@ -110,7 +110,7 @@ type address struct {
 	redacted string
 }
 
-// parseAddress never quotes text in its errors, because it may contain a
+// parseAddress parses and checks the endpoint's URL. Its errors never quote the URL, which may contain a
 // password.
 func parseAddress(text string, allowPlain bool) (address, error) {
 	u, err := url.Parse(text)

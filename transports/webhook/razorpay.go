@@ -9,8 +9,9 @@ import "time"
 // attacker who captures a request can replay it under another id.
 //
 // The message: the id is the header X-Razorpay-Event-Id. Type and time are event and
-// created_at. The key is the id of the first entity that "contains" lists, or else of the only one.
-// The payment's id is no id of a notification: its failure, its capture and its refunds all have it.
+// created_at. The key is the id of the first entity that the field "contains" lists, or else of the only
+// entity in the payload. The payment's id does not identify a notification: the payment's failure, its
+// capture and its refunds all have it.
 //
 // Stable: all of the body.
 //
@@ -51,7 +52,7 @@ func razorpayEvents(r *Request) []Event {
 	if len(body.Contains) > 0 {
 		e.Key = string(body.Payload[body.Contains[0]].Entity.ID)
 	}
-	if e.Key == "" && len(body.Payload) == 1 { // the downtime of payouts has no "contains"
+	if e.Key == "" && len(body.Payload) == 1 { // the event for a downtime of payouts has no "contains"
 		for _, only := range body.Payload {
 			e.Key = string(only.Entity.ID)
 		}

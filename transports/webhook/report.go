@@ -7,8 +7,8 @@ import (
 	"github.com/semel-go/semel/internal/control"
 )
 
-// report tells the inbox how a request has ended. If no request leaves a message, the inbox's
-// records raise an alarm.
+// report tells the inbox how a request has ended. The inbox records that, so that operators get an alarm if
+// requests keep arriving and none of them becomes a message.
 func (h *Handler) report(ctx context.Context, w control.Webhook) {
 	w.Endpoint = h.cfg.Endpoint
 	control.NoteWebhook(ctx, h.storer, w)
@@ -21,6 +21,7 @@ func (h *Handler) reportRefusal(ctx context.Context, end disposition, check stri
 		h.logRefused(ctx, end, check)
 	}
 	a := answers[end]
+	// Scanners on the internet cause these three refusals at a healthy endpoint too, so they are routine.
 	isLikeScanner := end == wrongMethod || end == wrongType || end == unsigned
 	h.report(ctx, control.Webhook{RefusedWith: a.status, Reason: fmt.Sprintf("status %d: %s", a.status, a.text), Routine: isLikeScanner})
 }

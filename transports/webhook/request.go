@@ -14,6 +14,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
+// This file builds the HTTP request with which a [Publisher] sends a message.
+
 // reservedHeaders belong to the connection or the publisher, so a message
 // cannot set them.
 var reservedHeaders = [...]string{
@@ -38,7 +40,7 @@ func (p *Publisher) request(msg *handler.Message) (*http.Request, error) {
 		return nil, err
 	}
 	h := headersOf(msg)
-	id := percentEncoded(msg.ID, '.') // the dot separates the signed parts
+	id := percentEncoded(msg.ID, '.') // also encode dots, which separate the signed parts
 	h.Set(standardID, id)
 	h.Set("User-Agent", "semel")
 	key := id
@@ -64,7 +66,9 @@ func (p *Publisher) request(msg *handler.Message) (*http.Request, error) {
 	return r, nil
 }
 
-// headersOf converts the headers of a message to valid HTTP headers.
+// headersOf converts the fields and headers of a message to valid HTTP headers. It leaves out invalid names,
+// reserved headers and credentials. It percent-encodes all values except the content type and those of
+// verbatimHeaders. Those are left out if they would need encoding.
 func headersOf(msg *handler.Message) http.Header {
 	h := make(http.Header)
 	for _, header := range msg.WriteHeaders() {
@@ -85,7 +89,7 @@ func headersOf(msg *handler.Message) http.Header {
 			continue
 		}
 		if slices.Contains(singleHeaders[:], name) {
-			h.Set(name, value) // WriteHeaders puts the fields last, so they win
+			h.Set(name, value) // WriteHeaders puts the message's fields last, so they replace its headers
 		} else {
 			h.Add(name, value)
 		}
@@ -132,7 +136,7 @@ func percentEncoded(text string, more ...byte) string {
 	return string(out)
 }
 
-// checkID rejects ids that a consumer could not claim.
+// checkID rejects an id that a receiving inbox would not accept.
 func checkID(id string) error {
 	switch {
 	case strings.TrimSpace(id) == "":
@@ -145,8 +149,8 @@ func checkID(id string) error {
 	return nil
 }
 
-// checkKey never quotes key in its errors, because it may derive from the
-// payload.
+// checkKey validates a result of [PublisherConfig.IdempotencyKey]. Its errors never quote the key, which may
+// derive from the payload.
 func checkKey(key string) error {
 	if len(key) > 255 {
 		return fmt.Errorf("its Idempotency-Key has %d bytes, at most 255 are allowed", len(key))

@@ -15,6 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
+// This file converts the endpoint's response into the result that a [Publisher] gives to the relay. The table
+// under "Sending" in the package comment lists the rules.
+
 // longestDelay caps the Retry-After of one message, because later messages of
 // its key wait too.
 const longestDelay = time.Hour
@@ -23,8 +26,8 @@ const longestDelay = time.Hour
 // only to reuse the connection, which is not worth a longer wait.
 const bodyWait = 50 * time.Millisecond
 
-// checkResponse returns nil for any 2xx status. It drains a small body so that
-// the connection can be reused.
+// checkResponse returns nil for any 2xx status, and otherwise an error for classify. It drains a small body so
+// that the connection can be reused.
 func checkResponse(resp *http.Response) error {
 	giveUp := time.AfterFunc(bodyWait, func() { _ = resp.Body.Close() })
 	defer giveUp.Stop()
@@ -41,7 +44,7 @@ func checkResponse(resp *http.Response) error {
 	err := httpbreaker.Check(resp)
 	var statusErr *httpbreaker.StatusError
 	if isUnrouted(resp.StatusCode) && errors.As(err, &statusErr) {
-		err = statusErr // without the mark "permanent"
+		err = statusErr // drops the mark of handler.Permanent, which Check gives to these statuses
 	}
 	if resp.StatusCode/100 != 3 {
 		return err
@@ -52,14 +55,21 @@ func checkResponse(resp *http.Response) error {
 	return fmt.Errorf("%w: redirects are not followed", err)
 }
 
-// isUnrouted reports whether a proxy or a maintenance page may answer with status
-// while the endpoint is deployed.
+// isUnrouted reports whether status may only mean that the route is missing for a while. A proxy or a
+// maintenance page can send these statuses during a deployment of the endpoint.
 func isUnrouted(status int) bool {
 	return status == http.StatusNotFound || status == http.StatusMethodNotAllowed || status == http.StatusMisdirectedRequest
 }
 
-// classify marks err as a permanent failure, a failed attempt, or an
-// unavailable endpoint.
+// classify records the result of a request in p.health, and marks err for the relay:
+//
+//   - [handler.Permanent]: a retry of this message cannot help.
+//   - [handler.BrokerDown]: the request was not sent, so the message is not at fault.
+//   - [handler.Unavailable]: several messages have failed in a row, so the endpoint is probably at fault.
+//   - No mark: the message has used an attempt.
+//
+// A retryable failure also gets a symptom, such as its status. The relay uses the symptom to see whether
+// an event fails in the same way as before.
 func (p *Publisher) classify(msg *handler.Message, err error) error {
 	if err == nil {
 		p.health.answered()
@@ -68,7 +78,8 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 	if errors.Is(err, breaker.ErrBudget) {
 		return handler.BrokerDown(err)
 	}
-	if lost, ok := asRequestError(err); ok {
+
+	if lost, ok := asRequestError(err); ok { // there was no response
 		err = relayhint.WithSymptom(relayhint.NoAnswer, withoutContextError(lost))
 		unavailable := p.health.failed(msg.ID, 0, time.Now())
 		switch {
@@ -79,6 +90,7 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 		}
 		return err
 	}
+
 	var statusErr *httpbreaker.StatusError
 	hasStatus := errors.As(err, &statusErr)
 	if hasStatus && handler.IsPermanent(err) && isRefusal(statusErr.StatusCode) {
@@ -88,6 +100,8 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 		p.health.answered()
 		return err
 	}
+
+	// The status is retryable. breaker.Of finds a breaker if httpbreaker blames the host, as for a 429 or a 503.
 	delay, asked := handler.RetryDelay(err)
 	delay = min(delay, longestDelay)
 	unavailable := false
@@ -96,6 +110,8 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 	} else {
 		unavailable = p.health.failed(msg.ID, delay, time.Now())
 	}
+
+	// Start again from the bare status, because p.health decides about the marks, not httpbreaker.
 	err = relayhint.WithSymptom(statusErr.StatusCode, statusErr)
 	if asked {
 		err = handler.RetryAfter(delay, err)
@@ -130,8 +146,8 @@ func asRequestError(err error) (lost *httpbreaker.RequestError, ok bool) {
 	return lost, ok
 }
 
-// withoutContextError hides a wrapped context error. The caller would mistake
-// it for the end of its own attempt, and not count it against the message.
+// withoutContextError keeps only the text of an error that wraps a context error. The relay would mistake
+// the context error for the end of its own attempt, and would not count the failure against the message.
 func withoutContextError(lost *httpbreaker.RequestError) error {
 	if errors.Is(lost, context.DeadlineExceeded) || errors.Is(lost, context.Canceled) {
 		return errors.New(lost.Error())

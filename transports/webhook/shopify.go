@@ -14,14 +14,14 @@ import (
 // The message: id, type and time are the headers X-Shopify-Webhook-Id, X-Shopify-Topic and
 // X-Shopify-Triggered-At. The key is the shop, the topic's resource and the body's id, as in
 // "one.myshopify.com/orders/42". The message keeps the header x-shopify-shop-domain.
-// X-Shopify-Event-Id is no id of a notification: several subscriptions share it, with different bodies.
+// X-Shopify-Event-Id does not identify a notification: several subscriptions share it, with different bodies.
 //
 // If the body has no id, the key ends with the entity's other ids, as in ".../inventory_levels/ITEM/LOCATION".
 // That holds for inventory levels, discounts, companies, listings, products of a feed, payment
 // methods, billing cycles, app charges, email consents and locales.
 //
 // A topic that describes one change has no key, such as orders/edited, returns/update and those of
-// fulfillment orders. With one, a version guard would skip an event that no later one replaces.
+// fulfillment orders. With a key, a version guard could skip such an event, which no later event replaces.
 // If you use no guard, [Config.Key] can order them.
 //
 // Stable: all of the body.
@@ -66,7 +66,7 @@ func shopifyEvents(r *Request) []Event {
 	return []Event{e}
 }
 
-// shopifyFamilies are the topics whose body has no id.
+// shopifyFamilies locates the entity's id for the topics whose body has no member id. See [eventFamily].
 var shopifyFamilies = families{
 	{"app_purchases_one_time/update", "app_purchase_one_time/admin_graphql_api_id"},
 	{"app_subscriptions/update", "app_subscription/admin_graphql_api_id"},

@@ -23,7 +23,7 @@ const (
 	maxSecrets     = 8
 )
 
-// The errors of verify.
+// A preset's verify returns these errors. [refusal] maps each to its response.
 var (
 	errUnsigned  = errors.New("signature is missing")
 	errRepeated  = errors.New("a signed header came more than once")
@@ -32,8 +32,9 @@ var (
 	errTooMany   = errors.New("body has too many parts")
 )
 
-// checkError adds the failed check to an error of verify. Only the log shows it, not the response.
-// The check must hold no part of the request: that is untrusted, and each text has its own log limiter.
+// checkError adds a description of the failed check to one of those errors. Only the log shows it, not the
+// response. The description must quote no part of the request. The request is untrusted, and the handler
+// keeps a log limiter for each distinct description, so their number must stay small.
 type checkError struct {
 	kind  error
 	check string
@@ -59,6 +60,7 @@ func singleHeader(h http.Header, name string) (string, error) {
 	return lines[0], nil
 }
 
+// singleHeaderEach calls [singleHeader] for each name, and returns the values in that order.
 func singleHeaderEach(h http.Header, names ...string) ([]string, error) {
 	lines := make([]string, len(names))
 	for i, name := range names {
@@ -122,8 +124,8 @@ func decodeSecrets(form Encoding, secrets []string) (keys []key, err error) {
 	return keys, err
 }
 
-// verifyAny compares every signature with that of every key, in constant time for
-// each pair.
+// verifyAny returns nil if one of the signatures is the HMAC of the parts in signed, under one of the keys.
+// Each comparison takes constant time.
 func verifyAny(keys []key, signatures [][]byte, signed ...[]byte) error {
 	if len(signatures) == 0 {
 		return errMalformed
@@ -139,8 +141,9 @@ func verifyAny(keys []key, signatures [][]byte, signed ...[]byte) error {
 	return errWrong
 }
 
-// parseUnixTime parses a Unix time in canonical decimal form only. The text is signed,
-// so moving a digit across its boundary must change the time.
+// parseUnixTime parses a Unix time that has only digits and no leading zero. The text is signed together with
+// its neighbours, so an attacker may be able to move a digit between them and keep the signature. With only
+// one form for each time, such a move always changes the time.
 func parseUnixTime(text string, unit time.Duration) (time.Time, error) {
 	digits := 10 // of seconds, until the year 2286
 	if unit == time.Millisecond {
@@ -164,7 +167,8 @@ func parseUnixTime(text string, unit time.Duration) (time.Time, error) {
 	return time.Unix(n, 0), nil
 }
 
-// checkSecrets reports invalid secrets by position and never quotes them.
+// checkSecrets reports invalid secrets by position and never quotes them. It calls check for each secret
+// whose text looks right. An error of check continues the words "secret N", as in "is too short".
 func checkSecrets(secrets []string, check func(secret string) error) error {
 	var errs []error
 	switch n := len(secrets); {

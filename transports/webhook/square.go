@@ -12,7 +12,7 @@ import (
 // Signed: notificationURL, and every byte of the body. No time is signed.
 //
 // The message: id, type, key and time are event_id, type, data.id and created_at.
-// data.id is no id of a notification: all events of one payment share it.
+// data.id does not identify a notification: all events of one payment share it.
 // A refund has its own key, so it is not ordered with its payment.
 //
 // Stable: all of the body.
@@ -30,7 +30,7 @@ func Square(notificationURL string, secrets ...string) Preset {
 		ContentTypes: []string{"application/json"},
 	})
 	p.traits.retention = longRetention
-	// The URL is not quoted: a caller who omits it passes a secret in its place.
+	// The error does not quote the argument. If a caller has forgotten the URL, that argument is a secret.
 	if !strings.HasPrefix(notificationURL, "https://") && !strings.HasPrefix(notificationURL, "http://") {
 		p.err = errors.New("the first argument must be the subscription's notification URL")
 	}

@@ -49,7 +49,8 @@ func StandardWebhooks(secrets ...string) Preset {
 		scheme: &s,
 		traits: traits{
 			name: "standard", signature: standardSignature, types: []string{"application/json", cloudEventsJSON},
-			// The last header keeps a dead letter that a relay has posted from being routed again.
+			// semel-reason marks an event that carries another consumer's dead letter. If that message
+			// fails here too, the header keeps the inbox from publishing it again, which could loop.
 			headers: []string{"webhook-id", "webhook-timestamp", "svix-id", "svix-timestamp", "semel-reason"},
 			maxBody: defaultMaxBody, tolerance: 5 * time.Minute, retention: longRetention,
 		},
@@ -57,9 +58,10 @@ func StandardWebhooks(secrets ...string) Preset {
 	}
 }
 
+// standard is the [scheme] of Standard Webhooks. A [Handler] verifies with it, and a [Publisher] signs with it.
 type standard struct {
-	keys   []key
-	public []ed25519.PublicKey
+	keys   []key               // shared secrets, for the HMAC signatures of version v1
+	public []ed25519.PublicKey // for the signatures of version v1a
 
 	// private holds the keys that only sign. A handler refuses them.
 	private []ed25519.PrivateKey
@@ -110,7 +112,7 @@ func (s *standard) verify(h http.Header, body []byte) (time.Time, error) {
 		return time.Time{}, err
 	}
 	id, at := lines[0], lines[1]
-	if strings.Contains(id, ".") { // it could move the boundary between the parts
+	if strings.Contains(id, ".") { // dots separate the signed parts, so one in the id could shift them
 		return time.Time{}, errMalformed
 	}
 	signed, err := parseUnixTime(at, time.Second)
@@ -124,8 +126,8 @@ func (s *standard) verify(h http.Header, body []byte) (time.Time, error) {
 	return signed, s.checkSignatures(signatures, []byte(id+"."+at+"."), body)
 }
 
-// checkSignatures returns nil if one of the signatures is valid. It skips
-// unknown versions.
+// checkSignatures returns nil if one of the signatures is valid for prefix and body. A signature has the form
+// "version,base64". Unknown versions are skipped.
 func (s *standard) checkSignatures(signatures []string, prefix, body []byte) error {
 	var shared, asymmetric [][]byte
 	for _, signature := range signatures {

@@ -34,6 +34,7 @@ type Stats struct {
 	WrongMethod, TooLarge, WrongType, Slow, Torn int64
 }
 
+// counters has a count for each [disposition]. The count of a handler.Outcome is at settled + outcome.
 type counters [lastDisposition + 1]atomic.Int64
 
 // Stats returns a snapshot.

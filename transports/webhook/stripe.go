@@ -45,8 +45,8 @@ const stripeHeader = "Stripe-Signature"
 //
 // Events delivered through EventBridge or Event Grid have no signature.
 //
-// A copy is still compared by its content if the API versions are equal, if one is unknown, or with
-// a custom fingerprint.
+// A copy is still compared by its content if both events have the same api_version, if one of the two
+// versions is unknown, or if you set a custom fingerprint.
 //
 // Open point: during a migration to thin events, one change has two ids, so both events run. The
 // handler must link them by the fetched event's snapshot_event.
@@ -88,6 +88,7 @@ func stripePreset(s stripe, secrets []string) Preset {
 	}
 }
 
+// stripe is the [scheme] of [Stripe] and [StripeConnect].
 type stripe struct {
 	keys []key
 
@@ -170,14 +171,16 @@ func (s stripe) read(_ http.Header, body []byte) event {
 }
 
 // singletonKey returns the key of an object that has no id, because its owner has only one.
-// It differs from the owner's key, or a version guard would let one supersede the other.
+// The result differs from the owner's key. Otherwise a version guard would let an event of the object
+// supersede an event of its owner, or the reverse.
 func (s stripe) singletonKey(e event, account, customer string) string {
+	// The kind of object is the type without its last part: "balance" for "balance.available".
 	object := e.kind[:max(strings.LastIndexByte(e.kind, '.'), 0)]
 	switch object {
 	case "cash_balance", "entitlements.active_entitlement_summary":
 		return qualified(object+":", customer)
 	case "balance", "balance_settings", "tax.settings":
-		if !s.connect || account == "" { // the accounts of one consumer would share the key
+		if !s.connect || account == "" { // without an account in the key, all accounts would share it
 			return ""
 		}
 		if e.test { // a live endpoint also gets the test events of an account

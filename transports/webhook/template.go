@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// part is a placeholder or literal text in a template.
+// part is a placeholder or literal text in [HMACConfig.Template], which defines the content that a provider signs.
 type part struct {
 	// name is "id", "timestamp", "url" or "body". It is empty for literal text.
 	name string
@@ -18,7 +18,7 @@ type part struct {
 	delimiters string
 }
 
-// parseTemplate rejects templates whose signed content would be ambiguous.
+// parseTemplate splits a template into its parts. It rejects a template whose signed content would be ambiguous.
 func parseTemplate(template string) ([]part, error) {
 	refuse := func(why string) ([]part, error) {
 		return nil, fmt.Errorf("%s is %q; %s", "Template", template, why)
@@ -48,6 +48,8 @@ func parseTemplate(template string) ([]part, error) {
 	if !seen["body"] {
 		return refuse("{body} is required, or the body would be unsigned")
 	}
+
+	// Each neighbour of {id} must be literal text. Its nearest byte becomes a delimiter.
 	for i := range parts {
 		if parts[i].name != "id" {
 			continue
@@ -68,7 +70,7 @@ func parseTemplate(template string) ([]part, error) {
 	return parts, nil
 }
 
-// fill returns the parts of the signed content.
+// fill returns the parts of the signed content, with the values of one request in place of the placeholders.
 func (s *hmacScheme) fill(h http.Header, timestamp string, body []byte) ([][]byte, error) {
 	filled := make([][]byte, 0, len(s.parts))
 	for _, p := range s.parts {
