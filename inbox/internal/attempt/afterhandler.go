@@ -14,7 +14,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// afterHandler runs the engine's statements that follow a successful handler.
+// afterHandler runs the engine's statements that follow a successful handler, see
+// [transaction.recordOutcome]. Most messages need none, because their claim already says "processed".
 //
 // The handler's settings, such as SET LOCAL ROLE, can make these statements fail. After the first such
 // failure, the runner always swaps those settings for the pool's while the statements run. That costs
@@ -56,8 +57,9 @@ func (p *part) leavesLate() bool {
 	return p.Row != nil && (p.Ordered || p.Replay != nil) && !p.leavesWithBatch
 }
 
-// recordOutcome writes an outcome that the handler chose, removes an ordered row and
-// resolves a replayed dead letter.
+// recordOutcome does the writes that must follow the handler. It records that a message had no effect. It
+// removes the inbox row of an ordered message, and makes the next row of that key ready. It resolves the
+// dead letter of a replay.
 func (tx *transaction) recordOutcome(ctx context.Context, p *part) error {
 	r := tx.runner
 	defer tx.limit(0)
@@ -111,7 +113,7 @@ func (r *Runner) hadNoEffect(p *part) bool {
 // those calls for an operator.
 func (tx *transaction) endWithoutEffect(ctx context.Context, p *part) error {
 	r, outcome := tx.runner, p.cause.Outcome()
-	if !r.mayChangeCalls {
+	if !r.mayChangeCalls { // the database role lacks the privileges on the ledger of calls
 		return r.claims.End(ctx, tx, r.consumer, p.ID, outcome)
 	}
 	tag, err := tx.Exec(ctx, r.sql("end_unused"), r.consumer, p.ID, int16(outcome))
@@ -124,8 +126,8 @@ func (tx *transaction) endWithoutEffect(ctx context.Context, p *part) error {
 	return nil
 }
 
-// recordOutcomeSwapped is recordOutcome under the pool's settings. It restores
-// those of the handler, because its deferred triggers run at COMMIT.
+// recordOutcomeSwapped runs recordOutcome under the pool's settings. Afterwards it restores the handler's
+// settings, because deferred triggers on the handler's writes run at COMMIT.
 func (tx *transaction) recordOutcomeSwapped(ctx context.Context, p *part) error {
 	ofHandler, err := tx.runner.swapSettings(ctx, tx, tx.runner.poolSettings)
 	if err != nil {
@@ -138,7 +140,8 @@ func (tx *transaction) recordOutcomeSwapped(ctx context.Context, p *part) error 
 	return err
 }
 
-// ReadSettings reads the pool's settings. It must succeed before the first attempt.
+// ReadSettings reads the pool's settings, and whether its role may change the ledger of calls. It must
+// succeed before the first attempt.
 //
 // The runner keeps the ended transaction as closedTx. That value refuses every statement and holds no
 // connection, so [handlerTx.LargeObjects] uses it after a handler has returned.
@@ -166,8 +169,8 @@ func (r *Runner) swapSettings(ctx context.Context, db stored.DB, values []string
 	return previous, nil
 }
 
-// confirmGone checks a row that a DELETE did not find. Usually another process has
-// taken over. If the row is still there, a trigger or a policy hid it.
+// confirmGone looks for an inbox row that a DELETE did not find. Usually another process has taken the
+// message over. If the row is still there, a trigger or a row security policy has hidden it from the DELETE.
 func (r *Runner) confirmGone(ctx context.Context, it *Item) result.Result {
 	switch exists, err := r.rows.Exists(ctx, r.cfg.Pool, it.Row); {
 	case err != nil:

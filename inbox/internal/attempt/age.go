@@ -13,8 +13,9 @@ import (
 // checkAge stops a message that is so old that a purge may have deleted its record in processed_messages.
 // The claim cannot tell whether such a message is a duplicate.
 //
-// The caller must read purgedBefore after it has found the record missing. An earlier read could miss
-// the purge that deleted the record.
+// sentAt is the message's time at the broker, and purgedBefore is the time of the consumer's newest purged
+// record. The caller must read purgedBefore after it has found the record missing. An earlier read could
+// miss the purge that deleted the record.
 func checkAge(sentAt, purgedBefore time.Time) result.Result {
 	if !sentAt.Before(purgedBefore) {
 		return result.Result{}

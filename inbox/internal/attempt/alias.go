@@ -19,8 +19,8 @@ import (
 // This file keeps a message with two ids from taking effect once under each.
 //
 // A RabbitMQ message can have one id in its property message_id, and another in a header. This release
-// claims it under the property. Release schema7 claims it under the header, which is Message.AliasID
-// today. During a rolling deploy, the two claims would not conflict.
+// claims it under the property. The earlier release schema7 claims it under the header, which is
+// Message.AliasID today. During a rolling deploy, the two claims would not conflict.
 //
 // So the engine also looks for a record under the second id, and writes one there together with the
 // claim. That record is an alias. When release schema7 meets it, it treats the message as a duplicate.
@@ -44,13 +44,17 @@ type aliasRecord struct {
 // hasOwnRecord reports whether a message is on record under the id, and not only an alias.
 func (a *aliasRecord) hasOwnRecord() bool { return a.seen.Found && a.seen.AliasOf == "" }
 
-// MismatchID is the id under which a second payload of a message is replayed.
+// MismatchID returns the id under which a mismatch is replayed. A mismatch is a message with a known id
+// and a different fingerprint, so its own id belongs to another message.
 func MismatchID(id dedup.ID, fingerprint int64) dedup.ID {
 	return dedup.HashID(id[:], binary.BigEndian.AppendUint64(nil, uint64(fingerprint)))
 }
 
-// FindReusedID returns the stored form of name if claimed is its [MismatchID], and otherwise nil.
-// Shadow mode stores and dead-letters a mismatch under that id, and those rows do not name the reused one.
+// FindReusedID recovers the id under which a mismatch arrived. Shadow mode stores and dead-letters a
+// mismatch under its [MismatchID], and those rows have no column for the reused id.
+//
+// name is the message's id as text, and claimed is the id in its row. FindReusedID returns name as a
+// [dedup.ID] if claimed is the MismatchID of name, and otherwise nil.
 func FindReusedID(name string, claimed dedup.ID, fingerprint pgtype.Int8) *dedup.ID {
 	arrived := dedup.MessageID(name)
 	if arrived == claimed || MismatchID(arrived, fingerprint.Int64) != claimed {
@@ -64,6 +68,8 @@ func (it *Item) HasAliases() bool {
 	return it.Alias != "" || it.FormerID != dedup.ID{} || it.ByPosition != nil || it.Plan.ReplaceAlias || it.ReusedID != nil
 }
 
+// aliasRecords lists the other ids under which the message may be on record. If the message has a second
+// id, that one comes first.
 func (it *Item) aliasRecords() (records []*aliasRecord) {
 	addReplay := func(id dedup.ID, name string) {
 		if it.Fingerprint.Valid {
@@ -83,13 +89,14 @@ func (it *Item) aliasRecords() (records []*aliasRecord) {
 	return records
 }
 
+// claimAliases is the last step of [transaction.claim]. It records the message's other ids, if it has any.
 func (tx *transaction) claimAliases(ctx context.Context, p *part) result.Result {
 	if !p.HasAliases() {
 		return result.Result{}
 	}
 	tx.unreserved = tx.unreserved || p.needsReservation()
 	tx.limit(tx.runner.cfg.LockTimeout + tx.runner.cfg.StatementTimeout)
-	if tx.isBatch() {
+	if tx.isBatch() { // a batch keeps its own, short lock_timeout
 		return tx.runner.writeAliases(ctx, tx, p.Item, nil)
 	}
 	return tx.runner.writeAliases(ctx, tx, p.Item, tx.runner.limits.Lock())
@@ -119,13 +126,15 @@ func (r *Runner) writeAliases(ctx context.Context, tx pgx.Tx, it *Item, lockTime
 	if err := tx.SendBatch(ctx, b).Close(); err != nil {
 		return result.Failure(ctx, result.ClaimFailed, fmt.Errorf("claim the message's alias: %w", err))
 	}
-	if it.Plan.Work == result.Store && len(records) > 0 { // the inbox does not keep the second id for Prepare
+	// A stored message loses its second id, so previewAliases could not look for that id's calls later.
+	if it.Plan.Work == result.Store && len(records) > 0 {
 		return either(r.findCalls(ctx, tx, it, records[0]), it.findCopy(records))
 	}
 	return it.findCopy(records)
 }
 
-// claimedName is the text of the id under which the message is claimed. The purge finds an alias's message by it.
+// claimedName returns the text of the id under which the message is claimed. An alias stores this text, so
+// that the purge can find the alias's message.
 func (it *Item) claimedName() string {
 	if it.Text.Valid {
 		return it.Text.String
@@ -133,7 +142,8 @@ func (it *Item) claimedName() string {
 	return it.ID.String()
 }
 
-// previewAliases keeps Prepare from running for a message that may be a copy.
+// previewAliases is the part of [Runner.preview] for the message's other ids. It keeps user code from
+// calling a provider for a message that may be a copy.
 func (r *Runner) previewAliases(ctx context.Context, it *Item) result.Result {
 	if it.ByPosition != nil {
 		return r.reservePosition(ctx, it)
@@ -161,7 +171,8 @@ func either(first, second result.Result) result.Result {
 	return second
 }
 
-// findCalls rejects a message whose alias has a call in the ledger and no outcome.
+// findCalls rejects a message if the ledger has a call under its second id, but no message is on record
+// under that id. The handler would send that call again, with a new idempotency key.
 func (r *Runner) findCalls(ctx context.Context, db stored.DB, it *Item, a *aliasRecord) result.Result {
 	if a.replay || a.former || a.hasOwnRecord() || it.IgnoresLinks {
 		return result.Result{}
@@ -200,6 +211,8 @@ func (it *Item) findCopy(records []*aliasRecord) result.Result {
 			}
 			continue
 		}
+		// Two records show no copy: an alias that this transaction has just written, and a mere alias under
+		// the id of a mismatch's replay.
 		notReplayed := a.replay && a.seen.AliasOf != ""
 		if err := it.mayCopy(a.name, a.seen); err != nil && !a.claimed && !notReplayed {
 			return result.Result{Kind: result.Rejected, Err: err}

@@ -13,6 +13,10 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
+// This file has the steps of an attempt that runs a handler. [transaction.handle] shows their order. Each
+// step returns the zero result to continue, and any other result ends the attempt. A part is the state of
+// one message in the transaction, see transaction.go.
+
 // Run makes one attempt and sets results[i] for items[i].
 //
 // Several items are a batch, see batch.go. Each of them must have a Context and the plan
@@ -26,11 +30,12 @@ func (r *Runner) Run(ctx context.Context, items []*Item, results []result.Result
 	for i, it := range items {
 		results[i].Server = it.server
 		if results[i].Kind == result.Rejected && errors.Is(results[i].Err, errRepeatedID) {
-			it.separate()
+			it.separate() // its dead letter needs an id of its own, see repeated.go
 		}
 	}
 }
 
+// run chooses the kind of attempt, by the plan that the policy has made.
 func (r *Runner) run(ctx context.Context, items []*Item, results []result.Result) {
 	switch it := items[0]; {
 	case len(items) > 1:
@@ -49,8 +54,8 @@ func (r *Runner) run(ctx context.Context, items []*Item, results []result.Result
 	}
 }
 
-// handle is the transaction that the promise rests on. If one item ends it early,
-// handle returns that item's part.
+// handle is the transaction that gives a message exactly one effect: the claim and the handler's writes
+// commit together, or not at all. If one item ends the transaction early, handle returns that item's part.
 func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 	if p, res := tx.each(ctx, (*transaction).prepare); p != nil {
 		return p, res
@@ -74,7 +79,9 @@ func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 	return nil, tx.commit(ctx)
 }
 
-// prepare runs Config.Prepare, unless the handler would not run after it.
+// prepare does the work that precedes BEGIN. It checks whether an earlier handler has committed the claim
+// itself (sametx.go), and records the new id of a replay (newid.go). Then it runs Config.Prepare, unless
+// the handler would not run after it. A second pass (prepared.go) repeats none of this.
 func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 	if p.secondPass {
 		return result.Result{}
@@ -90,7 +97,7 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 		return res
 	}
 	msg := p.ownMessage()
-	cause := p.cause
+	cause := p.cause // a copy, because an abandoned Prepare may outlive the attempt
 	res := p.Hooks.Call(handler.WithCause(ctx, &cause), r.cfg.Prepare, nil, msg)
 	if !res.Stops() { // otherwise Prepare may still run and use cause
 		p.cause.Keep(cause.Kept())
@@ -99,7 +106,8 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 	return res
 }
 
-// check stops the attempt if a claimed message must not be handled.
+// check stops the attempt if a claimed message must not be handled. It sends no statement, because the
+// claim's round trip has brought the answers.
 func (*transaction) check(_ context.Context, p *part) result.Result {
 	res := p.checks.result(p.Item)
 	lostRow := p.removesRowAtClaim() && !p.removed
@@ -119,14 +127,15 @@ func (tx *transaction) workAll(ctx context.Context) (*part, result.Result) {
 	}
 	var p *part
 	var res result.Result
-	tx.batch.last = userCall{&tx.parts[0], &handlerTx{txState: &txState{}}} // an observer may exit before the first handler
+	// An observer may call runtime.Goexit before the first handler has begun, so last needs a value now.
+	tx.batch.last = userCall{&tx.parts[0], &handlerTx{txState: &txState{}}}
 	failure := tx.parts[0].Hooks.Guard(&tx.batch.watchdog, func(caller Caller) {
 		tx.batch.caller = caller
 		p, res = tx.each(ctx, (*transaction).work, (*transaction).runCollected)
 	})
 	last := tx.batch.last
 	tx.parts[0].handlersStarted = tx.batch.started
-	if failure.Stops() {
+	if failure.Stops() { // user code is stuck, or has ended the batch's goroutine
 		return last.part, tx.afterCall(ctx, last.part, last.view, failure)
 	}
 	return p, res
@@ -137,6 +146,8 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 	if !p.secondPass {
 		p.reach(ctx, Claimed)
 	}
+
+	// Prepare the handler's context and its view of the transaction. See [part] for these fields.
 	p.txEnd.Context = ctx
 	p.causes[0] = &p.cause
 	p.state.causes = p.causes[:]
@@ -145,6 +156,7 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 		p.forHandler.collections, p.forHandler.key = &tx.batch.collections, p.Message.Key
 		tx.batch.started++
 	}
+
 	res := tx.call(ctx, p, tx.runner.cfg.Handler, &p.forHandler)
 	if !res.Stops() {
 		p.routing = p.state.pass.Routing()
@@ -153,24 +165,28 @@ func (tx *transaction) work(ctx context.Context, p *part) result.Result {
 	return res
 }
 
-// call runs user code with its view of the transaction.
+// call runs user code with view, the wrapper of the transaction that user code gets (see handlertx.go).
 func (tx *transaction) call(ctx context.Context, p *part, f handler.Func, view *handlerTx) result.Result {
 	own, msg := handler.WithCause(&p.txEnd, &p.cause), p.ownMessage()
+	// A call through the ledger must wait for a later run if the message is in a batch, or if its position
+	// must be recorded first (see position.go).
 	view.closed, view.pass.PostponesCalls = tx.runner.closedTx, tx.unreserved || tx.isBatch()
-	if p.Row.HasShortLease() {
+	if p.Row.HasShortLease() { // the ledger needs to know, see twopass.ExtendLease
 		view.pass.MissingLease = p.Row.Terms.Full
 	}
 	if !tx.isBatch() {
 		return tx.afterCall(ctx, p, view, p.Hooks.Call(own, f, view, msg))
 	}
 	view.batched = true
-	// A rollback is safe only if the handler's savepoints are the only ones.
+	// The handlers of a batch share their savepoints. A ROLLBACK TO could undo the writes of another message,
+	// so it fails the batch unless all savepoints are this handler's. See [handlerTx.Exec].
 	view.atSavepoint, view.inherited = errForeignSavepoint, tx.batch.hasSavepoint
 	tx.batch.last = userCall{p, view}
 	return tx.afterCall(ctx, p, view, tx.batch.caller.Call(own, p.Item, f, view, msg))
 }
 
-// afterCall verifies that user code has left the transaction intact.
+// afterCall verifies that user code has left the transaction intact. It returns Unprepared if the handler
+// has asked for a step outside the transaction, see prepared.go.
 func (tx *transaction) afterCall(ctx context.Context, p *part, view *handlerTx, res result.Result) result.Result {
 	view.seal() // an abandoned handler has not done that
 	if !res.Stops() {
@@ -211,7 +227,7 @@ func (tx *transaction) resultOf(ctx context.Context, p *part, res result.Result)
 	case result.Committed:
 		return p.committed()
 	case result.Gone:
-		if p.checks.gone { // a read has shown it already
+		if p.checks.gone { // a read has already shown that the row is gone
 			return res
 		}
 		return tx.runner.confirmGone(ctx, p.Item)
@@ -219,6 +235,7 @@ func (tx *transaction) resultOf(ctx context.Context, p *part, res result.Result)
 	return tx.runner.resolveClaim(ctx, p.Item, res)
 }
 
+// committed returns the part's result after a successful COMMIT. It also sets [Item.TxUse].
 func (p *part) committed() result.Result {
 	p.txUse = p.judgeTxUse()
 	return result.Result{Kind: result.Committed, Outcome: p.cause.Outcome(), Readied: p.readied, HidDeadlock: p.state.deadlocked}

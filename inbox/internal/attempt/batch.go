@@ -66,10 +66,11 @@ type batch struct {
 	// hasSavepoint reports that a handler of the batch has executed SAVEPOINT.
 	hasSavepoint bool
 
+	// caller runs the handlers on the batch's goroutine, see [Hooks.Guard].
 	caller Caller
 
-	// watchdog ends when a running handler would have been cancelled alone too. Only from
-	// then on can that handler count as stuck.
+	// watchdog is the context of [Hooks.Guard]. It ends only when a running handler would also have been
+	// cancelled outside a batch. Before that time, the handler cannot count as stuck.
 	watchdog batchContext
 
 	// started counts the handlers that have begun.
@@ -154,7 +155,8 @@ func (p *part) resultInBatch(cause *part, res result.Result) result.Result {
 	return own
 }
 
-// queueBatch queues the settings of a batch, one claim for all its messages, and their checks.
+// queueBatch queues the settings of a batch, one claim for all its messages, and their checks. It also
+// queues the removal of the inbox rows of unordered messages.
 func (tx *transaction) queueBatch(b *pgx.Batch) {
 	r := tx.runner
 	lock := strconv.FormatInt(max(r.batchLockTimeout.Load(), 1), 10) // 0 would mean no limit
@@ -162,7 +164,7 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 	settings := b.Queue(r.sql("batch_settings"), lock, idle)
 	b.Queue(r.sql("batch_guard"))
 	settings.QueryRow(func(row pgx.Row) error {
-		var common receipt
+		var common receipt // all claims of a batch share one transaction id and one time
 		var server durable.Server
 		err := row.Scan(server.Targets(&common.xid, &common.stamp, nil, nil, nil)...)
 		for i := range tx.parts {
@@ -170,6 +172,8 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		}
 		return err
 	})
+
+	// Either all messages of a batch are stored, or none is. The claim of stored messages updates their records.
 	claim := r.sql("batch_claim")
 	if tx.parts[0].Row != nil {
 		claim = r.sql("batch_reclaim")
@@ -178,6 +182,8 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		tx.batch.unclaimed = int64(len(tx.parts)) - tag.RowsAffected()
 		return nil
 	})
+
+	// keys and seqs collect the messages that must not overtake a line, see line.go.
 	var unordered []*part
 	var keys, seqs []int64
 	for i := range tx.parts {
@@ -193,6 +199,7 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		switch {
 		case p.Row == nil: // the message is not stored, so it has no row to remove
 		case p.Ordered: // the row keeps its key's place until the handlers have run
+			// If the handlers' settings must be swapped, afterHandler removes the rows one by one.
 			p.leavesWithBatch = !r.swapsSettings.Load()
 		default:
 			unordered = append(unordered, p)
@@ -307,14 +314,15 @@ func (tx *transaction) claimArguments() []any {
 type batchContext struct {
 	context.Context //nolint:containedctx // this type is a context
 
-	// own is the context of the item.
+	// own is the item's context, [Item.Context].
 	own context.Context //nolint:containedctx // this type is a context
 
 	// deadline is the end of HandlerTimeout.
 	deadline time.Time
 }
 
-// Deadline lets a handler plan as it would alone.
+// Deadline returns the deadline that the handler would have outside a batch, although the batch may be
+// cancelled earlier.
 func (c *batchContext) Deadline() (time.Time, bool) {
 	if own, ok := c.own.Deadline(); ok && own.Before(c.deadline) {
 		return own, true

@@ -28,10 +28,10 @@ type batchFunc = func(context.Context, pgx.Tx, []*handler.Message, []*handler.Ca
 
 // collection holds the messages of a batch for one [handler.Batch], or for all [handler.Queued].
 type collection struct {
-	run    *batchFunc
+	run    *batchFunc // run is the postponed function. Its address identifies the collection.
 	msgs   []*handler.Message
-	causes []*handler.Cause
-	called bool
+	causes []*handler.Cause // causes[i] describes the attempt of msgs[i].
+	called bool             // called reports that run has begun.
 
 	// state tracks how run uses the transaction.
 	state txState
@@ -88,7 +88,8 @@ func (tx *handlerTx) hasPostponed(key []byte) bool {
 	})
 }
 
-// noteUse must run under the lock, before the handler sends a statement.
+// noteUse records that user code uses the transaction. It must run under txState.mu, before the statement
+// is sent.
 func (tx *handlerTx) noteUse() {
 	tx.used = tx.used || !tx.forKey
 	tx.usedByHandler = tx.usedByHandler || !tx.guardIsNext
@@ -98,7 +99,8 @@ func (tx *handlerTx) noteUse() {
 	}
 }
 
-// runCollected runs a postponed function on behalf of the first of its parts.
+// runCollected runs the postponed function that has p's message. It is called for each message of the
+// batch, and only the first message of a collection runs the function.
 func (tx *transaction) runCollected(ctx context.Context, p *part) result.Result {
 	c := p.state.collection
 	if c == nil || c.called {

@@ -48,7 +48,7 @@ func (r *Runner) deadLetter(ctx context.Context, it *Item) result.Result {
 func (r *Runner) writeDead(ctx context.Context, tx pgx.Tx, it *Item, letter *dlq.Letter) (ours bool, err error) {
 	if it.Row != nil {
 		b := &pgx.Batch{}
-		ours = it.Ordered
+		ours = it.Ordered // an ordered row stays, and Park checks its owner below
 		if ours {
 			r.rows.QueueLock(b, it.Row.Key)
 		} else {
@@ -61,6 +61,8 @@ func (r *Runner) writeDead(ctx context.Context, tx pgx.Tx, it *Item, letter *dlq
 			return false, nil
 		}
 	}
+
+	// A replayed message has a dead letter already.
 	if it.Replay != nil {
 		ours, err = r.updateLetter(ctx, tx, it)
 	} else {
@@ -69,6 +71,8 @@ func (r *Runner) writeDead(ctx context.Context, tx pgx.Tx, it *Item, letter *dlq
 	if err != nil || !ours || !it.Ordered {
 		return ours, err
 	}
+
+	// Only an ordered message gets here. If it has no row yet, it gets a parked one.
 	it.reach(ctx, Parking)
 	if it.Row == nil {
 		_, err = r.put(ctx, tx, &stored.NewRow{Delay: r.delay(it), Claim: r.entry(it, handler.Dead), Message: it.Message, Ordered: true, LetterID: letter.ID})
@@ -80,7 +84,8 @@ func (r *Runner) writeDead(ctx context.Context, tx pgx.Tx, it *Item, letter *dlq
 	return ours || it.Plan.ClaimCommitted, nil
 }
 
-// addLetter writes a dead letter and its event. A further copy of a mismatch is only counted.
+// addLetter writes a dead letter, and the outbox event that announces it (see package route). If the same
+// mismatch has a letter already, addLetter only raises that letter's count.
 func (r *Runner) addLetter(ctx context.Context, tx pgx.Tx, it *Item, letter *dlq.Letter) error {
 	timed, cancel := r.timed(ctx)
 	defer cancel()
@@ -103,7 +108,7 @@ func (r *Runner) updateLetter(ctx context.Context, tx pgx.Tx, it *Item) (open bo
 		return false, err
 	}
 	letter := *it.Replay
-	if letter.Reason != dlq.Mismatch {
+	if letter.Reason != dlq.Mismatch { // the letter of a mismatch keeps its reason
 		letter.Reason = failure.Reason
 	}
 	letter.Attempts += failure.Attempts

@@ -25,6 +25,7 @@ func (r *Runner) followUp(ctx context.Context, it *Item) (res result.Result) {
 	return either(result.Failure(ctx, result.EngineFailed, err), res)
 }
 
+// writeFollowUp does the work that Plan.FollowUp names. [result.Work] describes each kind.
 func (r *Runner) writeFollowUp(ctx context.Context, tx pgx.Tx, it *Item) (res result.Result, err error) {
 	res = result.Result{Kind: result.Committed, Outcome: handler.Duplicate}
 	switch it.Plan.FollowUp {
@@ -36,7 +37,7 @@ func (r *Runner) writeFollowUp(ctx context.Context, tx pgx.Tx, it *Item) (res re
 		b := &pgx.Batch{}
 		r.rows.QueuePutBehind(b, it.Row)
 		res.Outcome, err = handler.Stored, r.send(ctx, tx, b)
-	default:
+	default: // RemoveHandled or RemoveSkipped
 		res.Readied, err = r.removeSettled(ctx, tx, it)
 	}
 	return res, err
@@ -64,6 +65,9 @@ func (r *Runner) recordMismatch(ctx context.Context, tx pgx.Tx, it *Item) (resul
 
 // removeSettled removes the inbox_messages row of a message that has its outcome. A message that was
 // reopened meanwhile has a new row, which stays.
+//
+// Only if the row was removed does it close the dead letter of a replay, and make the next row of an
+// ordered key ready. readied reports that there was such a next row.
 func (r *Runner) removeSettled(ctx context.Context, tx pgx.Tx, it *Item) (readied bool, err error) {
 	var removed bool
 	removal, rest := &pgx.Batch{}, &pgx.Batch{}

@@ -67,6 +67,7 @@ func (r *handlerRows) Close() {
 	r.close(r.Err())
 }
 
+// handlerRow is the result of QueryRow. It keeps the connection until Scan.
 type handlerRow struct {
 	row pgx.Row
 	openResult
@@ -79,6 +80,7 @@ func (r *handlerRow) Scan(dest ...any) error {
 	return err
 }
 
+// handlerBatch is the result of SendBatch. It keeps the connection until Close.
 type handlerBatch struct {
 	pgx.BatchResults
 	openResult
@@ -87,8 +89,8 @@ type handlerBatch struct {
 	// wasOpen reports that the transaction was open when the batch was sent.
 	wasOpen bool
 
-	// calledBack reports that a callback ran. The error of Close may then be that callback's,
-	// about a statement that was executed.
+	// calledBack reports that the callback of a queued query has run. Close may then return that callback's
+	// error, which does not mean that a statement was not sent.
 	calledBack bool
 }
 
@@ -116,7 +118,8 @@ func (b *handlerBatch) Close() error {
 	if !b.calledBack {
 		_ = b.state.record(err)
 	}
-	if b.wasOpen && !b.closed && sqlstate.Of(err) == "" { // after its own error, the server commits nothing
+	// If the server has refused a statement of the batch, it commits nothing after that statement.
+	if b.wasOpen && !b.closed && sqlstate.Of(err) == "" {
 		b.noteEscape()
 	}
 	b.close(err)

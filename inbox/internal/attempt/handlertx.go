@@ -15,6 +15,8 @@ import (
 // handlerTx is the transaction as a handler sees it. It refuses Commit and
 // Rollback, and records statements that fail in the client. The server never
 // sees such a statement, so it would commit the transaction without it.
+//
+// The records are in [txState], and [transaction.verify] reads them after the handler has returned.
 type handlerTx struct {
 	pgx.Tx
 	*txState
@@ -22,7 +24,8 @@ type handlerTx struct {
 	// closed is an ended transaction. It refuses large objects after the handler has returned.
 	closed pgx.Tx
 
-	// collections points to those of the batch. It is nil outside a batch, and in a savepoint.
+	// collections points to the batch's postponed work (see collect.go). It is nil outside a batch, and in a
+	// savepoint.
 	collections *[]*collection
 
 	// key is the key of the handler's message in a batch. forKey reports that the statements
@@ -59,7 +62,7 @@ func (tx *handlerTx) Begin(ctx context.Context) (pgx.Tx, error) {
 	return savepoint, tx.endStatement(nil)
 }
 
-// Exec implements [pgx.Tx].
+// Exec implements [pgx.Tx]. It also watches for SQL that controls the transaction, such as SAVEPOINT.
 func (tx *handlerTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
 	ctx, err := tx.beginStatement(ctx)
 	if err != nil {
@@ -71,13 +74,15 @@ func (tx *handlerTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.
 	case tag.String() == "SAVEPOINT":
 		tx.update(func() {
 			tx.savepoint = true
+			// If an earlier handler of the batch has a savepoint too, a rollback may go to that one. So
+			// atSavepoint then keeps the error that [transaction.call] has set.
 			if !tx.inherited {
 				tx.atSavepoint = tx.unsent
 			}
 		})
-	case tag.String() == "ROLLBACK":
+	case tag.String() == "ROLLBACK": // also the tag of ROLLBACK TO SAVEPOINT, which undoes later failures
 		tx.update(func() { tx.unsent = tx.atSavepoint })
-	case tx.pg().TxStatus() == 'I':
+	case tx.pg().TxStatus() == 'I': // no transaction is open any more, so the statement has committed
 		tx.update(func() { tx.escaped = true })
 	}
 	return tag, tx.endStatement(err)
@@ -144,7 +149,7 @@ func (tx *handlerTx) Conn() *pgx.Conn {
 
 // LargeObjects implements [pgx.Tx]. The engine cannot see their statements.
 func (tx *handlerTx) LargeObjects() pgx.LargeObjects {
-	target := tx.closed
+	target := tx.closed // it stays if the handler has returned, because update then does nothing
 	tx.update(func() {
 		tx.noteUse()
 		target = tx.Tx
@@ -165,7 +170,9 @@ func (tx *handlerTx) beginStatement(ctx context.Context) (context.Context, error
 	switch pg := tx.pg(); {
 	case pg.IsBusy(): // the handler has opened rows on the connection itself
 		return ctx, tx.endStatement(errBusy)
-	case pg.TxStatus() == 'I': // the statement would commit by itself, in every attempt
+	case pg.TxStatus() == 'I':
+		// The handler has ended the transaction, so the statement would commit by itself, in every attempt.
+		// With a cancelled context, pgx does not send it.
 		refused, cancel := context.WithCancelCause(ctx)
 		cancel(result.ErrTxEnded)
 		return refused, nil
@@ -185,7 +192,7 @@ type savepointTx struct {
 	handlerTx
 	ended atomic.Bool
 
-	// These fields hold the state at the savepoint.
+	// These fields hold txState.unsent and txState.causes as they were at the savepoint.
 	unsentBefore error
 	causesBefore []handler.Cause
 }

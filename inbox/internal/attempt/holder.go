@@ -24,6 +24,8 @@ func (r *Runner) FindHolder(ctx context.Context, it *Item) (session string, err 
 		return "", err
 	}
 	defer func() { _ = tx.Rollback(ctx) }() // after a failure pgx closes the connection
+
+	// The request must wait until the watcher has seen it, so the session's timeouts are turned off.
 	var pid int32
 	err = tx.QueryRow(ctx, `SELECT pg_backend_pid(), set_config('lock_timeout', '0', true), set_config('statement_timeout', '0', true)`).Scan(&pid, nil, nil)
 	if err != nil {
@@ -48,7 +50,7 @@ func (r *Runner) FindHolder(ctx context.Context, it *Item) (session string, err 
 	for session == "" && err == nil {
 		select {
 		case <-waiting.Done():
-			return "", nil
+			return "", nil // the request has ended, or the time is over, and no holder was seen
 		case <-time.After(50 * time.Millisecond):
 		}
 		err = watcher.QueryRow(ctx, r.sql("blockers"), pid).Scan(&session)

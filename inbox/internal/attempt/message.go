@@ -29,7 +29,7 @@ func copyMessage(original *handler.Message) handler.Message {
 		}
 		start := len(buffer)
 		buffer = append(buffer, b...)
-		return slices.Clip(buffer[start:])
+		return slices.Clip(buffer[start:]) // an append must not overwrite the next field
 	}
 
 	msg := *original

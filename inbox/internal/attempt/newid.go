@@ -51,7 +51,8 @@ func (r *Runner) claimNewID(ctx context.Context, it *Item) result.Result {
 // conflict: the letter's reason must be ambiguous_id or mismatch.
 func (r *Runner) shareNewID(ctx context.Context, it *Item, other dedup.Seen) result.Result {
 	duplicate := result.Result{Kind: result.Recorded, Outcome: handler.Processed}
-	differs := other.Differs(it.NewID.Fingerprint) && other.Differs(it.Fingerprint) // an edit changes only the first
+	// The record may have today's fingerprint or the letter's. An edit of the letter changes only today's.
+	differs := other.Differs(it.NewID.Fingerprint) && other.Differs(it.Fingerprint)
 	if !differs && other.AliasOf == "" {
 		return duplicate
 	}
@@ -66,13 +67,14 @@ func (r *Runner) shareNewID(ctx context.Context, it *Item, other dedup.Seen) res
 	return res
 }
 
-// recordAsMismatch is recordNewID for a content that is a mismatch under the new id. A copy of
-// that content is then a duplicate.
+// recordAsMismatch records the replay under the [MismatchID] of the new id and fingerprint. A copy that
+// later arrives with this fingerprint then counts as a duplicate, and not as a new mismatch.
 func (r *Runner) recordAsMismatch(ctx context.Context, it *Item, fingerprint pgtype.Int8) (other dedup.Seen, res result.Result) {
 	return r.recordNewID(ctx, it, MismatchID(it.NewID.ID, fingerprint.Int64), fingerprint)
 }
 
-// recordNewID commits a record of the replay under id, or returns the record of another message.
+// recordNewID commits a record of the replay under id. If another message has that id, recordNewID returns
+// that message's record as other.
 func (r *Runner) recordNewID(ctx context.Context, it *Item, id dedup.ID, fingerprint pgtype.Int8) (other dedup.Seen, res result.Result) {
 	timed, cancel := context.WithTimeout(ctx, r.cfg.LockTimeout+r.cfg.StatementTimeout)
 	defer cancel()

@@ -32,14 +32,14 @@ func allowingSteps(h handler.Func, shadow bool) handler.Func {
 		pass := &tx.(*handlerTx).pass
 		err := h(ctx, tx, msg)
 		switch conflict, step := pass.Conflict(), pass.Request().Step; {
-		case conflict != nil:
+		case conflict != nil: // the handler has asked for two steps
 			return conflict
 		case step == nil:
 			return err
-		case shadow && step != (twopass.Reservation{}):
+		case shadow && step != (twopass.Reservation{}): // a Reservation is an empty step, and makes no call
 			return errShadowed
 		}
-		return context.Cause(ctx)
+		return context.Cause(ctx) // the handler has asked for a step: nil, unless its context has ended
 	}
 }
 
@@ -66,7 +66,8 @@ func (r *Runner) handleAlone(ctx context.Context, it *Item) result.Result {
 func (tx *transaction) handleAfter(ctx context.Context, first *part) result.Result {
 	p := &tx.parts[0]
 	p.followFirstPass(first)
-	// The claim has not checked an ordered row, or the calls of an alias.
+	// The first pass has not checked that an ordered message still has its inbox row, or whether an alias has
+	// calls. The preview does so before the step can call a provider.
 	settled, res := tx.runner.preview(ctx, p.Item)
 	if !settled && !res.Stops() {
 		res = p.runStep(ctx, first)
@@ -76,7 +77,8 @@ func (tx *transaction) handleAfter(ctx context.Context, first *part) result.Resu
 	}
 	_, res = tx.handle(withValuesOf(ctx, &first.state.pass)) // the values continue the tracer's span
 	tx.end(ctx)
-	if res.Kind == result.Unprepared { // the record that the preview saw is gone
+	// The step was skipped because the preview saw a record, but the claim has not found that record.
+	if res.Kind == result.Unprepared {
 		res.Kind = result.Repeat
 	}
 	return res
@@ -88,7 +90,8 @@ type afterPrepare struct {
 	kept    any
 }
 
-// followFirstPass gives middleware the same input as in the first pass, where it may have changed the message.
+// followFirstPass makes p the second pass after first. Middleware may have changed the message in the first
+// pass, so p starts again from the same input: the original message, or the one that Config.Prepare has left.
 func (p *part) followFirstPass(first *part) {
 	p.secondPass = true
 	p.cause.Trace = first.cause.Trace
@@ -98,9 +101,11 @@ func (p *part) followFirstPass(first *part) {
 	}
 }
 
+// runStep runs the step that first has asked for, and hands the finished step to the second pass p.
 func (p *part) runStep(ctx context.Context, first *part) result.Result {
 	request := first.state.pass.Request()
-	if request.Step == (twopass.Reservation{}) { // the handler may still ask for a step of its own
+	// A Reservation is an empty step. Finished stays nil, so the handler may still ask for a step of its own.
+	if request.Step == (twopass.Reservation{}) {
 		return result.Result{}
 	}
 	cause := p.cause // the step may outlive its attempt

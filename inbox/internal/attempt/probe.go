@@ -29,6 +29,7 @@ func (r *Runner) Probe(ctx context.Context) (durable.Server, error) {
 	return server, r.barrier.Wait(ctx, server)
 }
 
+// probePrimary runs the probe's statements, and sets server.
 func (r *Runner) probePrimary(ctx context.Context, server *durable.Server) error {
 	var id dedup.ID
 	_, _ = rand.Read(id[:]) // never fails
@@ -44,7 +45,7 @@ func (r *Runner) probePrimary(ctx context.Context, server *durable.Server) error
 		return nil
 	})
 	b.Queue(r.sql("probe"))
-	b.Queue("set constraints all immediate")
+	b.Queue("set constraints all immediate") // deferred triggers must run before the claim is undone
 	b.Queue("rollback to savepoint probe")
 	b.Queue("commit")
 

@@ -19,7 +19,7 @@ import (
 // Records holds only those whose outcome is final, and which both the primary and its synchronous standby
 // have. The zero value has none.
 type Records struct {
-	byIndex []dedup.Seen
+	byIndex []dedup.Seen // byIndex[i] is the record of the i-th id of [Runner.ReadRecords].
 	server  durable.Server
 }
 
@@ -52,6 +52,7 @@ func (r *Runner) ReadRecords(ctx context.Context, ids []pgtype.UUID) (Records, e
 // Duplicate returns the result that the item's claim would have, if the record with that index
 // proves the item a duplicate. In all other cases it returns the zero result, and the claim decides.
 func (rs *Records) Duplicate(index int, it *Item) result.Result {
+	// An item that is bound to one server trusts no record of another server, see unchecked.go.
 	if rs.byIndex == nil || !rs.byIndex[index].Found || it.isBound() && !rs.server.Is(it.OnlyOn) {
 		return result.Result{}
 	}

@@ -35,6 +35,7 @@ func (i *Identity) NoteRepeated(header string, values [][]byte) {
 	i.FormerID = i.separateID() // the message's dead letter or replay can outlive the record of the shared id
 }
 
+// separateID derives the message's own id from the shared id and the variant.
 func (i *Identity) separateID() dedup.ID {
 	return dedup.HashID([]byte(repeatedPrefix), i.ID[:], []byte(i.Variant.String))
 }
@@ -44,7 +45,8 @@ func (i *Identity) separate() {
 	*i = Identity{ID: i.separateID(), ReusedID: new(i.ID), Text: i.Text, Fingerprint: i.Fingerprint, ByPosition: i.ByPosition, Known: true}
 }
 
-// checkRepeated returns an error if a message and a record may share only the first value of an id header.
+// checkRepeated compares the variant of a message with the record seen under its id. It returns an error if
+// the variants differ, and one of them comes from a repeated header. The record may then be another message's.
 func checkRepeated(variant pgtype.Text, seen dedup.Seen) error {
 	header := cmp.Or(repeatedHeader(variant.String), repeatedHeader(seen.Variant))
 	if header == "" || variant.String == seen.Variant {

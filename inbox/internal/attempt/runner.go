@@ -46,7 +46,8 @@ type Config struct {
 	// Prepare may be nil. It gets no transaction.
 	Prepare handler.Func
 
-	// Shadow refuses the messages that reach a [handler.Prepared].
+	// Shadow reports shadow mode, in which handlers also run for duplicates. The runner then refuses the
+	// messages that reach a [handler.Prepared].
 	Shadow bool
 
 	// Serial makes each handler's transaction take the [serialLock].
@@ -77,14 +78,14 @@ type Runner struct {
 	cfg      Config
 	consumer int32
 	sql      sqlfiles.Set
-	claims   dedup.Store
+	claims   dedup.Store // claims has the statements on processed_messages.
 	letters  dlq.Store
-	rows     *stored.Table
-	barrier  *durable.Barrier
+	rows     *stored.Table    // rows has the statements on inbox_messages.
+	barrier  *durable.Barrier // barrier waits for a synchronous standby, see standby.go.
 
-	limits     dedup.Limits
+	limits     dedup.Limits // limits are the timeouts that a claim sets for locks and for an idle transaction.
 	claimForms claimForms
-	serial     *serialLock
+	serial     *serialLock // serial is nil unless Config.Serial is set.
 
 	// batchLockTimeout is in milliseconds. See [Runner.SetBatchLockTimeout].
 	batchLockTimeout atomic.Int64
@@ -102,13 +103,15 @@ type Runner struct {
 	// engine. See [transaction.afterHandler].
 	swapsSettings atomic.Bool
 
-	room      room
-	stepTypes stepTypes
-	permits   permits
+	room      room      // room caches whether the inbox is full.
+	stepTypes stepTypes // stepTypes has the message types that need two passes, see prepared.go.
+	permits   permits   // permits limits the handlers' concurrent transactions.
 }
 
 // New returns a runner. It does no I/O.
 func New(cfg Config, rows *stored.Table) *Runner {
+	// The server ends a transaction that is idle for longer than a handler may run. That frees the claim of a
+	// frozen process.
 	idle := cfg.HandlerTimeout + cfg.WatchdogGrace
 	cfg.Handler = sealing(allowingSteps(cfg.Handler, cfg.Shadow))
 	claims, sql := dedup.NewStore(cfg.Schema), sqlfiles.Load(queries, cfg.Schema)
@@ -130,7 +133,8 @@ func New(cfg Config, rows *stored.Table) *Runner {
 	}
 }
 
-// Item is one message in an attempt. The runner changes no exported field.
+// Item is one message in an attempt. The runner changes no exported field, with two exceptions: it may
+// replace the Identity (position.go, repeated.go), and it updates Plan.Place ([Runner.checkPlace]).
 type Item struct {
 	Identity
 	Message *handler.Message
@@ -145,7 +149,8 @@ type Item struct {
 	// Ordered reports that the message keeps its place in its key, also after a failure.
 	Ordered bool
 
-	// FollowsLine reports that an unordered message waits for those of its key that are in a line.
+	// FollowsLine reports that an unordered message must wait if an earlier message of its key is in a line.
+	// See line.go.
 	FollowsLine bool
 
 	// SentAt is the message's broker time. If it is set, it must not be before the last purge.
@@ -162,12 +167,15 @@ type Item struct {
 	// CallersTx, if set, is the transaction in which the attempt runs. It then commits nothing.
 	CallersTx pgx.Tx
 
+	// Plan says what the attempt does, and Failures counts the earlier ones that have failed. The policy
+	// writes both between attempts.
 	Plan     *result.Plan
 	Failures *result.Failures
 	Hooks    Hooks
 	Context  context.Context //nolint:containedctx // an argument: each item of a batch has its own
 
-	// encoded is kept for later attempts, because a codec may call a key service.
+	// encoded is the payload as it is stored. It is kept for later attempts, because a codec may call a key
+	// service.
 	encoded msgrow.Payload
 
 	// server answered the attempt's latest claim, or its read of the record. So it is set
@@ -190,16 +198,17 @@ func (it *Item) HandlerTime() time.Duration { return it.handlerTime }
 // HandlersStarted returns how many handlers the latest batch began. The first item has it.
 func (it *Item) HandlersStarted() int { return it.handlersStarted }
 
-// Routing returns the choice of a Mux in the latest handler that has succeeded.
+// Routing returns the route that a [handler.Mux] chose in the latest handler that has succeeded.
 func (it *Item) Routing() twopass.Routing { return it.routing }
 
 // Identity is the id and content under which a message is claimed.
 type Identity struct {
 	ID          dedup.ID
-	Text        pgtype.Text
+	Text        pgtype.Text // Text is the readable id in the record. It may be NULL.
 	Fingerprint pgtype.Int8
 
-	// Variant, if set, keeps the fingerprint from being compared with that of another variant.
+	// Variant, if set, comes from [handler.Message.Variant] or from a repeated id header (see repeated.go).
+	// The fingerprints of different variants are not compared.
 	Variant pgtype.Text
 
 	// Alias is a second id of the message, or empty. See alias.go.
@@ -266,6 +275,8 @@ const (
 	Committed
 )
 
+// reach tells the observer that the item has reached p. At Storing and Parking no handler runs, so they
+// report the number of the last failed attempt. The other points report the next number.
 func (it *Item) reach(ctx context.Context, p Point) {
 	attempt := it.Failures.Attempts
 	if p != Storing && p != Parking {

@@ -32,7 +32,8 @@ type receipt struct {
 	stamp int64
 }
 
-// receiptReader takes the receipts from the results that dedup.ReadClaim reads.
+// receiptReader wraps the results of a transaction's first round trip. [dedup.ReadClaim] reads only the row
+// count of a claim. The wrapper also scans the claim's columns into its part: the receipt and the server.
 type receiptReader struct {
 	pgx.BatchResults
 	parts []part // parts are those whose claims are not read yet.
@@ -53,6 +54,8 @@ func (r *receiptReader) Exec() (pgconn.CommandTag, error) {
 	}
 	p := &r.parts[0]
 	r.parts = r.parts[1:]
+
+	// Skip the results of the statements that precede the claim.
 	if r.isSerial {
 		_, _ = r.BatchResults.Exec() // the next read returns the error again
 	}
@@ -64,8 +67,9 @@ func (r *receiptReader) Exec() (pgconn.CommandTag, error) {
 		return pgconn.CommandTag{}, err
 	}
 	if rows.Next() {
+		// The first two columns are only results of set_config, see dedup/queries/claim_timed.sql.
 		targets := p.server.Targets(append(r.targets[:0], nil, nil, &p.xid, &p.stamp)...)
-		if len(rows.RawValues()) > len(targets) { // see line.go
+		if len(rows.RawValues()) > len(targets) { // the claim has the further column of line.go
 			targets = append(targets, &p.checks.line)
 		}
 		_ = rows.Scan(targets...) // rows.Err returns its error
@@ -92,7 +96,7 @@ func (tx *transaction) verify(ctx context.Context, p *part, state *txState) erro
 		return fmt.Errorf("%w: its connection is closed; return the error of the statement that broke it", result.ErrTxBroken)
 	case pg.TxStatus() == 'E':
 		return fmt.Errorf("%w: a statement in it failed; %s", result.ErrTxBroken, advice)
-	case pg.TxStatus() != 'T':
+	case pg.TxStatus() != 'T': // no transaction is open
 		return result.ErrTxEnded
 	case state.unsent != nil:
 		return fmt.Errorf("%w: a statement in it was not sent; %s: %w", result.ErrTxBroken, advice, state.unsent)
@@ -101,6 +105,8 @@ func (tx *transaction) verify(ctx context.Context, p *part, state *txState) erro
 	case tx.hasMarker():
 		return nil
 	}
+
+	// Without the marker, only the server can tell whether this is still the claim's transaction.
 	tx.limit(tx.runner.cfg.StatementTimeout)
 	defer tx.limit(0)
 	var xid uint64
@@ -113,12 +119,12 @@ func (tx *transaction) verify(ctx context.Context, p *part, state *txState) erro
 	return nil
 }
 
-// isInUse reports whether a goroutine of a handler that has returned may touch the connection.
-// Only the driver knows of a statement on tx.Conn().
+// isInUse reports whether a goroutine of a handler that has returned may still use the connection. It also
+// asks the driver, because state does not see the statements on tx.Conn().
 func (tx *transaction) isInUse(state *txState) bool { return state.inUse || tx.pg().IsBusy() }
 
 // diagnose adds the state of the connection to the result of a failed handler. If the
-// handler may have committed, the result has its claim.
+// handler may have committed the claim itself, diagnose sets res.Claim for [Runner.resolveClaim].
 func (tx *transaction) diagnose(p *part, state *txState, res result.Result) result.Result {
 	inUse := res.Abandoned || tx.isInUse(state)
 	mayHaveEnded := inUse || !tx.hasMarker()
@@ -149,7 +155,7 @@ func (r *Runner) resolveClaim(ctx context.Context, it *Item, res result.Result) 
 	switch found := r.findHandlerCommit(ctx, it, res.Claim); found.Kind {
 	case result.HandlerCommitted:
 		return found
-	case 0:
+	case 0: // the claim is not committed
 		res.Claim = nil
 	}
 	return res
@@ -167,7 +173,7 @@ func (r *Runner) checkEarlierClaim(ctx context.Context, it *Item) result.Result 
 // would be skipped as a duplicate, although a part of the handler's work is missing.
 func (r *Runner) findHandlerCommit(ctx context.Context, it *Item, claim *result.Claim) result.Result {
 	limit := r.cfg.StatementTimeout
-	if ctx.Err() != nil { // a shutdown or a caller waits
+	if ctx.Err() != nil { // the check still runs, but a shutdown or a caller is waiting for it
 		limit = min(limit, time.Second)
 	}
 	timed, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)

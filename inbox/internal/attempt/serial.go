@@ -21,7 +21,8 @@ import (
 type serialLock struct {
 	sql string
 
-	// number must not change, because processes of two releases run side by side.
+	// number identifies the advisory lock. The way it is computed must not change, because processes of two
+	// releases run side by side.
 	number int64
 
 	// wait is the lock timeout, and is longer than a handler may run. With a shorter one, a replay would

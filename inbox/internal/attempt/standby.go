@@ -19,7 +19,8 @@ import (
 //
 // Without a standby, none of them adds a round trip.
 
-// Unconfirmed reports whether [Runner.Confirm] would wait.
+// Unconfirmed reports whether res depends on rows of another transaction that the standby may still lack.
+// [Runner.Confirm] would then wait.
 func (it *Item) Unconfirmed(res result.Result) bool {
 	restsOnOthers := res.Kind == result.Recorded || res.Kind == result.Gone
 	return restsOnOthers && res.Server.Standby && it.CallersTx == nil // a caller's own COMMIT waits
@@ -34,12 +35,13 @@ func (r *Runner) Confirm(ctx context.Context, it *Item, res result.Result) resul
 	return either(engineFailed(ctx, "confirm the message's record", r.barrier.Wait(ctx, res.Server)), res)
 }
 
-// sendCommit ends the transaction. With a standby, a cancelled wait for it is an error.
+// sendCommit sends COMMIT. If the server's wait for its standby is cancelled, COMMIT succeeds with a warning
+// that pgx hides. So with a standby, sendCommit uses [durable.Commit], which returns an error in that case.
 func (tx *transaction) sendCommit(ctx context.Context) error {
 	if !tx.parts[0].server.Standby {
 		return tx.Commit(ctx) // pgx's tracers see only this COMMIT
 	}
-	if tx.isBatch() {
+	if tx.isBatch() { // the open cursor of a batch would make the COMMIT fail, see closeGuard
 		if _, err := tx.Exec(ctx, closeGuard); err != nil {
 			return err
 		}

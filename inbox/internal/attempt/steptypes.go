@@ -10,19 +10,21 @@ import (
 // maxStepTypes bounds the memory, because producers choose the types.
 const maxStepTypes = 1000
 
-// stepTypes holds the message types that have asked for a step. It is safe for concurrent use.
+// stepTypes holds the message types whose handlers have asked for a step: work that must run outside the
+// transaction, see prepared.go. It is safe for concurrent use.
 type stepTypes struct {
 	// asked has all of them. The engine keeps them out of batches, because each would roll its batch back.
 	asked *typeSet
 
-	// prepared has those that have reached a [handler.Prepared]. Only their steps can stay unused.
+	// prepared has the types that have reached a [handler.Prepared]. Only their steps have a result that can
+	// stay unused, see [Runner.hadNoEffect].
 	prepared *typeSet
 }
 
 func newStepTypes() stepTypes { return stepTypes{asked: newTypeSet(), prepared: newTypeSet()} }
 
 func (s stepTypes) add(messageType string, step twopass.Step) {
-	if step != (twopass.Reservation{}) {
+	if step != (twopass.Reservation{}) { // a Reservation is an empty step
 		s.prepared.add(messageType)
 	}
 	s.asked.add(messageType)
@@ -34,7 +36,7 @@ func (r *Runner) MayAskForStep(messageType string) bool {
 	return r.stepTypes.asked.mayHave(messageType)
 }
 
-// typeSet holds up to maxStepTypes message types. It is safe for concurrent use.
+// typeSet holds the hashes of up to maxStepTypes message types. It is safe for concurrent use.
 type typeSet struct {
 	seed maphash.Seed
 

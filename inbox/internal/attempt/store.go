@@ -14,6 +14,10 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
+// This file has the attempt that runs no handler, and leaves the message in inbox_messages for later. The
+// policy plans it for a delayed retry, and for a message that must wait behind its key or in a line
+// (line.go). Inbox.Store and the ordering ViaInbox begin with it.
+
 // roomCheckEvery is the time between two checks whether the inbox is full.
 const roomCheckEvery = 5 * time.Second
 
@@ -32,7 +36,10 @@ func (r *Runner) store(ctx context.Context, it *Item) result.Result {
 		}
 		return either(engineFailed(ctx, "put message off", r.rows.PutOff(ctx, r.cfg.Pool, it.Row, r.delay(it))), storedAndReady())
 	}
-	atOnce := !it.Ordered && !it.HasAliases() && it.Plan.Place == nil // one statement claims and stores, and reads the record itself
+
+	// One statement claims and stores an unordered message that has no further ids and joins no line.
+	// That statement reads the record itself, so only the check of the message's age needs an earlier read.
+	atOnce := !it.Ordered && !it.HasAliases() && it.Plan.Place == nil
 	if it.ReadFirst && !atOnce || !it.SentAt.IsZero() {
 		if res := r.checkUnknown(ctx, it); res.Stops() {
 			return res
@@ -45,6 +52,8 @@ func (r *Runner) store(ctx context.Context, it *Item) result.Result {
 	if atOnce {
 		return r.storeAtOnce(ctx, it, row)
 	}
+
+	// The insert normally shares the claim's round trip, so it must check itself that the claim has succeeded.
 	tx := r.newTransaction(it)
 	defer tx.end(ctx)
 	p := &tx.parts[0]
@@ -64,7 +73,8 @@ func (r *Runner) store(ctx context.Context, it *Item) result.Result {
 	return res
 }
 
-// checkUnknown stops a message that has a record, or whose record may be purged.
+// checkUnknown reads the message's record without a claim. It stops the attempt if there is a record, or if
+// the message is so old that its record may be purged.
 func (r *Runner) checkUnknown(ctx context.Context, it *Item) result.Result {
 	var c *checks
 	if !it.SentAt.IsZero() {
@@ -114,6 +124,7 @@ func (tx *transaction) putAfterAliases(ctx context.Context, p *part) result.Resu
 // not show the calls of those runs. If it comes from another line, its call may have ended since.
 func (r *Runner) checkPlace(ctx context.Context, it *Item) result.Result {
 	place := it.Plan.Place
+	// No read is needed if no breaker holds the message, or if this attempt has shown that a call needs a repeat.
 	if place == nil || place.Breaker == nil || place.Tried && place.NeedsRepeat {
 		return result.Result{}
 	}
@@ -127,6 +138,7 @@ func (r *Runner) checkPlace(ctx context.Context, it *Item) result.Result {
 	return engineFailed(ctx, "read the message's calls", err)
 }
 
+// storeAtOnce claims the message and inserts its row with one statement, without BEGIN and COMMIT.
 func (r *Runner) storeAtOnce(ctx context.Context, it *Item, row *stored.NewRow) result.Result {
 	conn, res := r.acquire(ctx)
 	if res.Stops() {
@@ -184,6 +196,8 @@ func (r *Runner) newRow(ctx context.Context, it *Item) (*stored.NewRow, result.R
 	return row, result.Result{}
 }
 
+// delay returns the failed attempts that the message's row records. If the plan is to store the message,
+// it adds the time until the next attempt, and the error.
 func (r *Runner) delay(it *Item) stored.Delay {
 	d := stored.Delay{Attempts: it.Failures.Attempts, Since: it.Failures.First, Tallies: it.Failures.Tallies}
 	if it.Plan.Work != result.Store {
@@ -225,7 +239,7 @@ func (r *Runner) checkRoom(ctx context.Context, it *Item) result.Result {
 		}
 		full, err := r.rows.IsFull(ctx, db, r.cfg.MaxStored)
 		if err != nil {
-			r.room.checkedAt.Store(last)
+			r.room.checkedAt.Store(last) // the next caller checks again
 			return engineFailed(ctx, "check whether the inbox is full", err)
 		}
 		r.room.full.Store(full)
@@ -236,8 +250,9 @@ func (r *Runner) checkRoom(ctx context.Context, it *Item) result.Result {
 	return result.Result{}
 }
 
-// notInserted explains why a claimed message got no row. Usually its key is full. But shadow mode
-// stores a mismatch under the same id as a replay does, and a waiting replay has a row without a record.
+// notInserted explains why a claimed message got no row. Usually its key is full. In shadow mode there is
+// another cause: a mismatch is stored under its [MismatchID], and a waiting replay of the same mismatch may
+// have a row under that id. Such a replay has no record yet, so the claim has not noticed it.
 func (r *Runner) notInserted(ctx context.Context, tx pgx.Tx, it *Item, row *stored.NewRow) result.Result {
 	if !r.cfg.Shadow || it.ReusedID == nil {
 		return keyFull(row)

@@ -17,6 +17,7 @@ import (
 
 // StoreAll stores messages without aliases in one transaction. If the result is
 // Committed, outcomes[i] is Stored, Duplicate, or 0 for a mismatch or an ambiguous id.
+// It is the fast path of Inbox.StoreAll, and writes nothing for a message with the outcome 0.
 func (r *Runner) StoreAll(ctx context.Context, items []*Item) (outcomes []handler.Outcome, res result.Result) {
 	rows := make([]*stored.NewRow, len(items))
 	for i, it := range items {
@@ -78,7 +79,7 @@ func (r *Runner) claimAll(ctx context.Context, tx pgx.Tx, rows []*stored.NewRow)
 		case first:
 			delete(won, id) // a later copy in the list is a duplicate
 			claimed, outcomes[i] = append(claimed, row), handler.Stored
-		case !seen[id].Found: // storing the messages one by one keeps their order
+		case !seen[id].Found: // after this error the caller stores all messages one by one, in their order
 			return nil, nil, errors.New("a record was purged between two reads")
 		case !seen[id].Differs(row.Claim.Fingerprint) && checkRepeated(row.Claim.Variant, seen[id]) == nil:
 			outcomes[i] = handler.Duplicate
@@ -100,7 +101,7 @@ func (r *Runner) claimUnseen(ctx context.Context, tx pgx.Tx, entries []dedup.Ent
 		return nil, seen, err
 	}
 	won, err = r.claims.ClaimMany(ctx, tx, r.consumer, entries, handler.Stored)
-	if err == nil && len(won) < len(entries) {
+	if err == nil && len(won) < len(entries) { // another transaction came first, or the list repeats an id
 		seen, err = r.claims.SeenMany(ctx, tx, r.consumer, ids)
 	}
 	return won, seen, err

@@ -28,6 +28,8 @@ func (r *Runner) runIn(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
 	return either(engineFailed(ctx, "make the commit wait for the standby", err), res)
 }
 
+// followPlanIn does the planned work in tx. The aliases of a message (see alias.go) can stop the attempt
+// after its claim is written. So such a message gets a savepoint, whose rollback undoes that claim.
 func (r *Runner) followPlanIn(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
 	if it.Plan.FollowUp != 0 {
 		res, err := r.writeFollowUp(ctx, tx, it)
@@ -51,6 +53,7 @@ func (r *Runner) followPlanIn(ctx context.Context, tx pgx.Tx, it *Item) result.R
 	return res
 }
 
+// claimAndWrite claims the message, and writes its dead letter or its row in the inbox.
 func (r *Runner) claimAndWrite(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
 	if it.Plan.Work == result.DeadLetter {
 		if res := r.claimIn(ctx, tx, it, handler.Dead); res.Stops() {
@@ -75,6 +78,8 @@ func (r *Runner) claimAndWrite(ctx context.Context, tx pgx.Tx, it *Item) result.
 	return storedAndReady()
 }
 
+// claimIn is the claim in a caller's transaction. Unlike [transaction.claim], it leaves the settings of tx
+// as they are. The zero result means that the message and its aliases are claimed.
 func (r *Runner) claimIn(ctx context.Context, tx pgx.Tx, it *Item, outcome handler.Outcome) result.Result {
 	if it.Plan.ReplaceAlias {
 		if _, err := tx.Exec(ctx, r.sql("alias_remove"), r.consumer, it.ID); err != nil {
@@ -93,7 +98,7 @@ func (r *Runner) claimIn(ctx context.Context, tx pgx.Tx, it *Item, outcome handl
 	switch won, err := r.claims.ClaimMany(ctx, tx, r.consumer, []dedup.Entry{r.entry(it, outcome)}, outcome); {
 	case err != nil:
 		return result.Failure(ctx, result.ClaimFailed, err)
-	case len(won) == 0:
+	case len(won) == 0: // usually another transaction has recorded the message since the read
 		seen, res := r.readIn(ctx, tx, it)
 		return either(res, it.recorded(seen))
 	}

@@ -30,7 +30,7 @@ type transaction struct {
 	// socket belongs to conn. It carries the deadlines, and is safe to close beside a stuck handler.
 	socket net.Conn
 
-	// hasPermit reports that the transaction holds one of the runner's permits.
+	// hasPermit reports that the transaction holds one of the runner's permits, see permits.go.
 	hasPermit bool
 
 	// parts has one element for each item. For a single item it points to single, which
@@ -38,10 +38,11 @@ type transaction struct {
 	parts  []part
 	single [1]part
 
-	reader receiptReader
-	batch  batch
+	reader receiptReader // reader reads the results of the claim's round trip.
+	batch  batch         // batch matters only with several parts.
 
-	// trustsMarker reports that markerSetting was off before the claim. Otherwise the marker proves nothing.
+	// trustsMarker reports that markerSetting was off before the claim. Only then does the value "on" prove
+	// that the claim's transaction is still open. See sametx.go.
 	trustsMarker bool
 
 	// unreserved reports that the position of a message must be reserved before a call. See position.go.
@@ -51,8 +52,8 @@ type transaction struct {
 // part is the state of one item in a transaction.
 type part struct {
 	*Item
-	receipt
-	checks checks
+	receipt        // receipt identifies the item's claim.
+	checks  checks // checks has the answers of the reads that follow the claim.
 
 	// row is inserted together with the claim if the plan is to store. put is the result.
 	row *stored.NewRow
@@ -74,6 +75,8 @@ type part struct {
 	secondPass bool
 	prepared   *afterPrepare
 
+	// User code gets cause in its context, and forHandler as its transaction. state records how the handler
+	// uses that transaction.
 	cause      handler.Cause
 	forHandler handlerTx
 	state      txState
@@ -81,13 +84,14 @@ type part struct {
 	// causes is the array behind state.causes, which saves an allocation.
 	causes [1]*handler.Cause
 
-	// txEnd is the context of the handler, and of a function that it has postponed.
+	// txEnd is the context of the handler, and of a function that it has postponed. If they write an outbox
+	// event, txEnd keeps the wake-up of the relays until [transaction.wakeRelays].
 	txEnd control.TxEnd
 
-	// ctx is set in a batch.
+	// ctx is the item's context in a batch. It is not set for a single message.
 	ctx batchContext
 
-	// record is set in a batch for a message that could not be claimed.
+	// record is the existing record of a message that a batch could not claim. Its handler does not run.
 	record dedup.Seen
 }
 
@@ -139,7 +143,9 @@ func (tx *transaction) each(ctx context.Context, steps ...func(*transaction, con
 func (tx *transaction) connect(ctx context.Context) result.Result {
 	r := tx.runner
 	pool := r.cfg.Pool
-	if tx.parts[0].Plan.Work == result.Handle { // the workers and the permits limit these transactions
+	// Short statements keep to their schema's share of the pool. A handler's transaction may use the whole
+	// pool, because the workers and the permits already limit these transactions.
+	if tx.parts[0].Plan.Work == result.Handle {
 		pool = pool.Whole()
 		if err := r.permits.acquire(ctx); err != nil {
 			return engineFailed(ctx, "wait for the transactions of other handlers", err)
@@ -207,8 +213,9 @@ func (tx *transaction) abandon() {
 	tx.disconnect()
 }
 
-// limit bounds the next round trips by a deadline of the socket; 0 removes it. Unlike a
-// context, that allocates nothing. The driver has its own deadline on a closed connection.
+// limit bounds the next round trips by a deadline on the socket, and 0 removes the deadline. Unlike a
+// context with a timeout, that allocates nothing. A closed connection is left alone, because the driver has
+// set its own deadline there.
 func (tx *transaction) limit(d time.Duration) {
 	var deadline time.Time
 	if d > 0 {

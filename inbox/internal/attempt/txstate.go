@@ -20,12 +20,14 @@ import (
 
 var errBusy = errors.New("conn busy: close the rows of the previous query first, and send one statement at a time")
 
-// txState is shared by a handler's transaction and its savepoints.
+// txState records how a handler uses its transaction. A [handlerTx] and its savepoints write it, and
+// [transaction.verify] reads it after the handler has returned.
 type txState struct {
-	// causes are those of the messages that the handler runs for.
+	// causes has the [handler.Cause] of each message that the handler runs for. Only a postponed function
+	// (see collect.go) runs for several.
 	causes []*handler.Cause
 
-	// pass is the handler's context. It has its own lock.
+	// pass is the handler's context, through which it can ask for a step (see prepared.go). It has its own lock.
 	pass twopass.Pass
 
 	// batched reports that other handlers share the transaction, and inherited that an
@@ -45,8 +47,8 @@ type txState struct {
 	// used reports that the handler may have read or written rows that other messages of its batch need.
 	used bool
 
-	// usedByHandler reports any use of the transaction but that of a version guard.
-	// guardIsNext reports that the next statement is such a guard's.
+	// usedByHandler reports any use of the transaction, except by a version guard: middleware that skips
+	// outdated messages. guardIsNext reports that the next statement is such a guard's. See txuse.go.
 	usedByHandler, guardIsNext bool
 
 	// unsent is the error of the first statement that failed in the client.
@@ -62,8 +64,8 @@ type txState struct {
 	// handler ended with a commit, or a pgx batch ended the transaction.
 	escaped bool
 
-	// mustRunAlone is the reason why the batch may have changed the handler's effect.
-	// Unlike unsent, it survives a rollback to a savepoint.
+	// mustRunAlone is set if the handler might have had another effect outside its batch, and says why. The
+	// batch is then undone. Unlike unsent, it survives a rollback to a savepoint.
 	mustRunAlone error
 
 	// deadlocked reports that a statement was the victim of a deadlock. It too survives such a rollback.
@@ -120,7 +122,8 @@ func (s *txState) release(err error) {
 			return
 		}
 		s.deadlocked = s.deadlocked || sqlstate.Is(err, sqlstate.Deadlock)
-		// Alone, the statement would have waited. The handler may ignore its error in a savepoint.
+		// A batch has a short lock_timeout, so outside a batch the statement would have waited. The handler
+		// may ignore this error by means of a savepoint, and the batch must still be undone.
 		if s.batched && sqlstate.Is(err, sqlstate.LockTimeout, sqlstate.Deadlock) {
 			s.mustRunAlone = fmt.Errorf("a statement did not get its lock: %w", err)
 		}

@@ -19,8 +19,8 @@ const (
 // TxUse describes the handler whose transaction has committed.
 func (it *Item) TxUse() TxUse { return it.txUse }
 
-// judgeTxUse must run after the handler has returned, and after any work that handler.Batch or
-// handler.Queued has postponed to the end of the batch.
+// judgeTxUse decides whether the handler has used its transaction. It must run after the handler has
+// returned, and after any work that handler.Batch or handler.Queued has postponed to the end of the batch.
 //
 // A handler needs no statement if its effect may be an external call, in a prepare step or through the
 // ledger. Nor does a handler.Queued that chose to queue nothing.
