@@ -25,9 +25,11 @@ type Database struct {
 	// Commit commits a transaction without an effect, and returns the server that has answered.
 	Commit func(context.Context) (durable.Server, error)
 
-	// Reached is called after each successful [Database.Probe].
+	// Reached is called after each successful [Database.Probe]. The engine then removes the crash marks that
+	// an outage has left.
 	Reached func(context.Context)
 
+	// These hold the results of [Database.ProbeFailed] and [Database.Outage].
 	probeFailed atomic.Bool
 	outage      atomic.Pointer[error]
 
@@ -61,10 +63,12 @@ func (d *Database) Check(ctx context.Context) error {
 func (d *Database) ProbeFailed() bool { return d.probeFailed.Load() }
 
 // Outage returns the error of the last probe that ran to its end, or nil if it succeeded. Each
-// failed probe has a pointer of its own.
+// failed probe has a pointer of its own. So a caller can compare two results to learn whether a probe has
+// failed in between.
 func (d *Database) Outage() *error { return d.outage.Load() }
 
-// CheckWritable answers a readiness probe. It costs one read, and now and then a probe.
+// CheckWritable answers a readiness check, such as that of Kubernetes. It costs one read, and now and then
+// a probe.
 func (d *Database) CheckWritable(ctx context.Context) error {
 	err := d.checkPrimary(ctx)
 	if err == nil {
@@ -82,9 +86,10 @@ func (d *Database) checkPrimary(ctx context.Context) error {
 	return d.Pool.RequireWritable(ctx)
 }
 
+// probeIfDue probes during an outage, or if the last success is older than readyProbeEvery.
 func (d *Database) probeIfDue(ctx context.Context) error {
 	now, last := time.Now(), d.probedForReady.Load()
-	probe := d.Commit // an impatient caller must not tell the engine of an outage
+	probe := d.Commit // unlike Probe it records no failure, whose cause may be the caller's short deadline
 	switch {
 	case d.Outage() != nil:
 		probe = d.Probe // without a source, nothing else may notice the recovery

@@ -1,7 +1,7 @@
 // Package availability waits out outages. It has one mechanism for the database and
 // for each dependency behind a breaker:
 //
-//  1. A hold in the dispatcher keeps the affected messages from running.
+//  1. A hold in the dispatcher (see package lanes) keeps the affected messages from running.
 //  2. If all messages are affected, the sources pause.
 //  3. One probe or one message at a time tests the resource.
 //  4. The sources resume and the hold ends.
@@ -29,7 +29,8 @@ type Config struct {
 	// Probe tests the database.
 	Probe func(context.Context) error
 
-	// HasLine reports whether stored messages wait for a breaker. They make its trials themselves.
+	// HasLine reports whether stored messages wait for a breaker. The poller then lets them test the
+	// dependency (see package lines), so the monitor needs no message for that.
 	HasLine func(*breaker.Breaker) bool
 
 	// Report is called when an outage begins. The monitor calls the returned function when the wait ends.
@@ -38,7 +39,7 @@ type Config struct {
 	// ReportPause is Report for [Monitor.Pause].
 	ReportPause func(context.Context) (ended func(lifted bool))
 
-	// Delay and MaxDelay shape the delays between two tests.
+	// Delay and MaxDelay are the first and the highest bound of the random backoff between two tests.
 	Delay, MaxDelay time.Duration
 
 	// RetrialDelay is the time until the same message may test a gate again.
@@ -57,15 +58,15 @@ type Outage struct {
 type Monitor struct {
 	cfg Config
 
-	membership sync.Mutex // serializes Add and Remove
-	running    sync.WaitGroup
-	stop       context.CancelFunc
+	membership sync.Mutex         // serializes Add and Remove
+	running    sync.WaitGroup     // running counts the monitor's goroutines.
+	stop       context.CancelFunc // stop ends them when the last source is removed.
 
-	mu        sync.Mutex // guards the fields below; held while a source is paused or resumed
-	spawn     func(func(context.Context))
+	mu        sync.Mutex                  // guards the fields below; held while a source is paused or resumed
+	spawn     func(func(context.Context)) // spawn starts such a goroutine. The first source's Add sets it.
 	sources   []*Source
-	outages   map[*breaker.Breaker]*outage
-	recovered time.Time // recovered is the end of the database's last outage.
+	outages   map[*breaker.Breaker]*outage // outages has the current ones. The key nil is the database.
+	recovered time.Time                    // recovered is the end of the database's last outage.
 
 	// pause is nil unless [Monitor.Pause] is in force.
 	pause *pause
@@ -74,7 +75,7 @@ type Monitor struct {
 // Source is a source of messages that the monitor can pause.
 type Source struct {
 	Pauser  handler.Pauser // Pauser is nil if the source cannot pause.
-	Blocked func()         // Blocked is called when an outage of all messages begins.
+	Blocked func()         // Blocked is called when an outage of all messages, or a pause, begins.
 
 	// Monitor.mu guards these fields. interruptions counts the open calls of [Monitor.Interrupt].
 	interruptions int
@@ -95,6 +96,8 @@ func (m *Monitor) Add(ctx context.Context, s *Source) {
 		if len(m.sources) > 1 {
 			return
 		}
+
+		// The first source starts the monitor's goroutines.
 		ctx, m.stop = context.WithCancel(context.WithoutCancel(ctx))
 		m.spawn = func(f func(context.Context)) { m.running.Go(func() { f(ctx) }) }
 		if m.pause != nil {
@@ -124,12 +127,13 @@ func (m *Monitor) Remove(s *Source) {
 	}
 }
 
-// WaitFor frees the slot of e until the dependency behind b is available or e may test
-// it. A nil b is the database; then cause is the error of a probe that began at probed.
+// WaitFor frees the slot of e, a message in the dispatcher. The message waits until the dependency behind b
+// is available, or until it is chosen to test that dependency. A nil b is the database. In that case, cause
+// is the error of a probe that began at probed.
 func (m *Monitor) WaitFor(e *lanes.Entry, b *breaker.Breaker, cause error, probed time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.isOver(b, probed) {
+	if m.isOver(b, probed) { // the message only queues for a slot again
 		m.cfg.Dispatcher.Rest(e)
 		m.cfg.Dispatcher.Resume(e)
 		return
@@ -137,8 +141,8 @@ func (m *Monitor) WaitFor(e *lanes.Entry, b *breaker.Breaker, cause error, probe
 	m.cfg.Dispatcher.WaitAt(e, m.begin(b, cause).hold)
 }
 
-// Notice reports the outage of b, if it has one, for a message that waits in its line.
-// The caller must belong to a source.
+// Notice begins an outage of b's dependency, unless b is closed. It serves a message that waits in the inbox,
+// in the line of b, and so does not call [Monitor.WaitFor]. The caller must belong to a source.
 func (m *Monitor) Notice(b *breaker.Breaker) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -195,6 +199,8 @@ func (m *Monitor) InterruptedByGate() bool {
 	return m.interruptedByGate()
 }
 
+// interruptedByGate reports whether a gate is unavailable, and no gate needs the sources to deliver a
+// message for its trial. The caller holds mu.
 func (m *Monitor) interruptedByGate() (paused bool) {
 	for _, gate := range m.cfg.Gates {
 		if o := m.outages[gate]; o != nil {
@@ -229,7 +235,7 @@ func (s *Source) setPaused(paused bool) {
 	s.paused = paused
 }
 
-// watch begins an outage whenever a gate's breaker opens, also through its other users.
+// watch begins an outage whenever a gate's breaker opens, even if code outside this consumer has opened it.
 func (m *Monitor) watch(ctx context.Context, gate *breaker.Breaker) {
 	for ctx.Err() == nil {
 		next := gate.Changed()

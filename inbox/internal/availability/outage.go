@@ -10,11 +10,12 @@ import (
 	"github.com/semel-go/semel/internal/jitter"
 )
 
-// outage is the wait for one resource.
+// outage is the wait for one resource: the database, or a dependency behind a breaker. Each outage has a
+// goroutine, which runs [Monitor.waitOut].
 type outage struct {
 	Outage
-	hold  *lanes.Hold
-	ended chan struct{}
+	hold  *lanes.Hold   // hold keeps the affected messages from running.
+	ended chan struct{} // ended is closed after the hold is released.
 
 	// needsMessage reports that a gate has no message to be tested with, so the sources
 	// must run. Monitor.mu guards it.
@@ -26,6 +27,9 @@ func (m *Monitor) begin(b *breaker.Breaker, cause error) *outage {
 	if o := m.outages[b]; o != nil {
 		return o
 	}
+
+	// An ordinary dependency holds only the messages that wait for it. The database holds all messages. A gate
+	// does so too, except for its trials: the single messages that test it.
 	scope, await := lanes.Waiters, m.awaitDependency
 	switch {
 	case b == nil:
@@ -43,10 +47,12 @@ func (m *Monitor) begin(b *breaker.Breaker, cause error) *outage {
 	return o
 }
 
+// waitOut reports an outage, pauses the sources if necessary, and calls await. When await returns, it ends
+// the outage, so that the sources and the messages continue.
 func (m *Monitor) waitOut(ctx context.Context, o *outage, await func(context.Context, *outage) (recovered bool)) {
 	ended := m.cfg.Report(ctx, o.Outage)
 	var sources []*Source
-	m.change(func() { sources = slices.Clone(m.sources) })
+	m.change(func() { sources = slices.Clone(m.sources) }) // change also pauses the sources
 	if o.AffectsAll {
 		for _, s := range sources {
 			s.Blocked()
@@ -63,6 +69,7 @@ func (m *Monitor) waitOut(ctx context.Context, o *outage, await func(context.Con
 	close(o.ended)
 }
 
+// awaitDatabase probes with a backoff until a probe succeeds. It returns false if ctx ends first.
 func (m *Monitor) awaitDatabase(ctx context.Context, _ *outage) bool {
 	for n := 1; sleepOrWake(ctx, jitter.Draw(m.cfg.Delay, m.cfg.MaxDelay, n), nil); n++ {
 		if m.cfg.Probe(ctx) == nil {
@@ -75,17 +82,22 @@ func (m *Monitor) awaitDatabase(ctx context.Context, _ *outage) bool {
 // awaitDependency lets one message at a time test a dependency until its breaker
 // closes. Unless it is a gate, the wait also ends when no message needs it.
 func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
+	// fruitless counts the recent trials whose message made no call and still waits. It lengthens the backoff.
 	for fruitless := 0; ctx.Err() == nil; {
 		changed := o.Breaker.Changed()
 		if o.Breaker.State() == breaker.Closed {
 			return true
 		}
+
+		// The breaker lets no call through yet, so a trial would be useless.
 		if wait := min(o.Breaker.RetryIn(), m.cfg.MaxDelay); wait > 0 {
 			m.needMessage(o, false)
 			fruitless = 0
 			sleepOrWake(ctx, wait, changed)
 			continue
 		}
+
+		// If no message in memory waits for an ordinary dependency, only a line keeps its outage going.
 		trial := m.nextTrial(ctx, o, changed)
 		if trial == nil && !o.AffectsAll {
 			if !m.cfg.HasLine(o.Breaker) {
@@ -100,7 +112,7 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 		case left := <-trial:
 			// The message made no call. If it runs again, it must not do so in a busy loop.
 			fruitless++
-			if left {
+			if left { // the message has left the dispatcher
 				fruitless = 0
 			} else {
 				sleepOrWake(ctx, jitter.Draw(m.cfg.Delay, m.cfg.MaxDelay, fruitless), changed)
@@ -110,7 +122,8 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 	return o.Breaker.State() == breaker.Closed
 }
 
-// nextTrial lets one waiting message test the dependency. It returns nil if it has started none.
+// nextTrial lets one waiting message test the dependency. It returns the trial's channel of
+// [lanes.Dispatcher.Try], or nil if it has started no trial.
 //
 // The message of the last trial may itself be the cause of the failures. So for a gate, nextTrial waits up
 // to RetrialDelay for a different message, and resumes the sources to get one.

@@ -13,8 +13,8 @@ type pause struct {
 	lifted chan struct{}
 }
 
-// Pause holds all messages and pauses all sources until lift is called, also those that
-// are added later. The caller must call lift once, before the next Pause.
+// Pause holds all messages and pauses all sources until lift is called. That includes the sources that are
+// added later. The caller must call lift once, before the next Pause.
 func (m *Monitor) Pause() (lift func()) {
 	p := &pause{hold: m.cfg.Dispatcher.Hold(lanes.All), lifted: make(chan struct{})}
 	m.change(func() {

@@ -28,15 +28,17 @@ const (
 
 // Entry is one piece of work. Its exported fields must not change after [Dispatcher.Enter].
 type Entry struct {
+	// Value belongs to the user of the dispatcher. The engine keeps its message here.
 	Value any
 
 	// Key names the entry's lane. With 0 it is in no lane.
 	Key uint64
 
-	// Intake is nil if a caller waits for the entry. No hold applies to such an entry.
+	// Intake is nil if a caller waits for the entry, as in Inbox.Process. No hold applies to such an entry.
 	Intake *Intake
 
-	// Passes lets the entry go before one that yields or has stepped aside.
+	// Passes lets the entry overtake one that has called [Dispatcher.Yield] or [Dispatcher.StepAside]. The
+	// engine sets it for stored messages.
 	Passes bool
 
 	// Shares lets the entry share its first slot, see [Dispatcher.SetGroupSize].
@@ -44,11 +46,11 @@ type Entry struct {
 
 	// Dispatcher.mu guards the fields below.
 	state   state
-	started bool
-	links   [kinds]link
-	granted chan struct{}
-	trial   *trial
-	group   *group
+	started bool          // started reports that the entry has had a slot.
+	links   [kinds]link   // links has its neighbours in each list, see list.go.
+	granted chan struct{} // granted is made when the entry first has to wait, see [Entry.Granted].
+	trial   *trial        // trial is set while the entry tests an outage, see hold.go.
+	group   *group        // group is set while the entry shares a slot, see group.go.
 
 	// preferred is set by [Dispatcher.Prefer].
 	preferred bool
@@ -73,11 +75,11 @@ type Dispatcher struct {
 	slots int
 
 	mu             sync.Mutex // guards the fields below, entries, intakes and holds
-	running, total int
+	running, total int        // running counts the used slots, and total the entries.
 	busy           busy
 	groupSize      int
-	entered        uint64
-	preferredRun   int // preferredRun counts the latest slots that went to preferred entries in a row.
+	entered        uint64 // entered is the number of the latest entry.
+	preferredRun   int    // preferredRun counts the latest slots that went to preferred entries in a row.
 	lanes          map[uint64]list
 	aside          map[uint64]*Entry // aside has, by lane, the entry that has stepped aside.
 	ready, held    list
@@ -113,7 +115,7 @@ func (d *Dispatcher) Append(e *Entry) {
 // Dispatch hands out the free slots. Call it after the last [Dispatcher.Append].
 func (d *Dispatcher) Dispatch() {
 	d.mu.Lock()
-	d.unlock()
+	d.unlock() // unlock does the work
 }
 
 // Submit enters entries without an intake at once, so that they can share slots. It calls
@@ -140,6 +142,8 @@ func (d *Dispatcher) Recall(entries []*Entry) (recalled []*Entry) {
 	return recalled
 }
 
+// enqueue adds a new entry to its lane. That is normally at the end, but e may overtake an entry that yields
+// or has stepped aside.
 func (d *Dispatcher) enqueue(e *Entry) {
 	d.total++
 	d.entered++
@@ -168,8 +172,8 @@ func (d *Dispatcher) Rest(e *Entry) {
 	d.freeSlot(e, resting)
 }
 
-// Yield is Rest, but one entry with Passes may go first. When that one has left, e
-// is ready again without Resume.
+// Yield is like [Dispatcher.Rest], but one entry of the lane with Passes may go first. When that entry has
+// left, e is ready again without Resume. The engine uses it for a message that waits for room in the inbox.
 func (d *Dispatcher) Yield(e *Entry) {
 	d.mu.Lock()
 	defer d.unlock()
@@ -181,8 +185,9 @@ func (d *Dispatcher) Yield(e *Entry) {
 	}
 }
 
-// StepAside is Rest, but all entries with Passes or without an intake go first, in their order. The
-// entry itself must have a key and an intake, and no Passes.
+// StepAside is like [Dispatcher.Rest], but all entries of the lane with Passes or without an intake go first,
+// in their order. The entry itself must have a key and an intake, and no Passes. The engine uses it for a
+// delivery that lets the stored messages of its key run.
 func (d *Dispatcher) StepAside(e *Entry) {
 	d.mu.Lock()
 	defer d.unlock()
@@ -195,7 +200,8 @@ func (d *Dispatcher) StepAside(e *Entry) {
 
 func (e *Entry) passesAside() bool { return e.Passes || e.Intake == nil }
 
-// joinBefore puts e in front of an entry that has stepped aside, or with nil at the end of a lane that is in use.
+// joinBefore puts e in front of next, an entry that has stepped aside. If next is nil, e goes to the end of
+// its lane, which must not be empty.
 func (d *Dispatcher) joinBefore(e, next *Entry) {
 	if d.lanes[e.Key].head == next {
 		d.joinLane(e, next, ready)
@@ -224,8 +230,9 @@ func (d *Dispatcher) Resume(e *Entry) {
 	}
 }
 
-// Leave removes e in any state. Before the next of its key can start, it withdraws
-// entries of its lane and intake as [Dispatcher.Withdraw] does.
+// Leave removes e, in any state. It also withdraws the unstarted entries of the same lane and intake that
+// match or are late, see [Dispatcher.Withdraw]. Both happen in one step, so that the next entry of the key
+// cannot start in between. match may be nil.
 func (d *Dispatcher) Leave(e *Entry, match func(*Entry) bool) (withdrawn []*Entry) {
 	d.mu.Lock()
 	defer d.unlock()
@@ -261,6 +268,7 @@ func (d *Dispatcher) unlock() {
 	d.mu.Unlock()
 }
 
+// dispatch gives the free slots to ready entries. Holds are checked only here, when an entry would get a slot.
 func (d *Dispatcher) dispatch() {
 	for d.hasFreeSlot() && d.ready.head != nil {
 		e := d.next()
@@ -302,6 +310,7 @@ func (d *Dispatcher) next() *Entry {
 
 func isOrdinary(e *Entry) bool { return !e.preferred }
 
+// grant marks e as running. g is the group that shares the slot, or nil.
 func (d *Dispatcher) grant(e *Entry, g *group) {
 	d.move(e, running)
 	if e.Intake != nil && !e.started {
@@ -343,6 +352,7 @@ func (d *Dispatcher) move(e *Entry, to state) {
 	}
 }
 
+// freeSlot moves a running entry into a waiting state, and ends its trial.
 func (d *Dispatcher) freeSlot(e *Entry, to state) {
 	if e.granted == nil {
 		e.granted = make(chan struct{}, 1)
@@ -351,6 +361,7 @@ func (d *Dispatcher) freeSlot(e *Entry, to state) {
 	e.endTrial()
 }
 
+// drop takes e out of the dispatcher, and makes the next entry of its lane ready.
 func (d *Dispatcher) drop(e *Entry) {
 	if e.state == gone {
 		return
@@ -366,6 +377,7 @@ func (d *Dispatcher) drop(e *Entry) {
 	}
 }
 
+// joinLane gives e the state as, and inserts it in front of before. With nil, e goes to the end of its lane.
 func (d *Dispatcher) joinLane(e, before *Entry, as state) {
 	d.move(e, as)
 	if e.Key != 0 {

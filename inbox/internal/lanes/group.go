@@ -12,7 +12,7 @@ type group struct {
 
 // SetGroupSize lets up to n ready entries of one intake, or of [Dispatcher.Submit], share
 // their first slot. Only the first of them is passed to its start function. The dispatcher
-// never waits for more entries. They differ in key, because each leads its lane.
+// never waits for more entries. The members of a group differ in key, because each leads its lane.
 func (d *Dispatcher) SetGroupSize(n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -70,7 +70,7 @@ func (e *Entry) mayJoinGroup() bool {
 	return e.Shares && awaitsStart && e.trial == nil
 }
 
-// leaveGroup reports whether e was the last user of its slot.
+// leaveGroup takes e out of its group, if it has one. It reports whether e was the last user of its slot.
 func (e *Entry) leaveGroup() bool {
 	g := e.group
 	if g == nil {

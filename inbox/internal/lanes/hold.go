@@ -42,6 +42,7 @@ func (d *Dispatcher) Release(h *Hold) {
 	d.mu.Lock()
 	defer d.unlock()
 	d.holds[h.scope]--
+	// If another hold still applies to an entry, dispatch holds that entry again.
 	for _, e := range d.held.filter(h.concerns) {
 		e.waitsAt = nil
 		d.move(e, ready)
@@ -101,6 +102,7 @@ func (d *Dispatcher) isHeld(e *Entry) bool {
 // stopped reports whether a halt or a shutdown of its intake keeps e from running.
 func (e *Entry) stopped() bool { return e.Intake.halted || e.late() }
 
+// endTrial tells the caller of [Dispatcher.Try] that the trial of e is over, if e has one.
 func (e *Entry) endTrial() {
 	if e.trial != nil {
 		e.trial.ended <- e.state == gone

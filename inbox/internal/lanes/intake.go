@@ -7,8 +7,8 @@ type Intake struct {
 	start func(*Entry)
 
 	// Dispatcher.mu guards the fields below.
-	unstarted      list
-	halted, frozen bool
+	unstarted      list   // unstarted has the entries that have never had a slot.
+	halted, frozen bool   // [Dispatcher.Halt] and [Dispatcher.Freeze] set these.
 	lastStarted    uint64 // lastStarted is the highest number of a started entry.
 }
 
@@ -41,15 +41,20 @@ func (d *Dispatcher) Freeze(in *Intake) (withdrawn []*Entry) {
 	return d.withdraw(in.unstarted.filter((*Entry).late), nil)
 }
 
-// Withdraw removes the entries of an intake that never started and match, and the
-// late ones. It returns them in order. An entry stays while an earlier one of its
-// key may still return to the source: [Dispatcher.Leave] of that one withdraws it.
+// Withdraw removes entries of an intake that have never started, so that the engine can return their
+// messages to the source. It takes those that match, and the late ones (see [Dispatcher.Freeze]), and returns
+// them in order.
+//
+// The messages of one key must return in their order. So an entry stays while an earlier one of its key may
+// still return. [Dispatcher.Leave] withdraws it when that earlier entry leaves.
 func (d *Dispatcher) Withdraw(in *Intake, match func(*Entry) bool) (withdrawn []*Entry) {
 	d.mu.Lock()
 	defer d.unlock()
 	return d.withdraw(in.unstarted.filter(func(e *Entry) bool { return e.late() || match(e) }), match)
 }
 
+// withdraw drops those of the unstarted entries that may leave now. A late entry must be the first of its
+// intake in its lane. An entry that matches must not be behind a first one that may still return.
 func (d *Dispatcher) withdraw(unstarted []*Entry, match func(*Entry) bool) (withdrawn []*Entry) {
 	for _, e := range unstarted {
 		first := cmp.Or(d.firstOf(e.Intake, e.Key), e)

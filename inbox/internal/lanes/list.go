@@ -5,14 +5,14 @@ const (
 	byState  = iota // The list has the ready or the held entries.
 	byKey           // The list is a lane.
 	byIntake        // The list has the entries of an intake that never started.
-	kinds
+	kinds           // kinds is their number.
 )
 
 type link struct{ prev, next *Entry }
 
 // list is linked through its entries, so that queueing allocates nothing.
 type list struct {
-	kind       int
+	kind       int // kind selects the element of Entry.links that this list uses.
 	head, tail *Entry
 }
 

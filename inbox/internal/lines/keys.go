@@ -20,7 +20,7 @@ const (
 	// stored; see [Keys.Passed]. They get at most maxStoring, because a trial may have hung for much longer.
 	storingShare, maxStoring = 3, time.Second
 
-	// catchUp is how long a key that has left its line does not count as healthy.
+	// After a key has left its line, it does not count as healthy for the time catchUp.
 	catchUp = time.Minute
 )
 
@@ -33,7 +33,7 @@ const (
 //
 // Keys are given as their stored hashes. It is safe for concurrent use.
 type Keys struct {
-	// count is the size of waiting. A consumer without lines reads nothing else.
+	// count is the size of waiting. It is atomic, so that a consumer without lines never takes the lock.
 	count atomic.Int64
 
 	// added has capacity 1. See [Keys.Added].
@@ -53,6 +53,8 @@ type Keys struct {
 	hasHealthy bool
 }
 
+// key is a message key that has rows in a line. A row is a stored message, and its seq is its place in the
+// order of the key.
 type key struct {
 	line string
 
@@ -103,6 +105,8 @@ func (ks *Keys) Add(hash int64, line string) {
 		k.line, k.isNewer = line, true
 		return
 	}
+
+	// The healthy key no longer counts if it is this key, or if it was handled before any of the present waits.
 	ks.hasHealthy = ks.hasHealthy && ks.healthy != hash && len(ks.waiting) > 0
 	if len(ks.waiting) == maxKnown {
 		return
@@ -195,6 +199,7 @@ func (ks *Keys) EndRead(hashes []int64, first map[int64]int64) {
 	for _, hash := range hashes {
 		k := ks.waiting[hash]
 		seq, waits := first[hash]
+		// The line has advanced if the key's first row of the last read has left.
 		if !waits || k.first != 0 && seq != k.first {
 			ks.advanced[k.line] = now
 		}

@@ -20,7 +20,7 @@ import (
 var suffixes = [...]string{"", " (2)", " (3)", " (4)", " (5)", " (6)"}
 
 // Name returns the line for a message that b holds. The message is in the line current, which may
-// be empty. Name also reports whether it has passed the line of another breaker of that name.
+// be empty. clashes reports that Name had to skip the line of another breaker with the same name.
 func (ls *Lines) Name(b *breaker.Breaker, current string) (name string, clashes bool) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -58,6 +58,7 @@ func (ls *Lines) indexOfOwn(names []string, b ratelimit.Breaker) int {
 	})
 }
 
+// namesOf returns all names that a line of b can have, in rising order.
 func namesOf(b ratelimit.Breaker) []string {
 	base, names := result.Printable(b.Name()), make([]string, len(suffixes))
 	for i, suffix := range suffixes {
@@ -68,8 +69,9 @@ func namesOf(b ratelimit.Breaker) []string {
 
 func isLastName(name string) bool { return strings.HasSuffix(name, suffixes[len(suffixes)-1]) }
 
-// belongsToOther reports whether another breaker than b holds the line. A transport evicts closed
-// breakers and creates them again, so a younger one inherits the line if both are closed.
+// belongsToOther reports whether another breaker than b holds the line. An HTTP transport evicts closed
+// breakers and creates them again, so b may be the successor of the line's breaker. It inherits the line if
+// both are closed, and b was created or closed after the last message joined.
 func (l *line) belongsToOther(b *breaker.Breaker) bool {
 	if l.breaker == nil || l.breaker == b {
 		return false

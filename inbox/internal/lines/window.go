@@ -29,11 +29,12 @@ const (
 //
 // It is safe for concurrent use.
 type Window struct {
-	// maxArrivals ends a wait before the source is full. Kafka would resume only when it is half empty.
+	// maxArrivals is how many deliveries may arrive during a wait. It ends the wait before the source is full,
+	// because a full Kafka source resumes only when it is half empty.
 	maxArrivals int
 
 	mu       sync.Mutex // guards the fields below, and each watch
-	arrivals int
+	arrivals int        // arrivals counts the calls of [Window.Arrive].
 	watches  map[Partition]*watch
 }
 
@@ -83,10 +84,11 @@ func (w *Window) MayWait(p Partition, hasHealthy bool) bool {
 	now := time.Now()
 	watch := w.watchOf(p, now)
 	switch {
-	case now.Before(watch.began):
+	case now.Before(watch.began): // a relief is in progress, so the counts begin after it
 		watch.arrivalsBefore, watch.peak = w.arrivals, 0
-	case now.Sub(watch.began) < period:
+	case now.Sub(watch.began) < period: // the period is not over yet
 	case !watch.hasLast || watch.hasRoom() && w.arrivals-watch.arrivalsBefore <= w.maxArrivals:
+		// This was the first period, or the partition still delivers. The next period begins.
 		watch.began, watch.peak, watch.lastPeak, watch.hasLast = now, 0, watch.peak, true
 	case hasHealthy:
 		watch.relieve(now, longRelief)
@@ -105,8 +107,11 @@ func (w *Window) watchOf(p Partition, now time.Time) *watch {
 	return w.watches[p]
 }
 
+// hasRoom reports whether the partition shows neither symptom of a full source: a period without a delivery,
+// or the same peak in two periods.
 func (w *watch) hasRoom() bool { return w.peak != 0 && w.peak != w.lastPeak }
 
+// relieve begins a relief, in which deliveries are stored and do not wait.
 func (w *watch) relieve(now time.Time, relief time.Duration) {
 	w.began, w.relief, w.hasLast = now.Add(relief), relief, false
 }

@@ -60,7 +60,7 @@ type Config struct {
 	Timeout time.Duration
 	Explain func(error) error
 
-	// Hold stops all sources until lift is called, which reports whether another cause remains.
+	// Hold stops all sources until lift is called. lift reports whether intake stays paused for another cause.
 	Hold func() (lift func() (staysPaused bool))
 }
 
@@ -74,18 +74,19 @@ type Watcher struct {
 	// inForce is set after [Config.Hold] has begun to hold the messages.
 	inForce atomic.Bool
 
-	// hasBacklog is set during a pause, and for [consumerpause.CatchUpFor] after it.
+	// hasBacklog is set during a pause, and for [consumerpause.CatchUpFor] after it. In that time, messages that
+	// arrived during the pause may still wait.
 	hasBacklog atomic.Bool
 
 	// readAt is the end of the last read, even of a failed one. The start checks make the first.
 	readAt atomic.Pointer[time.Time]
 
-	// reading has capacity 1. The reader holds it, so an older state never replaces a newer one.
-	// It guards the fields below.
+	// reading is a lock with capacity 1, for which a wait can be cancelled. The reader holds it, so an older
+	// state never replaces a newer one. It guards the fields below.
 	reading chan struct{}
 	known   consumerpause.State
-	lift    func() (staysPaused bool)
-	misses  int
+	lift    func() (staysPaused bool) // lift is the result of [Config.Hold], or nil without a pause.
+	misses  int                       // misses counts the failed reads in a row.
 	logged  pace.Throttle
 }
 
@@ -108,7 +109,7 @@ func (w *Watcher) InForce() bool { return w.inForce.Load() }
 // HasBacklog reports whether messages of a pause may still wait, as of the last read.
 func (w *Watcher) HasBacklog() bool { return w.hasBacklog.Load() }
 
-// IsShown reports whether the stats name the pause.
+// IsShown reports whether Inbox.Stats shows the pause: it is in force, and the last read is recent.
 func (w *Watcher) IsShown() bool { return w.inForce.Load() && w.wasReadWithin(showFor) }
 
 // Check returns [ErrPaused] if a caller must start no handler. The caller must hold no connection.
@@ -159,11 +160,11 @@ func (w *Watcher) refresh(ctx context.Context, maxAge, timeout time.Duration) (o
 	case <-ctx.Done():
 		return false
 	}
-	if w.wasReadWithin(maxAge) {
+	if w.wasReadWithin(maxAge) { // the previous holder of the lock may just have read
 		return true
 	}
 	err := w.readWithin(ctx, min(timeout, w.cfg.Timeout))
-	if err == nil || ctx.Err() != nil { // after an impatient caller, the next one reads again
+	if err == nil || ctx.Err() != nil { // if the caller has given up, the next caller reads again
 		return err == nil
 	}
 	w.readAt.Store(new(time.Now()))
@@ -197,7 +198,7 @@ func (w *Watcher) Read(ctx context.Context, db dedup.DB) error {
 	if err != nil && !errors.Is(err, consumerpause.ErrNoConsumer) { // a restore may have removed the name
 		return fmt.Errorf("read the operator's pause: %w", err)
 	}
-	if state.HasLost(w.known) {
+	if state.HasLost(w.known) { // the pause is missing, but no operator has resumed the consumer
 		state = w.known
 		w.writeBack(ctx, db)
 	}
