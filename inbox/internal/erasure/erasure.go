@@ -47,7 +47,7 @@ type Config struct {
 	Apply             bool
 	Progress          func(table string, rows int64)
 
-	// At most one of these is set.
+	// These are the operator's decision on doubtful matches (see word.go). At most one of them is set.
 	ErasesDoubtful, KeepsDoubtful bool
 }
 
@@ -81,17 +81,18 @@ type run struct {
 	tally  *tally
 
 	// copied has the messages whose dead letter has an unfinished copy in the outbox, up to maxRemembered.
-	// They stay, because the next erasure may need the letter's key to find that copy.
+	// Their rows are not blanked, because the next erasure may need the letter's key to find that copy.
 	copied map[message]bool
 
-	// unseen has the names in Only to which no row has belonged so far.
+	// unseen has the names in Only to which no row has belonged so far. Such a name may be misspelled.
 	unseen []string
 
 	// searched counts the rows that were read so far.
 	searched int64
 }
 
-// Run erases, or previews, with a config that has passed its check. With an error, it reports the work done so far.
+// Run erases the person's data, or only previews that if Apply is not set. The config must have passed
+// [Config.Check]. With an error, Run still reports the work done so far.
 func Run(ctx context.Context, db DB, cfg Config) (Report, error) {
 	p, err := newPerson(cfg.Keys, cfg.Texts)
 	if err != nil {
@@ -110,7 +111,7 @@ func (r *run) eraseAll(ctx context.Context) error {
 	if err := r.inTx(ctx, func(tx pgx.Tx) error { return r.checkDatabase(ctx, tx) }); err != nil {
 		return err
 	}
-	// The first decision precedes all changes, so the audit also shows an interrupted erasure.
+	// The first entry in the audit precedes all changes, so the audit also shows an interrupted erasure.
 	if err := r.record(ctx, "begun"); err != nil {
 		return err
 	}
@@ -158,6 +159,7 @@ func (r *run) checkPrivilege(ctx context.Context, tx pgx.Tx, privilege string, n
 	return fmt.Errorf("%w: %s on %s: connect as the owner of the tables", schema.ErrForbidden, privilege, strings.Join(missing, ", "))
 }
 
+// record adds an entry to the audit. A preview adds none.
 func (r *run) record(ctx context.Context, detail string) error {
 	if !r.Apply {
 		return nil
@@ -167,7 +169,7 @@ func (r *run) record(ctx context.Context, detail string) error {
 
 // eraseTable searches one page at a time, and erases its matches before it reads the next.
 func (r *run) eraseTable(ctx context.Context, t *statements) error {
-	var cursor []any
+	var cursor []any // the primary key of the previous page's last row
 	for sql := t.firstPage; ; sql = t.nextPage {
 		var matches [][]string
 		var last []string
@@ -231,7 +233,8 @@ func (r *run) eraseRows(ctx context.Context, t *statements, keys [][]string) err
 	return nil
 }
 
-// holdArchive keeps the archive from getting a copy of an event that was read before its erasure.
+// holdArchive keeps erased data out of the outbox's archive. A purge may have read an event before it is
+// blanked. So holdArchive locks the archive's batches, and makes such a purge read again.
 func (r *run) holdArchive(ctx context.Context, tx pgx.Tx, t *statements) error {
 	if !r.Apply || t.name != "outbox" {
 		return nil
@@ -254,6 +257,8 @@ func (r *run) withTheirMessages(ctx context.Context, tx pgx.Tx, rows []row) ([]r
 			messages = append(messages, []string{found.message.consumer, found.message.id})
 		}
 	}
+
+	// Read the rows of those messages from each table whose rows are erased with their message.
 	for _, t := range r.tables {
 		if t.follows == "" || len(messages) == 0 {
 			continue
@@ -264,6 +269,8 @@ func (r *run) withTheirMessages(ctx context.Context, tx pgx.Tx, rows []row) ([]r
 		}
 		rows = append(rows, slices.DeleteFunc(others, func(found row) bool { return known[found.id()] })...)
 	}
+
+	// Find the messages that have a row which is not free, and leave all their rows unchanged.
 	busy := map[message]bool{}
 	for _, found := range rows {
 		if !found.free && found.message.id != "" {
@@ -279,7 +286,8 @@ func (r *run) withTheirMessages(ctx context.Context, tx pgx.Tx, rows []row) ([]r
 	return rows, nil
 }
 
-// look locks rows, and then reads their current content and state. A preview locks nothing.
+// look locks rows, and then reads their current content and state. A row that it could not lock is not
+// free. A preview locks nothing.
 func (r *run) look(ctx context.Context, tx pgx.Tx, t *statements, by lookup, keys [][]string) (rows []row, err error) {
 	args, locked := byColumn(keys), map[string]bool{}
 	if r.Apply && t.isWritten() {

@@ -69,7 +69,9 @@ func resolveEntities(text []byte) []byte {
 	return entityPattern.ReplaceAllFunc(text, func(entity []byte) []byte { return []byte(html.UnescapeString(string(entity))) })
 }
 
-// These characters can follow a backslash. With quoteEscapes, the login CORP\tom keeps its first letter.
+// quoteEscapes and allEscapes list the characters that form an escape after a backslash. escapedBytes has
+// their meanings, at the same positions. The shorter list exists because a backslash need not begin an
+// escape: with quoteEscapes, the login CORP\tom keeps its t.
 const (
 	quoteEscapes = `"'/`
 	allEscapes   = quoteEscapes + "nrt"
@@ -79,7 +81,8 @@ const (
 // unescape resolves the escapes of JSON, Go and URLs.
 func unescape(text []byte) []byte { return resolveEscapes(text, allEscapes) }
 
-// resolveEscapes resolves the escapes with a number, and those of the characters in short.
+// resolveEscapes resolves the escapes with a number (%40, \x40, \u0040), and a backslash before one of the
+// characters in short.
 // Several backslashes count as one, because JSON inside a JSON string doubles them.
 func resolveEscapes(text []byte, short string) []byte {
 	if bytes.IndexByte(text, '\\') < 0 && bytes.IndexByte(text, '%') < 0 {
@@ -104,6 +107,7 @@ func appendEscaped(out, text []byte, short string) (_, rest []byte) {
 		return append(out, byte(c)), text[3:]
 	}
 	if r, ok := hexAfter(text, 'u', 4); ok {
+		// JSON writes a character above U+FFFF as two such escapes, a surrogate pair.
 		next := bytes.TrimLeft(text[5:], `\`)
 		if low, ok := hexAfter(next, 'u', 4); ok && utf16.IsSurrogate(r) {
 			return utf8.AppendRune(out, utf16.DecodeRune(r, low)), next[5:]
@@ -139,6 +143,8 @@ func (r reading) splitsEscape(i int) bool {
 			return true
 		}
 	}
+
+	// After an odd number of backslashes the byte is escaped, but only if a quoted string may have begun.
 	backslashes := i - len(bytes.TrimRight(r.text[:i], `\`))
 	return backslashes%2 == 1 && bytes.IndexByte(r.text[max(i-maxQuoted, 0):i], '"') >= 0
 }

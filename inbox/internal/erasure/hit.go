@@ -52,6 +52,7 @@ func (h hit) phrase() string {
 	return strings.TrimSpace(phrase)
 }
 
+// extendedBy returns the text of h, extended on both sides for as long as belongs accepts the characters.
 func (h hit) extendedBy(belongs func(rune) bool) string {
 	prefix := h.before[len(bytes.TrimRightFunc(h.before, belongs)):]
 	suffix := h.after[:len(h.after)-len(bytes.TrimLeftFunc(h.after, belongs))]

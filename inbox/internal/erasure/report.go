@@ -8,12 +8,15 @@ import (
 )
 
 const (
+	// maxExamples bounds the examples of one [Group].
 	maxExamples = 3
 
-	// maxGroups bounds a list of a report. Further rows are counted without their owner.
+	// maxGroups bounds a list of a report. Further rows are counted without their owner, which is a row's
+	// consumer, aggregate type or API.
 	maxGroups = 1000
 
-	// maxQuotes bounds the distinct quotes of a list. Further rows are counted without their quote and owner.
+	// maxQuotes bounds the distinct quotes of a list. A quote is a match with the words around it. Further rows
+	// are counted without their quote and owner.
 	maxQuotes = 200
 
 	// maxUnselected bounds [tally.unselected]. A further row is reported at once, even if it is blanked later.
@@ -24,6 +27,7 @@ const (
 	maxRemembered = 100_000
 )
 
+// addTexts is the advice for the calls whose key is unknown, see unknownKey.
 const addTexts = "An older release has made these calls, so no key finds them. Add the person's data that a result may hold with -text."
 
 // Report is the result of [Run]. Package repair documents its fields.
@@ -102,7 +106,8 @@ type tally struct {
 	Report
 	seed maphash.Seed
 
-	// counted has the hashes of the selected rows, and whether each was free.
+	// counted has the hashes of the selected rows, which are those about the person. Each value says whether
+	// the row was free, and so could be blanked.
 	counted map[uint64]bool
 
 	// unselected has rows with a weak match. A later table may still select them with their message.
@@ -138,6 +143,8 @@ func (t *tally) addSearched(r *row) {
 	if r.selected && r.hasContent {
 		t.Matches.addQuoted(r)
 	}
+
+	// eraseRows counts a selected row. A row with a weak match waits for the end of the erasure, if there is room.
 	switch {
 	case r.selected:
 	case r.best.strength > unrelated && len(t.unselected) < maxUnselected:
@@ -156,6 +163,8 @@ func (t *tally) report() Report {
 	return t.Report
 }
 
+// addUnselected counts a row that its own search has not selected: one with a weak match, or one that could
+// not be searched. It skips a row that was selected together with its message.
 func (t *tally) addUnselected(r *row) {
 	if _, followed := t.counted[maphash.String(t.seed, r.id())]; followed {
 		return

@@ -17,8 +17,8 @@ import (
 // row is the result of searching one row. Of its content, it holds only a quote.
 type row struct {
 	table *statements
-	key   []string
-	owner string
+	key   []string // key has the columns of the primary key, as text.
+	owner string   // owner is the row's consumer, aggregate type or API.
 	verdict
 
 	// Only a lookup reads the remaining fields. free reports that no consumer, relay or operator still needs
@@ -51,14 +51,16 @@ type verdict struct {
 	// kept lists the columns that name the person, but that an erasure does not blank.
 	kept []string
 
-	// best is the strongest match of all columns. A label counts only with a similar word.
+	// best is the strongest match of all columns. A column with the role label (see tables.go) selects no row,
+	// so only its matches of the strength similar count here.
 	best match
 }
 
 // id identifies the row among those of all tables.
 func (r *row) id() string { return r.table.name + "\x00" + strings.Join(r.key, "\x00") }
 
-// each runs a page's query or a lookup's read, and passes each row to f.
+// each runs a page's query or a lookup's read, judges each row, and passes the result to f. The order of its
+// scan targets is that of the columns in [newStatements].
 func (r *run) each(ctx context.Context, q pgscan.Querier, t *statements, sql string, args []any, f func(row)) error {
 	current := row{table: t, key: make([]string, len(t.primaryKey))}
 	values, keyIDs := make([][]byte, len(t.columns)), make([][]byte, len(t.columns))
@@ -93,9 +95,10 @@ func (r *run) each(ctx context.Context, q pgscan.Querier, t *statements, sql str
 	return err
 }
 
-// judge searches the values of one row. It fails only if the codec's key is temporarily unavailable.
+// judge searches the values of one row. values[i] is the content of columns[i], and keyIDs[i] names the
+// codec's key if that content is encoded. judge fails only if such a key is temporarily unavailable.
 func (r *run) judge(ctx context.Context, columns []column, values, keyIDs [][]byte) (v verdict, err error) {
-	var ofMessage match
+	var ofMessage match // the strongest match among the columns that select the whole message
 	for i := range columns {
 		c, value := &columns[i], values[i]
 		if len(value) == 0 {

@@ -8,7 +8,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// statements is the SQL for one table. A primary key travels as one text for each of its columns.
+// statements is the SQL for one table. Primary keys are read and passed as text, one string for each column,
+// so that the same Go code serves all tables.
 type statements struct {
 	table
 
@@ -32,7 +33,11 @@ type lookup struct {
 	read string
 }
 
+// newStatements builds the SQL from the fragments in t. messageFinished is the condition of
+// queries/finished.sql.
 func newStatements(t table, schemaName, messageFinished string) *statements {
+	// Each column of the primary key is needed in four forms: as it is, as text, as a parameter for the next
+	// page, and as an array parameter.
 	var keys, keyTexts, cursor, arrays []string
 	for i, part := range t.primaryKey {
 		name, sqlType, _ := strings.Cut(part, " ")
@@ -50,6 +55,8 @@ func newStatements(t table, schemaName, messageFinished string) *statements {
 
 	// The order of the values is that of the targets in run.each.
 	values := list(keyTexts) + ", " + orEmpty(t.owner) + ", " + t.values()
+
+	// A lookup also returns the row's state. Its subquery m names the row's message, which messageFinished tests.
 	finished, message := cmp.Or(t.finished, "true"), cmp.Or(t.copyOf, "NULL::int, NULL::uuid")
 	if t.message != "" {
 		finished, message = finished+" AND\n"+messageFinished, "t.consumer_id, "+t.message
@@ -76,6 +83,7 @@ func newStatements(t table, schemaName, messageFinished string) *statements {
 	}
 }
 
+// values returns the select list of the searched columns. The key id of a column follows its value.
 func (t *table) values() string {
 	var values []string
 	for _, c := range t.columns {
@@ -87,6 +95,7 @@ func (t *table) values() string {
 	return list(values)
 }
 
+// assignments returns the SET list that blanks a row.
 func (t *table) assignments() string {
 	var assignments []string
 	for _, c := range t.columns {

@@ -5,6 +5,9 @@ import (
 	"slices"
 )
 
+// This file describes each of Semel's tables for an erasure: the columns to search, the meaning of a match in
+// each, the value that replaces it, and when a row is finished. doc.go defines these terms.
+
 // table tells an erasure how to search and blank one table. Most fields are fragments of SQL, in which t is
 // the row. [newStatements] builds the statements from them.
 type table struct {
@@ -17,13 +20,14 @@ type table struct {
 	// owner is the name of the row's consumer, aggregate type or API, and example identifies the row to an operator.
 	owner, example string
 
-	// message is the id of the row's message. The row is unfinished while that message is.
+	// message is the id of the row's message. The row is unfinished as long as that message is unfinished.
 	message string
 
 	// copyOf is the consumer's id and the message's id of the dead letter that the row copies, or two NULLs.
 	copyOf string
 
-	// follows is set if the table's rows are erased with their message. It is the condition of the index that finds them.
+	// follows is set if the table's rows are erased together with their message. It is the condition of the
+	// partial index that finds them by message, or "true" if that index has all rows.
 	follows string
 
 	// finished is a further condition for blanking a row, and advice tells an operator how to meet it.
@@ -74,7 +78,8 @@ type column struct {
 
 func utf8Of(sql string) string { return "convert_to(" + sql + ", 'UTF8')" }
 
-// text and bytea return a column that selects its row, and becomes NULL.
+// text, bytea and texts describe a column of the type text, bytea or text[]. By default a match selects only
+// its row, and blanking sets the column to NULL. The methods of [column] change these defaults.
 func text(name string) column { return bytea(name).reading(utf8Of("t." + name + "::text")) }
 
 func bytea(name string) column {
@@ -85,9 +90,11 @@ func texts(name string) column {
 	return bytea(name).reading(utf8Of("array_to_string(t." + name + ", chr(10))"))
 }
 
-// linkedKey returns a key that is stored outside the row's own key column.
+// linkedKey describes a message key that is stored outside the row's own key column, for example in a header
+// or in the row's dead letter. It only helps to select the row.
 func linkedKey(sql string) column { return column{role: orderingKey, value: sql} }
 
+// labels describes text columns with the role label. They are searched, but never blanked.
 func labels(names ...string) (columns []column) {
 	for _, name := range names {
 		columns = append(columns, text(name).as(label).kept())
@@ -116,8 +123,9 @@ const (
 	finishMessage = `Their message still runs or needs a decision: see "semel show ID" and "semel calls list".`
 )
 
-// tables lists the tables in the order in which they are read. A timer becomes a stored message, and that
-// leaves rows in later tables. Events and edits come before the dead letters, whose keys they need.
+// tables lists the tables in the order in which they are read. That order follows a message: a timer becomes
+// a stored message, which leaves rows in the later tables. Events and edits come before the dead letters,
+// because they are found through a letter's key, which the erasure then blanks.
 func tables() []table {
 	return append([]table{timers(), storedMessages(), events(), edits(), records(), letters(), activityOfMessages(), calls(), responses()}, smallTables()...)
 }
@@ -136,6 +144,7 @@ func content(blankPayload string) []column {
 func envelope() []column {
 	return []column{
 		text("message_text").as(identity), bytea("raw_id").as(identity), bytea("key").as(orderingKey),
+		// If Config.Key has replaced the key, the first header has the received one. See msgrow.WithKey.
 		linkedKey("CASE WHEN t.header_names[1] = 'semel-received-key' AND t.header_tags LIKE '+%' THEN t.header_values[1] END"),
 		texts("errors").becomes("'{}'"), text("altered"),
 		text("origin_transport"), text("origin_topic"), text("origin_position"), text("origin_exchange"), text("origin_routing_key"),
@@ -210,6 +219,7 @@ func edits() table {
 // that meaning must survive. So an alias keeps its prefix, and a replay's text stays: it has only a UUID.
 func records() table {
 	const (
+		// Both kinds of record have the outcome 2, superseded. See attempt/alias.go and attempt/newid.go.
 		isAlias  = "t.outcome = 2 AND starts_with(t.message_text, 'alias of ')"
 		isReplay = "t.outcome = 2 AND t.message_text ~ '^replay of [0-9a-f-]{36}$'"
 		aliasOf  = "nullif(substr(t.message_text, 10), '(erased)')"
@@ -232,16 +242,19 @@ func letters() table {
 	return table{
 		name: "dead_letters", primaryKey: []string{"id bigint"}, owner: consumerName, example: "t.id",
 		columns: slices.Concat(content("NULL"), envelope(), labels("message_type", "owner", "decided_by")),
-		// A mismatch reuses the id of a message that may be another person's. Its own rows are under attempt.MismatchID.
+		// A mismatch reuses the id of a message that may be another person's. Its own rows are under
+		// attempt.MismatchID, which the ELSE branch computes in SQL.
 		message: `CASE WHEN t.reason <> 'mismatch' THEN t.message_id ELSE (
 			SELECT encode(set_byte(set_byte(h, 6, (get_byte(h, 6) & 15) | 128), 8, (get_byte(h, 8) & 63) | 128), 'hex')::uuid
 			FROM substring(sha256(int4send(16) || uuid_send(t.message_id) || int4send(8) || int8send(t.fingerprint)) FOR 16) AS h) END`,
 		follows:  "t.reason <> 'mismatch'",
 		finished: "t.state IN ('resolved', 'discarded') AND NOT EXISTS (SELECT FROM semel.inbox_messages AS i WHERE i.dead_letter_id = t.id)",
 		advice:   decideLetter,
-		// This refuses a replay. Its triggers blank the letter's edits, and the error bodies of its calls.
+		// A redacted letter cannot be replayed. Setting this column also fires the triggers that blank the letter's
+		// edits, and the error bodies of its calls.
 		alsoSet: "redacted_at = coalesce(t.redacted_at, clock_timestamp())",
-		// A letter's keys lead to the activity of its message, so they must stay until that is written.
+		// A letter's keys lead to the activity of its message, so they must stay until the running processes have
+		// written that activity. See unwritten.go.
 		awaitsActivity: true,
 	}
 }

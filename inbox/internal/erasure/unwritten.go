@@ -13,15 +13,18 @@ import (
 )
 
 const (
-	// activityDelay is the interval between two writes of a process, and time for the write itself.
+	// activityDelay is how long a process may keep activity in memory: the interval between two of its writes,
+	// plus some time for the write itself.
 	activityDelay = activity.WriteInterval + 3*time.Second
 
+	// activityPoll is the time between two checks of [run.awaitActivity].
 	activityPoll = 250 * time.Millisecond
 )
 
-// awaitActivity waits until the processes have written the activity that they had in memory when the
-// erasure began. It has the keys and errors of failed attempts, and would bring them back afterwards.
-// The wait ends 35 seconds after that start at the latest, when a silent process counts as dead.
+// awaitActivity waits until the running processes have written the activity that they had in memory when the
+// erasure began. That activity has the keys and errors of failed attempts, so a later write would bring the
+// person's data back. The wait ends at most 35 seconds after the erasure began, because
+// queries/unwritten.sql counts a process as dead after so long a silence.
 func (r *run) awaitActivity(ctx context.Context, began time.Time) error {
 	for {
 		isUnwritten, err := pgscan.One(ctx, r.db, pgx.RowTo[bool], r.sql("unwritten"), time.Since(began).Microseconds(), activityDelay.Microseconds())

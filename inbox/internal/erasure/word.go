@@ -32,7 +32,8 @@ var (
 	// longIDPattern captures the last part of an id such as cus_NffrFeUfNV2Hib.
 	longIDPattern = regexp.MustCompile(`^(?:[\w-]*[_-])?([[:alnum:]]{12,})$`)
 
-	// runPattern divides that part. A name such as Christopher1985 has few runs, and a random id has many.
+	// runPattern divides that part into runs: digits, or letters up to the next capital. A name such as
+	// Christopher1985 has few runs, and a random id has many.
 	runPattern = regexp.MustCompile(`\d+|[A-Z]+[a-z]*|[a-z]+`)
 
 	// namePattern matches a name of several words.
@@ -59,6 +60,7 @@ const (
 	// doubtful may be this person or another one, as "Mary Ann Lee" is for "Ann Lee". An operator must decide.
 	doubtful
 
+	// certain names the person. Only such a match selects a row.
 	certain
 )
 
@@ -86,7 +88,8 @@ func (m match) or(other match) match {
 	return m
 }
 
-// kind decides which neighbours can make a search text part of another person's.
+// kind classifies a search text. It decides which neighbouring characters can make the text part of another
+// person's id or name.
 type kind int
 
 const (
@@ -105,7 +108,7 @@ const (
 )
 
 func kindOf(text []byte) kind {
-	const minRuns = 5
+	const minRuns = 5 // a long id with so many runs counts as random, see runPattern
 	long := longIDPattern.FindSubmatch(text)
 	switch {
 	case isNumber(string(text)):
@@ -129,7 +132,8 @@ type word struct {
 	// joiners are the characters that connect this word to a neighbour.
 	joiners string
 
-	// anyCase is not set for an id, because ids that differ in case belong to different people.
+	// anyCase lets the word match in upper or lower case. It is set for a full name, a UUID and an address with
+	// an @. Other ids that differ in case belong to different people.
 	anyCase bool
 
 	// isExact is set for the upper-case spelling of a name, which must match byte for byte. For example, KIR can
@@ -139,7 +143,8 @@ type word struct {
 	// mayBeRandom is set for a long id whose form does not prove that it is random.
 	mayBeRandom bool
 
-	// isPlain is set for a key that is not distinctive. Its occurrences are only reported as similar.
+	// isPlain is set for a key that is an ordinary word or number, see [isDistinctive]. Its occurrences are only
+	// reported as similar.
 	isPlain bool
 }
 
@@ -184,7 +189,8 @@ func (w *word) upperCases() (words []word) {
 	return words
 }
 
-// matchAt judges the bytes of a reading that begin at from, and equal w in lower case.
+// matchAt rates one occurrence of w, which begins at the index from of a reading. The caller has found it by
+// a comparison in lower case.
 func (w *word) matchAt(r reading, from int) match {
 	raw := hitIn(r.text, from, from+len(w.text))
 	if w.isExact && !bytes.Equal(raw.text, w.text) {
@@ -209,6 +215,7 @@ func (w *word) matchAt(r reading, from int) match {
 	return match{s, h.phrase()}
 }
 
+// judge rates a hit by its neighbours. Only a whole word that cannot be part of a longer id or name is certain.
 func (w *word) judge(h hit) strength {
 	switch {
 	case w.isWhole(h) && !w.mayContinue(h):
@@ -228,6 +235,8 @@ func (w *word) isWhole(h hit) bool {
 	if !w.anyCase && !bytes.Equal(h.text, w.text) {
 		return false
 	}
+
+	// left and right report that a letter or digit continues the word on that side, directly or after joiners.
 	// An apostrophe only joins on the left: O'Brien is not Brien, but Brien's is.
 	left := continues(h.text[0], lastRune(bytes.TrimRight(h.before, w.joiners)))
 	right := continues(h.text[len(h.text)-1], firstRune(bytes.TrimLeft(h.after, strings.TrimSuffix(w.joiners, "'"))))
@@ -237,7 +246,7 @@ func (w *word) isWhole(h hit) bool {
 	case right, firstRune(h.after) == '_':
 		return false
 	case lastRune(h.before) == '_':
-		return w.kind == shortID
+		return w.kind == shortID // as in renew_user_12; mayContinue then decides whether that is doubtful
 	}
 	return !left
 }
@@ -259,7 +268,8 @@ func (w *word) mayContinue(h hit) bool {
 	return previous != nil && beginsName(firstRune(previous[1])) || next != nil && beginsName(firstRune(next[1]))
 }
 
-// continues reports whether neighbour extends a word that begins or ends with the byte edge.
+// continues reports whether neighbour extends a word that begins or ends with the byte edge. A letter of a
+// script without spaces, such as Chinese, extends the word only if the edge is not ASCII.
 func continues(edge byte, neighbour rune) bool {
 	return separatesBySpace(neighbour) || edge >= utf8.RuneSelf && isAlphanumeric(neighbour)
 }
