@@ -38,6 +38,7 @@ type Transaction struct {
 	// Started counts the handlers that began. It is set only for a batch.
 	Started int
 
+	// Undone reports that the batch was rolled back.
 	Undone bool
 }
 
@@ -50,8 +51,9 @@ func (t *Transaction) isSlowWith(messages int) bool {
 
 // BatchSize adapts the size of batches: it halves after a failure and grows slowly.
 //
-// Growth counts transactions, and not messages. So a size of n is kept only if about one in 5n
-// batches fails. Larger batches lose more by a failure, and save less by one more message.
+// Growth counts transactions, and not messages. With one more message in every ten transactions, the way
+// from n/2 back to n takes 5n of them. So the size n is kept only if at most about one in 5n batches fails.
+// The reason is that larger batches lose more by a failure, and save less by one more message.
 type BatchSize struct {
 	Size, Max int
 
@@ -103,13 +105,13 @@ func (b BatchSize) After(t Transaction) BatchSize {
 	if b.usual == 0 {
 		b.usual = took
 	}
-	b.usual += (took - b.usual) / 16
+	b.usual += (took - b.usual) / 16 // each batch has the weight 1/16 in the moving average
 	switch {
-	case t.Began.Before(b.slow):
+	case t.Began.Before(b.slow): // it ran beside the slow batch, so the same pause may have delayed both
 	case !t.isSlowWith(t.Messages):
 		b.slow = time.Time{}
 		return b.grow(&t)
-	case b.slow.IsZero():
+	case b.slow.IsZero(): // the first slow batch is only noted
 		b.slow = t.Ended
 	default:
 		return b.shrink(b.Size/2, t.Ended)
@@ -127,6 +129,8 @@ func (b BatchSize) sizeAfterFailure(t *Transaction) int {
 	return min(b.Size/2, int(time.Duration(t.Started)*slowHandlers/t.Handlers))
 }
 
+// shrink starts again with a smaller size. At the size 1, it doubles the number of messages that must run
+// alone before the next batch.
 func (b BatchSize) shrink(size int, now time.Time) BatchSize {
 	next := BatchSize{Size: max(size, 1), Max: b.Max, halved: now, usual: b.usual / 2, singles: b.singles}
 	if next.Size == 1 {
@@ -135,6 +139,8 @@ func (b BatchSize) shrink(size int, now time.Time) BatchSize {
 	return next
 }
 
+// grow counts a successful transaction, and raises the size after enough of them. It counts nothing if the
+// handlers would be slow at the larger size.
 func (b BatchSize) grow(t *Transaction) BatchSize {
 	larger := min(b.Size+1+b.steps/stepsToHurry, b.Max)
 	if larger == b.Size || t.isSlowWith(larger) {

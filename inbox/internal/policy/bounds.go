@@ -66,7 +66,8 @@ type Stalls struct {
 	// handled is Situation.Handled at the stall halfway to MaxStalls.
 	handled int64
 
-	// common reports that no message was handled since then, and that many stalled.
+	// common reports that the stalls seem to have a common cause: many messages stall, and none was handled
+	// since that halfway point.
 	common bool
 
 	// attempts counts the attempts that failed by stalling, the first of them at firstFailed.
@@ -104,7 +105,8 @@ func (d *decider) countRelapse(b *breaker.Breaker) (usesAttempt bool) {
 	return relapsed && r.Exceeded()
 }
 
-// probeOrWait is the action while the database is not known to be available.
+// probeOrWait is the action while the database is not known to be available. It first asks for a probe. If
+// that has failed, a source's message waits for the database, and a caller gets an error.
 func (d *decider) probeOrWait(cause error) Action {
 	switch {
 	case d.s.Available == Unchecked:
@@ -116,7 +118,7 @@ func (d *decider) probeOrWait(cause error) Action {
 }
 
 // repeat decides about an error that is not the message's fault. If the database is unavailable, that is
-// an outage. Otherwise it is a stall.
+// an outage. Otherwise it is a stall. Until a probe has answered, the action is to ask for one.
 func (d *decider) repeat(cause error) Action {
 	if d.s.Available != Yes {
 		return d.probeOrWait(cause)
@@ -154,13 +156,16 @@ func (d *decider) stall(cause error, minAge time.Duration) (Action, bool) {
 	switch s.count {
 	case 1:
 		s.since = d.s.Now
-	case MaxStalls / 2: // earlier successes may have begun before the fault
+	case MaxStalls / 2: // messages that were handled earlier may have begun before the fault, and prove nothing
 		s.handled = d.s.Handled
 	}
 	if s.count < MaxStalls || d.s.Now.Sub(s.since) < minAge {
 		s.common = s.handled == d.s.Handled && d.s.StalledInARow >= ManyStalled
 		return Action{}, false
 	}
+
+	// The bound is reached. The message uses an attempt only if nothing else explains its stalls: neither a
+	// common cause, nor another session that holds its locks.
 	s.count = 0
 	switch {
 	case s.common && d.s.InterruptedByStall: // another message has begun this interruption
@@ -173,8 +178,8 @@ func (d *decider) stall(cause error, minAge time.Duration) (Action, bool) {
 		}
 	case d.s.Held == Unchecked && !d.s.Unidentified:
 		return Action{Kind: FindHolder}, true
-	case d.s.Held == Yes: // that session decides the outcome
-	case !d.handling():
+	case d.s.Held == Yes: // the session that holds the message decides its outcome
+	case !d.handling(): // the message cannot even be identified, stored or made a dead letter
 		d.note = Unrecordable
 	default:
 		if s.attempts > d.Failures.Attempts { // earlier deliveries have spent attempts
@@ -186,7 +191,8 @@ func (d *decider) stall(cause error, minAge time.Duration) (Action, bool) {
 	return Action{}, false
 }
 
-// rerun repeats a collision. The delay grows, so that transactions on one row drift apart.
+// rerun repeats an attempt after a collision, or after another obstacle that the next attempt avoids. The
+// delay grows, so that transactions on one row drift apart.
 func (d *decider) rerun(cause error) Action {
 	if d.rerunsBefore >= MaxReruns {
 		cause = fmt.Errorf("after %d reruns: %w", MaxReruns, cause)
@@ -203,7 +209,7 @@ func (d *decider) rerun(cause error) Action {
 	return Action{Kind: RetryHere, After: d.backoff(2*time.Millisecond, 2*time.Second, d.reruns), Err: cause}
 }
 
-// inFlight waits for another process's call, which may take as long as a lease.
+// inFlight waits while another process makes the same call to a provider. That may take as long as a lease.
 func (d *decider) inFlight(cause error) Action {
 	if a, bounded := d.stall(cause, max(d.c.StallAge, d.c.Lease)); bounded {
 		return a
@@ -223,18 +229,18 @@ func (d *decider) mayLeaveToOthers() bool {
 
 // claimedElsewhere waits without a bound for the session that holds the claim, because only that session
 // can decide the outcome. If it holds the claim longer than a handler may run, the engine looks the
-// session up and reports it.
+// session up and reports it. Only a caller of Store gives up, after MaxReruns waits.
 func (d *decider) claimedElsewhere(cause error) Action {
 	overdue := !d.reportHolderAt.IsZero() && d.s.Now.After(d.reportHolderAt)
 	switch {
 	case d.s.Caller == Store && d.waits >= MaxReruns:
 		return Action{Kind: GiveBack, Err: result.Outage(fmt.Errorf("after %d tries: %w", d.waits+1, cause), nil)}
-	case d.s.Caller == Store:
+	case d.s.Caller == Store: // it only waits, without a probe or a report
 	case d.s.Held == Unchecked && (overdue || d.s.Available == No):
 		return Action{Kind: FindHolder}
 	case d.s.Available != Yes: // the lock may be on a whole table
 		return d.probeOrWait(cause)
-	case overdue:
+	case overdue: // FindHolder has just run, so the next report can wait
 		d.reportHolderAt = d.s.Now.Add(d.c.StallAge)
 	case d.reportHolderAt.IsZero():
 		d.reportHolderAt = d.s.Now.Add(min(d.c.HandlerTimeout, d.c.StallAge))
@@ -247,8 +253,9 @@ func (d *decider) waitForOther(cause error) Action {
 	return Action{Kind: RetryHere, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.waits), Err: cause}
 }
 
-// waitForDependency has no bound while the breaker stays open. [Relapses] bounds the outages
-// that the message causes itself.
+// waitForDependency decides about a message that the outage of b's dependency has stopped. The message waits
+// in the line of b (see line.go) or in memory. That wait has no bound while the breaker stays open.
+// [Relapses] bounds the outages that the message causes itself.
 func (d *decider) waitForDependency(b *breaker.Breaker, cause error) Action {
 	d.outages++
 	var asked time.Duration
@@ -281,8 +288,10 @@ func (d *decider) rateLimited(cause error) Action {
 	d.limits++
 	asked, _ := handler.RetryDelay(cause)
 	delay := max(asked, doubled(d.c.QuickDelay, d.c.QuickMaxDelay, d.limits-1))
-	if ratelimit.IsRefusal(cause) {
-		delay = max(delay, min(d.s.RefusedFor, d.c.QuickMaxDelay)) // in a line, this sum does the doubling
+	if ratelimit.IsRefusal(cause) { // otherwise the request was held back, and never sent
+		// d.limits is not kept while a message waits in a line. Such a message's delay still doubles, because it
+		// is at least the sum of the earlier waits.
+		delay = max(delay, min(d.s.RefusedFor, d.c.QuickMaxDelay))
 		d.Stalls.limitWait += delay
 		if d.Stalls.limitWait > maxLimitWait {
 			return d.fail(fmt.Errorf("the rate limit asks for more than %s of waits: %w", maxLimitWait, cause))
@@ -294,7 +303,8 @@ func (d *decider) rateLimited(cause error) Action {
 	case d.mayJoin(b):
 		return d.join(b, asked, 0, cause)
 	case d.s.Caller == Source:
-		// The provider has seen the key of a refused call. That key could expire behind a backlog.
+		// The provider has seen the idempotency key of a refused call. That key could expire behind a backlog,
+		// so such a message is preferred.
 		return Action{Kind: WaitForLimit, Breaker: b, After: delay, Err: cause, Prefer: d.Stalls.limitWait > 0}
 	case d.s.KeepsPlace:
 		return Action{Kind: RetryInPlace, After: delay, Err: cause}

@@ -28,6 +28,10 @@ func (d *decider) handlerFailed(err error) Action {
 	if _, ok := ratelimit.ExpiresIn(err); ok {
 		d.keyExpires = true
 	}
+
+	// b is the breaker through which the error came, or nil. notSent means that b held the request back.
+	// limited means that a provider's rate limit has refused or held the request. ownFault means that the
+	// message fails again and again although the dependency recovers, see [Relapses].
 	b, notSent := breaker.Of(err), errors.As(err, new(*breaker.OpenError))
 	refusedByBreaker := notSent && !d.r.Expired
 	limited := ratelimit.IsRefusal(err) && !handler.IsPermanent(err) || notSent && errors.Is(err, ratelimit.ErrHeld)
@@ -40,7 +44,8 @@ func (d *decider) handlerFailed(err error) Action {
 		return d.rateLimited(err)
 	case b != nil && (d.s.Breakers[b].wasOpenSince(d.r.Began) && !ownFault || refusedByBreaker):
 		return d.waitForDependency(b, err)
-	case errors.Is(err, durable.ErrUnconfirmed), errors.Is(err, primary.ErrSilent): // even if the probe then succeeds
+	case errors.Is(err, durable.ErrUnconfirmed), errors.Is(err, primary.ErrSilent):
+		// The standby or a server did not answer. That uses no attempt, even if the probe then succeeds.
 		return d.repeat(err)
 	case d.r.Expired:
 		return d.timedOut(err)
@@ -51,6 +56,7 @@ func (d *decider) handlerFailed(err error) Action {
 	case sqlstate.Is(err, sqlstate.DiskFull): // the probe can succeed, because its tables have free pages
 		return d.repeat(err)
 	case errors.Is(err, pooler.ErrLoses), handler.IsOutage(err) && sqlstate.IsMisinstalled(err):
+		// The setup is at fault: a pooler loses prepared statements, or a table or a privilege is missing.
 		return d.repeat(err)
 	case mayBeOutage && d.databaseInDoubt():
 		return d.repeat(err)
@@ -75,7 +81,8 @@ func (d *decider) engineFailed(err error) Action {
 		return d.claimedElsewhere(err)
 	case sqlstate.IsCollision(err):
 		return d.rerun(err)
-	// The probe comes first, because a server near wraparound refuses all writes with class 54.
+	// The database has refused the message's content. That counts only after a successful probe, because a
+	// server near transaction id wraparound refuses all writes with the same SQLSTATE class, 54.
 	case sqlstate.IsRefusedContent(err) && d.s.Available == Yes && !d.s.Unidentified:
 		return d.permanent(err)
 	}
@@ -106,7 +113,7 @@ func (d *decider) permanent(err error) Action {
 		d.note = LeftToOthers
 		d.stayInLine()
 		return d.store(othersDelay+d.backoff(othersDelay, othersDelay, 1), err)
-	case d.blamed != nil:
+	case d.blamed != nil: // an earlier attempt failed through a breaker that is open now
 		return d.waitForDependency(d.blamed, err)
 	case d.handling():
 		d.spend()
@@ -114,8 +121,8 @@ func (d *decider) permanent(err error) Action {
 	return d.deadLetter(reasonOf(err), err)
 }
 
-// reduceLetter plans a smaller dead letter or event. If that was refused too, the
-// content is not the cause, and the next attempt writes all of it again.
+// reduceLetter plans a smaller dead letter or event after the database has refused the full one. If the
+// smaller one was refused too, the content is not the cause, and the next attempt writes all of it again.
 func (d *decider) reduceLetter(err error) Action {
 	refused := &d.Plan.LetterRefused
 	if errors.As(err, new(*result.EventError)) {
@@ -132,7 +139,7 @@ func (d *decider) reduceLetter(err error) Action {
 // fail counts a failed attempt. It chooses between a retry in memory, a retry from the inbox, and a dead
 // letter.
 func (d *decider) fail(err error) Action {
-	if !d.handling() {
+	if !d.handling() { // only a run of the handler can use an attempt
 		return d.repeat(err)
 	}
 	d.spend()
@@ -149,6 +156,8 @@ func (d *decider) fail(err error) Action {
 	tooLongForMemory := asked > d.c.QuickMaxDelay && !mayOpenBreaker
 	switch {
 	case d.Failures.Attempts >= d.c.QuickAttempts, tooLongForMemory:
+		// The long delays begin. If the error asks for a shorter delay than the backoff, that applies only if
+		// the user has set the number of attempts. See retryRule.defaultAttempts.
 		if !isAsked || rule.defaultAttempts {
 			asked = max(asked, time.Duration(d.s.Random*float64(rule.ceiling(left.used))))
 		}
@@ -164,6 +173,7 @@ func (d *decider) fail(err error) Action {
 	return Action{Kind: RetryHere, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.Failures.Attempts), Err: err}
 }
 
+// spend counts one failed attempt of the message.
 func (d *decider) spend() {
 	d.Failures.Attempts++
 	if d.Failures.Attempts == 1 {
@@ -183,7 +193,7 @@ func (d *decider) refund() (n int) {
 		switch b := d.s.Breakers[call.Breaker]; {
 		case b.Open:
 			d.blamed = call.Breaker
-		case !b.ClosedAt.After(call.at):
+		case !b.ClosedAt.After(call.at): // the breaker has stayed closed since that failure
 			kept = append(kept, call)
 			continue
 		}

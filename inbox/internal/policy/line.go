@@ -29,7 +29,8 @@ func (d *decider) join(b *breaker.Breaker, retryIn, delay time.Duration, cause e
 	return d.storeWaiting(delay, cause)
 }
 
-// stayInLine keeps the place of a message that is postponed, so that the later ones of its key go on waiting.
+// stayInLine keeps a postponed message in its line, if it has one. The later messages of its key then go on
+// waiting.
 func (d *decider) stayInLine() {
 	if d.s.InLine {
 		d.Plan.Place = &result.Place{Line: d.s.Line, Tried: true, RefusedFor: d.Stalls.limitWait, Suspect: d.s.Suspect}
@@ -55,6 +56,8 @@ func (d *decider) behindLine() Action {
 	case d.s.Draining:
 		return Action{Kind: GiveBack, Err: result.ErrDraining}
 	}
+
+	// The delivery may not join a line, so it waits in memory. WaitForRoom lets the key's stored messages pass.
 	d.waits++
 	return Action{Kind: WaitForRoom, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.waits)}
 }

@@ -23,7 +23,7 @@ type Retry struct {
 // retryRule is the retry configuration that applies to one error.
 type retryRule struct {
 	Retry
-	quick int
+	quick int // quick is Config.QuickAttempts: so many attempts run before the long delays begin.
 
 	// defaultAttempts keeps a short Retry-After from replacing the backoff, because the default attempts
 	// must last an hour.
@@ -114,6 +114,8 @@ func (c Config) Window() (shortest, longest time.Duration) {
 		squares += float64(n) * float64(ceiling) * float64(ceiling)
 		failed += n
 	}
+
+	// Each delay is uniform between 0 and its ceiling c, so it has the mean c/2 and the variance c*c/12.
 	low := max(sum/2-6*math.Sqrt(squares/12), 0)
 	high := sum + float64(rule.quick-1)*float64(c.QuickMaxDelay)
 	return time.Duration(min(low, float64(rule.MaxAge))), time.Duration(min(high, float64(rule.MaxAge+max(rule.MaxDelay, c.QuickMaxDelay))))

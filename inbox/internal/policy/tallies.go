@@ -31,7 +31,9 @@ func (ts tallies) add(r Retry, age time.Duration) tallies {
 	if len(ts) == 0 {
 		age = 0 // earlier attempts without a tally may be of this rule
 	}
-	if len(ts) >= maxTallies { // the merged entry has no Delay, so it matches no rule
+
+	// To make room, the two oldest entries are merged. The merged entry has no Delay, so it matches no rule.
+	if len(ts) >= maxTallies {
 		ts[1] = tally{retry: ts[:2].largest(Retry{}), attempts: ts[0].attempts + ts[1].attempts}
 		ts = ts[1:]
 	}

@@ -1,5 +1,9 @@
 // Package result holds the values that attempt and policy exchange. The policy makes
 // a [Plan]; an attempt follows it and returns a [Result].
+//
+// A message's record is its entry in processed_messages. Its row is its entry in inbox_messages, which only a
+// stored message has. An alias is a record under a message's second id, see attempt/alias.go. A surrogate id
+// replaces an unusable one, see attempt/surrogate.go.
 package result
 
 import (
@@ -29,7 +33,7 @@ const (
 	Gone                       // The message's row belongs to another process, or an operator decided on it.
 	Full                       // The inbox has no room.
 	Rejected                   // The message's id or size is unusable, or it has crashed too many processes.
-	Repeat                     // The next attempt avoids the error.
+	Repeat                     // The attempt must be repeated, and the next one will avoid the obstacle.
 	Undone                     // The message's batch was rolled back.
 	Unprepared                 // The handler has asked for a step outside the transaction. The policy never sees this kind.
 
@@ -50,7 +54,8 @@ type Result struct {
 	// Began is the start of the attempt. It is zero for a result that precedes the first one.
 	Began time.Time
 
-	// Stopped is the cause of the context's end, if the attempt failed and its context has ended.
+	// Stopped is the cause of the context's end, if the attempt failed and its context has ended. The message
+	// then goes back to its source or caller, and uses no attempt.
 	Stopped error
 
 	Differs   bool // The record has another fingerprint.
@@ -88,9 +93,10 @@ func Failure(ctx context.Context, kind Kind, err error) Result {
 	return Result{Kind: kind, Err: err, Stopped: context.Cause(ctx)}
 }
 
-// Claim identifies the claim of a failed attempt.
+// Claim identifies the claim of a failed attempt, so that the engine can check whether the handler has
+// committed that claim itself. See attempt/sametx.go.
 type Claim struct {
-	Stamp int64
+	Stamp int64 // Stamp is the time in the claim's record, in microseconds.
 	Err   error // Err is the error of the attempt.
 }
 
@@ -108,7 +114,7 @@ const (
 	// CountCopy counts a copy in the dead letter of a message without an id, unless it is Distinct.
 	// It first looks for the message's own [Plan.LetterInDoubt].
 	CountCopy
-	// PutBehind returns the message's row to its place in the key.
+	// PutBehind makes the message's row wait again behind the earlier rows of its key.
 	PutBehind
 	// RemoveHandled removes the row of a message that another process handled.
 	RemoveHandled
@@ -137,7 +143,8 @@ type Plan struct {
 	// Reason is the reason of the dead letter.
 	Reason dlq.Reason
 
-	// If the database refused the dead letter or its event, a reduced one is written.
+	// These hold the error with which the database has refused the dead letter, or its outbox event. If one is
+	// set, the attempt writes a reduced letter or event.
 	LetterRefused, EventRefused error
 
 	// LetterInDoubt is the dead letter that a COMMIT without an answer may have written.
