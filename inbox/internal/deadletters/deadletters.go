@@ -61,7 +61,8 @@ type Letter struct {
 	// Claim is the record under which the message is replayed. Its Outcome is ignored.
 	Claim dedup.Entry
 
-	// ReusedID is set for a mismatch. It is the id under which the message arrived.
+	// ReusedID is set for a mismatch: a message with a known id and different content. It is the id under
+	// which the message arrived, while Claim has a derived id.
 	ReusedID *dedup.ID
 
 	// Key is the key of the message. It may be empty.
@@ -80,11 +81,12 @@ type Replay struct {
 	// With the zero value any poller may take them.
 	Lease stored.Lease
 
-	// Row may be set for a replay of one letter, and receives the place of its row.
-	// If a trigger drops that row, the replay then fails with [pgx.ErrNoRows].
+	// Row may be set for a replay of one letter. It receives the place of the message's row in the inbox.
+	// If it is set and a trigger drops that row, the replay fails with [pgx.ErrNoRows].
 	Row *stored.Row
 
-	// Edit, if set, runs when the letters are next in the lock order. It may lock and change them.
+	// Edit, if set, runs after the keys and the rows are locked. So it may lock and change the letters
+	// without breaking the lock order.
 	Edit func() error
 }
 
@@ -158,6 +160,7 @@ func (s Store) Reopen(ctx context.Context, tx pgx.Tx, letter Letter, r Replay) e
 	if !reopened {
 		return ErrHandled
 	}
+	// The discard has marked the message's done calls for an operator. The replay needs their results again.
 	if err := s.changeCalls(ctx, tx, s.sql("calls_reopened"), letter); err != nil {
 		return err
 	}
@@ -215,7 +218,7 @@ type Waiting struct {
 
 // Remove is [Store.Discard] for a message that has no dead letter. It moves the message
 // into a new, discarded letter and returns the id of that letter. It returns
-// [pgx.ErrNoRows] if the message was handled or died meanwhile.
+// [pgx.ErrNoRows] if the message was handled or became a dead letter meanwhile.
 func (s Store) Remove(ctx context.Context, tx pgx.Tx, w Waiting, by string, limits dedup.Limits) (int64, error) {
 	// If the message is a timer, it first moves into the inbox. That locks the timer before the claim, in the
 	// same order as the other writers of timers.
@@ -243,8 +246,9 @@ func (s Store) Remove(ctx context.Context, tx pgx.Tx, w Waiting, by string, limi
 }
 
 // claimAsSkipped takes over the records of stored or dead messages, and returns the letters
-// that it has claimed. It waits for a running handler. If that commits, its letter is left out.
-// The done calls of the claimed messages then need an operator.
+// that it has claimed. It waits for a running handler. If that handler commits, its letter is left out.
+// It also marks the done calls of the claimed messages for an operator, because no handler will use their
+// results.
 func (s Store) claimAsSkipped(ctx context.Context, tx pgx.Tx, letters []Letter, limits dedup.Limits) ([]Letter, error) {
 	letters = slices.SortedFunc(slices.Values(letters), func(a, b Letter) int {
 		return bytes.Compare(a.Claim.MessageID[:], b.Claim.MessageID[:])
@@ -267,8 +271,8 @@ func (s Store) claimAsSkipped(ctx context.Context, tx pgx.Tx, letters []Letter, 
 	return claimed, s.changeCalls(ctx, tx, s.sql("calls_unused"), claimed...)
 }
 
-// queueKeepReused renews the records through which copies of mismatches are recognised.
-// It may insert one, so it counts as a claim in the lock order.
+// queueKeepReused calls [stored.Table.QueueKeepReused] for each mismatch, so that its copies are still
+// recognised. That may insert a record, so it counts as a claim in the lock order.
 func (s Store) queueKeepReused(b *pgx.Batch, letters []Letter) {
 	for _, l := range letters {
 		if l.ReusedID != nil {
@@ -300,7 +304,8 @@ func (s Store) queueKeyLocks(b *pgx.Batch, letters []Letter) {
 	}
 }
 
-// queueGuard makes the batch fail with [ErrChanged] if tx asks for another version of the letter.
+// queueGuard makes the batch fail with [ErrChanged] if the letter is no longer as the operator saw it. Only
+// a tx that is a [control.LetterGuard] asks for this check.
 func queueGuard(b *pgx.Batch, tx pgx.Tx, letters []Letter) {
 	if guard, ok := tx.(control.LetterGuard); ok {
 		guard.QueueGuard(b).Exec(ChangesAll(letters))

@@ -20,8 +20,8 @@ import (
 //go:embed queries
 var queries embed.FS
 
-// endTimeout is how long End retries. After a shorter outage the mark is gone before
-// another process can receive the message.
+// endTimeout is how long [Journal.End] retries. If an outage is shorter, End still removes the mark before
+// another process can receive the message, and mistake the mark for a crash.
 const endTimeout = 2 * time.Second
 
 // Journal holds the crash marks of one consumer. It is safe for concurrent use.
@@ -59,6 +59,7 @@ func (j *Journal) Crashes(ctx context.Context, id dedup.ID) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("read the message's row in the journal: %w", err)
 	}
+	// The read may have seen each own mark that was added before it ended, and not removed before it began.
 	return max(all-(after.added-before.removed), 0), nil
 }
 
@@ -86,7 +87,7 @@ func (j *Journal) End(ctx context.Context, id dedup.ID) error {
 	}
 }
 
-// CatchUp removes the marks that an outage left. After an error it keeps the rest.
+// CatchUp removes the marks that an outage has left. After an error, the remaining ones wait for the next call.
 func (j *Journal) CatchUp(ctx context.Context) {
 	j.mu.Lock()
 	ids := j.ended

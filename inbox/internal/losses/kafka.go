@@ -10,7 +10,8 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// errUnproven is the cause of the alarm for a checkpoint without a row.
+// errUnproven is the cause of the alarm for a checkpoint that has no row in partition_offsets. A checkpoint,
+// or mark, is the copy in Kafka of an offset that the database has.
 var errUnproven = errors.New("its marks are of another database, and partition_offsets was not copied: " +
 	"check that no effect is missing, then restart the consumer")
 
@@ -21,8 +22,8 @@ type Tracker struct {
 	cfg   *Config
 	known *knownLosses
 
-	// hasWatched is set after the first successful Sync. A missing privilege is then a
-	// failure like any other, because it may be the sign of a restore.
+	// hasWatched is set after the first successful Sync. Until then, a missing privilege only turns the check
+	// off. Afterwards it is a failure like any other, because it may be the sign of a restore.
 	hasWatched bool
 
 	warnedOfPrivilege sync.Once
@@ -34,7 +35,7 @@ type Tracker struct {
 	// open holds the losses of the last Sync.
 	open []lostcommits.Loss
 
-	// endInterruption is nil unless a loss waits for a decision.
+	// endInterruption is the result of [Config.ReportPause]. It is nil unless a loss waits for a decision.
 	endInterruption func(recovered bool)
 }
 
@@ -130,7 +131,8 @@ func (k *Tracker) logOf(l lostcommits.Loss) *slog.Logger {
 		slog.Int64("from_offset", l.Gap.From), slog.Int64("to_offset", l.Gap.To), slog.Time("since", l.Since))
 }
 
-// reportInterruption begins or ends the interruption, to match the open losses.
+// reportInterruption reports that intake is paused while a loss waits for an operator's decision. It ends
+// that report when no loss waits any more.
 func (k *Tracker) reportInterruption(ctx context.Context) {
 	switch i := slices.IndexFunc(k.open, lostcommits.Loss.Pauses); {
 	case i >= 0 && k.endInterruption == nil:

@@ -45,14 +45,15 @@ type Config struct {
 type Watch struct {
 	cfg       Config
 	known     knownLosses
-	witnesses *witness.Book
-	logged    pace.Throttle
+	witnesses *witness.Book // witnesses are the acknowledged messages whose records a check looks for.
+	logged    pace.Throttle // logged limits the warnings about failed checks.
 
 	// againAt is the time after which [Watch.Meet] checks again, because a span is open or the last check has
 	// failed. Otherwise it is nil. A process without Run or Work makes no periodic checks, and relies on this.
 	againAt atomic.Pointer[time.Time]
 
-	// checking has capacity 1. It guards the fields below.
+	// checking is a lock: it has capacity 1, and a check holds it. Unlike with a mutex, a wait for it can be
+	// cancelled. It guards the fields below. open has the spans that no operator has closed yet.
 	checking chan struct{}
 	open     []lostcommits.Loss
 	alarm    unwatchedAlarm
@@ -70,7 +71,8 @@ func (w *Watch) Open() []lostcommits.Loss { return w.known.all() }
 // shows none. It is not safe for concurrent use.
 type unwatchedAlarm struct{ endAlarm func() }
 
-// set raises the alarm, or ends it if cause is nil. An outage of the database has its own report.
+// set raises the alarm, or ends it if cause is nil. It also ends the alarm during an outage of the database,
+// which has its own report.
 func (a *unwatchedAlarm) set(cfg *Config, subject string, cause error) {
 	if cause == nil || cfg.Monitor.DatabaseIsDown() {
 		a.clear()
@@ -97,7 +99,7 @@ func (a *unwatchedAlarm) clear() {
 type knownLosses struct {
 	mu sync.Mutex // guards byTracker
 
-	// byTracker has the key nil for the losses of sources that cannot go back.
+	// byTracker has the key nil for the losses of the [Watch] itself, whose sources cannot read messages again.
 	byTracker map[*Tracker][]lostcommits.Loss
 }
 

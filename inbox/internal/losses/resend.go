@@ -67,7 +67,7 @@ func (w *Watch) Meet(ctx context.Context, server durable.Server) {
 		err := errors.Join(w.search(ctx), w.record(recording))
 		w.conclude(ctx, err)
 		w.warn(ctx, err)
-	default: // no message waits for another's check
+	default: // another check is in progress, and the message must not wait for it
 	}
 }
 
@@ -98,14 +98,14 @@ func (w *Watch) check(ctx context.Context) error {
 	return err
 }
 
-// conclude notes the result of a check.
+// conclude raises or ends the alarm after a check, and sets the time at which [Watch.Meet] checks again.
 func (w *Watch) conclude(ctx context.Context, err error) {
 	if err == nil || ctx.Err() == nil {
 		w.alarm.set(&w.cfg, "", err)
 	}
 	var again *time.Time
 	if err != nil || len(w.open) > 0 {
-		again = new(time.Now().Add(2 * checkEvery)) // Run comes first, if there is one
+		again = new(time.Now().Add(2 * checkEvery)) // if Run is active, its next check comes first
 	}
 	w.againAt.Store(again)
 }
@@ -170,7 +170,8 @@ func (w *Watch) record(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	closed := slices.DeleteFunc(recorded, lostcommits.Loss.IsOpen) // a missing row is no decision
+	// Only a closed row ends a span. A missing row does not, because a restore may have removed it.
+	closed := slices.DeleteFunc(recorded, lostcommits.Loss.IsOpen)
 	w.open = lacking(w.open, closed)
 	w.known.set(nil, slices.Clone(w.open))
 	return nil

@@ -38,7 +38,8 @@ func (k *Keeper) PurgeEvery(every, check time.Duration) {
 	k.rhythm = purgeloop.Rhythm{Every: every, Check: check}
 }
 
-// PurgeOnce returns the number of rows that it has changed, even with an error.
+// PurgeOnce makes one purge of the records, the dead letters and the decisions, as far as the config asks for
+// each. It returns the number of rows that it has changed, even with an error.
 func (k *Keeper) PurgeOnce(ctx context.Context, progress func(int64, float64)) (purged int64, err error) {
 	if k.cfg.purgesRecords() {
 		purged, err = k.purgeRecords(ctx, progress)
@@ -67,7 +68,8 @@ func (k *Keeper) PurgeOnce(ctx context.Context, progress func(int64, float64)) (
 
 // purgeRecords deletes expired records, the calls of messages that have no record, and old crash marks.
 func (k *Keeper) purgeRecords(ctx context.Context, progress func(int64, float64)) (int64, error) {
-	if k.cfg.HasBacklog() { // the messages that wait in the broker would become too old
+	// After an operator's pause, old messages may still wait in the broker. A purge would make them too old.
+	if k.cfg.HasBacklog() {
 		return 0, nil
 	}
 	if waits, err := k.hasOpenGap(ctx); waits || err != nil {
@@ -99,11 +101,12 @@ func (k *Keeper) hasOpenGap(ctx context.Context) (bool, error) {
 }
 
 // requestPurge asks the next consumer that scans the table to purge this consumer's records too. Each scan
-// reads the whole table, so consumers share it. It returns false if the caller must scan. That also happens
-// if its last request is still open, so no consumer depends on another.
+// reads the whole table, so consumers share it. requestPurge returns false if the caller must scan. That also
+// happens if this consumer's last request is still open, so no consumer depends on another.
 //
-// The request holds the cutoff of this moment. So a scan deletes only records that this process
-// would have deleted. The recorded settings would not be safe: any process that starts overwrites them.
+// The request holds the cutoff of this moment: the time before which records may be deleted. So a scan deletes
+// only records that this process would have deleted. To take the retention from the consumer's recorded
+// settings would not be safe, because any process that starts overwrites them.
 func (k *Keeper) requestPurge(ctx context.Context, retention time.Duration) (requested bool, err error) {
 	tag, err := k.cfg.Pool.Exec(ctx, k.sql("request_purge"), dedup.ConsumerID(k.cfg.Consumer), retention, k.rhythm.Every)
 	if err != nil && !purgesAlone(err) {
@@ -129,14 +132,15 @@ func (k *Keeper) scanRecords(ctx context.Context, retention time.Duration, progr
 
 // takePurgeRequests returns the present age of the cutoff that each other consumer has requested.
 // It drops the request of a consumer that has since been paused, or has lost commits.
-// After a raise of the retention, it leaves the request to that consumer.
+// If a consumer's retention was raised since its request, the request stays open, and that consumer scans itself.
 func (k *Keeper) takePurgeRequests(ctx context.Context) (map[string]time.Duration, error) {
 	ages := make(map[string]time.Duration)
 	var name string
 	var cutoff, now pgtype.Timestamptz
 	err := pgscan.Each(ctx, k.cfg.Pool, []any{&name, pgscan.Time(&cutoff), pgscan.Time(&now)}, func() {
 		age := now.Time.Sub(cutoff.Time)
-		if name != k.cfg.Consumer && age >= dedup.MinRetention { // a younger one comes from another server's clock
+		// No retention is below the minimum, so a younger cutoff comes from another server's clock.
+		if name != k.cfg.Consumer && age >= dedup.MinRetention {
 			ages[name] = age
 		}
 	}, k.sql("take_purge_requests"), dedup.ConsumerID(k.cfg.Consumer))

@@ -59,7 +59,7 @@ type Config struct {
 	DecisionRetention     time.Duration
 	StatementTimeout      time.Duration
 
-	// Settings returns the consumer's settings for the doctor. They are recorded with the retention.
+	// Settings returns the consumer's settings, which "semel doctor" checks. They are recorded with the retention.
 	Settings func() dedup.Settings
 
 	// HasBacklog reports whether messages of an operator's pause may still wait.
@@ -75,7 +75,8 @@ type Keeper struct {
 	// longest is the longest time that a webhook handler of this process has asked for.
 	longest atomic.Int64
 
-	// stored is the value of longest that needs no further write.
+	// stored is the value that longest had at the last write to the database. If longest is higher, another
+	// write is due.
 	stored atomic.Int64
 
 	// noted reports that the recorded settings have the current retention.
@@ -101,7 +102,8 @@ func (k *Keeper) asked() time.Duration { return time.Duration(k.longest.Load()) 
 
 func (k *Keeper) isStored() bool { return k.stored.Load() >= k.longest.Load() }
 
-// Record is the step of the start that stores the retention and the settings. It only logs a failure.
+// Record stores the retention and the settings when the consumer starts. It only logs a failure, and
+// [Keeper.CatchUp] tries again.
 func (k *Keeper) Record(ctx context.Context, db dedup.DB) {
 	k.warnOfSettings(ctx, k.noteSettings(ctx, db))
 }
@@ -136,9 +138,9 @@ func (k *Keeper) CatchUp(ctx context.Context) {
 	}
 }
 
-// noteSettings stores the providers' time, and records the settings with the retention that
-// results. It repeats if another process has raised that time meanwhile, or the doctor would
-// see an outdated retention. It runs only as a step of the start.
+// noteSettings stores the providers' retention, and records the settings with the retention that results. It
+// repeats if another process has raised the providers' retention meanwhile. Otherwise "semel doctor" would
+// see an outdated value. It runs only within the start checks or [startup.Checks.Repeat], so calls never overlap.
 func (k *Keeper) noteSettings(ctx context.Context, db dedup.DB) error {
 	ctx, cancel := context.WithTimeout(ctx, k.cfg.StatementTimeout)
 	defer cancel()
@@ -162,7 +164,7 @@ func (k *Keeper) noteSettings(ctx context.Context, db dedup.DB) error {
 	}
 }
 
-// agreeOnRetention raises the stored time of the providers to asked, and returns the
+// agreeOnRetention raises the providers' retention in the database to asked, and returns the
 // retention by which this process purges.
 func (k *Keeper) agreeOnRetention(ctx context.Context, db dedup.DB, asked time.Duration) (time.Duration, error) {
 	var microseconds int64

@@ -17,6 +17,8 @@ func boundHeaders(headers handler.Headers) (kept handler.Headers, omitted int) {
 		const overhead = 16 // lengths, type, and the binary form of a short number
 		return overhead + len(headers[i].Name) + len(headers[i].Value)
 	}
+
+	// Take the smallest headers while they fit, and then restore their original order.
 	order := make([]int, len(headers))
 	for i := range order {
 		order[i] = i

@@ -27,7 +27,7 @@ import (
 // typeOfDead is the type of the event of a message that has no usable one.
 const typeOfDead = "dead-letter"
 
-// Route is the destination of such events. It is safe for concurrent use.
+// Route is the destination of the events of dead letters. It is safe for concurrent use.
 type Route struct {
 	// Name is the aggregate type of the events. If it is empty, no event is written.
 	Name    string
@@ -48,10 +48,13 @@ func (r Route) Write(ctx context.Context, tx pgx.Tx, received *handler.Message, 
 	if r.Name == "" || relayhint.IsDeadLetter(received) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(handler.WithCause(ctx, nil), r.Timeout) // the caller of Process is not the cause
+
+	// The outbox fills an event's fields from the [handler.Cause] in ctx. A caller of Process may have passed
+	// one, but that is not the cause of this event.
+	ctx, cancel := context.WithTimeout(handler.WithCause(ctx, nil), r.Timeout)
 	defer cancel()
 	original := *letter
-	original.Message = msgrow.AsReceived(letter.Message) // a derived key means nothing to other consumers
+	original.Message = msgrow.AsReceived(letter.Message) // a key from Config.Key means nothing to other consumers
 	event := letterEvent(r.Name, &original, refused)
 	if len(original.Message.Key) > 0 { // other processes may have letters of this key: their commits decide the order
 		if err := outbox.Lock(ctx, tx, event.AggregateType, event.AggregateID); err != nil {
@@ -65,8 +68,8 @@ func (r Route) Write(ctx context.Context, tx pgx.Tx, received *handler.Message, 
 }
 
 // letterEvent is the original message with a new id and headers that describe its
-// failure. The new id identifies a republished event, the original id a repeated
-// failure.
+// failure. By the new id, a reader can tell that the event was published twice. By the original id, in a
+// header, it can tell that the same message has failed again.
 func letterEvent(route string, letter *dlq.Letter, refused error) outbox.Event {
 	msg := *letter.Message
 	var changes []string
@@ -93,6 +96,7 @@ func letterEvent(route string, letter *dlq.Letter, refused error) outbox.Event {
 		changed("%d headers left out: an event inherits at most %d bytes of headers", omitted, maxRoutedHeaders)
 	}
 
+	// Further headers keep a key or a type that had to be replaced, and list the changes.
 	var more handler.Headers
 	add := func(name string, value []byte) { more = append(more, handler.Header{Name: name, Value: value}) }
 	key := keyOf(letter)
@@ -124,8 +128,8 @@ func letterEvent(route string, letter *dlq.Letter, refused error) outbox.Event {
 	}
 }
 
-// keyOf returns the message's key or a substitute. Letters of one key get the same
-// result.
+// keyOf returns the event's aggregate id: the message's key, or a substitute if that key is missing or
+// unusable. Letters of one key get the same result.
 func keyOf(letter *dlq.Letter) string {
 	msg := letter.Message
 	switch {

@@ -99,6 +99,8 @@ func (c *Checks) checkPooler(ctx context.Context, first *pgxpool.Conn) error {
 	if first.Conn().Config().DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
 		return nil
 	}
+
+	// If there is a pooler, two connections can test whether it keeps prepared statements.
 	between, err := pooler.IsBetween(ctx, first.Conn())
 	c.pooled.Store(between)
 	if !between || c.cfg.Pool.Config().MaxConns < 2 { // one connection may always get the same session
@@ -155,8 +157,9 @@ func (c *Checks) checkSequences(ctx context.Context, conn *pgxpool.Conn) error {
 	return fmt.Errorf("%s: stop all writers, and run %s", strings.Join(findings, "; "), strings.Join(repairs, "; "))
 }
 
-// readSequences also finds the state of the inbox's sequence if the role may not read it.
-// That sequence decides the order of a key, and no error would reveal that it is behind.
+// readSequences returns the state of Semel's sequences. If the role may not read the inbox's sequence,
+// readSequences draws a value from it, with an insert that it rolls back. That sequence decides the order of
+// a key, and no error would reveal that it is behind.
 func (c *Checks) readSequences(ctx context.Context, conn *pgxpool.Conn) ([]sequences.Sequence, error) {
 	tx, err := conn.Begin(ctx)
 	if err != nil {
@@ -192,7 +195,8 @@ func (c *Checks) checkCodec(ctx context.Context) error {
 	return err
 }
 
-// checkIsolation asks the server, because a role or database default may set the level.
+// checkIsolation refuses an isolation level that the consumer's ordering or Serial does not support. It asks
+// the server, because a role or database default may set the level.
 func (c *Checks) checkIsolation(ctx context.Context, conn *pgxpool.Conn) error {
 	if c.cfg.Ordering == "" && !c.cfg.Serial {
 		return nil

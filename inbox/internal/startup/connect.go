@@ -43,12 +43,13 @@ func (c *Checks) connect(ctx context.Context) (conn *pgxpool.Conn, release func(
 		select {
 		case permits <- struct{}{}:
 			return c.connectOutsidePool(ctx, func() { <-permits })
-		default:
+		default: // both temporary connections are in use, so wait for the pool again
 		}
 	}
 }
 
-// connectOutsidePool calls releasePermit once it has no temporary connection any more.
+// connectOutsidePool opens a temporary connection. releasePermit is called when that connection is closed,
+// or could not be opened.
 func (c *Checks) connectOutsidePool(ctx context.Context, releasePermit func()) (conn *pgxpool.Conn, release func(), err error) {
 	temporary, err := poolconfig.Open(ctx, c.cfg.Pool.Config(), 1)
 	if err != nil {

@@ -39,7 +39,8 @@ type Config struct {
 	Ordering  string
 	TxOptions pgx.TxOptions
 
-	// Serial refuses REPEATABLE READ. Its snapshot would be older than the wait for another process's handler.
+	// Serial makes the checks refuse REPEATABLE READ. A serial transaction may first wait for another process's
+	// handler. At that level its snapshot would be older than the wait, and miss that handler's writes.
 	Serial bool
 
 	// Join is the last step, on the connection of the checks. Its error fails them.
@@ -58,6 +59,7 @@ type Checks struct {
 	// pooled reports that prepared statements go through a pooler.
 	pooled atomic.Bool
 
+	// outside limits the temporary connections, see connect.go.
 	outside *outsidePool
 }
 

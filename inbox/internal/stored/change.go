@@ -19,7 +19,7 @@ func (t *Table) PutOff(ctx context.Context, db DB, r *Row, d Delay) error {
 	return err
 }
 
-// SetAttempts lowers the failed attempts of a row.
+// SetAttempts lowers the failed attempts of a row, after an outage has explained some of them.
 func (t *Table) SetAttempts(ctx context.Context, db DB, r *Row, attempts int) error {
 	_, err := t.exec(ctx, db, t.sql("set_attempts"), r.ID, r.Owner, attempts)
 	return err
@@ -31,7 +31,7 @@ func (t *Table) Exists(ctx context.Context, db DB, r *Row) (bool, error) {
 	return n > 0, err
 }
 
-// QueueGone queues the opposite of [Table.Exists].
+// QueueGone queues the check of [Table.Exists]. It sets gone if the row has changed or disappeared.
 func (t *Table) QueueGone(b *pgx.Batch, r *Row, gone *bool) {
 	q := b.Queue(t.sql("has_place"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay, r.ownerToCheck(), r.Attempts)
 	q.Exec(func(tag pgconn.CommandTag) error {
@@ -40,14 +40,15 @@ func (t *Table) QueueGone(b *pgx.Batch, r *Row, gone *bool) {
 	})
 }
 
-// Park turns a row into the placeholder of its dead letter. It reports false if the
-// lease has another owner. The caller holds the key's lock.
+// Park turns a row into the placeholder of its dead letter, so that it keeps blocking its key. It reports
+// false if the lease has another owner. The caller holds the key's lock.
 func (t *Table) Park(ctx context.Context, db DB, r *Row, letterID int64) (bool, error) {
 	n, err := t.exec(ctx, db, t.sql("park"), r.ID, letterID, r.Owner)
 	return n > 0, err
 }
 
-// QueuePutBehind queues the return of a row that was taken before its turn.
+// QueuePutBehind queues the return of a row that was taken although its key has an earlier row. The row then
+// waits behind that one.
 func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row) {
 	t.QueueLock(b, r.Key)
 	b.Queue(t.sql("put_behind"), t.consumer, r.ID, r.Owner)
@@ -90,7 +91,8 @@ type Replay struct {
 	LetterID int64
 	Key      []byte
 
-	// Row, if set, receives the place of the row. Only the first replay of a call may set it.
+	// Row, if set, receives the seq of the row, and the value that identifies this replay. Only the first
+	// replay in a call of [Table.QueueReplays] may set it.
 	Row *Row
 }
 

@@ -12,8 +12,9 @@ const (
 	// If a read from the start of the index passes at most cheapRead entries, every poll begins there.
 	cheapRead = 1000
 
-	// Otherwise each entry delays the next such read by pausePerEntry, about 50 times its cost.
-	// The longest pause is the default lease, for which a crash delays a message too.
+	// Otherwise each entry delays the next such read by pausePerEntry, which is about 50 times the cost of
+	// reading the entry. The longest pause equals the default lease, because a crash can delay a message for
+	// that long anyway.
 	pausePerEntry = 4 * time.Microsecond
 	longestPause  = time.Minute
 
@@ -40,8 +41,8 @@ type cursor struct {
 	floor  time.Time
 	server durable.Server
 
-	// settled is a time at which only transactions were writing that have since ended. mark is the next
-	// candidate: its time becomes settled when its transactions have ended too.
+	// settled is the time up to which the floor may move: all transactions that were writing at that time have
+	// ended. mark is the next candidate. Its time becomes settled when its transactions have ended too.
 	settled time.Time
 	mark    writers
 
@@ -63,7 +64,8 @@ type writers struct {
 
 // poll is one read of an index, with its findings.
 type poll struct {
-	// from is the floor or -infinity. The poll looks ahead for the next due row, without a limit if that is NULL.
+	// from is where the read begins: the floor, or -infinity. ahead limits how far into the future the poll
+	// looks for the next due row. NULL means no limit.
 	from  pgtype.Timestamptz
 	ahead pgtype.Interval
 
@@ -74,14 +76,15 @@ type poll struct {
 	taken   int
 	entries int64
 
-	// left is the earliest time among the rows that it left, and until the wait for the next due one. Each may be NULL.
+	// left is the earliest due time among the rows that the poll has not taken. until is the time from now to
+	// the next due row. Each may be NULL.
 	left  pgtype.Timestamptz
 	until pgtype.Interval
 }
 
 func (p *poll) isFromStart() bool { return p.from.InfinityModifier == pgtype.NegativeInfinity }
 
-// begin returns the next poll.
+// begin returns the next poll. It reads from the start if the floor is unknown, or if such a read is due.
 func (c *cursor) begin(now time.Time) *poll {
 	if c.floor.Unix() <= 0 || !now.Before(c.restart) {
 		c.restart = now.Add(c.pause) // if this read times out, the next poll still has the floor
@@ -98,12 +101,12 @@ func (c *cursor) begin(now time.Time) *poll {
 func (c *cursor) end(p *poll, now time.Time) (valid bool) {
 	clockWentBack := p.writers.at.Before(c.mark.at)
 	if !p.server.Is(c.server) || clockWentBack {
-		*c = cursor{server: p.server}
+		*c = cursor{server: p.server} // the cursor's times and transaction ids no longer apply
 		if !p.isFromStart() {
 			return false
 		}
 	}
-	if p.writers.oldest >= c.mark.next {
+	if p.writers.oldest >= c.mark.next { // all transactions of the mark have ended
 		c.settled, c.mark = c.mark.at, p.writers
 	}
 	c.floor, c.busy = c.settled, p.taken > 0

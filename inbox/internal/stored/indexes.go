@@ -15,7 +15,7 @@ import (
 // cannot: on an empty table, a scan is cheaper even than a lookup by ctid. So these run with enable_seqscan
 // off. The setting is restored afterwards, because handlers share the transaction.
 const (
-	// CASE fixes the order of its two calls.
+	// scansOff saves the current setting, and then turns scans off. CASE fixes the order of these two calls.
 	scansOff = `CASE WHEN set_config('semel_saved.enable_seqscan', current_setting('enable_seqscan'), true) IS NOT NULL
     THEN set_config('enable_seqscan', 'off', true) END`
 

@@ -13,10 +13,14 @@ import (
 	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
+// This file keeps the order within a key. The key's rows are ordered by their seq. With ordered messages,
+// only the first row has a ready time, and the transaction that removes it makes the next one ready. If that
+// was missed, for example because an operator deleted a row, Unpark and the Resume methods repair the key.
+
 // Last is the seq of a message that is not stored: all stored ones come before it.
 const Last int64 = math.MaxInt64
 
-// KeyHash stands for a key in the table. It is NULL for an empty key.
+// KeyHash returns the hash by which the table finds the rows of a key. It is NULL for an empty key.
 func KeyHash(key []byte) pgtype.Int8 {
 	return pgtype.Int8{Int64: keyhash.Of(key), Valid: len(key) > 0}
 }
@@ -66,7 +70,8 @@ func (t *Table) Unpark(ctx context.Context, db DB) (int64, error) {
 	return t.execWithIndexes(ctx, db, t.sql("unpark_settled"))
 }
 
-// Search is the position of a walk through all keys. The zero value is before the first key.
+// Search is the position of a walk through all keys that have waiting rows, see [Table.ResumeFirst]. The zero
+// value is before the first key.
 type Search struct{ reached pgtype.Int8 }
 
 // AtStart reports whether the next step begins a new walk.
@@ -94,7 +99,8 @@ func (t *Table) ResumeFirst(ctx context.Context, db DB, s *Search) (readied int6
 	return readied, nil
 }
 
-// ResumeAll makes all rows ready that wait behind another.
+// ResumeAll makes all rows ready that wait behind another, except those in a line. It serves a consumer that
+// has turned ordering off.
 func (t *Table) ResumeAll(ctx context.Context, db DB) (int64, error) {
 	return t.resumeInBatches(ctx, db, t.sql("resume_behind"))
 }
@@ -104,6 +110,7 @@ func (t *Table) ResumeFuture(ctx context.Context, db DB) (int64, error) {
 	return t.resumeInBatches(ctx, db, t.sql("resume_future"))
 }
 
+// resumeInBatches repeats sql until it changes less than a full batch, and returns the number of changed rows.
 func (t *Table) resumeInBatches(ctx context.Context, db DB, sql string) (total int64, err error) {
 	const atOnce = 5000
 	for n := int64(atOnce); n == atOnce && err == nil; total += n {

@@ -19,7 +19,8 @@ const lockedTimerDelay = 100 * time.Millisecond
 type cursors struct {
 	rows, timers cursor
 
-	// datedBack reports that a statement of this process may have made a row ready in the past.
+	// datedBack reports that a statement of this process may have given a row a ready time in the past. That time
+	// may lie before the floor of the [cursor], so the next poll reads from the start.
 	datedBack atomic.Bool
 }
 
@@ -37,6 +38,7 @@ func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, terms Terms,
 	}
 	began := time.Now()
 	p := c.begin(began)
+	// A floor is valid on one server only. So a poll from the floor names that server, and takes nothing elsewhere.
 	started := pgtype.Timestamptz{Time: c.server.Started, Valid: !p.isFromStart()}
 	due, err = t.poll(ctx, db, c, p, "inbox_messages_consumer_id_ready_at_idx", t.sql("next_due"), func(b *pgx.Batch) {
 		args := []any{t.consumer, owner, Interval(terms.Full), n, int64(maxBytes), p.from, started, c.server.Table, Interval(terms.First), Interval(terms.Grace)}
@@ -65,8 +67,8 @@ func (t *Table) MoveDueTimers(ctx context.Context, db DB, n int, ordered bool) (
 	due, err = t.poll(ctx, db, c, p, "timers_consumer_id_due_at_idx", t.sql("next_timer"), func(b *pgx.Batch) {
 		b.Queue(t.sql("move_timers"), t.consumer, n, p.from, ordered).QueryRow(func(row pgx.Row) error { return row.Scan(&p.taken, pgscan.Time(&earliest)) })
 	})
-	t.cursors.rows.lower(earliest) // each row is ready since the due time of its timer
-	if err != nil || p.taken == n {
+	t.cursors.rows.lower(earliest)  // each row is ready since the due time of its timer
+	if err != nil || p.taken == n { // after n timers, more may be due at once
 		return 0, err
 	}
 	if p.left.Valid {
@@ -94,10 +96,12 @@ func (t *Table) IsIdle(ctx context.Context, db DB, ahead time.Duration) (bool, e
 	return err == nil && writable && idle, err
 }
 
-// poll runs the statement that take queues, and then next, which finds the next due row.
-// Both read index. It takes one round trip, and moves the cursor.
+// poll runs the statement that take queues, and then the SQL in next, which finds the next due row. Both read
+// the named index, and poll counts the entries that they pass. It takes one round trip, moves the cursor, and
+// returns the time until the next poll is useful.
 func (t *Table) poll(ctx context.Context, db DB, c *cursor, p *poll, index, next string, take func(*pgx.Batch)) (due time.Duration, err error) {
-	// The batch ignores a cancellation, which could leave rows leased. They would later count as abandoned.
+	// The batch ignores the end of ctx. A cancellation could leave rows leased without this process knowing, and
+	// they would later count as abandoned.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout)
 	defer cancel()
 	index = pgx.Identifier{t.schema, index}.Sanitize()
@@ -119,11 +123,11 @@ func (t *Table) poll(ctx context.Context, db DB, c *cursor, p *poll, index, next
 	}
 	p.writers.at, p.entries = at.Time, after-before
 	switch valid := c.end(p, time.Now()); {
-	case !valid:
+	case !valid: // the floor did not apply, so poll again at once
 		return 0, nil
 	case p.until.Valid:
 		return duration(p.until), nil
-	case p.ahead.Valid:
+	case p.ahead.Valid: // nothing is due as far as the poll has looked
 		return duration(p.ahead), nil
 	}
 	return math.MaxInt64, nil

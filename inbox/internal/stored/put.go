@@ -27,6 +27,7 @@ type Delay struct {
 	Tallies  string // Tallies is stored after Errors, as one more element.
 }
 
+// failing returns the time since the first failure, or NULL if no attempt has failed.
 func (d *Delay) failing() pgtype.Interval {
 	if d.Attempts == 0 {
 		return pgtype.Interval{}
@@ -65,13 +66,14 @@ type NewRow struct {
 	OnlyOn durable.Server
 }
 
-// Put is the result of [Table.QueuePut].
+// Put is the result of [Table.QueuePut]. Ready reports that the row has a ready time, so it is neither parked
+// nor behind its key.
 type Put struct{ Inserted, Ready bool }
 
 // QueuePut queues the lock of the key and the insert behind its rows.
 func (t *Table) QueuePut(b *pgx.Batch, r *NewRow, put *Put) {
 	msg, key := r.Message, KeyHash(r.Message.Key)
-	if r.LetterID != 0 {
+	if r.LetterID != 0 { // a parked row needs only the key, because its dead letter has the message
 		msg = &handler.Message{Key: msg.Key}
 	}
 	args := append(t.leadingArgs(r, key), r.Ordered, int64(r.MaxPerKey), pgtype.Int8{Int64: r.LetterID, Valid: r.LetterID != 0})
@@ -95,6 +97,7 @@ func (t *Table) ClaimAndPut(ctx context.Context, db pgscan.Querier, r *NewRow, l
 	return claimed, err
 }
 
+// leadingArgs returns $1 to $8, which store.sql and store_at_once.sql share.
 func (t *Table) leadingArgs(r *NewRow, key pgtype.Int8) []any {
 	return []any{t.consumer, key, r.Claim.MessageID, r.Claim.Fingerprint, r.Attempts, r.failing(), r.errors(), Interval(r.For)}
 }
@@ -139,7 +142,8 @@ func (t *Table) PutAll(ctx context.Context, tx pgx.Tx, rows []*NewRow) (refused 
 	return nil, nil
 }
 
-// span holds the places of the first and the last row of a key.
+// span holds the places of the first and the last row of a key. The column place numbers the rows of one key,
+// so two rows tell how many the key has, without counting them.
 type span struct{ first, last int64 }
 
 // lockKeys locks the keys of ordered rows, sorted to avoid deadlocks, and reads their spans.

@@ -24,6 +24,7 @@ var queries embed.FS
 // margin moves the start of a loss back, to cover the messages that other processes had in progress then.
 const margin = time.Minute
 
+// errStandby fails a check on a standby. A record that is missing there may still arrive.
 var errStandby = errors.New("the server is a standby, which may only be late")
 
 // DB is a pool or a connection.
@@ -125,13 +126,16 @@ func (b *Book) read(ctx context.Context, db DB, witnesses []Witness) (server dur
 	return server, e, err
 }
 
-// span returns the time since which messages are lost, if any is.
+// span reports whether messages are lost, and returns the time since which they must be sent again.
 func (b *Book) span(ctx context.Context, db DB, witnesses []Witness, e evidence) (since time.Time, lost bool, err error) {
 	v := judge(witnesses, e)
 	if v.missing == nil {
 		return time.Time{}, false, nil
 	}
-	if v.proven.IsZero() { // the loss may have begun before this process did
+
+	// If no witness proves a surviving commit, the loss may have begun before this process did. Its start is
+	// then dated by a sample of the consumer's records, or else by the last migration.
+	if v.proven.IsZero() {
 		var record, migration pgtype.Timestamptz
 		err := db.QueryRow(ctx, b.sql("survivors"), b.consumer, v.missing.Began).Scan(pgscan.Time(&record), pgscan.Time(&migration))
 		switch {

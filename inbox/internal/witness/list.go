@@ -26,8 +26,8 @@ type Witness struct {
 	// The record's transaction ran between Began and Ended.
 	Began, Ended time.Time
 
-	// Sent is the earliest time by which a sender may know the message. It also covers the
-	// messages that were dropped from the list before this one.
+	// Sent is the earliest time under which the sender may list the message, such as the time of its event. It
+	// also covers the witnesses before this one that [list.thin] has dropped.
 	Sent time.Time
 }
 
@@ -61,8 +61,9 @@ func (l *list) add(w Witness) {
 
 // thin drops the witnesses that are close to an older one.
 //
-// Workers commit in one order and report in another. So thin keeps each witness that no
-// later transaction proves, because any of them may be the last in the log.
+// Workers commit in one order and report in another. A witness certainly precedes another in the log only if
+// it ended before the other began. So thin keeps each witness that ended after the latest beginning, because
+// any of them may be the last in the log. It also keeps the last witness of each server.
 func (l *list) thin() {
 	all := l.witnesses
 	now := all[len(all)-1].Ended
@@ -80,8 +81,9 @@ func (l *list) thin() {
 	l.witnesses, l.thinned = kept, len(kept)
 }
 
-// moveTo notes that server has the records in e. It forgets the other witnesses that had
-// ended by the time checked, so that a loss is reported once.
+// moveTo updates the list after a check on server. A witness whose record is in e now belongs to that server.
+// The missing ones are forgotten, so that a loss is reported once. Witnesses that ended after the time
+// checked were not part of the check, and stay as they are.
 func (l *list) moveTo(server durable.Server, checked time.Time, e evidence) {
 	all := l.witnesses
 	*l = list{thinned: len(all)}
