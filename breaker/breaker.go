@@ -28,9 +28,9 @@
 // # Several processes
 //
 // A message is held when it is stored in the inbox to wait for a breaker. Each process has its own
-// breakers, but also takes the messages that other processes have held.
-// If the breaker has had no answer since such a message was held, it treats that message's call
-// like a trial: one failure, or one refusal of the credentials, opens it.
+// breakers, but also takes the messages that other processes have held. Suppose that a process takes
+// such a message, and its own breaker has had no answer since the message was held. The breaker then
+// treats that message's call like a trial: one failure, or one refusal of the credentials, opens it.
 //
 // # Stored errors
 //
@@ -38,8 +38,8 @@
 // An error with a method Replayed() bool that returns true is therefore an answer.
 //
 // Some providers store a 500 without marking it. That says nothing about their health.
-// So when the ledger of calls repeats a call, a closed breaker does not count a 500. It
-// reads the status from the error's method HTTPStatusCode() int.
+// So when the ledger of package dedup/calls repeats a call, a closed breaker does not count a 500.
+// The breaker reads the status from the error's method HTTPStatusCode() int.
 package breaker
 
 import (
@@ -85,6 +85,7 @@ type Breaker struct {
 	// in an earlier state.
 	generation uint64
 
+	// since is the time of the last change of state, and closedAt that of the last change to Closed.
 	since    time.Time
 	closedAt time.Time
 
@@ -109,13 +110,15 @@ type Breaker struct {
 	// refused is set if refusals opened the breaker.
 	refused bool
 
-	// confirmed is set if a failure has confirmed the outage that another process met.
+	// confirmed is set if a failure has confirmed the outage that another process met. That one failure
+	// opens the breaker: see [Call.noteOtherOutage].
 	confirmed bool
 
 	// last is the most recent failure, and cause the one that opened the breaker.
 	last  error
 	cause error
 
+	// changed is the result of [Breaker.Changed]. announce closes and replaces it.
 	changed chan struct{}
 
 	// pending holds the changes that OnChange has not received yet.
@@ -142,7 +145,7 @@ func New(name string, cfg Config) *Breaker {
 	}
 	b.circuit = gobreaker.NewTwoStepCircuitBreaker[struct{}](gobreaker.Settings{
 		Name:    name,
-		Timeout: 1, // notBefore controls how long it stays open
+		Timeout: 1, // 1 ns, so gobreaker allows a trial at once, and notBefore decides when one starts
 		ReadyToTrip: func(c gobreaker.Counts) bool {
 			return b.refused || b.confirmed || c.ConsecutiveFailures >= b.cfg.Failures
 		},
@@ -223,8 +226,9 @@ func (b *Breaker) lock() {
 	b.expireTrial(time.Now())
 }
 
-// expireTrial abandons a trial that exceeded TrialTimeout. Its duration counts
-// toward the open period. It is called with mu held.
+// expireTrial abandons a trial that exceeded TrialTimeout. The wait for the next
+// trial counts from the start of the abandoned one, because the breaker has rejected
+// all other calls since then. It is called with mu held.
 func (b *Breaker) expireTrial(now time.Time) {
 	hung := b.trial
 	if hung == nil || now.Sub(hung.began) < b.cfg.TrialTimeout {
@@ -287,9 +291,12 @@ func (b *Breaker) wait() time.Duration {
 	if b.failedTrials == 0 {
 		return b.cfg.OpenFor
 	}
+
+	// half is the shortest result, and half of the longest. It is OpenFor << shift, but at most OpenMax / 2.
+	// The form of the condition avoids an overflow.
 	half := b.cfg.OpenMax / 2
 	if shift := b.failedTrials - 1; shift < 62 && b.cfg.OpenFor <= half>>shift {
 		half = b.cfg.OpenFor << shift
 	}
-	return half + jitter.Draw(half, half, 1)
+	return half + jitter.Draw(half, half, 1) // Draw returns a random time from 0 to half
 }

@@ -77,8 +77,8 @@ func (b *Budget) RetryIn() time.Duration {
 	case b.tokens >= oneToken:
 		return 0
 	case b.cfg.PerSecond == 0:
-		return time.Second // a first attempt may have come by then
-	default:
+		return time.Second // only first attempts add tokens, and one may have come by then
+	default: // the +1 rounds up to a whole nanosecond
 		return min(time.Duration((1-b.tokens)/b.cfg.PerSecond*float64(time.Second))+1, time.Minute)
 	}
 }

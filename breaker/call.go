@@ -15,15 +15,15 @@ import (
 // Withdraw or Abort. Only the first of these has an effect.
 type Call struct {
 	breaker    *Breaker
-	report     func(error)
-	generation uint64
+	report     func(error) // passes the result to gobreaker: nil, errFailed or errIgnored
+	generation uint64      // the breaker's generation when the call began
 	trial      bool
 	began      time.Time
 
 	// The breaker's mu guards the fields below.
 	ended bool
 
-	// confirms is set by [Call.noteOtherOutage].
+	// confirms is set if one failure of this call opens the breaker: see [Call.noteOtherOutage].
 	confirms bool
 }
 
@@ -38,7 +38,7 @@ func (b *Breaker) Start() (*Call, error) {
 	return call, err
 }
 
-// start is called with mu held.
+// start admits or rejects a call. It is called with mu held.
 func (b *Breaker) start(now time.Time) (*Call, error) {
 	wait := b.retryIn(now)
 	if wait > 0 {
@@ -99,7 +99,9 @@ func (c *Call) Done(ctx context.Context, err error) error {
 // has had no answer since. Waiting for more failures would use up that message's attempts.
 func (c *Call) noteOtherOutage(ctx context.Context, err error) (confirms bool) {
 	b := c.breaker
-	held := ratelimit.HeldElsewhere(ctx, b, err) // before the lock, because it calls the inbox, which locks breakers
+	// held is the time at which the other process made the message wait, or zero. HeldElsewhere must run
+	// before the lock is taken, because it calls the inbox, which locks breakers.
+	held := ratelimit.HeldElsewhere(ctx, b, err)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c.confirms = !c.trial && held.After(b.answered)
@@ -140,10 +142,13 @@ const (
 	limited
 )
 
+// classify decides what err says about the dependency. The first matching case applies. ctx is the
+// caller's context, and confirms is the result of [Call.noteOtherOutage].
 func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 	cfg := &c.breaker.cfg
 	switch ended := ctx.Err(); {
-	// The handler has only asked for another pass, and that one is judged.
+	// This error only asks the inbox to run the message's handler a second time: see package twopass.
+	// The breaker judges that second run.
 	case errors.Is(err, twopass.ErrPending):
 		return unknown
 	case err == nil:
@@ -153,9 +158,11 @@ func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 			return failed
 		}
 		return unknown
-	case ended != nil, errors.Is(err, ErrOpen): // ErrOpen of another breaker
+	case ended != nil, errors.Is(err, ErrOpen): // the caller has cancelled, or another breaker has rejected the call
 		return unknown
-	case twopass.Asked(ctx): // ErrPending may be reworded. This follows the deadline, after which no pass comes.
+	// As in the first case, but middleware has replaced ErrPending by another error. This case comes after
+	// the one for the deadline, because no second run follows an expired deadline.
+	case twopass.Asked(ctx):
 		return unknown
 	case storedreply.Marked(err): // the provider works: it has resent the error that it stored for this idempotency key
 		return answered
@@ -165,7 +172,9 @@ func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 		return refused
 	case cfg.IsFailure == nil || cfg.IsFailure(err):
 		if storedreply.Suspected(ctx, err) && c.breaker.State() == Closed && !confirms {
-			return unknown // one key must not open the breaker for all others
+			// This 500 answers a repeated call, so the provider may have stored it under the idempotency
+			// key. One key must not open the breaker for all others.
+			return unknown
 		}
 		return failed
 	case isNotSent(err):
@@ -175,6 +184,7 @@ func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 	}
 }
 
+// end applies v, unless the call has ended already or has expired as a trial.
 func (c *Call) end(v verdict, err error) {
 	b := c.breaker
 	b.mu.Lock()
@@ -214,7 +224,7 @@ func (b *Breaker) conclude(c *Call, v verdict, err error) {
 			b.stats.RateLimited++
 		}
 		c.report(errIgnored)
-		if c.trial {
+		if c.trial { // the state stays half-open, so no transition tells the callers that another trial may start
 			b.announce()
 		}
 	}
@@ -240,6 +250,9 @@ func (b *Breaker) refuse(c *Call, err error) {
 		return
 	}
 	b.refusals++
+
+	// The credentials are certainly wrong after enough refusals, if refusals have opened the breaker
+	// already, or if this one confirms the outage that another process met.
 	isCertain := b.refusals >= b.cfg.Refusals || b.refused || c.confirms
 	switch {
 	case isCertain && b.cfg.Refusals > 0:
@@ -252,7 +265,7 @@ func (b *Breaker) refuse(c *Call, err error) {
 			b.failedTrials++
 		}
 		c.report(errFailed)
-	case c.trial:
+	case c.trial: // the dependency is reachable again, so the breaker closes
 		c.report(nil)
 	default:
 		c.report(errIgnored)

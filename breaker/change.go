@@ -19,7 +19,7 @@ func (b *Breaker) unlockAndNotify() {
 		b.pending = b.pending[1:]
 		b.notifying = true
 		b.mu.Unlock()
-		b.notify(next)
+		b.notify(next) // returns with mu held again
 	}
 }
 

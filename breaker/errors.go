@@ -23,7 +23,8 @@ var (
 	errAborted = errors.New("the trial panicked, or its goroutine ended")
 )
 
-// hungError is a timeout, so that the inbox expects the next trial to hang too.
+// hungError is the cause for a trial that exceeded TrialTimeout. It reports itself as a timeout, so
+// that the inbox expects the next trial to hang too.
 type hungError struct{}
 
 func (hungError) Error() string { return "the trial timed out" }
@@ -68,6 +69,7 @@ func (e *FailureError) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *FailureError) Unwrap() error { return e.Err }
 
+// The method about lets [Of] find either type in one search.
 func (e *OpenError) about() *Breaker    { return e.Breaker }
 func (e *FailureError) about() *Breaker { return e.Breaker }
 

@@ -6,14 +6,15 @@ import (
 	"sync/atomic"
 )
 
-// body is a response body that finishes its exchange on EOF, error or Close.
+// body is a response body. On EOF, an error or Close it finishes its exchange, which reports the
+// request's result to the breaker: see exchange.go.
 type body struct {
 	io.ReadCloser
 	x *exchange
 }
 
 func (b *body) Read(p []byte) (int, error) {
-	b.x.reading.Store(true)
+	b.x.reading.Store(true) // a timeout counts against the host only during a Read: see [exchange.expire]
 	n, err := b.ReadCloser.Read(p)
 	b.x.reading.Store(false)
 	switch {
@@ -28,14 +29,16 @@ func (b *body) Read(p []byte) (int, error) {
 }
 
 func (b *body) Close() error {
-	// The call ends first, so that a Read which Close interrupts is no failure of the host.
+	// Tell the breaker of the success first. Otherwise a Read that Close interrupts would count as a
+	// failure of the host.
 	_ = b.x.call.Done(b.x.caller.Context(), nil)
 	err := b.ReadCloser.Close()
 	_ = b.x.finish(nil)
 	return err
 }
 
-// upgraded is the connection of a 101 Switching Protocols response.
+// upgraded is the connection of a 101 Switching Protocols response. The breaker has counted the request
+// already, so Close only releases the resources of the exchange.
 type upgraded struct {
 	io.ReadWriteCloser
 	x *exchange
@@ -47,7 +50,7 @@ func (u *upgraded) Close() error {
 	return err
 }
 
-// upload is a request body that records whether a read failed.
+// upload is a request body that records whether a read failed. Such a failure is not the host's fault.
 type upload struct {
 	io.ReadCloser
 	failed atomic.Bool

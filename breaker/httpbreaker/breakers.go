@@ -42,7 +42,7 @@ type breakers struct {
 	others *dependency
 }
 
-// forRequest returns the dependency of a request. It warns if that is the shared one.
+// forRequest returns the dependency of a request. It warns if the name has to share bs.others.
 func (bs *breakers) forRequest(ctx context.Context, name string) *dependency {
 	d := bs.of(name, false)
 	if d.breaker.Name() != name && bs.full.DueEvery(logEvery) {
@@ -51,6 +51,8 @@ func (bs *breakers) forRequest(ctx context.Context, name string) *dependency {
 	return d
 }
 
+// of returns the dependency of name, and creates it if necessary. If there is no room, it returns
+// bs.others. With pin, the name gets its own dependency even beyond MaxBreakers, and is never evicted.
 func (bs *breakers) of(name string, pin bool) *dependency {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
@@ -70,7 +72,8 @@ func (bs *breakers) of(name string, pin bool) *dependency {
 	return d
 }
 
-// evictOne removes an unpinned breaker that is at rest. It is called with mu held.
+// evictOne removes an unpinned dependency that is at rest, and reports whether it found one. It is called
+// with mu held.
 func (bs *breakers) evictOne() bool {
 	for name, d := range bs.byName {
 		if !d.pinned && d.isAtRest() {

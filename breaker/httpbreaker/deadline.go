@@ -11,9 +11,10 @@ import (
 // errLate ends a request whose deadline passed before its body was written.
 var errLate = errors.New("deadline passed before the request was sent: the process was suspended")
 
-// deadlineBody is a request body that fails after the request's deadline. A
-// resumed process must not send a request that another process has since
-// repeated. The context's timer may not have fired yet.
+// deadlineBody is a request body that fails after the request's deadline. While
+// a process is suspended, another process may repeat its request. The first one
+// must not send that request when it resumes. The context alone does not prevent
+// that, because its timer may not have fired yet.
 type deadlineBody struct {
 	io.ReadCloser
 	ctx context.Context //nolint:containedctx // that of the request

@@ -25,10 +25,11 @@
 // must check the credentials. Any other response counts as a success once its
 // body is read or closed. A request that the caller cancels is not counted.
 //
-// A stored reply concerns one idempotency key and is no failure of the host. The header
+// A stored reply is a provider's first answer to an idempotency key, which it sends again
+// for each repeat. It concerns that one key and is no failure of the host. The header
 // "Idempotent-Replayed: true" marks it. Some providers store a 500 without that header.
-// So when the ledger of calls repeats a request, a closed breaker does not count a 500
-// either.
+// So when the ledger of package dedup/calls repeats a request, a closed breaker does not
+// count a 500 either.
 //
 // A Retry-After header on a failure postpones the next trial of an open
 // breaker. It holds seconds, with or without a fraction, a date, or a Unix time in
@@ -64,8 +65,8 @@
 // error if your client formats it with %v. Package calls has further rules.
 //
 // If a host refuses all requests for longer than RateLimitWait, its 429s count as failures.
-// So does a 429 in answer to a trial. So does one that leaves a call of the ledger to an operator,
-// unless it has Retry-After or Config.RateLimit recognises it.
+// So does a 429 in answer to a trial. So does a 429 after which an operator must resolve a call of
+// the ledger, unless it has Retry-After or Config.RateLimit recognises it.
 //
 // If one message was asked to wait for more than 5 minutes in total, further refusals use its
 // attempts. A line keeps that sum. After any other wait in the inbox, the 5 minutes begin again.

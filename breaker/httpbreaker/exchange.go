@@ -28,7 +28,8 @@ type exchange struct {
 	call    *breaker.Call
 	slot    *ticket // the request's place under MaxConcurrent, or nil without that limit
 
-	// upload is nil if reading the request's body cannot fail.
+	// upload records whether reading the request's body has failed. It is nil without a body, and for a
+	// request with GetBody, whose body is assumed not to fail.
 	upload *upload
 
 	ctx    context.Context //nolint:containedctx // it lives as long as the request
@@ -37,7 +38,8 @@ type exchange struct {
 	// timer is nil if the request has no timeout.
 	timer *time.Timer
 
-	// connecting and connected are set by httptrace.
+	// connecting is set when the base transport asks for a connection, and connected when it has got one.
+	// A request that fails between the two was not sent.
 	connecting, connected atomic.Bool
 
 	// answered is set once the headers have arrived, and reading while a Read of
@@ -61,10 +63,10 @@ type exchange struct {
 	returned bool
 }
 
-// begin returns the request to send.
+// begin starts the timeout, and returns the copy of the caller's request that the base transport sends.
 func (x *exchange) begin(timeout time.Duration) *http.Request {
 	x.ctx, x.cancel = context.WithCancelCause(x.caller.Context())
-	if x.slot != nil { // the caller may never close the body
+	if x.slot != nil { // free the slot when the context ends, because the caller may never close the body
 		context.AfterFunc(x.ctx, x.slot.release)
 	}
 	if timeout > 0 {
@@ -135,11 +137,14 @@ func (x *exchange) fail(err error, invalid bool) error {
 func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 	x.returned, x.signal = true, s
 	ctx := x.caller.Context()
-	if !isSuccess(s.status) || exchangeOf(resp) != nil { // a caller may resend the Request of an earlier response
-		resp.Request = x.caller.WithContext(context.WithValue(ctx, exchangeKey{}, x)) // for Check
+
+	// Check finds the exchange in the context of resp.Request. A success needs none. But if the caller has
+	// resent the Request of an earlier response, that context has the earlier exchange, which x must replace.
+	if !isSuccess(s.status) || exchangeOf(resp) != nil {
+		resp.Request = x.caller.WithContext(context.WithValue(ctx, exchangeKey{}, x))
 	}
 	if s.status != http.StatusTooManyRequests {
-		limit.endStreak()
+		limit.endStreak() // any other answer ends the host's series of 429s
 	} else if x.mayBeLimit(ctx, resp) {
 		x.wait, x.limited = limit.note(ctx, s)
 	}
@@ -175,9 +180,9 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 
 // mayBeLimit reports whether a 429 may be treated as a rate limit, and not as a failure.
 //
-// For some calls of the ledger, each 429 leaves the outcome unknown and makes a dead letter. Their 429 is
-// a rate limit only if it has a Retry-After, or [Config.RateLimit] has recognised it. Otherwise it is
-// cheaper to let the breaker open, because an open breaker risks only one call at a time.
+// For some calls of the ledger (package dedup/calls), each 429 leaves the outcome unknown and makes a dead
+// letter. Their 429 is a rate limit only if it has a Retry-After, or [Config.RateLimit] has recognised it.
+// Otherwise it is cheaper to let the breaker open, because an open breaker risks only one call at a time.
 func (x *exchange) mayBeLimit(ctx context.Context, resp *http.Response) bool {
 	if x.call.Trial() || statusError(resp).isStoredReply {
 		return false
@@ -200,7 +205,7 @@ func (x *exchange) countFailure(ctx context.Context, resp *http.Response) bool {
 }
 
 // finish ends the exchange. err is nil if the body was read completely or
-// closed.
+// closed. After a failed read, finish returns the error for the body's reader.
 func (x *exchange) finish(err error) error {
 	x.finished.Do(func() {
 		if err == nil {
@@ -210,7 +215,7 @@ func (x *exchange) finish(err error) error {
 		}
 		x.stop()
 	})
-	if x.err == nil { // read after it was closed
+	if x.err == nil { // the exchange has succeeded, so err is nil or comes from a Read after its end
 		return err
 	}
 	return x.err

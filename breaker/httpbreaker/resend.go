@@ -8,9 +8,12 @@ import (
 )
 
 // sendOnce keeps net/http from resending a request with a non-idempotent
-// method. Request.isReplayable recognizes idempotency headers only in canonical
-// case, while servers ignore case. GetBody stays, so an unsent request can
-// still be retried.
+// method, because the ledger of package dedup/calls would miss that attempt.
+//
+// After a reused connection fails, net/http resends such a request if it has an
+// idempotency header. It recognizes those headers only in canonical case (see its
+// Request.isReplayable), while servers ignore case. So sendOnce writes their names
+// in lower case. GetBody stays, so an unsent request can still be retried.
 func sendOnce(req *http.Request) {
 	switch req.Method {
 	case "", http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
@@ -31,7 +34,8 @@ func sendOnce(req *http.Request) {
 	}
 }
 
-// noteRedirect tells the ledger of calls if a client made req to follow a redirect.
+// noteRedirect tells the ledger if a client made req to follow a redirect. The provider may have executed
+// the request that it redirected, whatever the result of req is.
 func noteRedirect(req *http.Request) {
 	if req != nil && req.Response != nil {
 		storedreply.NoteRedirect(req.Context())

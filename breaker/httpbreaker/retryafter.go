@@ -16,7 +16,8 @@ func retryAfter(header http.Header, now time.Time) (delay time.Duration, ok bool
 }
 
 // quotaReset returns the time until all used-up quotas of a refused request are renewed.
-// Providers describe their quotas in every response, so one with requests left explains no refusal.
+// Providers describe their quotas in every response, so a quota with requests left does not explain a
+// refusal. If the number of remaining requests is missing, the quota counts as used up only in a 429.
 func quotaReset(resp *http.Response, now time.Time) (delay time.Duration, ok bool) {
 	for _, q := range quotas(resp.Header) {
 		remaining, stated := parseNumber(q.remaining)
@@ -31,6 +32,7 @@ func quotaReset(resp *http.Response, now time.Time) (delay time.Duration, ok boo
 // quota holds the unparsed values that describe one limit. Each may be empty.
 type quota struct{ remaining, reset string }
 
+// quotas returns a quota for each known form of headers, also for a form that header does not use.
 func quotas(header http.Header) []quota {
 	var all []quota
 	for _, prefix := range [...]string{"RateLimit-", "X-RateLimit-", "X-Rate-Limit-"} {
@@ -68,7 +70,7 @@ func parseDelay(text string, header http.Header, now time.Time) (time.Duration, 
 		}
 	case isUnixTime(n):
 		at = time.UnixMilli(int64(n * 1000))
-	case isUnixTime(n / 1000):
+	case isUnixTime(n / 1000): // a Unix time in milliseconds
 		at = time.UnixMilli(int64(n))
 	default:
 		return time.Duration(min(n, longestDelay.Seconds()) * float64(time.Second)), true

@@ -23,7 +23,8 @@ type signal struct {
 	custom bool
 }
 
-// signalOf reads the usual forms. Providers such as GitHub report a rate limit with 403.
+// signalOf reads the status, Retry-After and the headers of quotas. A 403 that names a delay becomes a 429,
+// because providers such as GitHub report a rate limit with 403.
 func signalOf(resp *http.Response) signal {
 	s, now := signal{status: resp.StatusCode}, time.Now()
 	if isSuccess(s.status) {
@@ -42,11 +43,15 @@ func signalOf(resp *http.Response) signal {
 	return s
 }
 
-// signalOf asks [Config.RateLimit] first. The caller of the transport still gets the whole body.
+// signalOf is the function signalOf, but asks [Config.RateLimit] first. It may replace resp.Body, so that
+// the caller of the transport still gets the whole body.
 func (c *Config) signalOf(resp *http.Response) signal {
 	if c.RateLimit == nil || resp.StatusCode == http.StatusSwitchingProtocols {
 		return signalOf(resp)
 	}
+
+	// RateLimit gets a copy of the response. The bytes that it reads are kept in seen, and the caller of the
+	// transport reads them again before the rest.
 	shown := *resp
 	if resp.Body != http.NoBody {
 		source, seen := &stickyReader{source: resp.Body}, new(bytes.Buffer)
@@ -60,6 +65,8 @@ func (c *Config) signalOf(resp *http.Response) signal {
 	if !limited {
 		return signalOf(resp)
 	}
+
+	// Read the delay from the headers as if the status were 429.
 	s := signalOf(&http.Response{StatusCode: http.StatusTooManyRequests, Header: resp.Header})
 	if wait > 0 {
 		s.delay, s.asked = min(wait, longestDelay), true
@@ -68,7 +75,8 @@ func (c *Config) signalOf(resp *http.Response) signal {
 	return s
 }
 
-// stickyReader repeats its first error, so that a second reader does not take a cut body for a whole one.
+// stickyReader repeats its first error. If Config.RateLimit has met a read error, the caller of the
+// transport must get it too, and not mistake an incomplete body for a complete one.
 type stickyReader struct {
 	source io.Reader
 	err    error

@@ -16,7 +16,8 @@ import (
 //
 // A request has its slot until its response body ends. But programs often defer the Close of one
 // response and send the next request. So once the headers have arrived, the same attempt may use
-// that slot again. It would otherwise wait for itself.
+// that slot again. It would otherwise wait for itself. An attempt is one run of a message's handler
+// or prepare function.
 type slots struct {
 	size    int
 	breaker *breaker.Breaker
@@ -29,11 +30,13 @@ type slots struct {
 	wake []chan<- struct{}
 }
 
+// slot is one of the MaxConcurrent places. It exists only while it has users.
 type slot struct {
-	// attempt is nil outside a handler or a prepare step.
+	// attempt identifies the attempt that has the slot. It is nil outside a handler or a prepare step.
 	attempt *handler.Cause
 
-	// users counts its requests, and the ledger's call that keeps it.
+	// users counts the requests that have the slot. A call of the ledger (package dedup/calls) that
+	// reserves the slot for its next request counts too: see [ticket.Keep].
 	users int
 
 	// unanswered is the request that waits for its headers, or nil.
@@ -47,7 +50,7 @@ type ticket struct {
 	attempt  *handler.Cause
 	patience ratelimit.Patience
 
-	// slot is set from the closing of granted until the request's end.
+	// granted is closed when the request gets its slot. slot is set from then until the request's end.
 	slot    *slot
 	granted chan struct{}
 }
@@ -86,7 +89,7 @@ func (t *ticket) Take(ctx context.Context, p ratelimit.Patience) error {
 	}
 	ss := t.slots
 	rejection := &breaker.OpenError{Breaker: ss.breaker, RetryIn: ss.breaker.RetryIn()}
-	if rejection.RetryIn > 0 {
+	if rejection.RetryIn > 0 { // the breaker would reject the request, and is then the reason to report
 		p = ratelimit.NoWait
 	} else {
 		rejection.Err = &ratelimit.FullError{Cap: ss}
@@ -118,7 +121,8 @@ func (ss *slots) enter(t *ticket, p ratelimit.Patience) bool {
 	return false
 }
 
-// wait reports whether a queued ticket has got its slot in time.
+// wait waits for the slot of a queued ticket, and reports whether it came in time. [ratelimit.Patience]
+// explains the timeouts.
 func (t *ticket) wait(ctx context.Context) bool {
 	var timeout <-chan time.Time
 	switch deadline, ok := ctx.Deadline(); {
@@ -145,7 +149,8 @@ func (t *ticket) wait(ctx context.Context) bool {
 	return t.slot != nil
 }
 
-// grant gives t a slot of its own attempt, or a free one. The caller holds mu.
+// grant gives t a slot of its own attempt, or a free one, and reports whether there was any. The caller
+// holds mu.
 func (ss *slots) grant(t *ticket) bool {
 	own := slices.IndexFunc(ss.taken, func(s *slot) bool { return s.attempt == t.attempt && s.unanswered == nil })
 	switch {
@@ -179,10 +184,10 @@ func (t *ticket) Keep() (release func()) {
 	t.slots.mu.Lock()
 	defer t.slots.mu.Unlock()
 	t.slot.users++
-	return (&ticket{slots: t.slots, slot: t.slot}).release
+	return (&ticket{slots: t.slots, slot: t.slot}).release // a second ticket stands for the added user
 }
 
-// noteAnswer records that the headers have arrived.
+// noteAnswer records that the headers have arrived, so another request of the attempt may share the slot.
 func (t *ticket) noteAnswer() {
 	if t == nil {
 		return
@@ -219,7 +224,7 @@ func (t *ticket) release() {
 // serve hands out slots to the waiting requests. If a slot remains, it wakes the callers of [slots.Free]:
 // the inbox's queues of messages that wait for this breaker. The caller holds mu.
 func (ss *slots) serve() {
-	ss.waiting = slices.DeleteFunc(ss.waiting, ss.grant)
+	ss.waiting = slices.DeleteFunc(ss.waiting, ss.grant) // each ticket that gets a slot leaves the queue
 	if len(ss.taken) >= ss.size {
 		return
 	}
