@@ -12,6 +12,9 @@ import (
 // place under MaxConcurrent. The request can sleep, which occupies a worker. Or it fails, and its message
 // joins a line: the stored messages that wait for one breaker without a worker. The user's function then
 // runs again from its start, so only its first request may wait that way.
+//
+// [Ledger.send] and [Ledger.ask] run the user's function through an admission. The transport of httpbreaker
+// finds that admission in the request's context, and calls Admit before each request.
 
 // admission decides how the requests of one run of a user's function wait for a slot or a rate limit.
 // It implements [ratelimit.Call].
@@ -19,31 +22,40 @@ type admission struct {
 	// repeatable allows stopping the function at its first request, so that its message can join a line.
 	repeatable bool
 
-	// suspend runs the sleep of the first request, and meanwhile takes back the intent: the row's state
-	// [Started]. needsOperator reports whether a 429 would leave the call to an operator. Both are nil if
-	// the ledger can resolve an unknown outcome itself.
+	// suspend runs the sleep of the first request. For that time it takes back the intent, the row's state
+	// [Started], so that a crash does not leave the outcome unknown. needsOperator reports whether an
+	// operator would have to resolve the call after a 429. Both are nil if the ledger can resolve an unknown
+	// outcome itself.
 	suspend       func(sleep func()) error
 	needsOperator func() bool
 
+	// cancel ends the context of the user's function.
 	cancel context.CancelCauseFunc
 
-	// mu guards the fields below. The first request keeps it while it waits, so no other leaves without an intent.
+	// mu guards the fields below. The first request holds it while it waits. So no concurrent request is
+	// sent while suspend has taken back the intent.
 	mu sync.Mutex
 
-	// begun reports that a request may have left.
+	// begun reports that a request may have been sent.
 	begun bool
 
 	// stopped is the reason why the function's context was cancelled at its first request.
 	stopped error
-	limit   ratelimit.Limit
+
+	// limit is the last rate limit that has held back the first request, or has refused any request.
+	limit ratelimit.Limit
 
 	// release, if set, frees the slot of the latest request. The call keeps that slot for its next
-	// request, whose wait could otherwise use up the call's time after an effect.
+	// request. Otherwise the wait for a new slot could use up the call's time, although an earlier request
+	// may have had an effect.
 	release func()
-	ended   bool
+
+	// ended is set once the function has returned. No slot is kept after that.
+	ended bool
 }
 
-// run calls f, and returns the last limit that it met. An error means that f was stopped and has sent nothing.
+// run calls f, and returns the last rate limit that f met, or nil. An error means that f was stopped and
+// has sent nothing.
 func (a *admission) run(ctx context.Context, f func(context.Context)) (limit ratelimit.Limit, stopped error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	a.cancel = cancel
@@ -63,19 +75,20 @@ func (a *admission) begin() {
 	a.begun = true
 }
 
+// end frees the call's slot after the function has returned, and returns the results of run.
 func (a *admission) end() (ratelimit.Limit, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.ended = true
 	a.keep(nil)
-	if a.begun {
+	if a.begun { // a request may have been sent, so the function does not count as stopped
 		return a.limit, nil
 	}
 	a.begun = true // a goroutine that outlives the function must not touch the call's row
 	return a.limit, a.stopped
 }
 
-// Admit implements [ratelimit.Call]. A later request always sleeps, because its error would leave the outcome unknown.
+// Admit implements [ratelimit.Call]. It returns nil when the request may be sent.
 func (a *admission) Admit(ctx context.Context, s ratelimit.Slot, limit ratelimit.Limit) error {
 	a.mu.Lock()
 	if a.begun && a.stopped == nil {
@@ -89,6 +102,8 @@ func (a *admission) Admit(ctx context.Context, s ratelimit.Slot, limit ratelimit
 	return a.admitFirst(ctx, s, limit)
 }
 
+// admitLater admits a request after the first. Such a request always sleeps and never joins a line,
+// because its error would leave the outcome unknown.
 func (a *admission) admitLater(ctx context.Context, s ratelimit.Slot, limit ratelimit.Limit) error {
 	keep := func(s ratelimit.Slot) {
 		a.mu.Lock()
@@ -96,7 +111,9 @@ func (a *admission) admitLater(ctx context.Context, s ratelimit.Slot, limit rate
 		a.keep(s)
 	}
 	if s.Take(ctx, ratelimit.NoWait) != nil {
-		keep(nil) // two calls could otherwise wait for each other's breaker
+		// Free the kept slot before waiting. Two calls that use two breakers could otherwise each hold the
+		// slot that the other one waits for.
+		keep(nil)
 	}
 	err := ratelimit.Await(ratelimit.WithoutLines(ctx), s, ratelimit.MustSend, limit)
 	if err == nil {
@@ -123,17 +140,19 @@ func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, limit rate
 	isFull := s.Take(ctx, ratelimit.NoWait) != nil
 	mayJoinLine := a.repeatable && ratelimit.HasLine(ctx, limit.Breaker())
 	// If the message has sent a request outside the ledger, its next run after a line would repeat that
-	// request.
+	// request. So it rather sleeps for a slot, or for a limit that ends soon.
 	waitsHere := ratelimit.HasSent(ctx) && (isFull || limit.EndsSoon(ctx))
 	switch {
-	case mayJoinLine && !waitsHere:
+	case mayJoinLine && !waitsHere: // pass, or fail at once
 		held = ratelimit.Await(ctx, s, ratelimit.NoWait, limit)
-	case a.suspend == nil:
+	case a.suspend == nil: // a crash during the sleep needs no operator, so the intent may stay
 		sleep()
-	case isFull, limit.Lasts():
+	case isFull, limit.Lasts(): // suspend costs two statements, so it runs only if the request must wait
 		a.stopped = a.suspend(sleep)
 	}
-	// Stop the whole function, because an SDK may hide the request's error, or retry at once.
+
+	// A held request stops the whole function if its message can join a line, or if it has got no slot.
+	// To fail only the request is not enough, because an SDK may hide its error, or retry at once.
 	if a.stopped == nil && (mayJoinLine || ratelimit.CapOf(held) != nil) {
 		a.stopped = held
 	}

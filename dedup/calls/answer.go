@@ -22,8 +22,9 @@ const (
 	statusTooManyRequests = 429
 )
 
-// classify sets the outcome of an attempt that returned err under callCtx. An answer
-// proves something about its own attempt only.
+// classify sets the outcome of an attempt whose function has returned err. ctx is the context of Do, and
+// callCtx that of the function. An answer proves something about its own attempt only, and nothing about
+// an earlier request under the same key.
 func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 	if !t.changedNothing(err) {
 		t.lastError = "" // err replaces the error of the earlier request
@@ -35,7 +36,7 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 	case errors.Is(err, handler.ErrCallUnknown):
 		t.outcome = t.unknown(err)
 	case refused && t.opts.IsDuplicate != nil && t.opts.IsDuplicate(err):
-		// A No would contradict the refusal.
+		// The provider has seen this request before. A No would contradict that, so it needs an operator too.
 		reason := fmt.Errorf("the provider reports a duplicate: %w", err)
 		l.clarify(ctx, t, reason, t.unknown(reason))
 	case refused && t.redirected(err):
@@ -44,7 +45,7 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 		l.clarify(ctx, t, reason, t.unknown(reason))
 	case refused && !t.isRepeat():
 		t.outcome = outcome{state: Failed, err: err}
-	case awaitsCredentials(err):
+	case awaitsCredentials(err): // refused credentials say nothing about an earlier request
 		t.outcome = t.inconclusive(callCtx, err)
 	case refused:
 		reason := fmt.Errorf("an earlier attempt has an unknown outcome, and the provider refused the repeat: %w", err)
@@ -65,8 +66,8 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 // changedNothing reports whether this attempt certainly had no effect at the provider.
 func (t *try) changedNothing(err error) bool { return t.sentNothing(err) || t.rejectedByRateLimit(err) }
 
-// sentNothing reports whether no request of this attempt reached the provider.
-// err describes only the last one.
+// sentNothing reports whether no request of this attempt reached the provider. err describes only the
+// last request, so the counts of requests (see requests.go) and a followed redirect are checked too.
 func (t *try) sentNothing(err error) bool {
 	if errors.Is(err, ratelimit.ErrHeld) && t.requests.all.Load() > 0 {
 		// A limit has held back the last request, which is common. An earlier request may have done the
@@ -100,7 +101,8 @@ func (t *try) redirected(err error) bool {
 	return storedreply.Status(err)/100 == 3 || t.followed.Load()
 }
 
-// inconclusive is the outcome of an attempt that may have had an effect.
+// inconclusive is the outcome of an attempt that may have had an effect. The call stays [Started], and
+// the message's next attempt resolves it.
 func (t *try) inconclusive(callCtx context.Context, err error) outcome {
 	if errors.Is(context.Cause(callCtx), ErrTimeout) {
 		err = fmt.Errorf("%w within %s: %w", ErrTimeout, t.opts.Timeout, err)
@@ -112,8 +114,8 @@ func (t *try) inconclusive(callCtx context.Context, err error) outcome {
 // outcome of the call open. ifNotDone is the outcome if the provider answers No.
 func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone outcome) {
 	if !t.resent() {
-		// This attempt has ended. If it extended the deadline, each repeat would
-		// postpone the question again.
+		// This attempt has its answer, so restore the call's deadline from before it. The
+		// question must wait for that deadline. If each repeat extended it, the ledger would never ask.
 		t.onRelease.deadline = t.before.deadline
 		t.call.Deadline = t.before.deadline.Time
 	}
@@ -122,16 +124,17 @@ func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone ou
 	case t.opts.WasItDone == nil:
 		t.outcome = t.unknown(reason)
 	case inProgress(t.now, t.call):
-		// The lease outlasts the deadline and stops further repeats. Each of them
-		// could lose its answer and extend the deadline.
+		// An earlier request may still be running, so it is too early to ask. Keep the lease on the
+		// call's row, which outlasts the deadline and stops further repeats. Each of them could lose
+		// its answer and extend the deadline.
 		t.outcome = t.awaitDeadline()
 		t.outcome.keepLease = true
 		t.lastError = reason.Error()
 	case l.ask(ctx, t): // the provider answered No
 		t.outcome = ifNotDone
-	case t.outcome.state == Unknown:
+	case t.outcome.state == Unknown: // ask has left the call to an operator, who needs both reasons
 		t.outcome = t.unknown(fmt.Errorf("%w; %w", reason, t.outcome.reason))
-	default:
+	default: // the provider answered Yes, or the question failed; ask has set the outcome
 		t.lastError = reason.Error()
 	}
 }

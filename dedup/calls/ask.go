@@ -8,8 +8,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// ask asks the provider whether the call was done, and reports whether it answered No.
-// Otherwise it sets the outcome of the try.
+// ask asks the provider, through [Options.WasItDone], whether the call was done. It reports whether the
+// answer was No. Otherwise it sets the outcome of the try, which is one invocation of [Ledger.Do].
 func (l *Ledger) ask(ctx context.Context, t *try) (notDone bool) {
 	l.trace(ctx, BeforeAsk, t.call)
 	askCtx, cancel := context.WithDeadlineCause(ctx, t.began.Add(t.opts.Timeout), ErrTimeout)
@@ -28,7 +28,7 @@ func (l *Ledger) ask(ctx context.Context, t *try) (notDone bool) {
 	switch {
 	case err != nil && t.askedTooLong(err):
 		t.outcome = t.unknown(fmt.Errorf("ask the provider: %w", err))
-	case err != nil:
+	case err != nil: // the call keeps its state, so the next try asks again
 		t.outcome = outcome{state: t.before.state, err: fmt.Errorf("ask whether %s was done: %w", t.call.name(), err)}
 	case answer == Yes:
 		t.outcome = outcome{state: Done, result: result}

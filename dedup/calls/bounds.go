@@ -16,6 +16,7 @@ import (
 // a message again without counting an attempt. Such free repeats could go on for ever, so these constants
 // bound them. They are measured in the row of the call, so they hold across processes and restarts.
 const (
+	// maxFreeAttempts is the first attempt at which [try.boundRepeats] may end the repeats.
 	maxFreeAttempts = 20
 
 	// maxSameAnswer applies to "in progress", and to a 500 that the provider may have stored under the
@@ -30,7 +31,8 @@ const (
 	maxAsking = 24 * time.Hour
 )
 
-// boundRepeats gives the call to an operator when its free repeats are used up.
+// boundRepeats replaces the outcome of a failed request when the call's free repeats are used up. The
+// message then becomes a dead letter for an operator.
 func (t *try) boundRepeats(callCtx context.Context) {
 	err := t.outcome.err
 	if t.call.Attempt < maxFreeAttempts || !isFreeRepeat(err) || t.changedNothing(err) {
@@ -43,7 +45,7 @@ func (t *try) boundRepeats(callCtx context.Context) {
 	switch age := t.now.Sub(t.call.SentFirst); {
 	case t.outcome.state == Failed: // each repeat has a new key, so it has no age
 		t.outcome.err = handler.Permanent(counted(err))
-	case t.outcome.keepLease && !t.resent(): // the next try asks the provider
+	case t.outcome.keepLease && !t.resent(): // no bound is needed, because the next try asks the provider
 	case age >= max(limit, t.lease):
 		t.outcome = t.unknown(fmt.Errorf("no result after %d attempts in %s: %w", t.call.Attempt, age.Round(time.Second), err))
 	}
@@ -55,8 +57,8 @@ func (t *try) askedTooLong(err error) bool {
 	return overdue && t.unresolved() && isFreeRepeat(err) && !isNotSent(err)
 }
 
-// isFreeRepeat reports whether the engine may repeat a request without counting err,
-// although the message may be its cause. The engine has a bound of its own for rate limits.
+// isFreeRepeat reports whether the engine may run the message again without counting an attempt, although
+// the message may be the cause of err. Rate limits are excluded, because the engine bounds those itself.
 func isFreeRepeat(err error) bool {
 	return hasWaitMark(err) && !awaitsCredentials(err) && !isRateLimit(err)
 }
@@ -65,6 +67,8 @@ func isRateLimit(err error) bool {
 	return ratelimit.IsRefusal(err) || errors.Is(err, ratelimit.ErrHeld)
 }
 
+// hasWaitMark reports whether err has a wrapper for which the engine may let the message wait: that of
+// [handler.InFlight], or that of a breaker.
 func hasWaitMark(err error) bool { return handler.IsInFlight(err) || breaker.Of(err) != nil }
 
 // awaitsCredentials reports whether the breaker behind err is open because the provider

@@ -44,7 +44,7 @@ type Point string
 const (
 	// BeforeIntent: nothing is written yet.
 	BeforeIntent Point = "before-intent"
-	// AfterIntent: the intent to make the call is committed.
+	// AfterIntent: the intent, the record that the call is about to be made, is committed.
 	AfterIntent Point = "after-intent"
 	// BeforeAsk: [Options.WasItDone] is asked next.
 	BeforeAsk Point = "before-ask"

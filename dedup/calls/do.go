@@ -28,16 +28,17 @@ import (
 // Call it outside any transaction: from the prepare function of [handler.Prepared],
 // as [Step] does, or from the inbox's Config.Prepare. In a handler it still works, and
 // logs one warning for each consumer. The handler then holds its connection and its locks
-// during the call, and Do needs a second connection. In a batch, and for a Kafka record with "ce-" headers,
-// it first returns [handler.ErrNotPrepared] there without calling, and the inbox runs the handler again.
+// during the call, and Do needs a second connection. If the handler runs in a batch, or for a Kafka
+// record with "ce-" headers, Do first returns [handler.ErrNotPrepared] without calling. The inbox then
+// runs the handler again.
 //
 // The error determines how the inbox treats the message; see the package
 // documentation. If ctx ends during the call, the outcome is unknown.
 //
 // Compared with handler.Prepared, Config.Prepare saves two round trips and accepts any payload
 // format. But it must itself leave out the messages that the handler would skip or refuse. To move
-// a call to handler.Prepared, keep its step name. Both kinds of processes can then run side by
-// side.
+// a call to handler.Prepared, keep its step name. Processes with the old and the new code can then
+// run side by side.
 func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call Func, o Options) ([]byte, error) {
 	if err := l.Check(step, o); err != nil {
 		return nil, err
@@ -55,7 +56,10 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 			return nil, err
 		}
 	}
-	if o.KeyTTL < 0 || o.AskFirst { // another worker could not repeat this call, so it must not take over early
+	if o.KeyTTL < 0 || o.AskFirst {
+		// Another worker could not repeat this call, so it must not take over early. ExtendLease prolongs
+		// the lease of a stored message. Where it cannot, it returns how long the call's lease must last
+		// instead.
 		t.lease = max(t.lease, twopass.ExtendLease(ctx))
 	}
 	result, err := l.run(ctx, t, call)
@@ -65,7 +69,7 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 // run performs one try. It takes the lease on the call's row, which keeps other workers away. Then it
 // sends the call or asks the provider, and records the outcome.
 func (l *Ledger) run(ctx context.Context, t *try, call Func) ([]byte, error) {
-	if err := l.limits.wait(ctx, t.call); err != nil {
+	if err := l.limits.wait(ctx, t.call); err != nil { // an earlier try may have met a rate limit: see ratelimit.go
 		return nil, err
 	}
 	defer l.releaseIfHeld(ctx, t)
@@ -94,7 +98,7 @@ type try struct {
 	opts       Options
 	consumerID int32
 	text       pgtype.Text // the producer's message id, as it is stored
-	keyHash    int64
+	keyHash    int64       // the hash of the message's key
 	owner      pgtype.UUID // a random id of this try, as the holder of the lease
 	epoch      int64       // grows each time that the lease is taken
 	lease      time.Duration
@@ -105,7 +109,8 @@ type try struct {
 	// now is the database's time when the try asked for the lease.
 	now time.Time
 
-	// server answered the latest statement that read or wrote the call.
+	// server is the database server that answered the latest statement on the call. The try waits for that
+	// server's synchronous standby, if it has one.
 	server durable.Server
 
 	// taken reports that the try got the lease, and fresh that it also inserted the row.
@@ -114,13 +119,13 @@ type try struct {
 	// before is the state of the call before this attempt.
 	before rowState
 
-	// stored is the recorded result. It is used if the call was not taken.
+	// stored is the recorded result. It is used if the try did not get the lease.
 	stored stored
 
 	// lastError is the error of the last request, unless the outcome contains it already: see lasterror.go.
 	lastError string
 
-	// notDone reports that the provider answered No in this try.
+	// notDone reports that [Options.WasItDone] answered No in this try.
 	notDone bool
 
 	requests requests
@@ -149,10 +154,10 @@ type rowState struct {
 	deadline  pgtype.Timestamptz
 }
 
-// neverSent reports whether no request has left under the current key.
+// neverSent reports whether no request was sent under the current key.
 func (s rowState) neverSent() bool { return s.state == Ready && !s.sentFirst.Valid }
 
-// outcome is the outcome of a try.
+// outcome is the end of a try: the state that [Ledger.settle] writes to the row, and the results of Do.
 type outcome struct {
 	state State
 
@@ -180,7 +185,7 @@ func (l *Ledger) newTry(ctx context.Context, msg *handler.Message, step string, 
 		t.lease = o.Timeout + l.cfg.Grace
 	}
 	t.call = Call{Consumer: cause.Consumer, Message: msg.ID, MessageID: messageID(cause, msg), Step: step, Generation: 1}
-	if strings.TrimSpace(msg.ID) == "" { // a key from it would be the same for all such messages
+	if strings.TrimSpace(msg.ID) == "" { // an Options.Key that uses Message would give all such messages one key
 		t.call.Message = t.call.MessageID.String()
 	}
 	if dedup.CheckID(msg.ID) == nil {
@@ -210,7 +215,7 @@ func messageID(cause *handler.Cause, msg *handler.Message) dedup.ID {
 // name identifies the call in error texts.
 func (c Call) name() string { return fmt.Sprintf("call %q of message %s", c.Step, c.MessageID) }
 
-// work performs the next action for the call and sets the outcome of the try.
+// work performs the action that [try.next] chooses, and sets the outcome of the try.
 func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 	if !t.taken {
 		return l.notTaken(ctx, t)
@@ -231,7 +236,7 @@ func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 				return err
 			}
 		}
-		if l.ask(ctx, t) {
+		if l.ask(ctx, t) { // the provider answered No
 			return l.intendAndSend(ctx, t, call)
 		}
 	case wait:
@@ -242,8 +247,8 @@ func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 	return nil
 }
 
-// notTaken handles a call that is done, is leased by another worker, or belongs
-// to a settled message.
+// notTaken handles a call whose lease the try did not get. Such a call is done, is leased by another
+// worker, or belongs to a message that has its outcome already.
 func (l *Ledger) notTaken(ctx context.Context, t *try) error {
 	switch {
 	case t.stored.found && t.before.state == Done:
@@ -266,7 +271,7 @@ func (l *Ledger) intendAndSend(ctx context.Context, t *try, call Func) error {
 	switch {
 	case err != nil:
 		return err
-	case !ours:
+	case !ours: // the lease has expired, or another worker has taken it
 		t.held = false
 		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrInHand))
 	}
@@ -291,7 +296,8 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 			t.call.name(), wallSince(t.began).Round(time.Millisecond), ErrInHand)))
 		return
 	}
-	if t.unresolved() {
+
+	if t.unresolved() { // tell the breakers that a 500 may be the provider's stored answer to an earlier request
 		callCtx = storedreply.WithRepeat(callCtx)
 	}
 	callCtx = storedreply.WatchRedirects(callCtx, &t.followed)
@@ -299,6 +305,8 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 		result []byte
 		err    error
 	)
+	// The admission may stop the function at its first request, for example during a rate limit: see
+	// admission.go. stopped is then the reason, and nothing was sent.
 	limit, stopped := l.admissionOf(ctx, t).run(t.requests.count(callCtx, t.call.Key), func(ctx context.Context) {
 		result, err = call(ctx, t.call.Key)
 	})
@@ -306,7 +314,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	switch {
 	case err == nil:
 		t.outcome = outcome{state: Done, result: result}
-	case stopped != nil && !errors.Is(err, handler.ErrCallUnknown): // err may hide its cause
+	case stopped != nil && !errors.Is(err, handler.ErrCallUnknown): // the function's own error may hide why it was stopped
 		t.outcome = t.notSent(stopped)
 	default:
 		t.errorBody, t.answered = bodyOf(err)
@@ -320,7 +328,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	}
 }
 
-// wallSince uses the wall clock, which advances while the machine is suspended.
+// wallSince is [time.Since] by the wall clock, which advances while the machine is suspended.
 func wallSince(began time.Time) time.Duration { return time.Now().Round(0).Sub(began.Round(0)) }
 
 // awaitDeadline makes the message wait until the provider may be asked.
@@ -337,7 +345,7 @@ func (t *try) notSent(err error) outcome {
 
 // withoutIntent returns the state of the call if this attempt sends nothing.
 func (t *try) withoutIntent() rowState {
-	if t.before.state == Failed { // this generation is new
+	if t.before.state == Failed { // the try has begun a new generation, whose key was never sent
 		return rowState{state: Ready, deadline: t.before.deadline}
 	}
 	return t.before

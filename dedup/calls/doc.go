@@ -97,7 +97,7 @@
 //   - 24 hours since the last try: InFlight or a failure through a breaker, in WasItDone for a sent
 //     call.
 //
-// The third ends in a dead letter with the reason permanent, and the others in call_unknown. A
+// The third bound ends in a dead letter with the reason permanent, and the others in call_unknown. A
 // longer Lease extends the times of the first two, and KeyTTL can shorten them. Unsent tries, rate
 // limits and refused credentials add to the number of tries, but never end the repeats themselves.
 //
@@ -115,9 +115,9 @@
 //
 // The ledger sees only HTTP requests with the function's context. Give any other effect its own step.
 //
-// Only the request tells which limit applies. So a held call is started until that request, and
-// for one more statement. A later request of a call sleeps while it is started, so fetch tokens
-// before the call. A crash at those times leaves the outcome unknown.
+// The ledger learns which limit applies only from the call's first request. So a held call has the
+// state [Started] until that request, and for one more statement. A later request of a call sleeps in
+// that state, so fetch tokens before the call. A crash at those times leaves the outcome unknown.
 //
 // # Using a provider's SDK
 //
@@ -140,14 +140,16 @@
 // processed, and an answered call may go unreported. Neither is that call reported if its message
 // is never delivered again.
 //
-// The ordering ViaInbox keeps a newer version of the same key from overtaking. Strict is enough for
-// stored messages and for an ordered source, but not if several processes call Process.
+// The inbox's ordering ViaInbox keeps a newer version of the same key from overtaking the message.
+// The ordering Strict is enough for stored messages and for an ordered source, but not if several
+// processes call Process.
 //
 // # Two messages with one id
 //
-// A replayed mismatch is a separate message, and makes its own calls. But two messages with one id
-// share a call if they run at the same time. The one that became the mismatch may have made that
-// call, so check at the provider before you replay it.
+// A mismatch is a message with a known id but another type or payload. A replayed mismatch is a
+// separate message, and makes its own calls. But two messages with one id share a call if they run at
+// the same time. The one that became the mismatch may have made that call, so check at the provider
+// before you replay it.
 //
 // # Errors of Do
 //

@@ -19,10 +19,10 @@ const maxErrorBody = 4 << 10
 // A body may echo the request, so treat it like a payload. The ledger encodes it with [Config.Codec].
 // It is deleted when the call is done or purged, and when its message's dead letter is redacted or purged.
 //
-// The provider's next error replaces it. It is in no log, trace or event of a dead letter. The
-// console needs the right to see payloads for it, and each look is recorded. The command cannot
-// decode it: with a codec, read it in your own console, and set console.Config.Codec. Without the
-// ledger, only httpbreaker.StatusError has the body.
+// The provider's next error replaces the body. No log, trace or event of a dead letter contains it. The
+// console shows it only to a user with the right to see payloads, and records each look. The command
+// semel cannot decode it. So if you use a codec, read it in your own console, and set
+// console.Config.Codec. Without the ledger, only httpbreaker.StatusError has the body.
 type ErrorBody struct {
 	// At is when the provider sent the body. It is zero if there is none.
 	At time.Time

@@ -7,8 +7,8 @@ import (
 	"github.com/semel-go/semel/dedup"
 )
 
-// keyOf derives the idempotency key for the generation of c. A key that is
-// already stored for that generation takes precedence.
+// keyOf derives the idempotency key for the generation of c. If the call's row has a
+// key for that generation already, [Ledger.take] replaces the derived key by it.
 func (o *Options) keyOf(c Call) (string, error) {
 	c.Key = ""
 	if o.Key == nil {
@@ -26,8 +26,8 @@ func (o *Options) keyOf(c Call) (string, error) {
 	return key, nil
 }
 
-// defaultKey is short enough for every provider and reveals nothing about the
-// message.
+// defaultKey returns a hash in the form of a UUID. It is short enough for every
+// provider and reveals nothing about the message.
 func defaultKey(c Call) string {
 	return dedup.HashID([]byte(c.Consumer), c.MessageID[:], []byte(c.Step), []byte(strconv.Itoa(c.Generation))).String()
 }

@@ -8,9 +8,9 @@ import (
 )
 
 // A try, one invocation of [Ledger.Do], can end without a request of its own, for example
-// because the key has expired or a breaker is open.
-// Its error then says only why nothing was sent. An operator also needs the error of the last request,
-// so that error follows in the same text. Each later try finds it there again.
+// because the idempotency key has expired or a breaker is open. Its error then says only why nothing
+// was sent. An operator also needs the error of the last request. So the ledger records both in one
+// text, with lastErrorLabel between them. A later try reads the request's error back from that text.
 const (
 	lastErrorLabel = "; last error of the call: "
 
@@ -31,7 +31,7 @@ func (t *try) lastErrorIn(recorded string) string {
 		return last
 	case t.fresh || t.before.neverSent():
 		return ""
-	case recorded == errNoKey.Error(): // an older release has overwritten the error
+	case recorded == errNoKey.Error(): // an older release wrote this text over the request's error
 		return noLastError
 	}
 	return cmp.Or(recorded, noLastError)

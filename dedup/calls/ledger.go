@@ -91,17 +91,18 @@ func (c Config) validate() error {
 // Ledger makes external calls take effect once. It is safe for concurrent use.
 type Ledger struct {
 	pool    *primary.Pool
-	barrier *durable.Barrier
+	barrier *durable.Barrier // waits until a synchronous standby has the ledger's commits
 	cfg     Config
 	sql     sqlfiles.Set
 
 	// warned holds the consumers that have made a call inside a transaction.
 	warned sync.Map
 
+	// limits remembers the rate limits that have held calls back: see ratelimit.go.
 	limits knownLimits
 
-	// starts limits the calls that record their intent at once. Hundreds of workers would otherwise
-	// fill the pool's queue, ahead of probes, renewals and the results of calls.
+	// starts limits how many calls run their first statement at the same time. Hundreds of workers would
+	// otherwise fill the pool's queue, ahead of outage checks, renewals of leases and the results of calls.
 	starts *semaphore.Weighted
 }
 

@@ -39,7 +39,7 @@ type Record struct {
 
 	State      State
 	Generation int
-	Attempts   int    // number of committed intents
+	Attempts   int    // how often the ledger has recorded that it is about to send the call
 	Key        string // idempotency key
 
 	CreatedAt time.Time
@@ -59,8 +59,8 @@ type Record struct {
 	// in progress.
 	UnderWay bool
 
-	// Error is the last recorded error. If the call was not repeated afterwards, it begins with the
-	// reason for that. For a call that is [Done], it is the reason why the result was not kept.
+	// Error is the last recorded error. If the call was not repeated after that error, the text begins with
+	// the reason why it was not. For a call that is [Done], it is the reason why the result was not kept.
 	Error string
 
 	// ErrorBody is the body of the last error that the provider answered with.

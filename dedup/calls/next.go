@@ -28,6 +28,7 @@ func (t *try) next(grace time.Duration) action {
 		return sendIntended
 	case t.before.state == Failed:
 		return sendNewKey
+	// A call that was sent is Ready only if an operator has asked for a retry.
 	case !o.AskFirst && (unsent || t.before.state == Ready || t.remembered(grace)):
 		return sendAgain
 	case o.WasItDone == nil:
@@ -40,7 +41,8 @@ func (t *try) next(grace time.Duration) action {
 }
 
 // unsent reports whether the provider has certainly not seen this generation.
-// In other states, a NULL sent_first_at is a manual edit and proves nothing.
+// In a state other than Ready or Failed, a zero SentFirst comes from a manual
+// edit of the row, and proves nothing.
 func (t *try) unsent() bool {
 	return t.call.SentFirst.IsZero() && (t.before.state == Ready || t.before.state == Failed)
 }

@@ -103,7 +103,9 @@ func (o Options) withDefaults() Options {
 // Check validates a step and its options as [Ledger.Do] does, so that a program
 // can detect mistakes at startup.
 func (l *Ledger) Check(step string, o Options) error {
-	statedTTL := o.KeyTTL > 0 // a call may outlast the default: it is then never repeated
+	// Only a KeyTTL that the user has set is checked. If a call can outlast the default, that is no
+	// mistake: the call is then never repeated.
+	statedTTL := o.KeyTTL > 0
 	o = o.withDefaults()
 	var errs []error
 	if err := checkStep(step); err != nil {

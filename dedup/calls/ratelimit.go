@@ -19,7 +19,8 @@ import (
 // holds that request back. It also remembers the limit, so the next try (an invocation of
 // [Ledger.Do]) waits before it records anything.
 
-// maxKnownLimits bounds the memory of held calls. A forgotten call finds its limit again.
+// maxKnownLimits bounds the calls in [knownLimits]. At the bound, all are forgotten. A forgotten call meets
+// its limit again at its first request.
 const maxKnownLimits = 10_000
 
 // knownLimits remembers the limits that calls have met. The zero value is ready, and safe for concurrent use.
@@ -44,7 +45,8 @@ func (k *knownLimits) remember(c Call, limit ratelimit.Limit) {
 	k.byCall[c.id()] = limit
 }
 
-// wait returns nil if no known limit holds c back.
+// wait returns nil if no remembered limit holds c back. It may sleep for a short time. If the limit still
+// lasts, it stays remembered, and the error makes the message wait.
 func (k *knownLimits) wait(ctx context.Context, c Call) error {
 	k.mu.Lock()
 	limit := k.byCall[c.id()]
@@ -62,7 +64,7 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 	if err != nil {
 		k.remember(c, limit)
 	}
-	return ratelimit.Give(ctx, err)
+	return ratelimit.Give(ctx, err) // returns err, and lets the inbox recognise it even by its text
 }
 
 // admissionOf returns the rules by which the requests of t wait: see admission.go. The user's function may
@@ -78,7 +80,8 @@ func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
 	return a
 }
 
-// suspend takes the intent back during sleep. After an error, nothing may be sent.
+// suspend takes the intent back, calls sleep, and commits the intent again. It runs inside the user's
+// function, before the first request. After an error, nothing may be sent.
 func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
 	began, intent := time.Now(), t.onRelease
 	if err := l.withdraw(ctx, t); err != nil {
@@ -93,7 +96,8 @@ func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
 	spent += time.Since(began)
 	switch {
 	case err != nil:
-		t.onRelease = intent // the function has not returned yet
+		// The user's function has not returned yet. Until it has, a release must leave the call Started.
+		t.onRelease = intent
 		return err
 	case !ours:
 		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrInHand))
@@ -113,6 +117,7 @@ func (t *try) markExpiry(err error, grace time.Duration) error {
 	if err == nil || t.outcome.state != Started || t.opts.AskFirst || t.opts.KeyTTL < 0 {
 		return err
 	}
+	// lastStart is the latest time at which a repeat still reaches the provider before the key expires.
 	lastStart := t.call.SentFirst.Add(t.opts.KeyTTL - t.opts.Timeout - grace)
 	if left := lastStart.Sub(t.now) - time.Since(t.began); left > 0 {
 		return ratelimit.Expiring(err, left)

@@ -39,6 +39,8 @@ func (l *Ledger) Result(ctx context.Context, tx pgx.Tx, msg *handler.Message, st
 	return result, nil
 }
 
+// load reads the state and the result of t's call, and sets t.server. A missing call is no error: s.found
+// is then false.
 func (l *Ledger) load(ctx context.Context, db Querier, t *try) (s stored, state State, err error) {
 	err = db.QueryRow(ctx, l.sql("result"), t.consumerID, t.call.MessageID, t.call.Step).
 		Scan(t.server.Targets(&state, pgscan.Bytes(&s.result), &s.codec, &s.lost)...)
@@ -54,8 +56,8 @@ func (l *Ledger) load(ctx context.Context, db Querier, t *try) (s stored, state 
 
 // stored is the result of a call in its stored form.
 type stored struct {
-	found   bool
-	settled bool // settled reports that the message has its outcome.
+	found   bool // found reports that the call has a row.
+	settled bool // settled reports that the message has its outcome, so no call may be made for it.
 	result  []byte
 	codec   pgtype.Text // codec names the codec's key. It is NULL if result is not encoded.
 	lost    pgtype.Text // lost says why the result was not kept.

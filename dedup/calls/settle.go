@@ -92,8 +92,8 @@ func (l *Ledger) storeResult(ctx context.Context, t *try) (s stored, written boo
 	}
 }
 
-// encodeOrDrop drops a result that the codec cannot encode. If the codec is
-// unavailable and a retry will follow, it returns the error instead.
+// encodeOrDrop returns the stored form of the result, and drops a result that the codec cannot encode.
+// If the codec is only unavailable, it returns the error instead, unless last says that no retry follows.
 func (l *Ledger) encodeOrDrop(ctx context.Context, t *try, last bool) (stored, error) {
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()

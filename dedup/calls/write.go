@@ -35,7 +35,10 @@ func newOwner() (pgtype.UUID, error) {
 // The row is durable before the try acts on it, whichever process wrote it.
 func (l *Ledger) take(ctx context.Context, t *try) error {
 	l.trace(ctx, BeforeIntent, t.call)
-	var ends pgtype.Interval // NULL: nothing is sent before the provider was asked
+
+	// ends is the time until the attempt's deadline. With AskFirst it is NULL, and a new row then records no
+	// intent, because nothing is sent before the provider was asked.
+	var ends pgtype.Interval
 	if !t.opts.AskFirst {
 		ends = interval(t.opts.Timeout + l.cfg.Grace)
 	}
@@ -56,7 +59,7 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 		return handler.Outage(fmt.Errorf("take %s: %w", t.call.name(), err))
 	}
 	t.now = now.Time
-	if msgOutcome.Valid {
+	if msgOutcome.Valid { // a stored message or a dead letter may still run, and so may still make calls
 		o := handler.Outcome(msgOutcome.Int16)
 		t.stored.settled = o != handler.Stored && o != handler.Dead
 	}
@@ -67,11 +70,11 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 		t.before = rowState{State(state.Int16), sentFirst, deadline}
 	}
 	t.epoch, t.taken, t.held = epoch.Int64, taken.Bool, taken.Bool
-	t.fresh = t.taken && t.epoch == 1 // only a new row has epoch 1
-	t.lastError = t.lastErrorIn(t.stored.lost.String)
+	t.fresh = t.taken && t.epoch == 1                 // only a new row has epoch 1
+	t.lastError = t.lastErrorIn(t.stored.lost.String) // lost is the column error, which also holds a request's error
 	t.onRelease = t.before
 	if t.fresh && !t.opts.AskFirst {
-		t.before = rowState{state: Ready} // before this attempt nothing was sent
+		t.before = rowState{state: Ready} // the new row has this try's intent already, but nothing was sent before it
 	}
 	switch {
 	case t.taken:
@@ -79,7 +82,7 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 	case t.before.state == Done: // in other states the message only waits
 		err = l.awaitStandby(ctx, t)
 	}
-	if err != nil {
+	if err != nil { // nothing will be sent, so the release takes back the intent of a new row
 		t.onRelease = t.before
 	}
 	return err
@@ -152,8 +155,8 @@ func (l *Ledger) begin(ctx context.Context, t *try, sql string, args []any, targ
 	return conn.Explain(conn.QueryRow(ctx, sql, args...).Scan(t.server.Targets(targets...)...))
 }
 
-// release writes s and releases the lease. It reports false if the lease was
-// already lost.
+// release writes s and releases the lease. A cause other than nil replaces the
+// recorded error. It reports false if the lease was already lost.
 func (l *Ledger) release(ctx context.Context, t *try, s rowState, cause error) (ours bool, err error) {
 	t.held = false
 	body := l.encodeErrorBody(ctx, t)
