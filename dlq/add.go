@@ -22,7 +22,7 @@ var errIncomplete = errors.New("incomplete dead letter")
 //
 // If the consumer already has a letter for the message, Add reopens it with
 // this copy and sums copies and attempts. A [Mismatch] has one row per
-// fingerprint. Further copies of a mismatch are only counted, because an
+// [Letter.Fingerprint]. Further copies of a mismatch are only counted, because an
 // operator may have decided on that payload.
 func (s Store) Add(ctx context.Context, tx pgx.Tx, l *Letter) (id, count int64, err error) {
 	if err := l.check(); err != nil {
@@ -109,7 +109,7 @@ func (s Store) Fail(ctx context.Context, tx pgx.Tx, id int64, f Failure) (bool, 
 	if f.Reason == "" || f.Reason == Mismatch {
 		return false, fmt.Errorf("record a failed replay of dead letter %d: %w: the reason cannot be %q", id, errIncomplete, f.Reason)
 	}
-	var a msgrow.Alterations
+	var a msgrow.Alterations // notes that the errors had to be cut or escaped for storage
 	chain := chainValue(&a, f.Errors)
 	tag, err := tx.Exec(ctx, s.queries().sql("fail"), id, string(f.Reason), f.Attempts, chain, a.Note())
 	if err != nil {

@@ -60,9 +60,10 @@ func errorText(err error) (text string) {
 	return err.Error()
 }
 
-// bound truncates a chain to the limits and reports whether it was truncated.
+// bound truncates a chain to [MaxErrors] and [MaxErrorBytes], and reports whether it was truncated.
 func bound(texts []string) (kept []string, cut bool) {
 	if len(texts) > MaxErrors {
+		// The third index makes append copy, so the caller's slice stays unchanged.
 		texts, cut = append(texts[:MaxErrors-1:MaxErrors-1], "... and more"), true
 	}
 	for _, text := range texts {

@@ -19,6 +19,8 @@ func decode(row pgx.CollectableRow) (Letter, error) {
 		outcome                                                pgtype.Int2
 		firstFailed, lastFailed, created, resolved, redactedAt pgtype.Timestamptz
 	)
+
+	// The letter's own columns come first. Those of its message follow: see package msgrow.
 	own := []any{
 		&l.ID, &l.Consumer, &l.State, &l.Owner, &l.DecidedBy, &l.Count, pgscan.Time(&created), pgscan.Time(&resolved), pgscan.Time(&redactedAt),
 		&l.ConsumerID, &messageID, &l.Fingerprint, &l.Reason, &l.Attempts, pgscan.Time(&firstFailed), pgscan.Time(&lastFailed),
@@ -28,7 +30,7 @@ func decode(row pgx.CollectableRow) (Letter, error) {
 		return Letter{}, err
 	}
 	payload := message.Payload()
-	l.KeyID, l.Encoded = payload.KeyID, payload.Encoded && payload.Bytes != nil
+	l.KeyID, l.Encoded = payload.KeyID, payload.Encoded && payload.Bytes != nil // NULL needs no decoding
 	l.MessageID, l.Message, l.Altered = messageID.Bytes, message.Message(), message.Altered()
 	l.Outcome = handler.Outcome(outcome.Int16)
 	l.FirstFailedAt, l.LastFailedAt = msgrow.UTC(firstFailed), msgrow.UTC(lastFailed)

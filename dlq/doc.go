@@ -12,9 +12,9 @@
 // # Stored data
 //
 // Payload, key and header values are kept byte for byte, including repeated
-// headers and headers without a value. A tombstone stays distinct from an empty
-// body. Names and ids are stored as readable text, with NUL and invalid UTF-8
-// escaped. [Letter.Altered] reports the escaping, and [Store.Load] reverses it.
+// headers and headers without a value. A tombstone, a message without a payload, stays
+// distinct from an empty body. Names and ids are stored as readable text, with NUL and
+// invalid UTF-8 escaped. [Letter.Altered] reports the escaping, and [Store.Load] reverses it.
 // Times keep microseconds. Error texts are truncated to [MaxErrorBytes].
 //
 // If the database refuses a letter's content, package inbox stores the letter without
@@ -33,14 +33,15 @@
 //
 // After the replay or the discard of a mismatch, later copies of both payloads are duplicates.
 //
-// A message with neither an id nor a position counts as a copy only if its source marks it as
-// redelivered. An open letter must also have its type, key, routing key, correlation id and payload.
+// A message with neither an id nor a position in its broker counts as a copy only if its source marks
+// it as redelivered. An open letter must also have the same type, key, routing key, correlation id and
+// payload as that message.
 //
 // # Groups
 //
 // [Store.Groups] sorts the open letters by their probable cause. Groups, lists
 // and counts read an index that triggers maintain, so they are exact and stay
-// fast with millions of letters. No writer waits for another because of it.
+// fast with millions of letters. The index makes no writer wait for another.
 // Package inbox/repair replays or discards a whole group.
 //
 // Different bugs can panic with the same text. So a panic's group also depends on

@@ -6,8 +6,9 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// values returns the parameters of queries/add.sql. The column altered lists
-// the changed fields, which [decode] restores where possible.
+// values returns the parameters of queries/add.sql: the letter's own columns, those of its
+// message, and its owner. PostgreSQL cannot store every value, so some may be escaped, cut
+// or dropped. The column altered lists those fields, which [decode] restores where possible.
 func values(l *Letter, payload msgrow.Payload) []any {
 	var a msgrow.Alterations
 	own := []any{
@@ -19,7 +20,8 @@ func values(l *Letter, payload msgrow.Payload) []any {
 	return append(append(own, a.Values(l.Message, payload)...), l.Owner)
 }
 
-// chainValue stores a chain of errors, which must not be NULL, within its bounds.
+// chainValue returns the value of the column errors, and notes in a if it had to cut or escape
+// the texts. The result is never nil, because the column must not be NULL.
 func chainValue(a *msgrow.Alterations, errs []string) []string {
 	kept, wasCut := bound(errs)
 	if wasCut {

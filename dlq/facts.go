@@ -13,9 +13,9 @@ import (
 
 // These bounds keep the answers quick for a group of any size.
 const (
-	examinedLetters = 1000
-	parkedLetters   = 10_000
-	behindMessages  = 100_000
+	examinedLetters = 1000    // the newest letters of a group that are examined
+	parkedLetters   = 10_000  // the letters for which [Facts.Behind] counts the waiting messages
+	behindMessages  = 100_000 // the waiting messages that are counted in total
 )
 
 // Minute is the number of open letters whose last failure was in one minute.
@@ -94,7 +94,7 @@ func (s Store) facts(ctx context.Context, q Querier, group string) (f Facts, err
 	}
 	filter := Filter{Group: group, Limit: examinedLetters}
 	if anyParked {
-		filter.Limit = parkedLetters + 1
+		filter.Limit = parkedLetters + 1 // the extra id reveals that the group has more letters
 	}
 	ids, err := s.IDs(ctx, q, filter)
 	if err != nil {

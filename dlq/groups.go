@@ -29,7 +29,7 @@ const (
 	// shortestSpan is the least time over which any rate is measured.
 	shortestSpan = 5 * time.Second
 
-	// A group grows until no letter was added to it for growsFor.
+	// growsFor is how long a group counts as growing after its last new letter.
 	growsFor = time.Minute
 
 	// busyDelay is the delay of [Store.CatchUp] while another transaction writes the index.
@@ -69,9 +69,10 @@ type Group struct {
 	// Owner is the owner of the oldest letter, or "".
 	Owner string
 
-	// PerMinute is the number of new letters a minute, since the first one of the last 5 to
-	// 6 minutes. Fewer than 10 are spread over at least a minute. It is 0 unless the group
-	// grows: it has got a new letter in the last minute. A failed replay adds no letter.
+	// PerMinute is the rate of new letters. It counts those of the last 5 to 6 minutes, over
+	// the time since the first of them. With fewer than 10 letters, that time counts as at
+	// least a minute. PerMinute is 0 unless the group grows, which means that it has got a new
+	// letter in the last minute. A failed replay adds no letter.
 	PerMinute float64
 
 	// SampleID is the letter that died last, and SampleErrors are its errors.
@@ -124,6 +125,7 @@ func (s Store) Groups(ctx context.Context, q Querier, f Filter) (Groups, error) 
 	return all, nil
 }
 
+// decode reads one row of queries/groups.sql. Each row also has the totals, which it stores in all.
 func (all *Groups) decode(row pgx.CollectableRow) (Group, error) {
 	var (
 		g                  Group
@@ -138,7 +140,7 @@ func (all *Groups) decode(row pgx.CollectableRow) (Group, error) {
 }
 
 // measureGrowth corrects the rates and the order of the groups. Both come from the index, which
-// knows only the last failure of a letter, and so takes a failed replay for a new letter.
+// knows only the last failure of a letter, and so mistakes a failed replay for a new letter.
 func (s Store) measureGrowth(ctx context.Context, q Querier, all *Groups) error {
 	var ids []int64
 	byID := map[int64]*Group{}
@@ -164,6 +166,7 @@ func (s Store) measureGrowth(ctx context.Context, q Querier, all *Groups) error 
 	return err
 }
 
+// growingThenLarge sorts the growing groups before the others, and each part by falling size.
 func growingThenLarge(a, b Group) int {
 	if (a.PerMinute > 0) != (b.PerMinute > 0) {
 		return cmp.Compare(b.PerMinute, a.PerMinute)
@@ -237,7 +240,7 @@ func (s Store) CatchUp(ctx context.Context, q Querier, progress func(left int64)
 			}
 			err = pgscan.Into(ctx, q, []any{&indexed}, s.queries().sql("catch_up"))
 		}
-		if err != nil && !sqlstate.IsCollision(err) {
+		if err != nil && !sqlstate.IsCollision(err) { // a serialization failure or a deadlock is retried
 			return fmt.Errorf("index old dead letters: %w", err)
 		}
 		if !indexed {
@@ -249,7 +252,7 @@ func (s Store) CatchUp(ctx context.Context, q Querier, progress func(left int64)
 	}
 }
 
-// backlog returns an upper bound of the letters that are missing from the index.
+// backlog returns an upper bound of the letters that are missing from the index, and the database's time.
 func (s Store) backlog(ctx context.Context, q Querier) (left int64, now time.Time, err error) {
 	var at pgtype.Timestamptz
 	err = pgscan.Into(ctx, q, []any{&left, pgscan.Time(&at)}, s.queries().sql("backlog"))
@@ -258,6 +261,7 @@ func (s Store) backlog(ctx context.Context, q Querier) (left int64, now time.Tim
 
 func formatGroup(id int64) string { return fmt.Sprintf("%012x", id) }
 
+// parseGroup reverses formatGroup. An id has 48 bits, which are 12 hexadecimal digits.
 func parseGroup(text string) (int64, error) {
 	id, err := strconv.ParseUint(text, 16, 48)
 	if err != nil || len(text) != len(formatGroup(0)) {

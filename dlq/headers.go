@@ -65,13 +65,13 @@ const (
 // that the record fits. Other added values are truncated to 2 KB. A truncated
 // value ends with its original length.
 func (l *Letter) WriteHeaders(more ...handler.Header) handler.Headers {
-	own := msgrow.WithoutAdded(l.Message.Headers)
+	own := msgrow.WithoutAdded(l.Message.Headers) // the headers that the message arrived with
 	deadLetteredBefore := slices.ContainsFunc(own, func(h handler.Header) bool {
 		return h.Name == HeaderReason || strings.HasPrefix(h.Name, headerOriginal)
 	})
 	_, failedBefore := own.First(HeaderFirstFailure)
 
-	var ours handler.Headers
+	var ours handler.Headers // the headers that Semel adds, except the error
 	for _, h := range append(l.failureHeaders(), more...) {
 		keepsOrigin := deadLetteredBefore && strings.HasPrefix(h.Name, headerOriginal)
 		keepsFirstFailure := failedBefore && h.Name == HeaderFirstFailure
@@ -90,6 +90,8 @@ func (l *Letter) WriteHeaders(more ...handler.Header) handler.Headers {
 		}
 	}
 	headers = append(headers, ours...)
+
+	// The error comes last, and gets the room that the three limits leave.
 	room := min(maxHeaders-size(ours), maxFrame-size(headers), maxRecord-size(headers)-len(l.Message.Key)-len(l.Message.Payload))
 	summary := shorten(l.errorSummary(), max(room-headerOverhead-len(HeaderError), minHeaderError))
 	return append(headers, handler.Header{Name: HeaderError, Value: []byte(summary)})
@@ -140,6 +142,7 @@ func (l *Letter) errorSummary() string {
 	return strings.ToValidUTF8(summary, "�")
 }
 
+// size estimates the bytes that headers need in a record or a frame.
 func size(headers handler.Headers) int {
 	n := 0
 	for i := range headers {
@@ -148,8 +151,8 @@ func size(headers handler.Headers) int {
 	return n
 }
 
-// timeText uses the database's precision, so a loaded letter gives the same
-// text.
+// timeText formats t for a header, or returns "" if it cannot. It uses the
+// database's precision, so a loaded letter gives the same text.
 func timeText(t time.Time) string {
 	t = t.UTC().Truncate(time.Microsecond)
 	if t.IsZero() || t.Year() < 0 || t.Year() > 9999 { // RFC 3339 has no other years

@@ -32,8 +32,9 @@ const (
 	Crashed Reason = "crashed"
 	// CallUnknown: the outcome of an external call is unknown.
 	CallUnknown Reason = "call_unknown"
-	// AmbiguousID: a record or a call under a second id may belong to this
-	// message. It is either a copy or a new message with copied headers.
+	// AmbiguousID: the message is also known under a second id, and a record or a
+	// call under that id may belong to it. The message is either a copy, or a new
+	// message with copied headers.
 	AmbiguousID Reason = "ambiguous_id"
 	// Removed: an operator took the message out of the inbox.
 	Removed Reason = "removed"
@@ -67,12 +68,12 @@ type Letter struct {
 	// ConsumerID is the consumer's id, the hash of its name.
 	ConsumerID int32
 
-	// MessageID is the id under which the message was claimed: a surrogate
-	// where the message has no usable id. The producer's own id is in Message.ID.
+	// MessageID is the id under which the message was claimed. If the message has no
+	// usable id, it is a substitute. The producer's own id is in Message.ID.
 	MessageID [16]byte
 
-	// Fingerprint is the hash of type and payload; nil is unknown. A mismatch
-	// must have one.
+	// Fingerprint is the hash of type and payload, or nil if that is unknown. A
+	// mismatch must have one.
 	Fingerprint *int64
 
 	// Reason is why it is dead.

@@ -76,7 +76,9 @@ func (f *Filter) args() (pgx.StrictNamedArgs, error) {
 func (s Store) List(ctx context.Context, q Querier, f Filter) ([]Letter, error) {
 	ids, args, err := s.page(ctx, q, &f)
 	var letters []Letter
-	if err == nil { // one statement, so that no letter changes between the filter and the result
+	if err == nil {
+		// ids is the statement that selects the page. It replaces the parameter of queries/list.sql. With a
+		// single statement, no letter can change between the filter and the result.
 		sql := strings.Replace(s.queries().sql("list"), "unnest($1::bigint[])", "unnest(ARRAY(\n"+ids+"))", 1)
 		letters, err = pgscan.All(ctx, q, decode, sql, args)
 	}
@@ -125,7 +127,8 @@ func (s Store) filtered(ctx context.Context, q Querier, f *Filter, indexed, scan
 	if err != nil || f.Group != "" {
 		return s.withFilter(indexed), args, err
 	}
-	if searcher, ok := q.(control.LetterSearcher); ok { // the index has neither keys nor times
+	// q may carry a search by key or time. That needs the scan, because the index has neither.
+	if searcher, ok := q.(control.LetterSearcher); ok {
 		search := searcher.LetterSearch()
 		args["key"] = []byte(search.Key)
 		args["since"] = pgtype.Timestamptz{Time: search.Since, Valid: !search.Since.IsZero()}
@@ -138,6 +141,7 @@ func (s Store) filtered(ctx context.Context, q Querier, f *Filter, indexed, scan
 	return s.withFilter(indexed), args, nil
 }
 
+// filterMark is the place in a statement for the conditions in queries/filter.sql.
 const filterMark = "/* filter.sql */"
 
 // withFilter completes a statement with the conditions for [Filter.args].

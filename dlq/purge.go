@@ -52,9 +52,9 @@ type Purged struct {
 // never changes a letter that is being replayed or holds the only copy of an
 // inbox message.
 //
-// Purge does not change processed_messages, so copies remain duplicates while
-// that record is kept. A redacted letter cannot be replayed. The error bodies of
-// its message's calls end with a letter's payload.
+// Purge does not change processed_messages, so copies of a message remain duplicates
+// while its record there is kept. A redacted letter cannot be replayed. When a letter's
+// payload is removed, so are the error bodies of its message's calls (package dedup/calls).
 //
 // It returns the counts, even with an error. Each batch is its own short
 // transaction, so q must be a pool or a connection, not a transaction. The
@@ -69,6 +69,9 @@ func (s Store) Purge(ctx context.Context, q Querier, cfg PurgeConfig) (Purged, e
 	if cfg.Batch == 0 {
 		cfg.Batch = defaultPurgeBatch
 	}
+
+	// Read the cutoffs, the consumer's id and the table's size once. Then walk the table block by block,
+	// and run queries/purge.sql for each range of blocks.
 	var deleteBefore, redactBefore pgtype.Timestamptz
 	var consumer pgtype.Int4
 	var blocks int64
