@@ -11,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
+// The methods in this file describe the columns of a result to database/sql, as pgx's driver stdlib does.
+
 // A type modifier encodes the numbers in varchar(10) or numeric(10, 2).
 const (
 	noModifier = -1
@@ -71,7 +73,7 @@ func (r *rows) ColumnTypePrecisionScale(i int) (precision, scale int64, ok bool)
 	case pgtype.NumericOID:
 		if modifier != noModifier {
 			modifier -= modifierOffset
-			return modifier >> 16, modifier & scaleMask, true
+			return modifier >> 16, modifier & scaleMask, true // the precision is in the upper 16 bits
 		}
 	case pgtype.TimestampOID, pgtype.TimestamptzOID, pgtype.TimeOID, pgtype.TimetzOID, pgtype.IntervalOID:
 		scale = modifier & scaleMask

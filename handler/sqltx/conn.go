@@ -10,6 +10,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
+// database/sql makes a *sql.Tx only from a driver. So this package has a small driver, whose only
+// connection passes all statements to the open pgx transaction of the inbox's engine. The function run in
+// func.go sets that up for each call of a handler.
+
 // conn is the driver's connection and transaction for one call of a handler.
 // All statements go through tx, never tx.Conn(), so that the engine sees their failures.
 type conn struct {
@@ -21,7 +25,8 @@ type conn struct {
 	// cached is set if GORM has tried to put a statement into its cache, see [errStatementCache].
 	cached atomic.Bool
 
-	// running counts the handler's calls that hold mu or wait for it.
+	// running counts the handler's calls that hold mu or wait for it. It tells detach that a goroutine of
+	// the handler is still in a statement.
 	running atomic.Int32
 
 	// mu is held during I/O, so that detach waits for other goroutines. For
@@ -38,10 +43,10 @@ type conn struct {
 // Begin implements [driver.Conn]. The transaction is already open.
 func (c *conn) Begin() (driver.Tx, error) { return c, nil }
 
-// Commit refuses.
+// Commit implements [driver.Tx]. It refuses, as Rollback does.
 func (c *conn) Commit() error { return c.Rollback() }
 
-// Rollback refuses.
+// Rollback implements [driver.Tx]. It refuses, because the engine ends the transaction.
 func (c *conn) Rollback() error {
 	c.refused.Store(true)
 	return ErrEngineOwnsTx
@@ -97,7 +102,7 @@ func (c *conn) Prepare(query string) (driver.Stmt, error) {
 	return c.PrepareContext(c.handlerCtx, query)
 }
 
-// use runs a call of the handler on the transaction.
+// use is [conn.locked] for a call that the handler has made, which it counts in running.
 func (c *conn) use(f func(pgx.Tx) error) error {
 	c.running.Add(1)
 	defer c.running.Add(-1)
@@ -119,7 +124,7 @@ func (c *conn) locked(f func(pgx.Tx) error) error {
 func (c *conn) detach() (interrupted bool) {
 	interrupted = c.running.Load() > 0
 	if interrupted {
-		_ = c.tx.Conn().PgConn().Conn().Close() // only the socket is safe to touch
+		_ = c.tx.Conn().PgConn().Conn().Close() // another goroutine uses pgx, so only the socket is safe to touch
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -139,6 +144,7 @@ func (c *conn) contextFor(ctx context.Context) context.Context {
 	return ctx
 }
 
+// arguments returns the values of args for pgx, after options, which pgx expects first.
 func arguments(args []driver.NamedValue, options ...any) []any {
 	all := append(make([]any, 0, len(options)+len(args)), options...)
 	for _, arg := range args {

@@ -53,6 +53,7 @@ func newDecoder(types *pgtype.Map, field pgconn.FieldDescription) decoder {
 	return decodeAs(types, field, unchanged[string])
 }
 
+// decodeAs returns a decoder that lets pgx scan the column into a T, and then calls convert.
 func decodeAs[T any](types *pgtype.Map, field pgconn.FieldDescription, convert func(T) (driver.Value, error)) decoder {
 	var value T
 	plan := types.PlanScan(field.DataTypeOID, field.Format, &value)

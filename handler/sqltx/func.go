@@ -47,13 +47,15 @@ func JSON[T any](h func(ctx context.Context, tx *sql.Tx, value T, msg *handler.M
 	})
 }
 
+// run presents tx as a *sql.Tx, through the driver in conn.go, and calls work with it. Afterwards that
+// *sql.Tx can no longer reach tx.
 func run(ctx context.Context, tx pgx.Tx, work func(*sql.Tx) error) (err error) {
 	c := &conn{tx: tx, handlerCtx: ctx}
-	db := sql.OpenDB(connector{c}) // a shared one would need a goroutine that never ends
+	db := sql.OpenDB(connector{c}) // a DB for all calls would need a goroutine that never ends
 	defer db.Close()               //nolint:errcheck // conn.Close cannot fail
 
-	// Cancellation releases the sql.Tx in the background. Rollback could block
-	// forever, for example on open rows that were scanned into sql.RawBytes.
+	// The sql.Tx is ended by cancelling its context, which releases it in the background. A call of
+	// Rollback could block forever, for example on open rows that were scanned into sql.RawBytes.
 	lifetime, release := context.WithCancel(context.Background())
 	defer release()
 	defer func() {
@@ -67,6 +69,8 @@ func run(ctx context.Context, tx pgx.Tx, work func(*sql.Tx) error) (err error) {
 	}
 
 	err = c.explainStatements(func() error { return work(sqlTx) })
+
+	// If the handler has called Commit or Rollback, the attempt must fail, and should say why.
 	switch refused := c.refused.Load(); {
 	case refused && err == nil:
 		return ErrEngineOwnsTx

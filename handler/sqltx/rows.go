@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// rows is the result of a query. Only conn.locked may access source.
+// rows is the result of a query, as a [driver.Rows]. source may be used only inside [conn.locked].
 type rows struct {
 	conn   *conn
 	source pgx.Rows
@@ -19,9 +19,10 @@ type rows struct {
 	// fields is a copy, because pgx reuses the descriptions' memory.
 	fields []pgconn.FieldDescription
 
+	// decoders has one decoder for each column. Next makes them at the first row.
 	decoders []decoder
 
-	// ahead is set while source is on a row that Next has not returned.
+	// ahead is set while source is on the first row, which newRows has read and Next has not returned.
 	ahead bool
 }
 
@@ -59,7 +60,8 @@ func (r *rows) Next(dest []driver.Value) error {
 	})
 }
 
-// Close implements [driver.Rows]. It may run in the background without a fault of the handler.
+// Close implements [driver.Rows]. database/sql may call it in the background, when the query's context
+// ends. That is no fault of the handler, so Close does not count as a running call: see [conn.use].
 func (r *rows) Close() error {
 	return r.conn.locked(func(pgx.Tx) error {
 		r.source.Close()

@@ -6,13 +6,15 @@ import (
 	"errors"
 )
 
-// stmt is a checked query. It holds no resource on the server.
+// stmt is a query that the server has checked in [conn.PrepareContext]. It holds no resource on the
+// server, and runs like any other query.
 type stmt struct {
 	conn  *conn
 	query string
 }
 
-// NumInput leaves the check of the arguments to pgx, so that the engine sees a mismatch.
+// NumInput returns -1, so database/sql leaves the check of the arguments to pgx. The inbox's engine then
+// sees a wrong number of arguments, even if the handler ignores the error.
 func (*stmt) NumInput() int { return -1 }
 
 // Close implements [driver.Stmt].

@@ -14,7 +14,7 @@ var errStatementCache = errors.New("a handler cannot share prepared statements: 
 
 // calledByStatementCache reports whether a GORM session with PrepareStmt is preparing a statement.
 // GORM would keep it for all transactions of the service, and each of them would then fail.
-// Only the call stack tells this from a handler's own Prepare, which is harmless.
+// Only the call stack distinguishes this from a handler's own Prepare, which is harmless.
 func calledByStatementCache() bool {
 	var callers [16]uintptr // GORM is about ten calls away
 	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
@@ -29,7 +29,8 @@ func calledByStatementCache() bool {
 	}
 }
 
-// explainStatements runs work, and names the remedy if it has tried to share a statement.
+// explainStatements runs work, the handler. If that has tried to share a prepared statement, the error is
+// or wraps errStatementCache, which names the remedy.
 func (c *conn) explainStatements(work func() error) (err error) {
 	defer func() {
 		switch {
@@ -44,8 +45,9 @@ func (c *conn) explainStatements(work func() error) (err error) {
 	return work()
 }
 
-// isForeignStatement reads the text, because database/sql has no value for this error.
-// Sprint survives a nil pointer whose Error method panics.
+// isForeignStatement reports whether Tx.Stmt has refused a statement of another *sql.DB. It reads the
+// text, because database/sql has no value for this error. It uses Sprint, which survives a nil pointer
+// whose Error method panics.
 func isForeignStatement(err error) bool {
 	return strings.Contains(fmt.Sprint(err), "Tx.Stmt: statement from different database")
 }
