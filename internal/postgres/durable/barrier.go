@@ -37,7 +37,8 @@ type Barrier struct {
 type commitQueue struct {
 	server Server
 
-	// lock is held by the one caller that may commit. It guards proven.
+	// lock is held by the one caller that may commit. It guards proven. It is a channel, so that the wait
+	// for it can end with a context.
 	lock chan struct{}
 
 	// begun and proven are the numbers of the last commit that began, and that succeeded.
@@ -50,9 +51,9 @@ func NewBarrier(pool *pgxpool.Pool, timeout time.Duration) *Barrier {
 	return &Barrier{pool: primary.Watch(pool), timeout: timeout}
 }
 
-// Wait returns nil once the standby has everything that was visible on the server before
-// the call. Without a standby it returns at once. The caller must hold no connection of
-// the pool, because Wait needs one.
+// Wait returns nil once the standby has everything that was visible before the call on read,
+// the server that answered the caller's read. Without a standby it returns at once. The caller
+// must hold no connection of the pool, because Wait needs one.
 //
 // After an error the rows may be gone: the caller must read again.
 func (b *Barrier) Wait(ctx context.Context, read Server) error {
@@ -87,7 +88,7 @@ func (q *commitQueue) await(ctx context.Context, commit func() error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if q.proven > earlier {
+	if q.proven > earlier { // while this caller waited for the lock, another one has made such a commit
 		return nil
 	}
 	number := q.begun.Add(1)
@@ -108,7 +109,8 @@ func (b *Barrier) commit(ctx context.Context, read Server) error {
 	return Confirm(ctx, conn.Conn(), read)
 }
 
-// Confirm is one commit of a [Barrier], for a caller that has a connection and no pool.
+// Confirm is one commit of a [Barrier], for a caller that has a connection and no pool. It returns
+// [ErrOtherServer] without a commit unless conn leads to read, and that server is writable.
 // After an error, the connection may have an open transaction.
 func Confirm(ctx context.Context, conn *pgx.Conn, read Server) error {
 	var now Server

@@ -14,8 +14,8 @@ import (
 // for the standby was cancelled.
 var ErrCancelled = errors.New("the wait for the synchronous standby was cancelled")
 
-// waitRoutine is the server's function that warns of a cancelled wait. The warning's text
-// is translated, and its code is the general one.
+// waitRoutine is the server's function that warns of a cancelled wait. Only this name identifies the
+// warning, because its text is translated, and its SQLSTATE is the general one.
 const waitRoutine = "SyncRepWaitForLSN"
 
 // Commit ends the open transaction of conn, and returns nil only if the commit has waited
@@ -32,7 +32,8 @@ func Commit(ctx context.Context, conn *pgconn.PgConn) error {
 	if conn.IsBusy() {
 		return errors.New("the connection is busy")
 	}
-	// A session may have turned off the wait, or the warning.
+
+	// A session may have turned off the wait, or the warning. So both are turned on for this transaction.
 	query := `SET LOCAL client_min_messages = warning; ` +
 		`SELECT pg_catalog.set_config('synchronous_commit', 'on', true) ` +
 		`WHERE pg_catalog.current_setting('synchronous_commit') IN ('off', 'local'); COMMIT`
@@ -61,7 +62,7 @@ func Commit(ctx context.Context, conn *pgconn.PgConn) error {
 				failure = pgx.ErrTxCommitRollback
 			}
 		case *pgproto3.ReadyForQuery:
-			if msg.TxStatus != 'I' { // a statement before the COMMIT has failed
+			if msg.TxStatus != 'I' { // the session is not idle, so a statement before the COMMIT has failed
 				return abandon(ctx, conn, failure)
 			}
 			return failure
@@ -83,7 +84,8 @@ func abandon(ctx context.Context, conn *pgconn.PgConn, cause error) error {
 	return unansweredError{cause}
 }
 
-// unansweredError withdraws pgx's advice that a failed read is safe to retry.
+// unansweredError is the error of a COMMIT without an answer. pgx may call a failed read of the socket safe
+// to retry. This type hides that advice, because the COMMIT may have succeeded.
 type unansweredError struct{ error }
 
 func (e unansweredError) Unwrap() error { return e.error }

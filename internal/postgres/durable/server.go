@@ -26,10 +26,10 @@ const hasStandby = `pg_catalog.current_setting('synchronous_standby_names') <> '
 const Columns = `pg_catalog.timestamptz_send(pg_catalog.pg_postmaster_start_time()), ` + hasStandby
 
 // ForceWait is a statement that makes the COMMIT of its transaction wait for the standby,
-// if there is one. Otherwise only a transaction that has written to the log waits.
+// if there is one. Without it, only a transaction that has written to the write-ahead log waits.
 //
-// A logical message needs no table and no grant. The exception rolls it back, because Debezium
-// would publish it, or stall for lack of its topic.
+// The statement writes a logical message to that log, which needs no table and no grant. The exception
+// rolls the message back, because Debezium would publish it, or stall for lack of its topic.
 const ForceWait = `DO $$ BEGIN
 	IF ` + hasStandby + ` THEN
 		PERFORM pg_catalog.pg_logical_emit_message(true, 'semel', '');
@@ -58,12 +58,13 @@ func Queue(b *pgx.Batch, s *Server) {
 	b.Queue(`SELECT ` + Columns).QueryRow(func(row pgx.Row) error { return row.Scan(s.Targets()...) })
 }
 
-// Targets returns the scan targets of a row that ends with [Columns]. Leading are those of
-// its other columns.
+// Targets returns the scan targets of a row that ends with [Columns]. The caller passes the
+// targets of the row's other columns as leading.
 func (s *Server) Targets(leading ...any) []any {
 	return append(leading, identityTarget{s}, &s.Standby)
 }
 
+// identityTarget scans the first of [Columns] into Started and Table.
 type identityTarget struct{ to *Server }
 
 func (t identityTarget) ScanText(text pgtype.Text) error { return pgscan.BytesFromText(t, text) }
@@ -74,7 +75,7 @@ func (t identityTarget) ScanBytes(src []byte) (err error) {
 }
 
 // Is reports whether both reads saw the same server, without a restart between them.
-// If both have asked for the table, it must be the same too.
+// If both have set [Server.Table], it must be the same too.
 func (s Server) Is(other Server) bool {
 	return s.Started.Equal(other.Started) && (s.Table == other.Table || s.Table == 0 || other.Table == 0)
 }

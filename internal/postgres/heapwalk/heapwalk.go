@@ -14,16 +14,17 @@ import (
 )
 
 const (
-	// firstBlocks is the size of the first step.
+	// firstBlocks is the number of blocks in the first step.
 	firstBlocks = 128
 
 	// maxBlocks limits a step to 32 MB.
 	maxBlocks = 4096
 
+	// maxDelay is the longest wait between two steps.
 	maxDelay = time.Second
 )
 
-// Step deletes at most limit rows in the range [from, to), and commits. It
+// Step deletes at most limit rows whose position (ctid) is in [from, to), and commits. It
 // returns the numbers of rows found and deleted. They differ if another
 // transaction deleted rows first.
 type Step func(ctx context.Context, from, to pgtype.TID, limit int) (found, deleted int64, err error)
@@ -51,7 +52,10 @@ func walk(ctx context.Context, blocks, largest int64, batch int, step Step, prog
 			return deleted, err
 		}
 		deleted += n
-		full := found >= int64(batch) // there may be more in these blocks
+
+		// After a full batch these blocks may have more rows, so the next step begins at the same block.
+		// The size adapts, so that a step finds between half a batch and a whole one.
+		full := found >= int64(batch)
 		if !full {
 			at = end
 		}

@@ -45,6 +45,7 @@ func (t Tables) Walk(ctx context.Context, blocks int64, batch int, step Step, pr
 	if err := t.check(ctx, oids); err != nil {
 		return 0, err
 	}
+	// A step reads its range in each partition, so the range shrinks by their number.
 	largest := max(maxBlocks/max(t.Partitions, 1), 1)
 	return walk(ctx, blocks, largest, batch, func(ctx context.Context, from, to pgtype.TID, limit int) (int64, int64, error) {
 		if err := t.check(ctx, oids); err != nil {
@@ -54,6 +55,8 @@ func (t Tables) Walk(ctx context.Context, blocks int64, batch int, step Step, pr
 	}, progress)
 }
 
+// check returns an error if a table is not plain, or if its OID differs from that in oids. It stores each
+// OID there for the next check.
 func (t Tables) check(ctx context.Context, oids map[string]int64) error {
 	for i, name := range t.Names {
 		var oid int64

@@ -1,5 +1,9 @@
 // Package layout checks how a server keeps Semel's tables: whole, partitioned, or on Citus.
 // It also has the set-up that Citus needs (ADR 29).
+//
+// Citus ignores writes to plain tables, such as Semel's, when it decides on a two-phase commit. So a
+// crash could keep a handler's write on a worker node, and lose the record of its message. The set-up
+// adds triggers that write to an empty table which Citus manages. That forces a two-phase commit.
 package layout
 
 import (
@@ -69,7 +73,8 @@ func (l Layout) CheckLocal() error {
 		ErrUnsupported, strings.Join(l.distributed, ", "))
 }
 
-// CheckClaims is [Layout.CheckLocal], and also returns an error if no claim can be made.
+// CheckClaims is [Layout.CheckLocal], and also returns an error if processed_messages cannot detect
+// duplicates.
 func (l Layout) CheckClaims() error {
 	if err := l.CheckLocal(); err != nil || !l.keyless {
 		return err
@@ -87,7 +92,7 @@ func (l Layout) ReportMissingSetup(ctx context.Context, log *slog.Logger) {
 }
 
 // CitusSetup returns the SQL after which Citus commits a schema's writes together with those
-// of the workers. It is one transaction, and may run again.
+// on its worker nodes. It is one transaction, and may run again.
 func CitusSetup(schemaName string) string {
 	sql := sqlfiles.Load(queries, schemaName)
 	var triggers strings.Builder

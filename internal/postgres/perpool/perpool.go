@@ -13,8 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Shared holds one T for each pool. It keeps neither alive: a value lasts as long as a
-// part refers to it. The zero value is ready to use. It is safe for concurrent use.
+// Shared holds one T for each pool. Its pointers are weak, so it keeps neither the pool nor the value
+// alive: a value lasts as long as a part refers to it. The zero value is ready to use. It is safe for
+// concurrent use.
 type Shared[T any] struct {
 	mu     sync.Mutex // guards values
 	values map[weak.Pointer[pgxpool.Pool]]weak.Pointer[T]
@@ -40,7 +41,7 @@ func (s *Shared[T]) Of(pool *pgxpool.Pool, create func() *T) *T {
 	return value
 }
 
-// forget removes the entry of a collected value, unless the pool has a new one.
+// forget removes the entry of a value that the garbage collector has freed, unless the pool has a new one.
 func (s *Shared[T]) forget(key weak.Pointer[pgxpool.Pool]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -32,7 +32,7 @@ func (t *Temporary) Enter() {
 	t.users++
 }
 
-// Leave closes the connections after their last user.
+// Leave removes a user. If that was the last one, it closes the connections.
 func (t *Temporary) Leave() {
 	var unused *pgxpool.Pool
 	t.mu.Lock()
@@ -62,7 +62,8 @@ func (t *Temporary) Acquire(ctx context.Context) (*pgxpool.Conn, error) {
 	return pool.Acquire(ctx)
 }
 
-// open does no I/O.
+// open returns the pool of the temporary connections, and creates it if necessary. That does no I/O, so
+// it can happen with mu held.
 func (t *Temporary) open(ctx context.Context) (_ *pgxpool.Pool, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -59,6 +59,7 @@ func unescape(text string) ([]byte, error) {
 	}
 }
 
+// byteaArray is pgx's flat array, but scans each element as a [bytea].
 type byteaArray struct{ *pgtype.FlatArray[[]byte] }
 
 func (a byteaArray) ScanIndex(i int) any { return Bytes(&(*a.FlatArray)[i]) }

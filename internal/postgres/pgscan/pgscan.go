@@ -30,6 +30,8 @@ func Interval(i *pgtype.Interval) any { return intervalTarget{i} }
 // postgresEpoch is 2000-01-01 UTC in Unix seconds.
 const postgresEpoch = 946_684_800
 
+// timeTarget reads the binary form of a timestamptz: the microseconds since postgresEpoch, in 8 bytes.
+// The highest and the lowest number stand for the two infinities.
 type timeTarget struct{ to *pgtype.Timestamptz }
 
 func (t timeTarget) ScanText(text pgtype.Text) error { return scanText(t, text) }
@@ -72,6 +74,8 @@ func (t intervalTarget) ScanBytes(src []byte) error {
 	return pgtype.IntervalCodec{}.PlanScan(nil, pgtype.IntervalOID, pgtype.BinaryFormatCode, t.to).Scan(src, t.to)
 }
 
+// scanText decodes a bytea that has arrived as text, and passes its bytes to target. The results of
+// timestamptz_send and interval_send have the type bytea.
 func scanText(target pgtype.BytesScanner, text pgtype.Text) error {
 	var b bytea
 	if err := b.ScanText(text); err != nil {

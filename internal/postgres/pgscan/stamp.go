@@ -7,7 +7,9 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// Stamp reads a column timestamptz_send(x), which int8send(n) may follow. Without that, n is 0.
+// Stamp decodes a column that holds a time and an optional number, of 8 bytes each. Its SQL is
+// timestamptz_send(x), or timestamptz_send(x) || int8send(n). In the first form, n is 0.
+// Package durable reads the identity of a server this way.
 func Stamp(src []byte) (at time.Time, n int64, err error) {
 	if len(src) == 16 {
 		src, n = src[:8], int64(binary.BigEndian.Uint64(src[8:]))

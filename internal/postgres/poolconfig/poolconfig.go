@@ -34,14 +34,18 @@ func Open(ctx context.Context, config *pgxpool.Config, size int32) (*pgxpool.Poo
 	return pgxpool.New2(ctx, config.ConnString(), options)
 }
 
-// Failover returns connect_timeout, and whether target_session_attrs or a hook chooses the server.
+// Failover returns the two settings that matter in a failover: connect_timeout, and whether
+// target_session_attrs or a ValidateConnect hook chooses the server. Both results are zero if the
+// connection string cannot be parsed.
 func Failover(config *pgxpool.Config) (connectTimeout time.Duration, choosesServer bool) {
 	if IsParsed(config) {
 		return config.ConnConfig.ConnectTimeout, config.ConnConfig.ValidateConnect != nil
 	}
 	text, options := config.ConnString(), config.New2Options.Connection
 	if !strings.HasPrefix(text, "postgres") {
-		text += " port=5432" // the parser does not know hostaddr, and refuses more ports than hosts
+		// The text has the form key=value. This parser does not know hostaddr, and refuses more ports than
+		// hosts. A single port overrides the list, and does not affect the results.
+		text += " port=5432"
 	}
 	parsed, err := pgconn.ParseConfigWithOptions(text, pgconn.ParseConfigOptions{GetSSLPassword: options.GetSSLPassword})
 	if err != nil {
@@ -50,7 +54,8 @@ func Failover(config *pgxpool.Config) (connectTimeout time.Duration, choosesServ
 	return parsed.ConnectTimeout, parsed.ValidateConnect != nil || options.ValidateConnect != nil
 }
 
-// Pin changes config for one attempt to connect to a TCP address, whatever role its server has.
+// Pin changes config so that it connects only to one TCP address, whether that server is a primary or
+// not. The changed config serves for one attempt.
 // A pool from New2 still checks target_session_attrs: see [FailedAfterLogin].
 func Pin(config *pgxpool.Config, address string) {
 	lookup := func(context.Context, string) ([]string, error) { return []string{address}, nil }
@@ -62,7 +67,8 @@ func Pin(config *pgxpool.Config, address string) {
 	options := &config.New2Options.Connection
 	options.LookupFunc, options.ValidateConnect = lookup, nil
 
-	// Such a pool tries all its hosts, and does not look up a numeric one.
+	// A pool from New2 tries all its hosts, and does not call the lookup for a numeric one. So the dialer
+	// connects to address at its first call, and fails at all others.
 	dial := dialerOf(config)
 	var dialed atomic.Bool
 	options.DialFunc = func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -79,7 +85,7 @@ func FailedAfterLogin(err error) bool {
 	return ok && failure.Phase == "target"
 }
 
-// Skip changes config so that its connections pass over an address.
+// Skip changes config so that it never connects to the address skipped.
 func Skip(config *pgxpool.Config, skipped string) {
 	dial := dialerOf(config)
 	skipping := func(ctx context.Context, network, address string) (net.Conn, error) {

@@ -53,8 +53,8 @@ func Try(ctx context.Context, first, second *pgx.Conn) error {
 // Lost reports whether err says that a prepared statement is missing or exists already.
 func Lost(err error) bool { return sqlstate.Is(err, sqlstate.NoPrepared, sqlstate.DuplicatePrepared) }
 
-// Explain adds [ErrLoses] and the remedy to err if a pooler is in use and
-// caused it.
+// Explain adds [ErrLoses] and the remedy to err if a pooler has caused it. between
+// says whether a pooler is in use: see [IsBetween].
 func Explain(err error, between bool) error {
 	if !between || !Lost(err) || errors.Is(err, ErrLoses) {
 		return err

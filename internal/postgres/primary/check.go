@@ -34,6 +34,8 @@ type connUse struct {
 	socket  net.Conn // socket is nil during a wait.
 }
 
+// watch records that c is in use, or that a caller waits for a connection if socket is nil. It starts the
+// timer of [Pool.check] if that is not running. [Conn.unwatch] removes the record.
 func (p *Pool) watch(c *Conn, socket net.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -67,7 +69,7 @@ func (p *Pool) check() {
 	}
 }
 
-// overdue returns the addresses of the servers with a connection that is held for long.
+// overdue returns the addresses of the servers with a connection that has been held for checkAfter.
 func (p *Pool) overdue() (addresses []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -108,7 +110,8 @@ func (p *Pool) leaveIfSilent(address string) {
 	}
 }
 
-// markSilent marks the held connections of a server, and returns their sockets.
+// markSilent marks the held connections of a server, so that their errors wrap [ErrSilent]. It returns
+// their sockets.
 func (p *Pool) markSilent(address string) (sockets []net.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

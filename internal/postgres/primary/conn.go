@@ -13,7 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// acquired lets [Conn] embed its connection without hiding the method Conn.
+// acquired is the name under which [Conn] embeds its connection. A field with the name Conn would hide
+// the method [pgxpool.Conn.Conn].
 type acquired = pgxpool.Conn
 
 // Conn is a connection of a [Pool]. It is not safe for concurrent use.
@@ -44,7 +45,8 @@ func (c *Conn) Explain(err error) error {
 	return fmt.Errorf("%w: %w", ErrSilent, err)
 }
 
-// Release is [pgxpool.Conn.Release], or [Release] for a watched or temporary connection.
+// Release returns the connection to its pool. For a watched or temporary connection it uses the function
+// [Release], which keeps a broken connection from occupying a place in the pool.
 func (c *Conn) Release() {
 	defer c.leaveShare()
 	switch {
@@ -75,7 +77,7 @@ func (c *Conn) Hijack() *pgx.Conn {
 	return c.acquired.Hijack()
 }
 
-// unwatch reports whether the connection was watched until now.
+// unwatch ends the watch of the connection, and reports whether it was watched until now.
 func (c *Conn) unwatch() bool {
 	if c.pool == nil {
 		return false

@@ -32,6 +32,9 @@ func (p *Pool) ForLeases() *Pool {
 func (p *Pool) acquireForLeases(ctx context.Context) (*Conn, error) {
 	ctx, stopWaiting := context.WithCancel(ctx)
 	defer stopWaiting()
+
+	// After spareAfter, the timer's goroutine asks for the spare connection. The first of the two waits that
+	// ends with a connection cancels the other.
 	result := make(chan *Conn, 1)
 	ask := time.AfterFunc(spareAfter, func() {
 		c := p.spare.acquire(ctx)
@@ -41,7 +44,7 @@ func (p *Pool) acquireForLeases(ctx context.Context) (*Conn, error) {
 		result <- c
 	})
 	pooled, err := p.acquirePooled(ctx)
-	if ask.Stop() {
+	if ask.Stop() { // the timer has not fired, so nothing will arrive on result
 		return pooled, err
 	}
 	stopWaiting()
@@ -49,7 +52,7 @@ func (p *Pool) acquireForLeases(ctx context.Context) (*Conn, error) {
 	if temporary == nil {
 		return pooled, err
 	}
-	if err == nil {
+	if err == nil { // both waits have got a connection
 		pooled.Release()
 	}
 	return temporary, nil
@@ -62,7 +65,8 @@ type spare struct {
 
 	mu sync.Mutex // guards the fields below
 
-	// handedOut is the pool's count of acquired connections, and since is when that count was first seen.
+	// handedOut is how often the pool has handed out a connection, and since is when that count was first
+	// seen. It starts at -1, so that the first reading sets since.
 	handedOut int64
 	since     time.Time
 }
@@ -85,6 +89,7 @@ func (s *spare) acquire(ctx context.Context) *Conn {
 	return &Conn{acquired: conn, temporary: s.temporary}
 }
 
+// isPoolStuck reports whether the pool has handed out no connection for stuckAfter.
 func (s *spare) isPoolStuck() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -33,7 +33,7 @@ var ErrSilent = errors.New("a database server is silent")
 // ErrReadOnly refuses a server that is a standby or a former primary.
 var ErrReadOnly = errors.New("the server is read-only")
 
-// Pool is a user's pool. It watches the connections of Acquire, Exec, QueryRow and SendBatch,
+// Pool wraps a user's pool. It watches the connections of Acquire, Exec, QueryRow and SendBatch,
 // if the connection string has target_session_attrs and connect_timeout. Without the first, a
 // standby would pass for the primary. Without the second, no server would count as silent.
 //
@@ -46,13 +46,14 @@ type Pool struct {
 	// [Pool.ShareOf].
 	share func() *share
 
+	// forLeases is set in the result of [Pool.ForLeases].
 	forLeases bool
 }
 
 // common is the state that a pool and its shares have in common.
 type common struct {
-	whole *Pool
-	spare *spare
+	whole *Pool  // the pool without the limit of a share
+	spare *spare // the connection outside of the pool: see leases.go
 
 	// silentAfter returns connect_timeout, or zero if the pool is not watched.
 	silentAfter func() time.Duration
@@ -104,6 +105,7 @@ func (p *Pool) Acquire(ctx context.Context) (*Conn, error) {
 	return p.acquirePooled(ctx)
 }
 
+// acquirePooled returns a connection of the pool itself, and never the spare one.
 func (p *Pool) acquirePooled(ctx context.Context) (*Conn, error) {
 	if p.IsLimited() {
 		return p.acquireInShare(ctx)
@@ -124,7 +126,7 @@ func (p *Pool) watches() bool { return p.silentAfter() > 0 }
 // that wait. pgx pings one idle connection after another, and each that times out keeps its place in
 // the pool while it closes.
 func (p *Pool) acquireWatched(ctx context.Context) (*Conn, error) {
-	pending := &Conn{pool: p}
+	pending := &Conn{pool: p} // stands for the wait, and has no connection
 	p.watch(pending, nil)
 	defer pending.unwatch()
 	conn, err := p.Pool.Acquire(ctx)
@@ -199,6 +201,7 @@ func (p *Pool) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
 	}}
 }
 
+// sentBatch is the result of a batch that holds its connection until Close.
 type sentBatch struct {
 	pgx.BatchResults
 
@@ -211,6 +214,7 @@ func (b sentBatch) Close() (err error) {
 	return b.BatchResults.Close()
 }
 
+// unsentBatch is the result of a batch that has got no connection.
 type unsentBatch struct{ err error }
 
 func (b unsentBatch) Exec() (pgconn.CommandTag, error) { return pgconn.CommandTag{}, b.err }

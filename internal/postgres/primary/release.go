@@ -11,9 +11,10 @@ const closeTimeout = 250 * time.Millisecond
 
 // Release returns a connection to its pool.
 //
-// After a timeout, pgx waits 15 seconds for the server to end the connection, and the pool
-// counts it meanwhile. A silent former primary could so keep the pool from reaching the
-// new one. Release takes such a connection out of the pool instead.
+// After a timeout, pgx waits 15 seconds for the server to end the connection. Meanwhile the
+// connection keeps its place in the pool. So a former primary that no longer answers could keep the
+// pool from reaching the new one. After closeTimeout, Release therefore takes such a connection out
+// of the pool.
 func Release(conn *pgxpool.Conn) {
 	if pg := conn.Conn().PgConn(); pg.IsClosed() {
 		select {

@@ -21,8 +21,8 @@ const (
 	// Each use of a connection that lasts for slowAfter shrinks the share by one.
 	slowAfter = time.Second
 
-	// restoreAfter is the number of quick uses in a row that restores the share. A busy schema makes
-	// them right after a stall or a failover. One whose statements queue for a lock does not.
+	// restoreAfter is the number of quick uses in a row that restores the share. A busy schema reaches
+	// that number right after a stall or a failover. A schema whose statements queue for a lock does not.
 	restoreAfter = 100
 )
 
@@ -30,7 +30,8 @@ const (
 // Acquire, Exec, Query, QueryRow and SendBatch of each returned pool keep to the share of its schema.
 // ShareOf does no I/O.
 //
-// The holder of such a connection must not wait for another. So handlers use [Pool.Whole].
+// The holder of such a connection must not wait for a second connection. A handler may do that, so
+// handlers use [Pool.Whole].
 func (p *Pool) ShareOf(schema string) *Pool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -47,6 +48,7 @@ func (p *Pool) Whole() *Pool { return p.whole }
 // IsLimited reports whether p is the share of one of several schemas.
 func (p *Pool) IsLimited() bool { return p.share != nil && p.isShared.Load() }
 
+// acquireInShare takes a place in the schema's share, and then a connection of the whole pool.
 func (p *Pool) acquireInShare(ctx context.Context) (*Conn, error) {
 	s := p.share()
 	place, err := s.enter(ctx, p.forLeases)
@@ -62,7 +64,7 @@ func (p *Pool) acquireInShare(ctx context.Context) (*Conn, error) {
 	return c, nil
 }
 
-// leaveShare may be called repeatedly.
+// leaveShare frees the connection's place in its share, if it has one. It may be called repeatedly.
 func (c *Conn) leaveShare() {
 	if c.share != nil {
 		c.share.leave(c.place, time.Since(c.since))
@@ -78,12 +80,12 @@ type share struct {
 	// withholding: a slow use leaves its element in the channel.
 	places chan struct{}
 
-	// reserve is one more place, see [Pool.ForLeases].
+	// reserve is one more place, which only the renewals of leases may use: see [Pool.ForLeases].
 	reserve chan struct{}
 
 	mu       sync.Mutex // guards the fields below
-	withheld int
-	quick    int // quick counts the uses since the last slow one, up to restoreAfter.
+	withheld int        // withheld counts the elements that slow uses have left in places.
+	quick    int        // quick counts the uses since the last slow one, up to restoreAfter.
 }
 
 func newShare(schema string, maxConns int) *share {
@@ -99,7 +101,7 @@ func (s *share) enter(ctx context.Context, forLeases bool) (<-chan struct{}, err
 		return s.places, nil
 	default:
 	}
-	var reserve chan struct{}
+	var reserve chan struct{} // if it stays nil, the select below never chooses it
 	if forLeases {
 		reserve = s.reserve
 	}
@@ -136,7 +138,7 @@ func (s *share) leave(place <-chan struct{}, held time.Duration) {
 		}
 	case s.quick < restoreAfter:
 		s.quick++
-	default:
+	default: // enough quick uses: free all withheld places too
 		freed, s.withheld = 1+s.withheld, 0
 	}
 	for range freed {

@@ -25,7 +25,8 @@ func Usual() Rhythm { return Rhythm{Every: 6 * time.Hour, Check: 20 * time.Minut
 // A lease expires after Rhythm.Every, so a running purge renews it more often.
 const renewalsPerLease = 4
 
-// leaseTimeout frees the connection of a loop whose table of leases is locked.
+// leaseTimeout limits each call of TakeLease. Otherwise the loop would hold a connection for as long as
+// the table of leases is locked.
 const leaseTimeout = 10 * time.Second
 
 // Loop purges one table periodically. All fields are required.
@@ -37,7 +38,7 @@ type Loop struct {
 	// caller's lease.
 	TakeLease func(ctx context.Context, every time.Duration) (bool, error)
 
-	// Purge deletes old rows. It must call progress regularly.
+	// Purge deletes old rows. It must call progress regularly, because that renews the lease.
 	Purge func(ctx context.Context, progress func(int64, float64)) (deleted int64, err error)
 
 	Logger *slog.Logger
@@ -46,7 +47,7 @@ type Loop struct {
 // Run purges periodically until ctx ends. It retries after errors, and logs
 // only the first of consecutive failures.
 func (l Loop) Run(ctx context.Context) {
-	delays := jitter.New(l.Check, l.Check)
+	delays := jitter.New(l.Check, l.Check) // each delay is random, from 0 to Check
 	timer := time.NewTimer(delays.NextBackOff())
 	defer timer.Stop()
 	failing := false
@@ -76,6 +77,7 @@ func (l Loop) Run(ctx context.Context) {
 	}
 }
 
+// once purges if it gets the lease, and reports in acquired whether it did.
 func (l Loop) once(ctx context.Context) (acquired bool, deleted int64, err error) {
 	acquired, err = l.takeLease(ctx, l.Every)
 	switch {

@@ -39,8 +39,8 @@ type column struct {
 
 // columns lists all such columns of the schema.
 func columns() []column {
-	// Without an index on the column, a bound keeps the start quick. A sequence that was
-	// not copied is behind nearly all rows.
+	// If a column has no index, only a sample of its rows is compared, so that a process starts quickly.
+	// That is enough, because a sequence that was not copied is behind nearly all rows.
 	const sample = "LIMIT 200000"
 	return []column{
 		{table: Inbox, name: "seq", orders: true, rows: sample},
@@ -75,6 +75,7 @@ type Sequence struct {
 	// Cache is the number of values that a session draws at once.
 	Cache int64
 
+	// orders is set if the values decide an order: see [column].
 	orders bool
 
 	// query selects Drawn and Highest.
@@ -112,7 +113,8 @@ func Read(ctx context.Context, tx pgx.Tx, schemaName string, timeout time.Durati
 		return nil, nil
 	}
 
-	// One statement reads each sequence after its snapshot, so no concurrent row is ahead of it.
+	// A statement takes its snapshot of the tables before it reads the sequences. So within one statement,
+	// a row that is inserted concurrently cannot make a sequence seem behind.
 	var selects []string
 	var targets []any
 	for i := range found {
@@ -134,7 +136,7 @@ func find(ctx context.Context, tx pgx.Tx, sql sqlfiles.Set, schemaName string) (
 	}
 	rows, _ := tx.Query(ctx, sql("catalog"), pgx.QueryExecModeExec, schemaName, tables, names) // CollectRows returns the error
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (Sequence, error) {
-		var i int
+		var i int // the index of the sequence's column in all
 		var name string
 		var readable bool
 		var cache int64
@@ -147,6 +149,8 @@ func find(ctx context.Context, tx pgx.Tx, sql sqlfiles.Set, schemaName string) (
 	})
 }
 
+// sequence returns the sequence of c with its statements, but without its values. readable says whether the
+// role may read the sequence.
 func (c column) sequence(schemaName, name string, readable bool) Sequence {
 	table := pgx.Identifier{schemaName, c.table}.Sanitize()
 	drawn := "NULL::bigint"

@@ -10,11 +10,13 @@ import (
 // regclass matches a table's name in a literal.
 var regclass = regexp.MustCompile(`'(semel\.\w+)'::regclass`)
 
-// qualify is [schema.Qualify], and also covers literals such as 'semel.losses'::regclass.
-// The server resolves those once for a prepared statement, and again if the table is replaced.
+// qualify puts schemaName in place of the default schema in sql, as [schema.Qualify] does. Unlike that
+// function, it also covers literals such as 'semel.losses'::regclass. The server resolves such a literal
+// once for a prepared statement, and again if the table is replaced.
 func qualify(sql, schemaName string) string {
 	return regclass.ReplaceAllStringFunc(schema.Qualify(sql, schemaName), func(literal string) string {
 		table := schema.Qualify(regclass.FindStringSubmatch(literal)[1], schemaName)
+		// The schema's name may contain quotes and backslashes, which the literal must escape.
 		return `E'` + strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(table) + `'::regclass`
 	})
 }

@@ -23,7 +23,7 @@ const (
 	DuplicatePrepared  = "42P05"
 	DiskFull           = "53100"
 	TooManyConnections = "53300"
-	NotAccepting       = "55000" // A database refuses connections with it; statements use it for other states.
+	NotAccepting       = "55000" // At a login, the database accepts no connections. For a statement it has other meanings.
 	LockTimeout        = "55P03"
 	Cancelled          = "57014"
 )
@@ -45,7 +45,7 @@ func Is(err error, codes ...string) bool {
 // IsCollision reports a serialization failure or a deadlock.
 func IsCollision(err error) bool { return Is(err, Serialization, Deadlock) }
 
-// IsTimeout reports a statement that the server or pgx has cancelled, usually for its time.
+// IsTimeout reports a statement that the server or pgx has cancelled, usually because it took too long.
 func IsTimeout(err error) bool {
 	return Is(err, LockTimeout, Cancelled) || pgconn.Timeout(err)
 }
