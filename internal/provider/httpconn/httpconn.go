@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// maxIdlePerHost replaces net/http's 2, with which most calls of concurrent workers need a handshake.
+	// maxIdlePerHost replaces net/http's default of 2. With so few idle connections, most calls of
+	// concurrent workers would need a new handshake.
 	maxIdlePerHost = 100
 
 	// maxIdleTime is below the 5 s after which common servers drop an idle connection. If the client
@@ -52,5 +53,6 @@ func enablePings(t *http.Transport, requestTimeout time.Duration) {
 	}
 	t.HTTP2 = cmp.Or(t.HTTP2, &http.HTTP2Config{})
 	t.HTTP2.SendPingTimeout = cmp.Or(t.HTTP2.SendPingTimeout, silence)
+	// If the application pings earlier, wait longer for the answer, so that the sum still covers silence.
 	t.HTTP2.PingTimeout = cmp.Or(t.HTTP2.PingTimeout, max(pingTimeout, silence-t.HTTP2.SendPingTimeout))
 }

@@ -19,8 +19,8 @@ type givenErrors struct {
 	errs []error
 }
 
-// Give returns err, and remembers it for [Sender.QuotedIn] if ctx belongs to a sender.
-// Beyond maxGiven errors it replaces the newest, because clients report their first or their last error.
+// Give returns err, and remembers it for [Sender.QuotedIn] if ctx has a [Sender]. Beyond maxGiven
+// errors it replaces the newest, because clients report their first or their last error.
 func Give(ctx context.Context, err error) error {
 	if s := SenderOf(ctx); s != nil && err != nil {
 		g := &s.given

@@ -2,7 +2,7 @@ package ratelimit
 
 import "context"
 
-// Limit is the rate limit of one breaker. It is safe for concurrent use.
+// Limit is the rate limit of one breaker. Package httpbreaker implements it. It is safe for concurrent use.
 type Limit interface {
 	// Wait returns nil if requests may be sent. Otherwise it sleeps for a short time, unless the
 	// message can wait without a worker, in a line (see line.go). If the limit still lasts,
@@ -19,16 +19,19 @@ type Limit interface {
 	Breaker() Breaker
 }
 
-// Call is an attempt that the ledger has recorded. The transport tells it about the limits that
-// its requests meet. It must be safe for concurrent use.
+// Call is one run of a user's function by the ledger (package dedup/calls), which implements it. The
+// transport of package httpbreaker asks it before each request, and tells it about the limits that its
+// requests meet. It must be safe for concurrent use.
 type Call interface {
 	// Refused reports that the host has asked for a wait.
 	Refused(limit Limit)
 
-	// Admit replaces s.Take and limit.Wait before each request. After an error, the request must not be sent.
+	// Admit waits for the request's slot and for the end of the limit, in place of [Await]. After an error,
+	// the request must not be sent.
 	Admit(ctx context.Context, s Slot, limit Limit) error
 
-	// RefusalNeedsOperator reports whether a 429 to the latest request makes the call unknown.
+	// RefusalNeedsOperator reports whether an operator must resolve the call after a 429 to its latest
+	// request.
 	RefusalNeedsOperator() bool
 }
 

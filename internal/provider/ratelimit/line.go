@@ -13,7 +13,8 @@ import (
 // SharedName is the name of the breaker that all names beyond a transport's MaxBreakers share.
 const SharedName = "(others)"
 
-// Breaker is a *breaker.Breaker, whose package imports this one.
+// Breaker stands for a *breaker.Breaker. This package cannot name that type, because package breaker
+// imports this one.
 type Breaker interface{ Name() string }
 
 type linesKey struct{}
@@ -31,7 +32,8 @@ func HasLine(ctx context.Context, b Breaker) bool {
 }
 
 // Expiring marks the error of a call that must be repeated within left. After that the provider
-// may have forgotten its idempotency key, and the call may need an operator.
+// may have forgotten its idempotency key, and the call may need an operator. The ledger sets this
+// mark, so that the inbox can keep the message ahead of a backlog.
 func Expiring(err error, left time.Duration) error { return &expiringError{err, left} }
 
 // ExpiresIn returns the time that was given to [Expiring].

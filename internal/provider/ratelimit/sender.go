@@ -20,13 +20,14 @@ type Sender struct {
 	// message may join no line, or is running because its turn in a line has come.
 	Lines interface{ Has(Breaker) bool }
 
-	// HeldElsewhere may be nil. It returns the time at which another process's breaker for the same
-	// dependency made the message wait, or zero if the failure cannot confirm an outage.
-	// It must be safe for concurrent use.
+	// HeldElsewhere returns the time at which another process's breaker for the same dependency made the
+	// message wait. If the message now fails here too, that confirms the outage, and b may open at once.
+	// The result is zero if the failure cannot confirm an outage. The function may be nil, and must be
+	// safe for concurrent use.
 	HeldElsewhere func(b Breaker, failure error) (since time.Time)
 
-	requests atomic.Int32
-	given    givenErrors
+	requests atomic.Int32 // the attempt's requests outside the ledger: see [Sender.NoteRequest]
+	given    givenErrors  // the errors that the attempt's requests have got: see given.go
 }
 
 type senderKey struct{}
@@ -51,8 +52,9 @@ func (s *Sender) BeginAttempt() {
 	s.given.reset()
 }
 
-// NoteRequest records a request outside the ledger, and reports whether it is the attempt's first.
-// Another run would repeat that request, whereas it would skip a completed call of the ledger.
+// NoteRequest records a request outside the ledger (package dedup/calls), and reports whether it is the
+// attempt's first. Only such requests count, because another run of the message would repeat them. It
+// would skip a completed call of the ledger.
 func (s *Sender) NoteRequest() (isFirst bool) { return s.requests.Add(1) == 1 }
 
 // NoteUnsent undoes [Sender.NoteRequest] for a request that a limit has kept from being sent.

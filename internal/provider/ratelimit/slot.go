@@ -40,7 +40,8 @@ func Await(ctx context.Context, s Slot, p Patience, limit Limit) error {
 type Cap interface {
 	Size() int
 
-	// Free counts the free slots. If there is none, the next free slot sends on wake, without blocking.
+	// Free counts the free slots. If there is none, the cap sends once on wake when a slot becomes free.
+	// That send does not block.
 	Free(wake chan<- struct{}) int
 }
 

@@ -7,7 +7,8 @@ import (
 
 type redirectKey struct{}
 
-// WatchRedirects returns a context under which [NoteRedirect] sets followed.
+// WatchRedirects returns a context under which [NoteRedirect] sets followed. The ledger of calls passes
+// it to the user's function, and package httpbreaker notes the redirects.
 func WatchRedirects(ctx context.Context, followed *atomic.Bool) context.Context {
 	return context.WithValue(ctx, redirectKey{}, followed)
 }

@@ -1,6 +1,7 @@
 // Package storedreply recognises stored replies. A provider with idempotency keys may store
 // its first answer to a key, even an error, and send it again for every repeat.
-// The ledger of calls and the breakers share these rules, and the notes of redirects.
+// The ledger of calls (package dedup/calls) and the breakers share these rules. The package also
+// tells the ledger when an HTTP client has followed a redirect.
 package storedreply
 
 import (
@@ -14,7 +15,8 @@ const statusInternal = 500
 
 type repeatKey struct{}
 
-// WithRepeat returns the context for a call under a key that the provider may know.
+// WithRepeat marks the context of a repeat: a call under an idempotency key that the provider may
+// have seen before.
 func WithRepeat(ctx context.Context) context.Context {
 	return context.WithValue(ctx, repeatKey{}, true)
 }

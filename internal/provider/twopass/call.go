@@ -10,7 +10,7 @@ import "context"
 //   - A message must first leave its batch, as any message with a step does. A batch could cancel the
 //     request, or roll back a neighbour's write on which the request was based.
 
-// Reservation is the empty step.
+// Reservation is the empty step. It does no work, and only makes the engine run the handler again.
 type Reservation struct{}
 
 // Run implements [Step].

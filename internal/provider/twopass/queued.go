@@ -2,8 +2,9 @@ package twopass
 
 import "context"
 
-// NoteEmptyQueue records that a handler.Queued has no statement for its message. The engine
-// would otherwise take it for a handler that ignores its transaction. Outside an inbox it does nothing.
+// NoteEmptyQueue records that a handler made by handler.Queued has queued no statement for its message.
+// The inbox's engine would otherwise mistake it for a handler that ignores its transaction. Outside an
+// inbox, NoteEmptyQueue does nothing.
 func NoteEmptyQueue(ctx context.Context) {
 	if p := Running(ctx); p != nil {
 		p.mu.Lock()

@@ -2,8 +2,8 @@ package twopass
 
 import "context"
 
-// Routing is the choice of a handler.Mux that may skip a message. With it, the engine tells an
-// intended skip from a message whose type is missing or unknown.
+// Routing is the route that a handler.Mux has chosen for a message that it may skip. With it, the inbox's
+// engine distinguishes an intended skip from a message whose type is missing or unknown.
 type Routing struct {
 	// ToSkip is set if the type's own route is handler.Skip.
 	ToSkip bool

@@ -4,6 +4,9 @@
 // So the message makes two passes through its middleware, each in a transaction.
 // In the first pass the handler asks for a [Step]. The engine rolls back and runs
 // that step. In the second pass the handler finds the step, with its result.
+//
+// The package also carries other facts between the engine and the code that a handler calls, such as
+// the choice of a handler.Mux. They travel in the same context.
 package twopass
 
 import (
@@ -38,7 +41,7 @@ type Request struct {
 }
 
 // Pass is one run of a handler and its middleware in a transaction. It is itself the
-// context of that run, so that other handlers pay no allocation for it.
+// context of that run, so that handlers without a step pay no allocation for it.
 // After [Pass.Begin] it is safe for concurrent use.
 type Pass struct {
 	context.Context //nolint:containedctx // this type is a context
@@ -49,17 +52,18 @@ type Pass struct {
 	// PostponesCalls reports that a call must wait for another pass. See [Pass.BeforeCall].
 	PostponesCalls bool
 
-	// MissingLease is the full lease of a stored message that has only a short one. See [ExtendLease].
+	// MissingLease is the duration of the full lease if the stored message has only a short one, and
+	// otherwise 0. See [ExtendLease].
 	MissingLease time.Duration
 
 	mu       sync.Mutex // guards the fields below
 	request  Request
-	conflict error
+	conflict error // set if the handler has asked for a second step
 	routing  Routing
-	called   bool
-	ended    bool
+	called   bool // set by [Pass.BeforeCall]
+	ended    bool // set by [Pass.End]
 
-	queuedNothing bool
+	queuedNothing bool // set by [NoteEmptyQueue]
 }
 
 type passKey struct{}
