@@ -21,14 +21,16 @@ const (
 	DiskFull  = "disk_full" // a write has met a full disk, although the database seems available
 	Unordered = "unordered" // the consumer's ordering lacks keys, or its source does not keep the order
 
+	// This release never notes HeldInMemory. It reads the alarms of older processes too.
 	HeldInMemory  = "held_in_memory" // a process of schema 28 holds a message in memory, for lack of a setting
 	Unscheduled   = "unscheduled"    // the timer of a schedule cannot be checked or set
-	SharedBreaker = "shared_breaker" // a message waits in memory for the breaker that accounts share
+	SharedBreaker = "shared_breaker" // a message waits in memory for the breaker of all names beyond MaxBreakers
 	Standstill    = "standstill"     // all deliveries of a serial consumer wait behind one message
 )
 
 const (
-	// NoKey is the reason of [Unordered] for a message without a key. A message with a key is its success.
+	// NoKey is the reason of [Unordered] for a message without a key. A message with a key is the success
+	// that ends this streak.
 	NoKey = "no key"
 
 	// ManyKeyless is the number of such messages in a row that is worth a report.
@@ -99,7 +101,8 @@ type alarms struct {
 	// streaks keeps its entries after a write, so that a message allocates nothing.
 	streaks map[Condition]*streak
 
-	// standing holds the detail of each open call of [Recorder.Alarm] or [Recorder.Wait].
+	// standing holds the conditions that last until their caller ends them, each with its detail: see
+	// [Recorder.Alarm] and [Recorder.Wait]. The key is a pointer, so that each call has its own entry.
 	standing map[*Condition]string
 
 	// unwritten is set if the next write has rows.
@@ -110,6 +113,7 @@ func newAlarms() alarms {
 	return alarms{streaks: make(map[Condition]*streak), standing: make(map[*Condition]string)}
 }
 
+// note counts one occurrence of c. If a success has come since the streak began, the count starts again.
 func (as *alarms) note(now time.Time, c Condition, detail string) {
 	s := as.streakOf(c)
 	switch {
@@ -123,6 +127,8 @@ func (as *alarms) note(now time.Time, c Condition, detail string) {
 	as.unwritten = true
 }
 
+// streakOf returns the streak of c, and creates it if necessary. Beyond maxConditions, a new type shares
+// the streak without a type.
 func (as *alarms) streakOf(c Condition) *streak {
 	c.Type = c.Type[:min(len(c.Type), maxTypeBytes)]
 	if s := as.streaks[c]; s != nil {
@@ -180,7 +186,7 @@ func (r *Recorder) Alarm(kind, subject string, err error) (end func()) {
 		defer r.mu.Unlock()
 		if _, stands := r.alarms.standing[c]; stands { // an earlier call, or the recorder's shutdown, may have ended it
 			delete(r.alarms.standing, c)
-			r.alarms.note(time.Now(), Condition{Kind: kind, Subject: c.Subject}, "")
+			r.alarms.note(time.Now(), Condition{Kind: kind, Subject: c.Subject}, "") // a success, which ends the streak
 			r.schedule(r.interval)
 		}
 	}
@@ -198,6 +204,7 @@ func (r *Recorder) Wait(kind, cause string) (end func()) {
 	}
 }
 
+// stand makes c a standing condition, and counts its first occurrence.
 func (r *Recorder) stand(c *Condition, detail string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

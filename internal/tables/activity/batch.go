@@ -43,7 +43,7 @@ type counts struct {
 	Duplicates int64     `json:"duplicates"`
 	Dead       int64     `json:"dead"`
 	Failed     int64     `json:"failed"`
-	Unrecorded int64     `json:"unrecorded"`
+	Unrecorded int64     `json:"unrecorded"` // the steps that got no row, for example because the buffer was full
 }
 
 // step is a row of activity_messages: a failed attempt or an outcome of one message.
@@ -71,7 +71,8 @@ func newStep(now time.Time, s Subject, outcome, cause string) step {
 	}
 }
 
-// errorText also survives an Error method that panics, because fmt recovers.
+// errorText returns the text of err for a row, or "" for nil. It survives an Error method that panics,
+// because fmt recovers.
 func errorText(err error) string {
 	if err == nil {
 		return ""

@@ -24,13 +24,15 @@ const (
 
 var errPoolBusy = errors.New("the pool has no spare connection")
 
-// connections is the access of recorders to one pool. Consumers and relays that start together also
-// write together. Without a limit they would fill the pool, and each open a temporary connection.
+// connections gives all recorders on one pool the connections for their writes, and limits those writes.
+// Consumers and relays that start together also write together. Without a limit they would fill the pool,
+// and each open a temporary connection.
 type connections struct {
 	pool    *pgxpool.Pool
 	permits chan struct{} // permits has an element for each write in progress.
 
-	// temporary has a user for each write that waits or is in progress.
+	// temporary holds the connections outside of the pool. Each write that waits or is in progress counts
+	// as its user, so they stay open until the last of those writes has ended.
 	temporary *perpool.Temporary
 }
 
@@ -86,8 +88,8 @@ func (c *connections) withConnection(ctx context.Context, f func(context.Context
 	return err
 }
 
-// borrow never takes the pool's last connection. It cancels f with errPoolBusy when all
-// the others are taken.
+// borrow calls f on a connection of the pool, but never takes the last free one. If the pool has no
+// free connection left while f runs, borrow cancels f. It returns errPoolBusy in both cases.
 func borrow(ctx context.Context, pool *pgxpool.Pool, f func(context.Context, *pgx.Conn) error) error {
 	if free(pool) < 2 {
 		return errPoolBusy
@@ -114,6 +116,7 @@ func borrow(ctx context.Context, pool *pgxpool.Pool, f func(context.Context, *pg
 	return err
 }
 
+// free returns how many more connections the pool can hand out, whether they are open already or not.
 func free(pool *pgxpool.Pool) int32 {
 	s := pool.Stat()
 	return s.MaxConns() - s.AcquiredConns() - s.ConstructingConns()

@@ -44,9 +44,9 @@ type pause struct {
 	written bool
 }
 
-// pauses holds the pauses that are not completely written.
+// pauses holds the open pauses, and the ended ones that the next write must record.
 type pauses struct {
-	count int64
+	count int64 // the Number of the latest pause
 	open  []*pause
 	ended []pause
 }
@@ -136,7 +136,8 @@ func (r *Recorder) PausedBy() []string {
 	return slices.Compact(causes)
 }
 
-// BrokerFailed begins or continues the pause of an aggregate type.
+// BrokerFailed begins or continues the pause with the cause [Broker] for a relay's aggregate type. A
+// consumer passes ownBroker in place of a type.
 func (r *Recorder) BrokerFailed(aggregateType string, cause error) {
 	text := errorText(cause)
 	r.mu.Lock()

@@ -32,11 +32,11 @@ type Config struct {
 	Pool   *pgxpool.Pool
 	Schema string
 
-	// Consumer is NULL for a relay, and ConsumerName is empty.
+	// Consumer is the consumer's id. For a relay it is NULL, and ConsumerName is empty.
 	Consumer     pgtype.Int4
 	ConsumerName string
 
-	// Name defaults to the host and the process id.
+	// Name is the name of the process. It defaults to the host and the process id.
 	Name string
 
 	// ID is the id of the process. It defaults to a random one.
@@ -79,10 +79,11 @@ type Recorder struct {
 	// startedAt is the time of the first use.
 	startedAt time.Time
 
+	// runs holds the calls of [Recorder.Attend] that have not left. hasRun is set if there ever was one.
 	runs   map[*run]bool
 	hasRun bool
 
-	// next is nil if the recorder is idle.
+	// next is the write that is planned or in progress. It is nil if the recorder is idle.
 	next *scheduledWrite
 
 	// failures counts the scheduled writes that have failed in a row.
@@ -140,8 +141,8 @@ func (r *Recorder) Failed(ctx context.Context, s Subject, cause error) {
 	})
 }
 
-// AskedToWait records a first attempt that has asked for a delay. It is part of the message's
-// story, but is not counted: many such waits would look like a consumer that keeps failing.
+// AskedToWait records a first attempt that has asked for a delay. Operators see it in the message's
+// history, but it does not count as failed: many such waits would look like a consumer that keeps failing.
 func (r *Recorder) AskedToWait(ctx context.Context, s Subject, cause error) {
 	text := errorText(cause)
 	r.record(ctx, func(now time.Time, c *counts) { r.addStep(now, c, s, "failed", text) })
@@ -159,7 +160,8 @@ func (r *Recorder) Died(ctx context.Context, s Subject, cause error, afterReplay
 	})
 }
 
-// record calls change with mu held and the counts of the current minute.
+// record calls change with mu held and the counts of the current minute, and plans a write. It also logs
+// r.unreported.
 func (r *Recorder) record(ctx context.Context, change func(now time.Time, c *counts)) {
 	if r.cfg.Off {
 		return
@@ -179,9 +181,9 @@ func (r *Recorder) record(ctx context.Context, change func(now time.Time, c *cou
 // The buffer's limits. Without [Config.Outcomes] the buffer is written only once per interval, which
 // also bounds the rows that a storm of failures adds: about 3,000 per write.
 const (
-	maxFailureBytes = 1 << 20
-	maxOutcomeBytes = 16 << 20
-	writeEarlyBytes = 1 << 20
+	maxFailureBytes = 1 << 20  // the size of the buffer without Outcomes
+	maxOutcomeBytes = 16 << 20 // its size with Outcomes
+	writeEarlyBytes = 1 << 20  // with Outcomes, the size at which a write starts at once
 )
 
 // addStep buffers a row of activity_messages, or only counts it if the buffer is full. It is called

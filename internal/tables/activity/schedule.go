@@ -18,8 +18,8 @@ const (
 	// WriteInterval is how long a process keeps its activity in memory, unless a write is slow or fails.
 	WriteInterval = 10 * time.Second
 
-	shutdownTimeout = 2 * time.Second
-	backlogTimeout  = 2 * time.Second
+	shutdownTimeout = 2 * time.Second // for the writes after the last run has left
+	backlogTimeout  = 2 * time.Second // for asking the sources about the backlog in their broker
 
 	// After so many failed writes the recorder warns. Without a run it then stops trying
 	// until the next message, because the pool may be closed.
@@ -29,7 +29,7 @@ const (
 	ownBroker = "its broker"
 )
 
-// run is one call of [Recorder.Attend].
+// run is one call of [Recorder.Attend]. source is nil unless the run has a source that reports a backlog.
 type run struct{ source handler.BacklogSource }
 
 // scheduledWrite is a timer, and the write that it starts.
@@ -58,6 +58,7 @@ func (r *Recorder) Attend(source handler.Source) (leave func()) {
 	return func() { r.leave(this) }
 }
 
+// leave ends a run. After the last run, it ends all pauses and standing alarms, and makes the last write.
 func (r *Recorder) leave(this *run) {
 	r.mu.Lock()
 	delete(r.runs, this)
@@ -75,7 +76,7 @@ func (r *Recorder) leave(this *run) {
 
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
-	if r.cfg.Unavailable != nil && r.cfg.Unavailable() {
+	if r.cfg.Unavailable != nil && r.cfg.Unavailable() { // do not let a known outage delay the shutdown
 		cancel()
 	}
 	if pending != nil && !pending.timer.Stop() { // that write has begun: wait for it, and cancel it when ctx ends
@@ -185,8 +186,8 @@ func (r *Recorder) watchBroker(ctx context.Context) map[string]int64 {
 	return backlog
 }
 
-// brokerBacklog asks the sources. It returns no incomplete answer. An outage takes
-// precedence over the failed count of another source.
+// brokerBacklog asks the sources of all runs for the backlog of each queue or partition. If any source
+// fails, it returns only an error. An outage of a broker takes precedence over another source's error.
 func (r *Recorder) brokerBacklog(ctx context.Context) (map[string]int64, error) {
 	r.mu.Lock()
 	runs := maps.Clone(r.runs)

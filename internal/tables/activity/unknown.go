@@ -7,7 +7,8 @@ const WhyNotFound = "it is unknown or purged, still waits in the broker, or is a
 	"or it is the key or correlation id of handled messages without calls, which only a consumer with Config.Activity = inbox.ActivityAll records"
 
 // PrefixHint returns a clause to append when an id was not found, or "" if the id has a prefix.
-// An operator often has only the id that a provider shows.
+// The id of a webhook's message begins with its endpoint's name. But an operator often has only the
+// id that the provider shows, which lacks that prefix.
 func PrefixHint(id string) string {
 	if strings.Contains(id, ":") {
 		return ""

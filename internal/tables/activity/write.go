@@ -22,7 +22,7 @@ import (
 // once a minute takes a sample, which is a count of the backlog.
 
 const (
-	// MaxWaiting bounds the cost of a sample of the backlog.
+	// MaxWaiting is the number of rows at which a sample of the backlog stops counting.
 	MaxWaiting = 100_000
 
 	writeTimeout = 10 * time.Second
@@ -40,9 +40,9 @@ const (
 type occasion int8
 
 const (
-	periodic occasion = iota
-	requested
-	last
+	periodic  occasion = iota // the recorder's timer
+	requested                 // [Recorder.Flush]
+	last                      // the shutdown
 )
 
 // report is a batch with the state of its process. A failed write repeats it under the
@@ -52,9 +52,9 @@ type report struct {
 	alarms    []alarm
 	number    int64
 	startedAt time.Time
-	onDemand  bool
-	stopped   bool
-	refusals  int
+	onDemand  bool // the recorder has never had a run, so it writes nothing while it is idle
+	stopped   bool // the last run has left
+	refusals  int  // the failed transactions of this report: see maxRefusals
 }
 
 // writer is the state of the writes.
@@ -68,12 +68,15 @@ type writer struct {
 	// lock has capacity 1. Its holder may use the fields below.
 	lock chan struct{}
 
+	// writes is the number of the latest report. unsent is that report, until it is known to be committed.
 	writes int64
 	unsent *report
 
 	// sampled is the minute of the last sample.
 	sampled time.Time
 
+	// inBroker is the value of the column in_broker, as JSON: a consumer's backlog in its broker, or a
+	// relay's [Config.Destination].
 	inBroker pgtype.Text
 }
 
@@ -139,6 +142,7 @@ func (w *writer) send(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	err = w.transact(ctx, conn, func(tx pgx.Tx) error {
+		// The first statement records a sign of life with the report's number, and returns the database's time.
 		var clock int64
 		asked := time.Now()
 		err := tx.QueryRow(ctx, w.sql("announce"), pgx.QueryExecModeExec, w.id.String(), w.cfg.Consumer, w.name(), version(),
@@ -185,6 +189,7 @@ func skewOf(clock int64, asked, answered time.Time) int64 {
 	return clock - answered.UnixMicro()
 }
 
+// purge deletes up to limit expired rows from each table of a consumer's or a relay's activity.
 func (w *writer) purge(ctx context.Context, conn *pgx.Conn, limit int) error {
 	own := w.sql("purge_outbox")
 	if w.cfg.Consumer.Valid {
@@ -199,7 +204,8 @@ func (w *writer) purge(ctx context.Context, conn *pgx.Conn, limit int) error {
 	})
 }
 
-// sample counts the backlog. Unless again is set, one process does so in each minute.
+// sample counts the backlog, and records it for the current minute. If a process has done so already, it
+// does nothing. With again, a consumer's count replaces the earlier one.
 func (w *writer) sample(ctx context.Context, conn *pgx.Conn, again bool) error {
 	return w.transact(ctx, conn, func(tx pgx.Tx) (err error) {
 		if w.cfg.Consumer.Valid {

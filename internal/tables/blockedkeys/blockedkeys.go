@@ -36,9 +36,11 @@ const (
 type Key struct {
 	// Key holds the key's bytes, which need not be text.
 	Key string
+
+	// For is how long the first message has been failing, postponed or parked.
 	For time.Duration
 
-	// Seq names the first message. DeadLetterID is 0 unless that message is parked.
+	// Seq is the column seq of the first message. DeadLetterID is 0 unless that message is parked.
 	Seq, DeadLetterID int64
 
 	// Behind counts the later messages of the key.
@@ -62,6 +64,9 @@ func (k Keys) IsPartial() bool {
 	if len(k.Worst) == 0 {
 		return false
 	}
+
+	// An unlisted key is counted only up to maxRanked. It can have that many messages only if the last
+	// listed key has.
 	unlistedAreLong := k.Holding > len(k.Worst) && k.Worst[len(k.Worst)-1].Behind >= maxRanked
 	return unlistedAreLong || k.Worst[0].Behind >= MaxScanned || k.Total >= MaxScanned
 }

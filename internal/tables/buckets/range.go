@@ -62,8 +62,9 @@ func (r Range) String() string {
 	return fmt.Sprintf(textFormat, r.First, r.Last, r.Count)
 }
 
-// Group returns the Kafka group that reads r for the configured group. An offset says that the
-// earlier records of one range are settled, so no other range may ever use it. The result is stored data.
+// Group returns the name of the Kafka group that reads r, which is the configured name plus the range.
+// A group's offset says only that the earlier records of its own range are settled. So no other range
+// may ever use that group. The result is stored, so its form must not change.
 func (r Range) Group(configured string) string {
 	if r.IsZero() {
 		return configured
@@ -76,7 +77,8 @@ func (r Range) Configured(group string) (configured string, ok bool) {
 	return strings.CutSuffix(group, r.Group(""))
 }
 
-// Overlaps reports whether a message may belong to both ranges. The zero range has all messages.
+// Overlaps reports whether a message may belong to both ranges. The zero range has all messages. Ranges
+// with different counts cannot be compared, so they count as overlapping.
 func (r Range) Overlaps(other Range) bool {
 	return r.Count != other.Count || r.First <= other.Last && other.First <= r.Last
 }

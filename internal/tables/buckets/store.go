@@ -19,7 +19,8 @@ var ErrRefused = errors.New("wrong buckets")
 //go:embed queries
 var queries embed.FS
 
-// Sink is a sink whose database stores the range of its consumer.
+// Sink is an optional interface of the handler.Sink to which a source delivers. The database of such a
+// sink stores the range of its consumer.
 type Sink interface {
 	// AdmitBuckets returns an error if a source with this range must not start.
 	AdmitBuckets(ctx context.Context, r Range) error
@@ -76,7 +77,8 @@ func (s Store) Admit(ctx context.Context, db dedup.DB, consumer string, configur
 		"correct the setting or the connection string; only semel consumer split changes a range", ErrRefused, configured, stored)
 }
 
-// storeFirst returns the consumer's range afterwards, which another process may have stored.
+// storeFirst gives r to a consumer that has no range and has handled nothing. It returns the consumer's
+// range afterwards, which another process may have stored.
 func (s Store) storeFirst(ctx context.Context, db dedup.DB, consumer string, r Range) (Range, error) {
 	err := s.consumers.Register(ctx, db, consumer) // a restore may have removed the name
 	if err == nil {

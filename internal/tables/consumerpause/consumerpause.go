@@ -49,7 +49,7 @@ type State struct {
 // Paused reports whether the consumer is paused.
 func (s State) Paused() bool { return !s.Since.IsZero() }
 
-// CaughtUpAt returns the end of [CatchUpFor] after the last resume.
+// CaughtUpAt returns the time of the last resume plus [CatchUpFor].
 func (s State) CaughtUpAt() time.Time { return s.ResumedAt.Add(CatchUpFor) }
 
 // LeavesBacklog reports whether messages of a pause may still wait.
@@ -120,7 +120,8 @@ func (s Store) Pause(ctx context.Context, db DB, consumer, by, reason string) (_
 }
 
 // Resume ends the pause of a consumer, if it has one, and returns its state. It advances
-// [State.ResumedAt] even if changed is false.
+// [State.ResumedAt] even if changed is false, because a process may still hold a pause that a restore
+// has removed: see [State.HasLost].
 func (s Store) Resume(ctx context.Context, db DB, consumer, by string) (_ State, changed bool, err error) {
 	d := audit.Decision{Action: audit.Resume, Consumer: consumer, By: by}
 	return s.decide(ctx, db, &d, s.sql("resume"), consumer, nil)
@@ -134,7 +135,8 @@ func (s Store) ResumeSeen(ctx context.Context, db DB, consumer, by string, since
 	return state, err
 }
 
-// WriteBack stores a lost pause again, unless an operator has decided since. It records no decision.
+// WriteBack stores a pause again that a failover or a restore has removed, unless an operator has paused
+// or resumed the consumer since. It records no decision in the audit.
 func (s Store) WriteBack(ctx context.Context, db dedup.DB, lost State) (written bool, err error) {
 	tag, err := db.Exec(ctx, s.sql("write_back"), lost.Consumer, lost.Since, lost.By, lost.Reason, lost.ResumedAt)
 	if err != nil {
@@ -143,8 +145,9 @@ func (s Store) WriteBack(ctx context.Context, db dedup.DB, lost State) (written 
 	return tag.RowsAffected() > 0, nil
 }
 
-// decide runs an update, and records the decision with it if the pause begins or ends. It locks the
-// row first. Otherwise a consumer could register after the update, and seem to need no pause.
+// decide runs an update of the consumer's row. If that begins or ends a pause, it records d in the audit,
+// in the same transaction. It locks the row first. Otherwise the update could find no row, the consumer
+// could register right after it, and the caller would get an unpaused state without an error.
 func (s Store) decide(ctx context.Context, db DB, d *audit.Decision, update string, args ...any) (state State, changed bool, err error) {
 	err = errors.Join(dedup.CheckConsumer(d.Consumer), dlq.CheckOwner(d.By), CheckReason(d.Detail))
 	if err == nil {

@@ -26,8 +26,9 @@ type Loss struct {
 	// Gap is nil if the source cannot go back.
 	Gap *Gap
 
-	// Deleted is set if no commit is lost, but Kafka has deleted the gap unread. Such a loss
-	// pauses nothing, and can only be accepted. Since and Until are the time of its discovery.
+	// Deleted is set if no commit is lost, but Kafka has deleted the gap's records before the consumer
+	// read them. Such a loss pauses nothing, and can only be accepted. Since and Until are the time of
+	// its discovery.
 	Deleted bool
 
 	// NewTopicID is set if no commit is lost, but the topic may have been recreated. The gap is then
@@ -50,7 +51,7 @@ type Loss struct {
 type Partition struct {
 	Topic string
 
-	// TopicID tells a topic from a recreated one, and from its namesake in another cluster.
+	// TopicID distinguishes a topic from a recreated one, and from one of the same name in another cluster.
 	TopicID string
 
 	Number int32

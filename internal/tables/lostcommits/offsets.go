@@ -20,7 +20,7 @@ import (
 // the copies in Kafka of its rows in partition_offsets.
 const CheckpointSuffix = ".semel"
 
-// errReadOnly keeps a standby, which may only be late, from looking like a loss.
+// errReadOnly refuses a standby. Its rows may only lag behind the primary, which would look like a loss.
 var errReadOnly = errors.New("the server is read-only")
 
 // ErrNoPrivilege is returned by [Offsets.Sync] if the role may not read and write its tables.
@@ -54,9 +54,10 @@ type Group struct {
 	Buckets buckets.Range
 }
 
-// Identity names the consumer and, after a hyphen, its table. The table partition_offsets is named by
-// the time of its creation, which survives failovers and restores. A database that was migrated
-// separately has another identity; see [Progress.Foreign].
+// Identity returns the text with which a checkpoint names its consumer and its table. It has the
+// consumer's id and, after a hyphen, the time at which the table partition_offsets was created. That time
+// survives failovers and restores. A database that was migrated separately has another identity; see
+// [Progress.Foreign].
 func (o *Offsets) Identity(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
@@ -97,9 +98,11 @@ func (o *Offsets) Sync(ctx context.Context, partitions []Progress) ([]Verdict, [
 	return verdicts, losses, nil
 }
 
-// sync uses one transaction, so that all its statements reach one server.
+// sync does the work of [Offsets.Sync]. It uses one transaction, so that all its statements reach one
+// server.
 func (o *Offsets) sync(ctx context.Context, conn *primary.Conn, partitions []Progress) ([]Verdict, []Loss, error) {
-	// The server frees the rows of a frozen process, because the next owner must write them.
+	// If this process freezes, the timeout makes the server release its row locks. The next owner of a
+	// partition must be able to write its row.
 	begin := fmt.Sprintf(`BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = %d`, max(o.Timeout.Milliseconds(), 1))
 	if _, err := conn.Exec(ctx, begin); err != nil {
 		return nil, nil, err
@@ -152,6 +155,7 @@ func (o *Offsets) sync(ctx context.Context, conn *primary.Conn, partitions []Pro
 	return verdicts, s.losses, durable.Commit(ctx, conn.Conn().PgConn())
 }
 
+// readState returns a state without its rows and losses. It fails on a read-only server.
 func (o *Offsets) readState(ctx context.Context, db DB) (s state, err error) {
 	var readOnly bool
 	err = pgscan.Into(ctx, db, s.server.Targets(pgscan.FiniteTime(&s.now), pgscan.FiniteTime(&s.created), &readOnly, &s.isPermitted), o.Store.sql("state"))
@@ -161,6 +165,7 @@ func (o *Offsets) readState(ctx context.Context, db DB) (s state, err error) {
 	return s, err
 }
 
+// readLosses sets s.losses to the open losses of this group that have a gap.
 func (o *Offsets) readLosses(ctx context.Context, db DB, s *state) error {
 	losses, err := o.Store.List(ctx, db, Filter{Consumer: o.Consumer})
 	s.losses = slices.DeleteFunc(losses, func(l Loss) bool { return l.Gap == nil || l.Source != o.Group.Name })
@@ -187,7 +192,8 @@ func (o *Offsets) noteLosses(ctx context.Context, db DB, s *state, partitions []
 		if err := o.Store.Note(ctx, db, l); err != nil {
 			return err
 		}
-		// A missing row must come back, because the next owner may not know where it began.
+		// The loss may have removed the row. Write it again, because the next owner of the partition may not
+		// know at which offset the row began.
 		var restored rowColumns
 		restored.add(p, r.Checkpoint)
 		if err := o.write(ctx, db, restored, r.writtenAt); err != nil {
@@ -201,8 +207,9 @@ func (o *Offsets) noteLosses(ctx context.Context, db DB, s *state, partitions []
 	return o.readLosses(ctx, db, s)
 }
 
-// noteDeleted records the deleted offsets that p's row has not passed. The earlier ones are handled
-// or reported already. The caller must raise the row to passed, so that no offset is reported twice.
+// noteDeleted records a loss for the offsets that Kafka has deleted unread. It omits those below p's row,
+// which are handled or reported already. passed is the end of the last recorded range, or 0. The caller
+// must raise the row to passed, so that no offset is reported twice.
 func (o *Offsets) noteDeleted(ctx context.Context, db DB, s *state, p Progress) (passed int64, err error) {
 	for _, deleted := range p.Deleted {
 		gap := &Gap{Partition: p.Partition, From: max(deleted.From, s.rowOf(p).Offset, passed), To: deleted.To}
@@ -218,6 +225,8 @@ func (o *Offsets) noteDeleted(ctx context.Context, db DB, s *state, p Progress) 
 	return passed, nil
 }
 
+// autoRecover decides the group's losses with [GoBack] in place of an operator, if [Group.AutoRecover]
+// is set.
 func (o *Offsets) autoRecover(ctx context.Context, db DB, s *state) error {
 	if !o.Group.AutoRecover || !s.isPaused() {
 		return nil
@@ -250,6 +259,7 @@ func (c *rowColumns) add(p Progress, at Checkpoint) {
 	c.landmarkOffsets, c.landmarkHashes = append(c.landmarkOffsets, p.Landmark.Offset), append(c.landmarkHashes, p.Landmark.Hash)
 }
 
+// write creates the rows in c, or raises their offsets. It never lowers an offset.
 func (o *Offsets) write(ctx context.Context, db DB, c rowColumns, at time.Time) error {
 	if len(c.topics) == 0 {
 		return nil

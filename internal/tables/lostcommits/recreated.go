@@ -1,14 +1,16 @@
 package lostcommits
 
 // A topic gets a new id when it is recreated. On clusters with ZooKeeper, it can also get one and keep
-// its records. Reading such a topic again would repeat each record whose position is its id, and
-// continuing in a recreated one would skip records. So the process that owns a partition looks for a
-// known record in Kafka's log, and an operator decides if that gives no evidence.
+// its records. The two cases need opposite actions. If the records were kept, reading them again would
+// repeat the effect of each record that has no other id than its position. If the topic was recreated,
+// continuing at the old offset would skip records. So the process that owns a partition looks for a
+// known record in Kafka's log, the landmark. If that gives no evidence, an operator decides.
 //
 // The table partition_offsets has a row for each partition and topic id. The "former row" is that of
 // the topic's previous id. A "commit" in this file is the group's committed offset in Kafka.
 
-// Landmark identifies a record that the group has passed. The zero value is none.
+// Landmark identifies a record that the group has passed, by its offset and a hash of its time, key and
+// value. The zero value means that no record is known.
 type Landmark struct{ Offset, Hash int64 }
 
 // Evidence is the result of comparing a partition's log with that of its former topic id.
@@ -27,7 +29,8 @@ const (
 	NoEvidence
 )
 
-// hasNewTopicID reports whether p resumes a former topic of its own cluster, and no operator was asked yet.
+// hasNewTopicID reports whether p starts at a commit for a former topic id in the same cluster. It is
+// false once the partition has an open gap, which leaves the question to an operator.
 func (s *state) hasNewTopicID(p Progress) bool {
 	former, ok := s.resumesFormerTopic(p)
 	return ok && former.cluster != "" && former.cluster == p.Cluster && !s.hasGap(p.Partition)
@@ -39,8 +42,8 @@ func (s *state) hasNewTopicID(p Progress) bool {
 //
 // A source writes each offset to its topic's row before it commits it. So a commit may be misplaced
 // if only the former topic's row covers it. A mirror in another cluster looks the same, but its
-// commits are valid: reading it again would repeat the records whose position is their id.
-// That cannot be undone, so a commit also stays if the former cluster is unknown.
+// commits are valid, and reading it again could repeat effects. That cannot be undone. So
+// [state.hasNewTopicID] doubts a commit only if the former row is known to be of the same cluster.
 func (s *state) resumesFormerTopic(p Progress) (former row, ok bool) {
 	own := s.rows[p.Partition]
 	hasAdvanced := own.Offset > own.First

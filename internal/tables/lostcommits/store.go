@@ -38,8 +38,8 @@ func NewStore(schemaName string) Store {
 	return Store{sql: sqlfiles.Load(queries, schemaName), consumers: dedup.NewStore(schemaName), ranges: buckets.NewStore(schemaName)}
 }
 
-// Note records the Consumer, Source, Gap, Deleted, NewTopicID, Since and Until of l. It may be repeated if l
-// has an ID or a gap. The database draws a missing ID.
+// Note records the Consumer, Source, Gap, Deleted, NewTopicID, Since and Until of l. If l has an ID or a
+// gap, a second call records nothing. Without an ID, the database draws a random one.
 //
 // It also registers the consumer, because a restore may have removed its name.
 func (s Store) Note(ctx context.Context, db DB, l Loss) error {
@@ -62,7 +62,8 @@ func (s Store) Note(ctx context.Context, db DB, l Loss) error {
 	return nil
 }
 
-// gapColumns are all NULL for a source that cannot go back.
+// gapColumns holds a [Gap] as nullable columns. They are all NULL for a source that cannot go back to
+// read its messages again.
 type gapColumns struct {
 	topic, topicID *string
 	number         *int32

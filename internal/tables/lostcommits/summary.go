@@ -23,7 +23,8 @@ const (
 	// GoingBack is a gap that its consumers have not finished reading again.
 	GoingBack State = "going_back"
 
-	// Resend is the loss of a source that cannot go back. Its consumer continues.
+	// Resend is the loss of a source that cannot go back, so the messages must be sent again. Its consumer
+	// continues.
 	Resend State = "resend"
 
 	// Deleted is a gap that Kafka has deleted unread. Its consumer continues.

@@ -11,14 +11,15 @@ import (
 // that the source has not checked. That server may lack the commits of earlier messages.
 var ErrUnchecked = errors.New("the database server has changed, and is not checked for lost commits yet")
 
-// Sink is a sink whose database keeps the offsets of a Kafka source.
+// Sink is an optional interface of the handler.Sink to which a Kafka source delivers. The database of such
+// a sink keeps the source's offsets.
 type Sink interface {
 	// Track returns nil if the sink keeps no offsets.
 	Track(group Group) Tracker
 }
 
-// Tracker serves one run of a source. Bind is safe for concurrent use. The other methods
-// must be called one at a time.
+// Tracker lets one run of a Kafka source write its offsets to the sink's database, and so detect lost
+// commits: see [Offsets]. Bind is safe for concurrent use. The other methods must be called one at a time.
 type Tracker interface {
 	// Identity is [Offsets.Identity].
 	Identity(ctx context.Context) (string, error)
@@ -27,7 +28,8 @@ type Tracker interface {
 	// lacked its privileges since the start, every verdict is [Unwatched].
 	Sync(ctx context.Context, partitions []Progress) ([]Verdict, error)
 
-	// ReportCheckpoints tells operators why Kafka keeps no checkpoints. Nil ends that report.
+	// ReportCheckpoints tells operators why Kafka keeps no checkpoints, the copies of the database's
+	// offsets. Nil ends that report.
 	ReportCheckpoints(failure error)
 
 	// Bind returns the context for the delivery of a message that may take effect only on server.

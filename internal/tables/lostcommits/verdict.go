@@ -29,21 +29,21 @@ type Progress struct {
 	// Cluster is the id of the topic's Kafka cluster.
 	Cluster string
 
-	// Resumes is set while Offset is the unchecked commit of an earlier source. It is not set for
-	// the commit of an operator or another client.
+	// Resumes is set while Offset is an offset that an earlier Semel source has committed to Kafka, and
+	// that is still unchecked. It is not set for the commit of an operator or another client.
 	Resumes bool
 
 	// Evidence answers the verdict [Examine].
 	Evidence Evidence
 
-	// Landmark, if set, replaces that of the row.
+	// Landmark, if set, replaces that of the row. recreated.go explains landmarks and evidence.
 	Landmark Landmark
 
 	// Known is the latest checkpoint of the row. Its offset is at most Offset.
 	Known Checkpoint
 
 	// Foreign is the offset of a checkpoint that the consumer wrote for a table with another
-	// identity, or 0. It is at most Offset.
+	// identity (see [Offsets.Identity]), or 0. It is at most Offset.
 	Foreign int64
 
 	// Server is the only server on which the owner has settled records. It is zero until the
@@ -126,6 +126,7 @@ type state struct {
 	losses []Loss
 }
 
+// row is a partition's row in partition_offsets.
 type row struct {
 	Checkpoint
 	writtenAt time.Time
@@ -148,13 +149,15 @@ func (s *state) inherit(partitions []Progress) []Progress {
 	return partitions
 }
 
-// judge decides on one partition. A loss of p must be noted already.
+// judge decides on one partition. If p has a loss, the caller must have noted it already.
 func (s *state) judge(p Progress) Verdict {
 	r := s.rowOf(p)
 	former, ofFormerTopic := s.resumesFormerTopic(p)
 	hasNewID := s.hasNewTopicID(p)
 	switch {
-	case hasNewID && p.Evidence == 0: // also during a pause, so that one decision covers all partitions
+	// The log is not examined yet. That happens even during a pause, so that one decision of an operator
+	// covers all partitions.
+	case hasNewID && p.Evidence == 0:
 		return Verdict{Step: Examine, Checkpoint: former.Checkpoint, Landmark: former.landmark, WrittenAt: former.writtenAt}
 	case p.isChecked() && (s.isPaused() || s.hasLost(p) || !p.Server.Is(s.server)):
 		return Verdict{Step: Restart, Checkpoint: p.Known} // the effects of records after the checkpoint may be lost

@@ -1,4 +1,5 @@
-// Package responses purges the table of package idempotency, for that package and for the command.
+// Package responses purges the table in which package idempotency stores the responses to requests.
+// That package and the command semel use it.
 package responses
 
 import (
@@ -66,7 +67,8 @@ func (s Store) purgeBatch(ctx context.Context, db DB, batch int) (deleted int64,
 	defer cancel()
 	// At a higher isolation level, concurrent purges would fail each other.
 	err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-		// A plan that was cached for an empty table would scan a full one.
+		// This mode plans the statement each time. A plan that was cached while the table was empty would
+		// scan all of it once it is full.
 		tag, err := tx.Exec(ctx, s.sql("purge"), pgx.QueryExecModeExec, batch)
 		deleted = tag.RowsAffected()
 		return err
