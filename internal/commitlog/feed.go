@@ -32,9 +32,10 @@ type Feed struct {
 	// queued counts the events in commits.
 	queued int
 
-	// current is set while the engine keeps up with the log.
+	// current is set while the engine keeps up with the log. Only then can a restart make the feed intact.
 	current bool
 
+	// intact is set while the feed has received every commit since the last restart.
 	intact bool
 
 	// opened is set if the engine has connected since the last restart.
@@ -79,6 +80,7 @@ func (f *Feed) Add(c Commit) {
 // Skip reports a commit whose events the engine does not know.
 func (f *Feed) Skip() { f.change(f.discard) }
 
+// change calls do with mu held, and then wakes the relay.
 func (f *Feed) change(do func()) {
 	f.mu.Lock()
 	do()

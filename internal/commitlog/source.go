@@ -28,7 +28,7 @@ type Source struct {
 // Commit is a committed transaction that wrote events. Other sessions may not
 // see it yet.
 type Commit struct {
-	XID    uint32
+	XID    uint32 // the id of the transaction
 	Events []Event
 }
 
@@ -38,7 +38,8 @@ type Event struct {
 	Shard int16
 }
 
-// Shard computes the outbox's column shard as the SQL function shard does, for names in UTF-8. The engine
+// Shard returns the shard of an aggregate: one of the 256 sets that the relays divide among themselves.
+// It computes the outbox's column shard as the SQL function shard does, for names in UTF-8. The engine
 // cannot read that column from the log, which omits generated columns.
 func Shard(aggregateType, aggregateID []byte) int16 {
 	text := make([]byte, 0, 128)

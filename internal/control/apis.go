@@ -12,6 +12,8 @@ import (
 type Requests struct {
 	API string
 
+	// A request has run its handler, has got the stored response again, was refused with a status
+	// below 500, or has failed in any other way.
 	Ran, Repeated, Refused, Failed atomic.Int64
 }
 
@@ -44,7 +46,7 @@ func WithAPIs(ctx context.Context, apis *APIs) context.Context {
 	return context.WithValue(ctx, apisKey{}, apis)
 }
 
-// AddAPI adds requests to the list that [WithAPIs] has set, if there is one. It ignores a repeat.
+// AddAPI adds requests to the list that [WithAPIs] has set, if there is one. It adds each value only once.
 func AddAPI(ctx context.Context, requests *Requests) {
 	a, ok := ctx.Value(apisKey{}).(*APIs)
 	if !ok {

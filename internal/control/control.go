@@ -15,8 +15,8 @@ import (
 
 // Inbox holds the controls of an inbox.
 type Inbox struct {
-	// SharePermits makes each transaction of a handler take one of the permits. Call it
-	// before the inbox is used.
+	// SharePermits makes each transaction of a handler take one of the permits, which all consumers
+	// of a service share: see [HandlerConns]. Call it before the inbox is used.
 	SharePermits func(permits *semaphore.Weighted)
 
 	// LimitTransactions lets at most n of the inbox's handlers have a transaction. Call it
@@ -26,8 +26,9 @@ type Inbox struct {
 	// SetSchedule gives the inbox a semel.Consumer's Schedule, or refuses it. Call it before the inbox is used.
 	SetSchedule func(next func(after time.Time) time.Time) error
 
-	// CheckSource returns the error for which Run would refuse src: its order or its buckets. It asks
-	// no broker. The error wraps inbox.ErrOutage if the database has not decided.
+	// CheckSource returns the error for which Run would refuse src, because of its order or its buckets
+	// (see package buckets). It asks no broker. The error wraps inbox.ErrOutage if the database could
+	// not answer.
 	CheckSource func(ctx context.Context, src handler.Source) error
 
 	// Consume is the inbox's Run, but leaves the stored messages to a separate call of Work. Inside Run,
@@ -40,16 +41,18 @@ type Inbox struct {
 	// It does not wait at all while an operator has paused the consumer.
 	Flush func(ctx context.Context) error
 
-	// EndDrain ends the drain timeout of all runs, now and in the future.
+	// EndDrain ends the drain timeout of all runs, now and in the future. That timeout is how long
+	// running handlers may finish after their run's context has ended.
 	EndDrain func()
 
-	// AskRetention tells the inbox how long a provider may send copies. It does no I/O.
+	// AskRetention tells the inbox how long a webhook's provider may resend a message: see retention.go.
+	// It does no I/O.
 	AskRetention func(time.Duration)
 
 	// NoteWebhook records the end of a request for the alarms and the metrics. It does no I/O.
 	NoteWebhook func(context.Context, Webhook)
 
-	// RefusedWebhooks returns the counts of the noted refusals, by their status.
+	// RefusedWebhooks returns how many of the requests of NoteWebhook were refused, by their HTTP status.
 	RefusedWebhooks func() map[int]int64
 
 	// Gates is inbox.Config.Gates, for the metrics: the breakers whose outage pauses the consumer. Do not
@@ -119,6 +122,6 @@ func inboxOf(storer any) *Inbox {
 	return part.controls()
 }
 
-// MaxScheduled bounds the count of a consumer's scheduled timers. No alarm depends on it, so a
-// status must not pay for millions.
+// MaxScheduled is the number at which a consumer's status stops counting its scheduled timers. No alarm
+// depends on that count, so it is not worth the time to count millions.
 const MaxScheduled = 100_000

@@ -10,7 +10,7 @@ func WithCountLimit(ctx context.Context, rows int64) context.Context {
 	return context.WithValue(ctx, countLimitKey{}, rows)
 }
 
-// CountLimit returns the lower of own and the limit that [WithCountLimit] has set.
+// CountLimit returns the lower of own, the caller's limit, and the limit that [WithCountLimit] has set.
 func CountLimit(ctx context.Context, own int64) int64 {
 	if rows, ok := ctx.Value(countLimitKey{}).(int64); ok {
 		return min(rows, own)

@@ -9,8 +9,8 @@ import (
 // HandlerConns returns how many of a pool's connections all handlers of a service may hold together. A
 // semaphore with that many permits enforces it.
 //
-// Only a handler holds a connection for long, or while it waits for a second one. Relays, webhooks, probes
-// and the ledger run short statements, so they can share the two connections that remain.
+// Only a handler holds a connection for long, or while it waits for a second one. Relays, webhooks, outage
+// checks and the ledger run short statements, so they can share the two connections that remain.
 func HandlerConns(maxConns int32) int { return max(int(maxConns)-2, 1) }
 
 // permitsKey is generic so that a transport, which imports this package, need not import pgxpool.

@@ -8,7 +8,8 @@ import (
 
 // Consumer lets a source ask and inform the inbox that runs it. It travels in the
 // context of the source's Run, so it passes the wrappers that users write.
-// It also has the optional interfaces of the inbox's sink; see [SinkAs].
+// It also has the optional interfaces of the inbox's sink, the value to which a source
+// delivers its messages; see [SinkAs]. The functions below describe its methods.
 type Consumer interface {
 	AlarmUnordered(subject string, cause error) (end func())
 	WarnIfHidden(ctx context.Context, src handler.Source)
@@ -31,7 +32,8 @@ func AlarmUnordered(ctx context.Context, subject string, cause error) (end func(
 	return func() {}
 }
 
-// WarnIfHidden logs the abilities of src that a wrapper hides from its inbox. A source calls it when it starts.
+// WarnIfHidden logs a warning if a user's wrapper around src hides optional interfaces of src from the
+// inbox, such as handler.Pauser. A source calls it when it starts.
 func WarnIfHidden(ctx context.Context, src handler.Source) {
 	if c, ok := ctx.Value(consumerKey{}).(Consumer); ok {
 		c.WarnIfHidden(ctx, src)

@@ -14,8 +14,8 @@ import (
 type TxEnd struct {
 	context.Context //nolint:containedctx // this type is a context
 
-	waiting atomic.Pointer[func()]
-	reached atomic.Bool
+	waiting atomic.Pointer[func()] // the postponed function, or nil
+	reached atomic.Bool            // set once the transaction has ended
 }
 
 type txEndKey struct{}
@@ -28,8 +28,8 @@ func (e *TxEnd) Value(key any) any {
 	return e.Context.Value(key)
 }
 
-// Reach runs the postponed function. The owner also calls it without a commit, because the handler
-// may have written in a transaction of its own.
+// Reach records the end of the transaction, and runs the postponed function. The owner also calls it
+// without a commit, because the handler may have written events in a transaction of its own.
 func (e *TxEnd) Reach() {
 	e.reached.Store(true)
 	if f := e.waiting.Swap(nil); f != nil {

@@ -20,8 +20,8 @@ type Webhook struct {
 	// RefusedWith is the status of the answer, or 0 if that was 200.
 	RefusedWith int
 
-	// Reason says why the request left no message, and is empty if it left one. Type is that
-	// of a dropped event.
+	// Reason says why the request has produced no message for the inbox, and is empty if it has
+	// produced one. Type is the type of an event that the endpoint has dropped.
 	Reason, Type string
 
 	// Routine is set if Reason is normal for a healthy endpoint, however often it occurs.

@@ -10,7 +10,7 @@ func Count[N int | int64](n N, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// Bytes formats a number of bytes, truncated to kB, MB or GB.
+// Bytes formats a number of bytes, truncated to kB, MB or GB. It uses MB and GB only from 10 of them.
 func Bytes(bytes int64) string {
 	const kB, MB, GB = 1 << 10, 1 << 20, 1 << 30
 	switch {

@@ -5,20 +5,22 @@ import (
 	"sync"
 )
 
-// A type may contain an id, so a [TypeLog] bounds their number and their size.
+// The type of a message may contain an id, so there can be any number of types. A [TypeLog] therefore
+// bounds the number and the size of those that it remembers.
 const (
 	maxLoggedTypes = 200
 	maxTypeBytes   = 200
 )
 
-// TypeLog chooses the first message of each type for the log. Its zero value is ready to use.
+// TypeLog lets a caller log only the first message of each type. Its zero value is ready to use.
 // It is safe for concurrent use.
 type TypeLog struct {
 	mu   sync.Mutex // guards seen
 	seen map[string]bool
 }
 
-// First reports whether a type is new, and returns its text for the log. One last text stands for all types beyond the bound.
+// First reports whether a type is new, and returns its text for the log. For the first type beyond
+// maxLoggedTypes, the text says that further types are not logged. No type is new after that.
 func (l *TypeLog) First(kind string) (text string, isFirst bool) {
 	kind = kind[:min(len(kind), maxTypeBytes)]
 	l.mu.Lock()
@@ -29,7 +31,7 @@ func (l *TypeLog) First(kind string) (text string, isFirst bool) {
 	if l.seen == nil {
 		l.seen = make(map[string]bool)
 	}
-	l.seen[strings.Clone(kind)] = true
+	l.seen[strings.Clone(kind)] = true // without the clone, a shortened kind would keep its whole text in memory
 	if len(l.seen) > maxLoggedTypes {
 		return "(further types are not logged)", true
 	}

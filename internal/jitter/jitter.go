@@ -34,6 +34,7 @@ func New(base, ceiling time.Duration) *backoff.ExponentialBackOff {
 // n counts from 1. A lower value, for example from a manually edited row, is
 // treated as 1.
 func Draw(base, ceiling time.Duration, n int) time.Duration {
+	// limit is base << shift, but at most ceiling. The form of the condition avoids an overflow.
 	limit := ceiling
 	if shift := max(n, 1) - 1; shift < 62 && base <= ceiling>>shift {
 		limit = base << shift

@@ -11,7 +11,8 @@ import (
 // Both are kept in added headers. So they need no columns, and processes of older releases
 // carry them from the inbox to a dead letter.
 //
-// The SQS source adds AWS's fields the same way, so that a Config.ID or Config.Fingerprint over all headers does not see them.
+// The SQS source adds AWS's fields the same way, so that an inbox's Config.ID or Config.Fingerprint
+// over all headers does not see them.
 //
 // An added header has addedTag as its Tag, which tells it from a producer's header of the same name.
 // A tag is otherwise the letter of an AMQP type, and no such type is '+'. The constants below are
@@ -37,13 +38,15 @@ func WithKey(original *handler.Message, key []byte) *handler.Message {
 		{Name: headerReceivedKey, Value: received.Key, Tag: addedTag},
 		{Name: headerDerivedKey, Value: msg.Key, Tag: addedTag},
 	}, original.Headers)
+
+	// Keep the two new headers. From the rest, remove the key and the trace that were added before.
 	others := slices.DeleteFunc(msg.Headers[2:], isAddedByInbox)
 	msg.Headers = msg.Headers[:2+len(others)]
 	return &msg
 }
 
 // KeyHeaders returns the two headers of [WithKey], or nil if the key of msg is not derived.
-// A key that a middleware or a forwarding handler has set since is the message's own.
+// If a middleware or a forwarding handler has changed the key after WithKey, it no longer counts as derived.
 func KeyHeaders(msg *handler.Message) handler.Headers {
 	index := func(name string) int {
 		return slices.IndexFunc(msg.Headers, func(h handler.Header) bool { return isAdded(h) && h.Name == name })
@@ -101,9 +104,11 @@ func WithoutAdded(headers handler.Headers) (kept handler.Headers) {
 	return kept
 }
 
-// IsOfDelivery reports whether h was added for one delivery, so that a redelivery may lack it or have another value.
+// IsOfDelivery reports whether h was added for one delivery only. A redelivery of the message may lack
+// such a header, or have another value in it.
 func IsOfDelivery(h handler.Header) bool { return isAdded(h) && h.Name != headerSQSMessageID }
 
+// isAddedByInbox reports whether h comes from [WithKey] or [WithTrace], and not from a source.
 func isAddedByInbox(h handler.Header) bool {
 	return isAdded(h) && (h.Name == headerReceivedKey || h.Name == headerDerivedKey || IsTrace(h))
 }

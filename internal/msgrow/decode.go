@@ -45,7 +45,7 @@ func (r *Row) Message() *handler.Message {
 	undo := r.restorer()
 	m := r.message
 	m.ID = r.messageText.String
-	if r.rawID != nil {
+	if r.rawID != nil { // an id that is not valid text is stored as bytes
 		m.ID = string(r.rawID)
 	}
 	m.Type = undo.text("message_type", r.messageType)
@@ -55,6 +55,7 @@ func (r *Row) Message() *handler.Message {
 	m.Source = undo.text("source", r.source)
 	m.ContentType = undo.text("content_type", r.contentType)
 	m.OccurredAt = UTC(r.occurred)
+	// Unmark removes the header that holds the codec's key id, which is no header of the message.
 	_, names, values, tags := Unmark(r.headerNames, r.headerValues, r.headerTags.String)
 	m.Headers = undo.headers(names, values, tags)
 	m.Origin.Transport = undo.text("origin_transport", r.transport)
@@ -77,7 +78,8 @@ func (r *Row) Payload() Payload {
 // Altered returns the changes that were needed to store the row.
 func (r *Row) Altered() string { return r.altered.String }
 
-// restorer is the list of alterations of a stored row.
+// restorer holds the entries of a row's column altered, such as "message_type escaped": see
+// [Alterations]. Its methods undo the escaping of the columns that it lists.
 type restorer []string
 
 func (r *Row) restorer() restorer { return strings.Split(r.altered.String, ", ") }

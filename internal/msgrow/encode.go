@@ -15,6 +15,7 @@ import (
 // ready to use.
 type Alterations []string
 
+// The kinds of changes. In an entry of [Alterations], each follows the name of its column.
 const (
 	escaped = " escaped" // Only this change can be undone, see [unescape].
 	dropped = " dropped"
@@ -72,7 +73,8 @@ func (a *Alterations) Time(column string, t time.Time) pgtype.Timestamptz {
 	return pgtype.Timestamptz{Time: t, Valid: true}
 }
 
-// Texts escapes all texts of a column or none, so that one note is enough.
+// Texts returns the value of a text array. If one element cannot be stored, it escapes all of them,
+// so that one note is enough for the column.
 func (a *Alterations) Texts(column string, list []string) []string {
 	if !slices.ContainsFunc(list, func(s string) bool { return !Storable(s) }) {
 		return list
@@ -88,7 +90,8 @@ func (a *Alterations) Texts(column string, list []string) []string {
 // Cut records that a column was truncated.
 func (a *Alterations) Cut(column string) { *a = append(*a, column+cut) }
 
-// text stores "" as NULL: both mean "not given".
+// text returns the value of a text column, escaped if necessary. It stores "" as NULL: both mean
+// "not given".
 func (a *Alterations) text(column, s string) pgtype.Text {
 	if !Storable(s) {
 		*a = append(*a, column+escaped)
@@ -97,8 +100,9 @@ func (a *Alterations) text(column, s string) pgtype.Text {
 	return nullText(s)
 }
 
-// headers converts headers to arrays. Nil headers become NULL. tags is empty
-// unless a header has a tag.
+// headers converts headers to arrays. Nil headers become NULL. A header's tag is
+// usually the letter of its AMQP type. tags has one character for each header, or
+// is empty if no header has a tag.
 func (a *Alterations) headers(headers handler.Headers) (names []string, headerValues [][]byte, tags string) {
 	if headers == nil {
 		return nil, nil, ""

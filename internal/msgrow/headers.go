@@ -2,7 +2,8 @@ package msgrow
 
 import "github.com/semel-go/semel/handler"
 
-// NoTag stands for a header without an AMQP type.
+// NoTag stands for a header without an AMQP type in the column header_tags. That column has one
+// character for each header: its handler.Header.Tag, or NoTag.
 const NoTag = '-'
 
 // EventHeaders reads the header columns of the outbox. A manually written row may have arrays of

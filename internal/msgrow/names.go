@@ -27,6 +27,7 @@ func (n Names) ScanIndex(i int) any { return (*name)(&n[i]) }
 // ScanIndexType implements [pgtype.ArraySetter].
 func (Names) ScanIndexType() any { return new(name) }
 
+// name is the scan target of one element. It reads NULL as "".
 type name string
 
 // ScanText implements [pgtype.TextScanner].

@@ -16,7 +16,7 @@ type Payload struct {
 	// Bytes is nil for a tombstone (a message without a payload) and for a deleted payload. The column is NULL then.
 	Bytes []byte
 
-	// KeyID names the codec's key if Encoded is set.
+	// Encoded reports that a codec has encoded Bytes. KeyID then names the codec's key.
 	KeyID   string
 	Encoded bool
 }
@@ -31,7 +31,8 @@ const (
 	maxKeyID = 255
 )
 
-// UsableTag reports whether the tag of an external header can be stored.
+// UsableTag reports whether the tag of an external header can be stored. It must be printable ASCII, and
+// not one of the two characters with a meaning of their own.
 func UsableTag(tag byte) bool { return tag > ' ' && tag <= '~' && tag != NoTag && tag != keyTag }
 
 // Encode returns the stored form of a payload. A tombstone is left unchanged,
@@ -97,7 +98,7 @@ func guarded(f func() error) (err error) {
 	return f()
 }
 
-// IsAway reports whether err means that a key is temporarily unavailable,
+// IsAway reports whether a codec's error means that its key is temporarily unavailable,
 // rather than that the payload is invalid.
 func IsAway(err error) bool {
 	return handler.IsUnavailable(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)

@@ -10,15 +10,18 @@ import (
 
 // Limits of W3C Trace Context (https://github.com/w3c/trace-context).
 const (
-	// maxTrace is the length of tracestate that should pass. It also bounds a future traceparent.
+	// maxTrace is the length of tracestate that the standard asks to forward. It also bounds a traceparent
+	// of a future version, which may have further fields.
 	maxTrace = 512
 
+	// maxTraceEntries is the highest number of entries in a tracestate.
 	maxTraceEntries = 32
 
 	// longTraceEntry is the length above which an entry is removed first.
 	longTraceEntry = 128
 )
 
+// traceparent matches version, trace id, span id and flags, and the further fields of a future version.
 var traceparent = regexp.MustCompile(`^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}(-[!-~]*)?$`)
 
 // IsTrace reports whether h is a traceparent or tracestate, in any letter case.
@@ -61,6 +64,8 @@ func TraceID(parent string) string {
 		return ""
 	}
 	version, trace, span, extension := parts[1], parts[2], parts[3], parts[4]
+
+	// The standard forbids version ff, further fields in version 00, and ids that are all zeros.
 	badVersion := version == "ff" || version == "00" && extension != ""
 	zeroID := strings.Trim(trace, "0") == "" || strings.Trim(span, "0") == ""
 	if badVersion || zeroID {
@@ -69,7 +74,8 @@ func TraceID(parent string) string {
 	return trace
 }
 
-// boundState removes whole entries: malformed ones, then long ones, then the last ones.
+// boundState returns a tracestate within the limits. It removes whole entries: malformed ones, then long
+// ones, then the last ones.
 func boundState(state string) string {
 	var entries []string
 	intact := len(state) <= maxTrace
@@ -86,6 +92,8 @@ func boundState(state string) string {
 	if intact {
 		return state
 	}
+
+	// While the text is too long, remove entries from its end: first only long ones, then any.
 	for _, longest := range [...]int{longTraceEntry, 0} {
 		for i := len(entries) - 1; i >= 0 && len(strings.Join(entries, ",")) > maxTrace; i-- {
 			if len(entries[i]) > longest {

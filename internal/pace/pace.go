@@ -29,5 +29,5 @@ func (th *Throttle) DueEvery(interval time.Duration) bool {
 	if last != nil && time.Since(*last) < interval {
 		return false
 	}
-	return th.last.CompareAndSwap(last, new(time.Now()))
+	return th.last.CompareAndSwap(last, new(time.Now())) // only one of several concurrent callers wins
 }
