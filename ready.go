@@ -32,16 +32,17 @@ var (
 // part is ready. Only the database counts: a webhook is stored and an event is written
 // without brokers and gates. It returns an error if ctx ends before the database answers.
 //
-// With several schemas, the parts of one are enough. A locked schema fails in all processes, which
-// would take every tenant offline. Ready checks the schema that passed last, and the others only
-// if that fails. The consumers and relays of an unavailable schema report it themselves.
+// With several schemas, it is enough that the parts of one schema are ready. Otherwise one locked schema
+// would make all processes unready, and take every tenant offline. Ready checks the schema that passed
+// last, and the others only if that fails. The consumers and relays of an unavailable schema report it
+// themselves.
 //
 // A call costs one read for each checked part. Every 10 s it also commits once for each consumer,
 // because a read reveals neither a full disk nor an absent standby.
 // Concurrent calls share that work, and use one connection of the pool for each checked schema.
 //
 // A busy pool is no outage. If that work takes over 0.2 s, Ready asks the database on a
-// temporary connection. If it answers as a primary or has no connection to spare, and the last
+// temporary connection. If the server answers as a primary or has no connection to spare, and the last
 // check passed, Ready returns nil. A check that still waits after StatementTimeout fails.
 func (s *Service) Ready(ctx context.Context) error {
 	r := s.run.Load()
@@ -53,6 +54,9 @@ func (s *Service) Ready(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
+	// If the check is slow, it may only be waiting for a connection of a busy pool. So a timer then asks the
+	// server directly, and closes onlyBusy if the server seems healthy.
 	onlyBusy := make(chan struct{})
 	suspicion := time.AfterFunc(slowCheck, func() {
 		err := r.askOutsidePool(ctx)
@@ -63,6 +67,7 @@ func (s *Service) Ready(ctx context.Context) error {
 	})
 	defer suspicion.Stop()
 
+	// The goroutine of answerChecks makes the check. A request to it is the channel for the answer.
 	answer := make(chan error, 1) // buffered, because the caller may stop waiting
 	for checks := r.checks; ; {
 		select {
@@ -97,8 +102,9 @@ func (r *run) askOutsidePool(ctx context.Context) error {
 	return primary.Watch(temporary).RequireWritable(ctx)
 }
 
-// answerChecks makes the checks of [Service.Ready] until ctx ends. A check outlasts an impatient
-// caller, because pgx closes the connection of a cancelled statement.
+// answerChecks makes the checks of [Service.Ready] until ctx ends. One check answers all callers that wait
+// when it begins. It continues even if they stop waiting, because pgx closes the connection of a cancelled
+// statement.
 func (r *run) answerChecks(ctx context.Context) error {
 	asked := r.tenants[0] // the schema to check first; later the one that passed last
 	for {
@@ -121,7 +127,7 @@ func (r *run) answerChecks(ctx context.Context) error {
 	}
 }
 
-// otherChecks returns the requests that wait now.
+// otherChecks receives the requests of all other callers that wait now. It does not block.
 func (r *run) otherChecks() (waiting []chan<- error) {
 	for {
 		select {
@@ -133,8 +139,9 @@ func (r *run) otherChecks() (waiting []chan<- error) {
 	}
 }
 
-// findReady returns a [tenant] that is ready. If none is, it returns first with the error of first. It tries
-// first alone, and then all others at once, because their timeouts would add up.
+// findReady returns a ready [tenant]: the consumers and relays of one schema. It begins with the given
+// tenant. If that fails, it checks all others concurrently, so that their timeouts do not add up. If none
+// is ready, it returns the given tenant and its error.
 func (r *run) findReady(ctx context.Context, first *tenant) (*tenant, error) {
 	err := first.ready(ctx)
 	if err == nil || affectsAll(err) {
@@ -167,7 +174,8 @@ func (s *Service) ServeReady(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusOK)
 }
 
-// logReadiness logs changes. Run logs the start and the shutdown itself.
+// logReadiness logs when the service becomes unready, or ready again. It omits the start and the shutdown,
+// which Run logs.
 func (s *Service) logReadiness(ctx context.Context, err error) {
 	callerLeft := errors.Is(ctx.Err(), context.Canceled)
 	if callerLeft || errors.Is(err, errNotStarted) || errors.Is(err, errShuttingDown) {

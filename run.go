@@ -62,24 +62,28 @@ func (s *Service) Run(ctx context.Context, tasks ...func(context.Context) error)
 	return r.result()
 }
 
-// run is the one call of [Service.Run].
+// run is the state of the one call of [Service.Run]. Its methods are also in start.go, ready.go and
+// shutdown.go.
 type run struct {
 	*Service
 	log *slog.Logger
 
-	// The stages stop in this order. intake has the servers, the tasks and the sources. working handles the
-	// stored messages, relaying has the relays, and closing closes the publishers.
+	// A stage is a set of goroutines that stop together, and the shutdown stops these in order. intake has the
+	// servers, the tasks and the sources. working handles the stored messages, relaying has the relays, and
+	// closing closes the publishers.
 	intake, working, relaying, closing *stage
 
 	// tenants groups the consumers and relays by schema.
 	tenants tenants
 
-	// started is closed when the available tenants have passed their start checks. starter is the goroutine that
-	// runs these checks.
+	// started is closed when the available tenants have passed their start checks. starter is the goroutine
+	// that migrates and runs these checks. It is in the stage working, so that it can finish during a
+	// shutdown: see [run.finishStart].
 	started chan struct{}
 	starter *member
 
-	// checks takes the requests of [Service.Ready].
+	// checks carries the requests of [Service.Ready] to [run.answerChecks]. Each request is the channel on
+	// which its caller waits for the result.
 	checks chan chan<- error
 
 	// checkFailed reports that the last of these checks has failed.
@@ -99,6 +103,9 @@ func (s *Service) newRun(ctx context.Context) *run {
 		started: make(chan struct{}), checks: make(chan chan<- error), outsidePool: make(chan struct{}, 1),
 	}
 	lasting := context.WithoutCancel(ctx) // the end of ctx stops only intake; shutDown stops the rest
+
+	// Tasks get the context of intake. Through it, the Run of an idempotency.Keys shares the handlers' permits
+	// for connections, and adds its counts to the metrics.
 	r.intake = newStage(control.WithPermits(control.WithAPIs(ctx, s.apis), s.pool, s.permits), r.fail)
 	r.working = newStage(lasting, r.fail)
 	r.relaying = newStage(lasting, r.fail)
@@ -106,7 +113,8 @@ func (s *Service) newRun(ctx context.Context) *run {
 	return r
 }
 
-// launch starts all goroutines.
+// launch starts all goroutines, and does not block. The servers run at once. Tasks, consumers and relays
+// first wait for the start of the service or of their schema (start.go).
 func (r *run) launch(tasks []func(context.Context) error) {
 	for _, server := range r.cfg.Servers {
 		r.intake.spawn(fmt.Sprintf("server %q", server.Addr), func(ctx context.Context) error { return r.serve(ctx, server) })

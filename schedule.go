@@ -23,7 +23,7 @@ func (p Period) Validate() error {
 }
 
 // Daily returns a [Consumer.Schedule] with one time on each day of zone. If the clocks skip that
-// time, it is the end of the gap. If they repeat it, it is one of the two.
+// time, the result is the end of the gap. If they show it twice, the result is one of the two moments.
 //
 // [New] refuses the result unless hour is from 0 to 23, minute is from 0 to 59, and zone is not nil.
 // The result is safe for concurrent use.
@@ -41,12 +41,16 @@ func Daily(hour, minute int, zone *time.Location) func(after time.Time) time.Tim
 	}
 }
 
-// onWallClock returns the moment at which the clocks of zone show wall, or jump past it.
+// onWallClock returns the moment at which the clocks of zone show the date and time of wall, which is given
+// in UTC. If the clocks skip that time, as when summer time begins, it returns the moment of the jump.
 func onWallClock(wall time.Time, zone *time.Location) time.Time {
 	at := time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), 0, 0, zone)
 	_, offset := at.Zone()
 	start, end := at.ZoneBounds()
-	switch shown := at.Add(time.Duration(offset) * time.Second); { // for a gap, time.Date may choose either side
+
+	// For a skipped time, time.Date may return a moment before or after the jump, and the clocks then show
+	// another time than wall. The jump is the end or the start of the period in which that offset holds.
+	switch shown := at.Add(time.Duration(offset) * time.Second); {
 	case shown.Before(wall):
 		return end
 	case shown.After(wall):

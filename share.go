@@ -43,7 +43,8 @@ func (c Config) defaultWorkers(maxConns int32) int {
 	return max(left/max(sharing, 1), 1)
 }
 
-// sharePool gives the consumers their permits. It needs the Config without its defaults.
+// sharePool creates the permits and gives them to all consumers. It also limits each consumer whose Workers
+// alone exceed the permits. It needs the Config without its defaults, to see which Workers the user has set.
 func (s *Service) sharePool(cfg Config, maxConns int32) {
 	// The Workers of the other consumers may leave no connection. So the share is at least an equal part of all
 	// divisible connections, and the consumers then take turns for the permits.

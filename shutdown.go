@@ -38,6 +38,8 @@ func (r *run) shutDown(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	began := time.Now()
+
+	// until returns a context that ends when this percentage of the shutdown timeout has passed.
 	until := func(percent int) context.Context {
 		limited, release := context.WithDeadline(ctx, began.Add(r.limit(percent)))
 		context.AfterFunc(ctx, release)
@@ -46,6 +48,8 @@ func (r *run) shutDown(ctx context.Context) {
 	context.AfterFunc(until(handlersEnd), r.cancelHandlers)
 	context.AfterFunc(until(attemptsEnd), r.cancelAttempts)
 
+	// Intake is stopped already. Stored messages are handled before the relays are flushed, because their
+	// handlers may write events.
 	r.intake.await(until(storedEnd))
 	r.finishStart(until(storedEnd))
 	r.flushInboxes(until(storedEnd))

@@ -7,11 +7,13 @@ import (
 	"runtime/debug"
 )
 
-// stage is a set of goroutines that stop together. Only the goroutine of Run spawns and awaits them.
+// stage is a set of goroutines that stop together, through one context. A [run] has four stages, and stops
+// them one after another (shutdown.go). Only the goroutine of Run spawns and awaits the members, so they
+// need no lock.
 type stage struct {
 	ctx     context.Context //nolint:containedctx // It is the life of the stage.
 	stop    context.CancelFunc
-	fail    func(error)
+	fail    func(error) // fail receives the error of a member, and begins the shutdown.
 	members []*member
 }
 
@@ -33,7 +35,7 @@ func (s *stage) spawn(name string, f func(context.Context) error) *member {
 	s.members = append(s.members, m)
 	go func() {
 		defer close(m.done)
-		err := errors.New("it called runtime.Goexit")
+		err := errors.New("it called runtime.Goexit") // stays only if f neither returns nor panics
 		defer func() {
 			if value := recover(); value != nil {
 				err = fmt.Errorf("panic: %v\n%s", value, debug.Stack())

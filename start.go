@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	// reachTimeout limits the first round trip. A migration has no limit, so it would wait
-	// for a silent server without a word in the log.
+	// reachTimeout limits a first round trip, which precedes the migrations. A migration has no time limit,
+	// so it would wait for a server that does not answer, and nothing would be logged.
 	reachTimeout = 10 * time.Second
 
-	// retryDelay and retryMaxDelay shape the delays between two starts.
+	// retryDelay and retryMaxDelay shape the backoff between two attempts to start.
 	retryDelay, retryMaxDelay = 100 * time.Millisecond, 5 * time.Second
 
 	// logOutageEvery is the minimum interval between two logs of one outage.
@@ -56,7 +56,9 @@ func (r *run) start(ctx context.Context) error {
 	return nil
 }
 
-// checkTenants returns the tenants that pass their start checks, or an error if none may start.
+// checkTenants returns the tenants that pass their start checks. It skips a tenant whose own schema is
+// unavailable. It returns an error if no tenant passes, if the whole server is unavailable, or if a check
+// fails for another reason than an outage.
 func (r *run) checkTenants(ctx context.Context) (ready tenants, err error) {
 	for _, t := range r.tenants {
 		err = t.check(ctx)
@@ -73,7 +75,8 @@ func (r *run) checkTenants(ctx context.Context) (ready tenants, err error) {
 	return ready, nil
 }
 
-// startLate waits for a tenant, if the service has started without it.
+// startLate repeats the start checks of a tenant that the service has started without, and lets the tenant
+// run when they pass.
 func (r *run) startLate(ctx context.Context, t *tenant) error {
 	if isClosed(t.started) {
 		return nil
@@ -103,6 +106,8 @@ func (r *run) checkSources(ctx context.Context) error {
 	return nil
 }
 
+// migrate makes sure that the database accepts writes, and then applies the migrations if [Config.Migrate]
+// is set.
 func (r *run) migrate(ctx context.Context) error {
 	reaching, cancel := context.WithTimeout(ctx, reachTimeout)
 	defer cancel()
@@ -148,7 +153,8 @@ func (r *run) retryInOutage(ctx context.Context, f func(context.Context) error) 
 	}
 }
 
-// isOutage reports whether a failed start may succeed without an operator's change to the service.
+// isOutage reports whether the error of a start is temporary: a later attempt may succeed without a change
+// to the service or its settings.
 func isOutage(err error) bool {
 	refusal, answered := errors.AsType[*pgconn.PgError](err)
 	if answered && sqlstate.IsFailedConnect(err) {

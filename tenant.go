@@ -59,7 +59,7 @@ func (t *tenant) check(ctx context.Context) error {
 	return nil
 }
 
-// ready is check, but fails until the parts run.
+// ready answers a readiness probe. It is [tenant.check], but also fails while the tenant has not started.
 func (t *tenant) ready(ctx context.Context) error {
 	if !isClosed(t.started) {
 		return fmt.Errorf("schema %q has not started", t.schema)
