@@ -59,6 +59,9 @@ func (in *Inbox) ProcessBatch(ctx context.Context, msgs []*handler.Message) ([]R
 	if err == nil {
 		err = in.intake.checkOpen(ctx)
 	}
+
+	// After an error no further chunk starts. rest has the results of the messages that have not started,
+	// and these get restErr.
 	rest, restErr := results, err
 	for chunk := range slices.Chunk(msgs, in.cfg.MaxInFlight) { // the chunks bound the number of goroutines
 		if err != nil {
@@ -75,6 +78,7 @@ func (in *Inbox) ProcessBatch(ctx context.Context, msgs []*handler.Message) ([]R
 	return results, err
 }
 
+// processChunk settles msgs and fills in their results. It returns the first of their errors.
 func (in *Inbox) processChunk(ctx context.Context, msgs []*handler.Message, results []Result) (err error) {
 	inflights := make([]*inflight, len(msgs))
 	for i, msg := range msgs {
@@ -87,9 +91,11 @@ func (in *Inbox) processChunk(ctx context.Context, msgs []*handler.Message, resu
 	return err
 }
 
-// submission tracks the messages of one call that the dispatcher starts in other goroutines.
+// submission tracks the messages of one call of Process or ProcessBatch. The dispatcher starts them in other
+// goroutines, while the caller waits in [Inbox.submit].
 type submission struct {
-	// unsettled maps a lane key to the first error among its messages.
+	// unsettled maps the key of a lane to the first error among its messages. The later messages of that lane
+	// do not start, because they would overtake the one that the caller must repeat.
 	unsettled sync.Map
 
 	// open counts the messages without a result. The last one closes done.
@@ -97,7 +103,7 @@ type submission struct {
 	done chan struct{}
 }
 
-// submitted is the [owner] of one message of a submission.
+// submitted receives the result of one message of a submission. It is that message's [owner].
 type submitted struct {
 	Result
 	of *submission
@@ -112,8 +118,11 @@ func (in *Inbox) submit(ctx context.Context, inflights ...*inflight) []submitted
 	for i, m := range inflights {
 		owners[i].of, entries[i] = s, &m.entry
 		m.owner, m.Context = &owners[i], ctx
-		m.joinRead()
-		if m.entry.Shares && !m.needsUserCode() { // a batch would keep its slot while it hashes payloads
+		m.joinRead() // see duplicate_shortcut.go
+
+		// A message that may join a batch gets its id and fingerprint now. Otherwise the batch would occupy its
+		// slot while it hashes the payloads.
+		if m.entry.Shares && !m.needsUserCode() {
 			m.Identity = m.identityWithoutUserCode()
 		}
 	}
@@ -142,7 +151,7 @@ func (o *submitted) checkBeforeStart(m *inflight) error {
 
 func (o *submitted) answerAndLeave(m *inflight, outcome handler.Outcome, err error) {
 	o.Result = Result{outcome, err}
-	if err != nil && m.entry.Key != 0 {
+	if err != nil && m.entry.Key != 0 { // a message with the key 0 is in no lane, and has no order
 		o.of.unsettled.LoadOrStore(m.entry.Key, err)
 	}
 	m.in.dispatcher.Leave(&m.entry, nil)
@@ -160,6 +169,7 @@ type batchSize struct {
 // mayShare reports whether the message's first attempt may be part of a batch. Its plan and its
 // history can change after its arrival, so [inflight.joinBatch] asks again.
 func (m *inflight) mayShare() bool {
+	// A prepare step runs outside the transaction, so a message that may need one cannot share a transaction.
 	usesBatches := m.in.cfg.MaxBatch > 1 && m.in.cfg.Prepare == nil
 	if !usesBatches || len(m.Message.Payload) > maxBatchedPayload || m.in.runner.MayAskForStep(m.Message.Type) {
 		return false
@@ -194,7 +204,7 @@ func (in *Inbox) settleAndAnswerBatch(group []*lanes.Entry) {
 		items[i], m.batched = &m.Item, true
 	}
 	in.runTransaction(batch[0].Context, items, results)
-	in.journal.CatchUp(batch[0].Context)
+	in.journal.CatchUp(batch[0].Context) // removes the crash marks that an outage has left
 	for i, m := range batch {
 		m.continueAlone(m.Context, results[i])
 	}
@@ -210,7 +220,7 @@ func (m *inflight) joinBatch() bool {
 	ctx := m.beginSpan(m.Context)
 	m.Context = ctx
 	res := m.identify(ctx)
-	if !res.Stops() && m.copies().take(m.ID, m) == nil {
+	if !res.Stops() && m.copies().take(m.ID, m) == nil { // nil: no copy of the message has the lock of its id
 		res = m.finishAdmission(ctx)
 		if !res.Stops() && m.mayShare() && !m.lineForbidsBatch() {
 			return true
@@ -220,10 +230,13 @@ func (m *inflight) joinBatch() bool {
 	return false
 }
 
-// continueAlone continues with a member's result, or with an attempt if it has none. It must not
-// wait, because the other members keep the slot until this goroutine reaches them.
+// continueAlone takes a member out of its batch. The policy decides on res, or the message makes its own
+// attempt if res is zero.
+//
+// One goroutine calls it for all members in turn, and they keep their slot until then. So it must not wait:
+// it answers a settled member itself, and starts a goroutine for any other.
 func (m *inflight) continueAlone(ctx context.Context, res result.Result) {
-	needsDatabase := res.Err != nil || m.Unconfirmed(res) // for a probe, or for the barrier
+	needsDatabase := res.Err != nil || m.Unconfirmed(res) // for a probe, or to wait for a synchronous standby
 	if needsDatabase {
 		m.goroutines().do(func() { m.resumeAndAnswer(ctx, m.decideAfterAttempt(ctx, res)) })
 		return
@@ -239,12 +252,14 @@ func (m *inflight) continueAlone(ctx context.Context, res result.Result) {
 	m.goroutines().do(func() { m.resumeAndAnswer(ctx, action) })
 }
 
+// resumeAndAnswer follows action and any further ones until the message ends, and then tells its owner.
 func (m *inflight) resumeAndAnswer(ctx context.Context, action policy.Action) {
 	outcome, err := m.attemptUntilSettled(ctx, action)
 	m.owner.answerAndLeave(m, outcome, err)
 }
 
-// leaveSharedSlot waits for a slot of the message's own, if it shares one.
+// leaveSharedSlot precedes an attempt that the message makes alone. If the message still shares the slot of
+// its batch, it gives that up and waits for a slot of its own.
 func (m *inflight) leaveSharedSlot(ctx context.Context) error {
 	// If a handler has committed the batch's transaction itself, the dead letter must be written. A wait for
 	// a slot could be cancelled.
@@ -252,10 +267,11 @@ func (m *inflight) leaveSharedSlot(ctx context.Context) error {
 	if m.entry.Group() == nil || writesLetterAtOnce {
 		return nil
 	}
-	return m.rest(ctx, time.After(0), nil)
+	return m.rest(ctx, time.After(0), nil) // frees the slot, and at once queues for a new one
 }
 
-// runTransaction runs one transaction and adapts the size of batches to its result.
+// runTransaction makes the attempt of one message or of a batch, and sets results[i] for items[i]. Then it
+// adapts the size of later batches to the result.
 func (in *Inbox) runTransaction(ctx context.Context, items []*attempt.Item, results []result.Result) {
 	began := time.Now()
 	in.runner.Run(ctx, items, results)
@@ -273,8 +289,11 @@ func (in *Inbox) runTransaction(ctx context.Context, items []*attempt.Item, resu
 	if undone >= 0 {
 		in.counters.batchesUndone.Add(1)
 		in.log().DebugContext(ctx, "batch rolled back: its messages run alone", slog.Int("messages", len(items)), slog.Any("error", results[undone].Err))
+
+		// A member needs a prepare step, or its key waits in a line (lines.go). That type or key joins no later
+		// batch, so smaller batches would not help.
 		if cause := results[undone].Err; errors.Is(cause, result.ErrUnprepared) || errors.Is(cause, result.ErrMetLine) {
-			return // that type or key joins no later batch, so smaller batches would not help
+			return
 		}
 	}
 

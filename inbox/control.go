@@ -15,10 +15,11 @@ import (
 // A semel.Service needs operations that are no part of the public API of [Inbox]. This file offers them
 // through the internal package control.
 
-// flushPoll is the delay between two reads of [Inbox.flush].
+// flushPoll is how often [Inbox.flush] asks the database whether messages are left.
 const flushPoll = 20 * time.Millisecond
 
-// controlled lets a semel.Service control the inbox.
+// controlled holds these operations. [Inbox] embeds it under this unexported name, so [control.Of] can reach
+// them and users cannot.
 type controlled = control.Handle[control.Inbox]
 
 func (in *Inbox) newHandle() controlled {
@@ -47,19 +48,23 @@ func (in *Inbox) newHandle() controlled {
 	})
 }
 
-// limitTransactions is [control.Inbox.LimitTransactions]. The dispatcher holds back new messages, and
-// the runner holds back those that return from a prepare step.
+// limitTransactions lets at most n handlers have a transaction. It sets that limit in two places. The
+// dispatcher holds back new messages, and the runner holds back those that return from a prepare step, for
+// which they needed no connection.
 func (in *Inbox) limitTransactions(n int) {
 	in.dispatcher.LimitBusy(n)
 	in.runner.LimitTransactions(n)
 }
 
-// consumeOnly is [control.Inbox.Consume].
+// consumeOnly is [Inbox.Run] without the poller of stored messages. A service runs the poller separately,
+// with [Inbox.Work], so that it can outlast the source during a shutdown.
 func (in *Inbox) consumeOnly(ctx context.Context, src handler.Source) error {
 	return in.consume(ctx, src, func(context.Context) {})
 }
 
-// flush is [control.Inbox.Flush]. It retries a failed read, because one broken connection is no outage.
+// flush waits until the messages that were stored before the call are handled, or an operator has paused the
+// consumer. [control.Inbox.Flush] lists the exceptions. It retries a failed read, because one broken
+// connection is no outage.
 func (in *Inbox) flush(ctx context.Context) error {
 	signal(in.poller.rowReady) // another process may have stored a message
 	began := time.Now()

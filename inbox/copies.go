@@ -27,6 +27,7 @@ type copies struct {
 	// id.
 	alone idLocks
 
+	// histories carries a message's failures from one of its deliveries to the next.
 	histories histories
 }
 
@@ -44,13 +45,17 @@ type idLock struct {
 
 // unlocking tells the waiting copies how the holder ended. They may read it after done is closed.
 type unlocking struct {
-	done        chan struct{}
+	done chan struct{}
+
+	// outcome is 0 if the holder was not settled. fingerprint and variant describe its content: the hash, and
+	// the shape of the payload ([handler.Message.Variant]).
 	outcome     handler.Outcome
 	fingerprint pgtype.Int8
 	variant     pgtype.Text
 }
 
-// take gives m the lock and returns nil. If another message holds it, take returns its unlocking.
+// take gives m the lock and returns nil. It never blocks. If another message holds the lock, take returns an
+// [unlocking]. The caller can wait for its done, and must then call take again.
 func (ls *idLocks) take(id dedup.ID, m *inflight) *unlocking {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -86,7 +91,9 @@ func (ls *idLocks) leave(id dedup.ID, outcome handler.Outcome) {
 // copies returns the locks for the message's id. Store has its own, so that it waits for no handler.
 func (m *inflight) copies() *idLocks {
 	switch {
-	case m.CallersTx != nil: // a copy may wait for a lock of that transaction
+	case m.CallersTx != nil:
+		// StoreTx gets a lock that nothing else uses. A copy may be waiting for a database lock of the caller's
+		// transaction, so waiting for that copy could deadlock.
 		return &idLocks{}
 	case m.caller == policy.Store:
 		return &m.in.copies.storing
@@ -135,7 +142,7 @@ func (m *inflight) releaseCopies(outcome handler.Outcome) {
 	}
 }
 
-// stopped is the result of a wait that ended with cause.
+// stopped is the result of an attempt whose wait was interrupted by cause, such as a shutdown.
 func stopped(cause error) result.Result {
 	return result.Result{Kind: result.EngineFailed, Err: cause, Stopped: cause}
 }
@@ -150,8 +157,11 @@ type histories struct {
 	byID map[dedup.ID]keptHistory
 }
 
+// keptHistory is the part of a [policy.History] that outlasts one delivery.
 type keptHistory struct {
 	// stalls and claim are kept for a message that was returned unsettled to its source or caller.
+	// A stall is a repeat that used no attempt, although the database was available. claim is set if an
+	// earlier handler may have committed its transaction itself, which the next attempt must check.
 	stalls policy.Stalls
 	claim  *result.Claim
 
@@ -159,18 +169,23 @@ type keptHistory struct {
 	// Otherwise each delivery would begin with all attempts.
 	failures result.Failures
 
-	// relapses is kept for a stored message too.
+	// relapses counts how often the message's call has failed again after its breaker had closed. It is kept
+	// for unsettled and for stored messages.
 	relapses policy.Relapses
 
-	// failedCalls and attempts are kept for a stored message, so that its attempts can be refunded.
+	// failedCalls and attempts are kept for a stored message. If the breaker of those calls opens later, their
+	// failed attempts are refunded.
 	failedCalls []policy.FailedCall
 	attempts    int
 
-	// inLine reports that the message has joined a line. It keeps its stalls, as it would in memory.
+	// inLine reports that the message is stored to wait for a breaker (lines.go). It keeps its stalls, as it
+	// would in memory.
 	inLine bool
 }
 
-// keep saves the history of a message that ends, if its next delivery needs it.
+// keep saves the history of a message that ends, if its next delivery needs it. There are three such cases:
+// the message is unsettled (outcome 0), it has joined a line, or it is stored for a retry after a failed
+// call.
 func (hs *histories) keep(m *inflight, outcome handler.Outcome) {
 	var kept keptHistory
 	id := m.ID
@@ -196,7 +211,7 @@ func (hs *histories) keep(m *inflight, outcome handler.Outcome) {
 	if hs.byID == nil {
 		hs.byID = make(map[dedup.ID]keptHistory)
 	}
-	for other := range hs.byID {
+	for other := range hs.byID { // makes room, if the map is full
 		if len(hs.byID) < maxHistories {
 			break
 		}
@@ -210,7 +225,10 @@ func (hs *histories) recall(m *inflight) {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()
 	kept, ok := hs.byID[m.ID]
-	copyOfStored := (kept.attempts > 0 || kept.inLine) && m.Row == nil // the history belongs to the message of the row
+
+	// The history of a stored message must stay until the poller brings its row. A copy from the broker
+	// has the same id, but must not take it.
+	copyOfStored := (kept.attempts > 0 || kept.inLine) && m.Row == nil
 	if !ok || m.caller == policy.Store || copyOfStored {
 		return
 	}

@@ -21,7 +21,8 @@ import (
 
 // suspicion is the state of a suspect.
 type suspicion struct {
-	// id names the message in the journal. It is a surrogate if finding the real id needs user code.
+	// id names the message in the journal. If finding the real id needs user code, which may be the cause of
+	// the crash, it is a surrogate: a hash of the message's position or content.
 	id dedup.ID
 
 	// crashes counts the crash marks that other processes have left in the journal.
@@ -33,14 +34,18 @@ type suspicion struct {
 
 // isSuspect reports whether user code must run under a crash mark.
 func (m *inflight) isSuspect() bool {
-	if m.Row != nil {
+	if m.Row != nil { // its last lease has expired, or it was a suspect before it joined a line
 		return m.Row.Abandoned || m.Row.Suspect
 	}
+
+	// With ViaInbox a delivery is only stored, so it runs no user code except Config.ID and Config.Fingerprint.
 	onlyStored := m.in.cfg.Ordering == ViaInbox && !m.needsUserCode()
 	return m.Message.Origin.Redelivered && !onlyStored
 }
 
-// identify sets the message's identity, unless it has one. For a suspect it reads the journal first.
+// identify sets the message's id and fingerprint (identify.go), unless it has them. That can run user code,
+// so for a suspect it reads the journal first. After too many crashes it sets Rejection, which makes the
+// message a dead letter.
 func (m *inflight) identify(ctx context.Context) (res result.Result) {
 	if m.Known {
 		return res
@@ -63,7 +68,7 @@ func (m *inflight) identify(ctx context.Context) (res result.Result) {
 }
 
 // readJournal returns the message's record of crashes. It returns nil after a failure, and
-// for a message that has its outcome already.
+// for a message that has its outcome already: no handler will run for such a duplicate.
 func (m *inflight) readJournal(ctx context.Context) (*suspicion, result.Result) {
 	id := surrogateID(m.Message)
 	if !m.needsUserCode() {
@@ -87,7 +92,7 @@ func (m *inflight) readJournal(ctx context.Context) (*suspicion, result.Result) 
 }
 
 // isolated runs f. If f runs user code for a suspect with a recorded crash, it first waits until no
-// other such suspect runs in this process.
+// other such suspect runs in this process. So a further crash can be blamed on this message.
 func (m *inflight) isolated(ctx context.Context, userCode bool, f func() result.Result) result.Result {
 	if m.suspect == nil || !userCode {
 		return f()
@@ -101,7 +106,9 @@ func (m *inflight) isolated(ctx context.Context, userCode bool, f func() result.
 		}
 		defer alone.leave(dedup.ID{}, 0)
 	}
-	// If the pool has only one connection, the crash mark must be written before the transaction takes it.
+
+	// Usually [inflight.Call] writes the crash mark just before the user code, on a second connection. If the
+	// pool has only one connection, the mark must be written now, before the transaction takes it.
 	return m.underCrashMark(ctx, m.in.pool.Config().MaxConns < 2, f)
 }
 
@@ -124,7 +131,10 @@ func (m *inflight) underCrashMark(ctx context.Context, needed bool, f func() res
 }
 
 // endSuspicion removes the marks of earlier crashes once a message was admitted and the process has
-// survived. A message that joins a line keeps its marks, unless its row has another id.
+// survived.
+//
+// A message that joins a line (Plan.Place) keeps its marks, because a run that a breaker has cut short does
+// not prove it harmless. But marks under a surrogate id are removed, because its row has another id.
 func (m *inflight) endSuspicion(ctx context.Context) {
 	if m.suspect == nil || m.Plan.Place != nil && m.suspect.id == m.ID {
 		return

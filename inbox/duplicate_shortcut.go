@@ -16,8 +16,8 @@ import (
 )
 
 // Duplicates come in bulk, after a rewind or a resend. While they do, one read finds the records
-// of many waiting messages (ADR 27). This shortcut can only prove a duplicate: a message without
-// a matching record takes the claim.
+// of many waiting messages in processed_messages, which saves a transaction for each (ADR 27). This shortcut
+// can only prove a duplicate: a message without a matching record takes the claim.
 //
 // A message joins a read that is not sent yet. So the read sees the database between the message's
 // arrival and its acknowledgement, as a claim would. The first member that gets a slot sends it.
@@ -30,7 +30,8 @@ const (
 	// pause, and a restore may remove its record meanwhile. A busy machine must not reach this bound.
 	trustReadFor = 2 * time.Second
 
-	// allDuplicates is the highest value of duplicateShortcut.share, which averages about shareWindow messages.
+	// duplicateShortcut.share is a moving average over about shareWindow messages. It is an integer, in which
+	// allDuplicates stands for 100%.
 	allDuplicates, shareWindow = 1 << 16, 32
 
 	// joinFrom is the share below which no message joins a read.
@@ -45,11 +46,11 @@ type duplicateShortcut struct {
 	// taken counts the messages that needed no claim.
 	taken atomic.Int64
 
-	// Tests change these fields before the first message.
+	// trustFor is trustReadFor, and always keeps the shortcut on. Tests change them before the first message.
 	trustFor time.Duration
 	always   bool
 
-	// reading has capacity 1. While its holder reads, other messages gather in next.
+	// reading is a lock, as a channel of capacity 1. While its holder reads, other messages gather in next.
 	reading chan struct{}
 
 	mu   sync.Mutex // guards next, and the ids of all reads
@@ -76,12 +77,13 @@ type readPlace struct {
 
 // mayTakeShortcut reports whether the message's first attempt would end as soon as its claim meets a matching record.
 func (m *inflight) mayTakeShortcut() bool {
-	// A row must still be removed, and a record may be the claim that an earlier handler has committed.
+	// A stored message needs a transaction that removes its row. With Plan.Claim, the record may be this
+	// message's own, committed by a handler that then failed. Shadow mode runs duplicates.
 	return m.Plan.Work == result.Handle && m.Row == nil && m.Plan.Claim == nil && !m.in.cfg.Shadow
 }
 
-// joinRead lets the read of an earlier message include this one, which has just arrived.
-// Config.ID runs only in a slot, so such a message joins later.
+// joinRead adds the id of a message that has just arrived to the next read, while the shortcut is on.
+// With Config.ID, the id is known only once the message has a slot, so it joins in findDuplicate.
 func (m *inflight) joinRead() {
 	if s := &m.in.shortcut; s.isOn() && m.in.cfg.ID == nil && m.mayTakeShortcut() {
 		m.place = s.join(dedup.MessageID(m.Message.ID))
@@ -136,7 +138,7 @@ func (m *inflight) noteDuplicate(res result.Result, a policy.Action) {
 
 func (s *duplicateShortcut) isOn() bool { return s.share.Load() >= joinFrom }
 
-// turnOn is [control.Inbox.ExpectDuplicates].
+// turnOn keeps the shortcut on, whatever the share of duplicates. It is for tests.
 func (s *duplicateShortcut) turnOn() {
 	s.always = true
 	s.share.Store(allDuplicates)
@@ -153,7 +155,8 @@ func (s *duplicateShortcut) join(id dedup.ID) readPlace {
 }
 
 // isWorthSending reports whether a read probably saves round trips. It costs one, and each duplicate
-// saves two. The members before p do not count, because most of them have left.
+// saves two, so the waiting members must be expected to include at least half a duplicate. The members
+// before p do not count, because most of them have left.
 func (s *duplicateShortcut) isWorthSending(p *readPlace) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

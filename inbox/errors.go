@@ -58,7 +58,7 @@ var (
 	ErrTooOld = result.ErrTooOld
 
 	// ErrPooler is returned at start when a transaction pooler loses the prepared statements
-	// that pgx uses by default. If the loss shows only later, it counts as an outage.
+	// that pgx uses by default. If the engine notices the loss only later, it counts as an outage.
 	//
 	// PgBouncer 1.21 and newer keeps prepared statements if max_prepared_statements is above
 	// 0, which is the default since 1.24.

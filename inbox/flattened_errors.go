@@ -9,12 +9,15 @@ import (
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
-// Many providers' clients format the error of a request with %v, which keeps only its text. A request
-// that a breaker or a rate limit has held would then use an attempt, and its message would be overtaken.
+// If a breaker or a rate limit holds a request back, the type of the request's error tells the engine to let
+// the message wait. But many providers' clients format that error with %v, which "flattens" it to its text.
+// The message would then use an attempt, and later messages would overtake it.
+//
 // This is the one place where the engine reads the text of an error. It looks only for an error that
 // Semel itself has given to a request of the same attempt.
 
-// restoreHold adds the held request's error to a handler's error that only quotes it.
+// restoreHold looks at the error of a failed handler. If its text quotes the error of a held request,
+// restoreHold wraps that error too, so that the policy recognises it.
 func (m *inflight) restoreHold(res result.Result) result.Result {
 	if res.Kind != result.HandlerFailed || !mayBeFlattened(res.Err) {
 		return res
@@ -30,8 +33,10 @@ func mayBeFlattened(err error) bool {
 	return breaker.Of(err) == nil && !handler.IsPermanent(err) && !errors.As(err, new(*PanicError))
 }
 
-// isHeldBy reports whether a request's error asks the message to wait. A failure does so only in a line,
-// whose messages make the trials. Elsewhere it may be the message's own, and must use an attempt.
+// isHeldBy reports whether a request's error asks the message to wait. An open breaker and a rate limit
+// always do. A request that was sent and failed does so only if the message waits in a line (lines.go),
+// because such messages test whether the dependency has recovered. Any other message may have caused the
+// failure itself, and must use an attempt.
 func (m *inflight) isHeldBy(err error) bool {
 	if errors.Is(err, breaker.ErrOpen) || ratelimit.IsRefusal(err) {
 		return true

@@ -4,20 +4,23 @@ import (
 	"time"
 )
 
-// goroutineIdleTimeout is short, so that a check for leaked goroutines outlasts it.
+// goroutineIdleTimeout is short, so that idle goroutines have exited before a test's check for leaked
+// goroutines gives up.
 const goroutineIdleTimeout = 50 * time.Millisecond
 
 // goroutinePool reuses goroutines, because growing a new stack for the database client is
 // expensive. A goroutine exits after goroutineIdleTimeout without work, or when ended is closed.
 type goroutinePool struct {
-	work  chan func()
-	ended <-chan struct{}
+	work  chan func()     // work is unbuffered, so a send succeeds only if a goroutine is idle.
+	ended <-chan struct{} // ended is nil for the pool of an [Inbox], which has no end.
 }
 
 func newGoroutinePool(ended <-chan struct{}) *goroutinePool {
 	return &goroutinePool{work: make(chan func()), ended: ended}
 }
 
+// goroutines returns the pool of the message's run. A message of a call such as Process belongs to no run,
+// and uses the pool of the inbox.
 func (m *inflight) goroutines() *goroutinePool {
 	if m.run != nil {
 		return m.run.goroutines

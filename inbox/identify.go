@@ -23,6 +23,10 @@ import (
 //
 // An alias is a second id of the same message. A surrogate replaces an unusable id, so that the message
 // can still be recorded. A position is the message's place in its broker, such as a Kafka offset.
+//
+// A structured CloudEvent has its attributes in the payload, and a source unwraps it. A dashed event has
+// them in headers with the prefix "ce-" (identify_headers.go). For both, Message.Envelope is the message as
+// it arrived. Releases are named after their schema version, such as schema7.
 
 // names is a message's id and fingerprint before they are checked and hashed.
 type names struct {
@@ -30,11 +34,13 @@ type names struct {
 	fingerprint pgtype.Int8
 	err         error // err is the failure of Config.ID or Config.Fingerprint.
 
-	// asArrived is the fingerprint of an event before its "ce-" headers were read.
+	// asArrived is the fingerprint of a dashed event's Envelope. Earlier releases do not read its headers, and
+	// record that fingerprint.
 	asArrived pgtype.Int8
 }
 
-// needsUserCode reports whether Config.ID or Config.Fingerprint must run.
+// needsUserCode reports whether Config.ID or Config.Fingerprint must run. A stored message needs neither,
+// because its row has both results. For the exception, see [inflight.mayHaveNewID].
 func (m *inflight) needsUserCode() bool {
 	return m.Row == nil && (m.in.cfg.ID != nil || m.in.cfg.Fingerprint != nil)
 }
@@ -50,9 +56,12 @@ func (m *inflight) identity(ctx context.Context) (attempt.Identity, result.Resul
 	return m.identityWithoutUserCode(), result.Result{}
 }
 
-// mayHaveNewID reports whether the message replays a letter whose id may be outdated.
-// Without Config.ID a usable id stays, because a process that only calls Work may lack that function.
-// A timer keeps its id: Config.ID could give it that of the message that set it.
+// mayHaveNewID reports whether the message replays a dead letter, and might get another id today than the
+// letter has. For example, Config.ID was set after the letter was written.
+//
+// If this process has no Config.ID, a letter with a usable id keeps it, because the process may only call
+// Work and lack a function that the others have. A timer always keeps its id, because Config.ID could give
+// it the id of the message that set the timer.
 func (m *inflight) mayHaveNewID() bool {
 	if m.Replay == nil || m.Message.Origin.Transport == producers.Timer {
 		return false
@@ -60,7 +69,8 @@ func (m *inflight) mayHaveNewID() bool {
 	return m.in.cfg.ID != nil || m.Replay.Reason == dlq.BadID || m.Replay.MessageID == surrogateID(m.Replay.Message)
 }
 
-// identityWithNewID is the identity of a replay, with the id that a resent copy would get.
+// identityWithNewID returns the identity of a replay. The replay runs under the letter's id. If a resent
+// copy would get another id, the replay also claims that one, as NewID.
 func (m *inflight) identityWithNewID(ctx context.Context) (attempt.Identity, result.Result) {
 	current, res := m.currentIdentity(ctx)
 	if res.Stops() {
@@ -69,6 +79,7 @@ func (m *inflight) identityWithNewID(ctx context.Context) (attempt.Identity, res
 	identity := m.identityWithoutUserCode()
 	switch {
 	case attempt.MismatchID(current.ID, identity.Fingerprint.Int64) == identity.ID:
+		// The letter is a mismatch of the current id, so that id belongs to another message.
 		identity.ReusedID = new(current.ID)
 	case current.ID != m.Replay.MessageID && !current.Surrogate:
 		identity.NewID = &attempt.NewID{ID: current.ID, Fingerprint: current.Fingerprint, Shadow: m.in.cfg.Shadow}
@@ -85,14 +96,16 @@ func (m *inflight) currentIdentity(ctx context.Context) (attempt.Identity, resul
 		return attempt.Identity{}, stopped(context.Cause(ctx))
 	case res.Kind == result.EngineFailed:
 		return attempt.Identity{}, res
-	case res.Abandoned: // it may still write to found
+	case res.Abandoned: // the user's function is stuck and may still write to found, so found must not be read
 		return m.in.identityOf(m.Message, names{id: m.Message.ID, err: res.Err}), result.Result{}
 	}
 	found.err = res.Err
 	return m.in.identityOf(m.Message, found), result.Result{}
 }
 
-// identityWithoutUserCode is safe for a message that may crash Config.ID or Config.Fingerprint.
+// identityWithoutUserCode returns the identity from the message's dead letter, its row or its own fields.
+// It is safe for a message that may crash Config.ID or Config.Fingerprint. If the id would have to come from
+// Config.ID, the message counts as one without a usable id.
 func (m *inflight) identityWithoutUserCode() attempt.Identity {
 	n := names{id: m.Message.ID}
 	switch {
@@ -112,7 +125,7 @@ func (m *inflight) identityWithoutUserCode() attempt.Identity {
 
 // ownNames returns the names of a message when the config has no functions for them.
 func ownNames(msg *handler.Message) names {
-	content := msg.Stable
+	content := msg.Stable // the part of the payload that is equal in all copies, if the source knows it
 	if content == nil {
 		content = msg.Payload
 	}
@@ -123,9 +136,10 @@ func ownNames(msg *handler.Message) names {
 	return n
 }
 
-// findNames calls the user's functions. If one panics, n keeps the earlier results.
+// findNames fills in n with Config.Fingerprint and Config.ID, where these are set. If one of them panics, n
+// keeps the earlier results.
 func (c *Config) findNames(msg *handler.Message, n *names) (err error) {
-	msg = msgrow.AsReceived(msg)
+	msg = msgrow.AsReceived(msg) // Config.Key must not change an id or a fingerprint
 	if c.Fingerprint == nil {
 		*n = ownNames(msg)
 	} else {
@@ -148,6 +162,7 @@ func (c *Config) findNames(msg *handler.Message, n *names) (err error) {
 	return err
 }
 
+// customFingerprint hashes the result of Config.Fingerprint. NULL turns the comparison off.
 func (c *Config) customFingerprint(msg *handler.Message) pgtype.Int8 {
 	part := c.Fingerprint(msg)
 	if part == nil {
@@ -156,7 +171,9 @@ func (c *Config) customFingerprint(msg *handler.Message) pgtype.Int8 {
 	return pgtype.Int8{Int64: dedup.Fingerprint(msg.Type, part), Valid: true}
 }
 
-// identityOf hashes names. The results are stored, so their form must not change.
+// identityOf checks and hashes names. A message without a usable id is identified by its position, if
+// [Config.BadID] allows that. Otherwise it gets a surrogate and a Rejection, and so becomes a dead letter.
+// The results are stored, so their form must not change.
 func (in *Inbox) identityOf(msg *handler.Message, n names) attempt.Identity {
 	identity, origin := attempt.Identity{Fingerprint: n.fingerprint, Known: true}, &msg.Origin
 	missing := n.err == nil && n.id == "" && in.cfg.ID == nil
@@ -173,13 +190,16 @@ func (in *Inbox) identityOf(msg *handler.Message, n names) attempt.Identity {
 		if header, values := repeatedID(msg); header != "" && in.cfg.ID == nil {
 			identity.NoteRepeated(header, values)
 		}
+
+		// Earlier releases claim such an event under its position: see internal/attempt/position.go.
 		if isDashedEvent(msg) && hasPosition {
 			identity.ByPosition = &attempt.Identity{ID: surrogateID(msg), Text: positionText(origin), Fingerprint: n.asArrived, Known: true}
 		}
 	case in.cfg.BadID == BadIDPosition && hasPosition:
 		identity.ID, identity.Text = dedup.HashID([]byte("position"), []byte(origin.Transport), []byte(origin.Position)), positionText(origin)
 	case in.cfg.BadID == BadIDDeadLetter && hasPosition && missing && !hasIDHeader(msg):
-		// Another process may dead-letter the same record, so both claim one id.
+		// The message is handled, but under its surrogate. Another process may make the same Kafka record a dead
+		// letter, and both must claim the same id.
 		identity.ID, identity.Text = surrogateID(msg), positionText(origin)
 		in.logged.missingID.Do(func() {
 			in.log().Warn("messages without an id are identified by position: resent copies and mirrored topics count as new messages",
@@ -192,14 +212,16 @@ func (in *Inbox) identityOf(msg *handler.Message, n names) attempt.Identity {
 		identity.ID, identity.Surrogate = surrogateID(msg), true
 		identity.Rejection = fmt.Errorf("%w: %w", result.ErrUnusableID, err)
 	}
-	// Shadow mode overrules an unusable id, but not the size.
+
+	// An unusable id is normally reported before the size. But shadow mode would overrule that rejection,
+	// and must not run an oversized message.
 	if size := len(msg.Payload); size > in.cfg.MaxPayload && (identity.Rejection == nil || in.cfg.Shadow) {
 		identity.Rejection = fmt.Errorf("%w: %d bytes, limit %d", handler.ErrPayloadTooLarge, size, in.cfg.MaxPayload)
 	}
 	return identity
 }
 
-// loggedID is the producer's id, or else the claimed one.
+// loggedID returns the id for a log line: the producer's id, or else the claimed one.
 func (m *inflight) loggedID() string {
 	if m.Message.ID == "" && m.Known {
 		return m.ID.String()
@@ -207,7 +229,8 @@ func (m *inflight) loggedID() string {
 	return result.Printable(m.Message.ID)
 }
 
-// derivedID is the result of Config.ID, if loggedID is only its hash. A stored message does not know it.
+// derivedID returns the readable result of Config.ID, for a message whose loggedID is only the hash of that
+// result. Otherwise it returns "". That includes a stored message, whose row lacks the text.
 func (m *inflight) derivedID() string {
 	if m.in.cfg.ID == nil || m.Message.ID != "" || !m.Text.Valid {
 		return ""
@@ -231,6 +254,7 @@ func withUsableID(msg *handler.Message) *handler.Message {
 	return msg
 }
 
+// underAlias returns a copy of msg whose only id is its AliasID.
 func underAlias(msg *handler.Message) *handler.Message {
 	other := *msg
 	other.ID, other.AliasID = msg.AliasID, ""
@@ -273,8 +297,11 @@ func surrogateID(msg *handler.Message) dedup.ID {
 	return dedup.HashID([]byte("surrogate"), []byte(o.Transport), []byte(o.Topic), []byte(msg.ID), msg.Payload)
 }
 
-// formOf returns a CloudEvent as it arrived if the config identifies messages without an id.
-// Such a consumer's records and code rely on that form.
+// formOf chooses the form in which the engine handles a CloudEvent. Other messages stay as they are.
+//
+// A consumer with Config.ID or BadIDPosition needs no id from the event. It gets the event as it arrived,
+// because its existing records and its code rely on that form. Any other consumer gets the event with its
+// attributes read.
 func (c *Config) formOf(msg *handler.Message) *handler.Message {
 	byPosition := c.BadID == BadIDPosition && msg.Origin.Position != ""
 	if c.ID != nil || byPosition {
@@ -283,8 +310,8 @@ func (c *Config) formOf(msg *handler.Message) *handler.Message {
 	return asDashedEvent(msg)
 }
 
-// formerID is the id of the dead letter that release schema7 writes for a structured
-// CloudEvent. It is zero for other messages.
+// formerID returns the surrogate under which release schema7 makes a structured CloudEvent a dead letter,
+// because that release does not unwrap it. It is zero for other messages.
 func formerID(msg *handler.Message) dedup.ID {
 	if msg.Envelope == nil || isDashedEvent(msg) {
 		return dedup.ID{}
@@ -304,7 +331,8 @@ func unwrapped(msg *handler.Message) *handler.Message {
 	return &event
 }
 
-// variantOf is NULL for a custom fingerprint, which is compared across variants.
+// variantOf returns the [handler.Message.Variant] for the message's record. The fingerprints of two
+// different variants are not compared. A custom fingerprint must always be compared, so its variant is NULL.
 func (c *Config) variantOf(msg *handler.Message, fingerprint pgtype.Int8) pgtype.Text {
 	if msg.Variant == "" {
 		return pgtype.Text{}

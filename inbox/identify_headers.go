@@ -12,10 +12,14 @@ import (
 // Two kinds of headers need care when a message is identified (identify.go): an id header that occurs
 // several times with different values, and CloudEvents headers with "ce-" instead of "ce_".
 
-// repeatedID finds the header that gave a message its id although it has differing values.
-// It also returns the values of all headers that form that id. For other messages the name is empty.
+// repeatedID reports whether the message's id comes from a header that occurs with different values. The id
+// has only the first value, so different messages may share it: see internal/attempt/repeated.go.
+//
+// It returns the name of that header, and all values of the headers that form the id. For other messages
+// the name is empty.
 func repeatedID(msg *handler.Message) (header string, values [][]byte) {
-	for _, names := range [...][]string{ // the forms of [handler.Message.ReadHeaders]
+	// These are the sets of headers from which [handler.Message.ReadHeaders] makes an id.
+	for _, names := range [...][]string{
 		{handler.HeaderID},
 		{"ce_source", "ce_id"},
 		{"cloudEvents_source", "cloudEvents_id"},
@@ -32,7 +36,7 @@ func repeatedID(msg *handler.Message) (header string, values [][]byte) {
 			firsts = append(firsts, given[:min(len(given), 1)]...)
 			all = append(all, slices.CompactFunc(given, bytes.Equal)...) // a forwarder may repeat the last value
 		}
-		if string(bytes.Join(firsts, []byte(" "))) == msg.ID {
+		if string(bytes.Join(firsts, []byte(" "))) == msg.ID { // otherwise the id came from somewhere else
 			return names[i], all
 		}
 	}
@@ -60,7 +64,8 @@ func valuesDiffer(headers handler.Headers, name string) bool {
 // [handler.Message.ReadHeaders] cannot do this. Its caller may set an id afterwards, and a new
 // type would change the fingerprint under that id.
 func asDashedEvent(msg *handler.Message) *handler.Message {
-	if msg.ID != "" || msg.AliasID != "" || msg.Origin.Transport == "webhook" { // a preset decides which headers to trust
+	// For a webhook, the provider's preset decides which headers to trust.
+	if msg.ID != "" || msg.AliasID != "" || msg.Origin.Transport == "webhook" {
 		return msg
 	}
 	var attributes handler.Headers
@@ -83,7 +88,8 @@ func asDashedEvent(msg *handler.Message) *handler.Message {
 	return &event
 }
 
-// isDashedEvent reports whether [asDashedEvent] made msg. The envelope of a structured event is longer than its data.
+// isDashedEvent reports whether [asDashedEvent] made msg. A structured CloudEvent, which has its attributes
+// in the payload, also has an Envelope. But unwrapping has made its payload shorter than that of the Envelope.
 func isDashedEvent(msg *handler.Message) bool {
 	return msg.Envelope != nil && bytes.Equal(msg.Payload, msg.Envelope.Payload)
 }

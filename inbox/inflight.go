@@ -25,28 +25,35 @@ import (
 // leaves half a day for clocks that differ.
 const unpurgedAge = dedup.MinRetention / 2
 
+// laneSeed seeds the hash that maps a message's key to its lane, the key's queue in the dispatcher.
 var laneSeed = maphash.MakeSeed()
 
 // inflight is one message on its way through the engine, which engine.go outlines. Only the goroutine
 // that runs the message writes to it.
 type inflight struct {
+	// Item is the part that an attempt needs. It has the Message, its identity (such as ID and Known), the Plan
+	// for the next attempt, and the Row of a stored message.
 	attempt.Item
-	in      *Inbox
-	caller  policy.Caller
-	entry   lanes.Entry
-	history policy.History
 
-	// keyLane is the lane of the message's key, or 0 without a key. A serial consumer uses another: see [inflight.lane].
+	in      *Inbox
+	caller  policy.Caller  // caller says where the message came from. The poller counts as a source.
+	entry   lanes.Entry    // entry is the message's place in the dispatcher.
+	history policy.History // history is the policy's state between two attempts.
+
+	// keyLane is the lane of the message's key, or 0 without a key. A serial consumer uses another: see
+	// [inflight.lane].
 	keyLane uint64
 
 	// run and delivery are set if the message came from a source or from the poller.
 	run      *run
 	delivery *handler.Delivery
 
-	// sender is the context of such a message. It is a field, so that it needs no allocation.
+	// sender is the context of such a message. Through it, the handler's outbound requests and the engine
+	// share facts about rate limits and breakers. It is a field, so that it needs no allocation.
 	sender ratelimit.Sender
 
-	// size is the payload's share of the run's budget. A handler may change the payload later.
+	// size is the number of bytes that the message has taken from the run's [budget]. It is kept here because
+	// a handler may change the payload later.
 	size int
 
 	// owner is set if the dispatcher starts the message in another goroutine.
@@ -74,7 +81,8 @@ type inflight struct {
 	// place is set if a shared read may find the message's record. See duplicate_shortcut.go.
 	place readPlace
 
-	// earlierOutage is the result of [availability.Database.Outage] when the message arrived.
+	// earlierOutage is the result of [availability.Database.Outage] when the message arrived. Each failed probe
+	// has a pointer of its own, so another pointer shows that a probe has failed since.
 	earlierOutage *error
 }
 
@@ -95,7 +103,8 @@ type span struct {
 	// group is the Kafka consumer group that delivered the message, for the tracer.
 	group string
 
-	// endHandle is set between the two passes of a [handler.Prepared], which share one step.
+	// endHandle ends the tracer's StepHandle. A [handler.Prepared] runs twice, before and after its prepare
+	// function, and one step covers both passes. endHandle is set only between them.
 	endHandle func(handler.Outcome, error)
 }
 
@@ -120,17 +129,21 @@ func (in *Inbox) keyedInflight(msg *handler.Message, caller policy.Caller) *infl
 	}
 	m.entry.Value = m
 	if len(msg.Key) > 0 {
-		m.keyLane = maphash.Bytes(laneSeed, msg.Key) | 1 // keys with the same hash only wait for each other
+		// The lane is odd, because 0 means no lane and a serial consumer uses even numbers. Two keys with the
+		// same hash only wait for each other.
+		m.keyLane = maphash.Bytes(laneSeed, msg.Key) | 1
+
+		// Even with PerKey, a message of a source or the poller waits for earlier ones of its key in a line.
 		m.FollowsLine = !m.Ordered && caller == policy.Source
 	}
 	m.entry.Key = m.lane()
 	if in.cfg.TooOld == TooOldDeadLetter && mayBePurged(msg.Origin.Time) {
-		m.SentAt = msg.Origin.Time
+		m.SentAt = msg.Origin.Time // makes the attempt compare this time with the last purge
 	}
 	if caller == policy.Store || in.cfg.Ordering == ViaInbox {
 		m.Plan.Work = result.Store
 	}
-	m.entry.Shares = m.mayShare()
+	m.entry.Shares = m.mayShare() // the message may join a batch
 	return m
 }
 
@@ -150,15 +163,19 @@ func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *d
 	m.entry.Key = m.lane()
 	m.SentAt = time.Time{} // the age is checked only on the way into the inbox
 	m.entry.Passes = true  // it may pass a delivery that waits for its line, or for room in the inbox
+
+	// With ViaInbox, keyedInflight has planned to store the message. A row must be handled instead, and
+	// continues with the failures that it has recorded.
 	m.history = policy.History{}
 	first := time.Now().Add(-row.Failing)
 	if row.Attempts > 0 {
 		m.history.Failures = result.Failures{Attempts: row.Attempts, First: first, Last: first, Tallies: row.Tallies}
 	}
 	m.entry.Shares = m.mayShare() && !m.lineForbidsBatch()
-	// A message that leaves a line has waited already, and its provider's rate limit must not go unused. So
-	// it gets a slot before others, with two exceptions. A trial will probably fail, and may hang. A batch
-	// needs the time in the queue to fill.
+
+	// A message that leaves a line (lines.go) has waited already, and its provider's rate limit must not go
+	// unused. So it gets a slot before others, with two exceptions. A trial of an unavailable dependency will
+	// probably fail, and may hang. A batch needs the time in the queue to fill.
 	if row.InTurn && !row.IsTrial && !m.entry.Shares {
 		in.dispatcher.Prefer(&m.entry)
 	}
@@ -191,12 +208,12 @@ func (m *inflight) afterLastAttempt(ctx context.Context, outcome handler.Outcome
 	took := time.Since(m.span.began)
 	m.endSuspicion(ctx)
 	m.releaseCopies(outcome)
-	if outcome == 0 || m.CallersTx != nil {
+	if outcome == 0 || m.CallersTx != nil { // the caller of StoreTx may still roll back
 		return
 	}
 	m.tellLines(outcome)
 	if !m.batched { // settleAndAnswerBatch has done it for the whole batch
-		m.in.journal.CatchUp(ctx)
+		m.in.journal.CatchUp(ctx) // removes the crash marks that an outage has left
 	}
 	if m.Row == nil || outcome != handler.Stored { // a row was counted when it was inserted
 		m.countOutcome(ctx, outcome)
@@ -206,7 +223,8 @@ func (m *inflight) afterLastAttempt(ctx context.Context, outcome handler.Outcome
 	}
 }
 
-// situation collects the facts that the policy needs about a result.
+// situation collects the facts that the policy needs to decide on a result. The policy itself reads no
+// clock, breaker or counter. [policy.Situation] explains each field.
 func (m *inflight) situation(ctx context.Context, res result.Result) policy.Situation {
 	s := policy.Situation{
 		Now:          time.Now(),
@@ -248,6 +266,7 @@ func (m *inflight) situation(ctx context.Context, res result.Result) policy.Situ
 	return s
 }
 
+// addBreaker adds the current state of b to s. It does nothing if b is nil.
 func (m *inflight) addBreaker(ctx context.Context, s *policy.Situation, b *breaker.Breaker) {
 	if b == nil {
 		return
@@ -274,7 +293,8 @@ func (m *inflight) tooOld() *atomic.Int64 {
 	return &m.in.intake.tooOld
 }
 
-// refundInRow writes refunded attempts to the message's row.
+// refundInRow lowers the failed attempts in the row of a stored message. The policy refunds attempts when
+// their breaker opens, because the dependency has then caused them.
 func (m *inflight) refundInRow(ctx context.Context, action policy.Action) {
 	if action.Refunded == 0 || m.Row == nil || m.Failures.Attempts >= m.Row.Attempts {
 		return

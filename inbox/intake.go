@@ -31,12 +31,15 @@ var errLostCommits = errors.New("the database has lost commits")
 //	stalled       one source   run.interruptForStalls  a handled message, or some time
 //	too old       one source   run.halt                a restart
 //
+// A gate is a dependency that all messages need, and a group is a Kafka consumer group. intake_source.go
+// explains the last two causes.
+//
 // The monitor pauses sources. It cannot pause a caller of Process, which asks [intake.checkOpen].
 // [Paused] and [Stats] report each interruption alike.
 type intake struct {
-	database *availability.Database
-	monitor  *availability.Monitor
-	pause    *pause.Watcher
+	database *availability.Database // database makes the probes: test writes that show whether it is available.
+	monitor  *availability.Monitor  // monitor waits for the end of each outage.
+	pause    *pause.Watcher         // pause follows an operator's pause.
 	gates    []*breaker.Breaker
 
 	activity *activity.Recorder
@@ -53,7 +56,7 @@ type intake struct {
 	// A cause is counted before its first log line, and until just before its last.
 	causes atomic.Int64
 
-	// interruptions counts those in progress, and outages is [Stats.Outages].
+	// interruptions counts the interruptions in progress, and outages is [Stats.Outages].
 	interruptions, outages atomic.Int64
 }
 
@@ -73,7 +76,8 @@ func (i *intake) paused() (paused bool, causes []string) {
 	return i.interruptions.Load() > 0 || byOperator, causes
 }
 
-// closedGates returns [Stats.GatesClosed].
+// closedGates returns [Stats.GatesClosed]. Note the two meanings: a gate is closed, and lets no messages
+// through, while its breaker is not closed.
 func (i *intake) closedGates() (names []string) {
 	for _, gate := range i.gates {
 		if gate.State() != breaker.Closed {
@@ -83,8 +87,8 @@ func (i *intake) closedGates() (names []string) {
 	return names
 }
 
-// checkGates returns an error while a gate must not be tried. After that a caller may
-// pass, because a process without a source has no other message to try it with.
+// checkGates returns an error while the breaker of a gate is open and allows no trial yet. Once a trial is
+// due, a caller may pass, because a process without a source has no other message that could test the gate.
 func (i *intake) checkGates() error {
 	for _, gate := range i.gates {
 		if gate.State() != breaker.Closed && gate.RetryIn() > 0 {
@@ -106,7 +110,9 @@ func (i *intake) noticeOutage(ctx context.Context) {
 	}
 }
 
-// reportOutage is [availability.Config.Report].
+// reportOutage logs and records an outage. The monitor calls it when the outage begins, and calls the result
+// when its wait ends. The outage is of the database if o.Breaker is nil. Otherwise it is of a gate if
+// o.AffectsAll, or else of a dependency that delays only its own messages.
 func (i *intake) reportOutage(ctx context.Context, o availability.Outage) func(recovered bool) {
 	log, began := i.log, time.Now()
 	endRecord := i.recordOutage(o)
@@ -133,7 +139,7 @@ func (i *intake) reportOutage(ctx context.Context, o availability.Outage) func(r
 			staysPaused = i.endCause()
 		}
 		switch after := slog.Duration("after", time.Since(began)); {
-		case !recovered:
+		case !recovered: // the wait has ended for another reason, such as a shutdown
 		case staysPaused && o.Breaker == nil:
 			log.InfoContext(ctx, "database recovered: intake stays paused for another reason", after)
 		case staysPaused:
@@ -160,7 +166,7 @@ func (i *intake) recordOutage(o availability.Outage) (end func()) {
 	return i.activity.Pause(activity.Dependency, o.Breaker.Name(), o.Breaker.Cause())
 }
 
-// reportPause is [availability.Config.ReportPause].
+// reportPause records an operator's pause. The monitor calls it as it calls [intake.reportOutage].
 func (i *intake) reportPause(ctx context.Context) func(lifted bool) {
 	endRecord := i.activity.Pause(activity.Operator, "", pause.ErrPaused)
 	ended := i.reportInterruption(ctx, pause.ErrPaused, nil)
@@ -170,7 +176,8 @@ func (i *intake) reportPause(ctx context.Context) func(lifted bool) {
 	}
 }
 
-// holdForOperator is [pause.Config.Hold].
+// holdForOperator stops all sources when the watcher finds an operator's pause. The watcher calls lift after
+// the resume.
 func (i *intake) holdForOperator() (lift func() (staysPaused bool)) {
 	release := i.monitor.Pause()
 	i.beginCause()
@@ -211,8 +218,9 @@ func (i *intake) beginCause() { i.causes.Add(1) }
 // endCause reports whether another cause still pauses a source of the consumer.
 func (i *intake) endCause() (staysPaused bool) { return i.causes.Add(-1) > 0 }
 
-// reportInterruption counts an interruption and tells the observer. Dependency is the
-// Err of its Resumed event.
+// reportInterruption counts an interruption and sends the event [Paused]. The caller must call ended, which
+// sends [Resumed] after a recovery. The argument dependency is the Err of that event: the error of a gate,
+// or nil.
 func (i *intake) reportInterruption(ctx context.Context, cause, dependency error) (ended func(recovered bool)) {
 	began := time.Now()
 	if !errors.Is(cause, ErrTooOld) {

@@ -23,8 +23,10 @@ type interruptions struct {
 	// halted reports that too many of them have paused the source until the run ends.
 	halted atomic.Bool
 
-	// byStall reports that the source is paused for a common fault, or was a moment ago.
-	byStall  atomic.Bool
+	// byStall reports that the source is paused because many messages stall, or was a moment ago.
+	byStall atomic.Bool
+
+	// stallLog limits the warnings about single stalled messages.
 	stallLog pace.Throttle
 }
 
@@ -50,12 +52,15 @@ func (r *run) interruptForStalls(ctx context.Context, cause error) {
 		endRecord()
 		ended(!isClosed(r.drain.ended))
 		resume()
-		pace.Sleep(in.cfg.OutageMaxDelay, r.drain.ended) // new messages may show that the cause is not common
+
+		// While byStall stays set, no new pause can begin. That gives new messages time to succeed, and so to
+		// show that the fault does not affect all messages.
+		pace.Sleep(in.cfg.OutageMaxDelay, r.drain.ended)
 		r.interruptions.byStall.Store(false)
 	})
 }
 
-// halt pauses the source until the run ends.
+// halt pauses the source until the run ends, after too many messages in a row were too old.
 func (r *run) halt(ctx context.Context, cause error) {
 	in := r.in
 	in.dispatcher.Halt(r.intake)
@@ -67,17 +72,22 @@ func (r *run) halt(ctx context.Context, cause error) {
 		slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
 	r.helpers.Go(func() {
 		defer in.intake.endCause()
+
+		// Each of these three lines begins its report or pause now, and defers the function that ends it.
 		defer in.activity.Pause(activity.TooOld, "", cause)()
 		defer in.intake.reportInterruption(ctx, cause, nil)(false)
 		defer in.intake.monitor.Interrupt(&r.source)()
+
+		// The halted messages get no slot again, so a shutdown must not wait for them.
 		<-r.drain.begun
 		r.giveUp()
 		<-r.drain.ended
 	})
 }
 
-// keepsRevoked reports whether a started message stays although its paused source has recalled it.
-// A gate needs such a message for its trial.
+// keepsRevoked reports whether a started message stays in this process although its source has revoked it.
+// Some sources revoke their deliveries when they pause. If the outage of a gate ([Config.Gates]) has caused
+// the pause, the engine needs such a message to test whether the gate has recovered.
 func (r *run) keepsRevoked() bool {
 	p, ok := r.source.Pauser.(handler.RecallingPauser)
 	return ok && p.PauseRecalls() && r.in.intake.monitor.InterruptedByGate()

@@ -17,16 +17,18 @@ import (
 
 // A message that a breaker or a rate limit holds waits in the inbox, in that breaker's line (ADR 32).
 // In a turn, some messages of the line may run: to test the dependency, or because it accepts calls
-// again. This file joins the parts:
+// again. A stored message is called a row here. This file connects the parts:
 //
 //  1. The policy plans a place in the line (internal/policy/line.go), and an attempt stores the message there.
 //  2. Package lines decides when the line has a turn.
 //  3. Before each poll, the poller takes the messages of those turns. They run as all stored messages do.
-//  4. While the line drains, new deliveries of its keys wait in memory, so that it ends (lines_drain.go).
+//  4. While the line drains, new deliveries of its keys wait in memory instead of joining it, so that it
+//     becomes empty (lines_drain.go).
 //
 // The order of a key depends on none of this. Each claim looks for an earlier message of its key in a line.
 
-// lineOf returns the line in which the message would wait for b.
+// lineOf returns the name of the line in which the message would wait for b. It warns if another breaker
+// has the same name as b.
 func (m *inflight) lineOf(ctx context.Context, b *breaker.Breaker) string {
 	var current string
 	if m.Row != nil {
@@ -40,17 +42,20 @@ func (m *inflight) lineOf(ctx context.Context, b *breaker.Breaker) string {
 	return line
 }
 
-// hasLine reports whether messages wait for b in a line. A gate has no line, because it stops all
-// messages, so storing one would let no other run.
+// hasLine reports whether messages can wait for b in a line. That is false only for a breaker in
+// [Config.Gates]. A gate stops all messages, so storing one would let no other run.
 func (in *Inbox) hasLine(b ratelimit.Breaker) bool {
 	return !slices.ContainsFunc(in.cfg.Gates, func(gate *breaker.Breaker) bool { return gate == b })
 }
 
+// mayJoinLine reports whether the message waits in a line if a breaker holds it. Only the messages of a
+// source or of the poller do.
 func (m *inflight) mayJoinLine() bool {
 	return m.caller == policy.Source && m.in.cfg.Held != HeldInMemory
 }
 
-// withLines tells package httpbreaker that the messages of a run need not wait in their workers.
+// withLines marks the context of a run's handlers for package httpbreaker. A request that meets a rate limit
+// can then fail at once instead of sleeping in its worker, because its message can wait in a line.
 func (in *Inbox) withLines(ctx context.Context) context.Context {
 	if in.cfg.Held == HeldInMemory {
 		return ctx
@@ -63,6 +68,9 @@ func (in *Inbox) withLines(ctx context.Context) context.Context {
 func (m *inflight) asSender(run context.Context) context.Context {
 	s := &m.sender
 	s.Context, s.WasRefused = run, m.Row != nil && m.Row.RefusedFor > 0
+
+	// With Lines set, the message leaves the trials of an open breaker to the messages in its line. A row whose
+	// turn has come is one of those, so it does not get Lines.
 	if isInTurn := m.Row != nil && m.Row.InTurn; m.mayJoinLine() && !isInTurn {
 		s.Lines = m.in.lines
 	}
@@ -72,11 +80,17 @@ func (m *inflight) asSender(run context.Context) context.Context {
 	return s
 }
 
-// heldElsewhere is [ratelimit.Sender.HeldElsewhere] for a row in a line.
+// heldElsewhere tells the breaker b whether another process has already found its dependency unavailable.
+// Each process has its own breakers, so only the row in a line shows that. One failure can then open b.
+//
+// It returns the time at which the row joined its line. It returns zero if the failure cannot confirm an
+// outage. The breaker calls it through the message's context, a [ratelimit.Sender].
 func (m *inflight) heldElsewhere(b ratelimit.Breaker, failure error) (since time.Time) {
 	line, joined := m.Row.Line.String, m.Row.TakenAt.Add(-m.Row.InLineFor)
-	// A provider may answer 500 to one call for ever. If that opened the breaker again after each
-	// restart, and no other message can close it, the message would never free its key.
+
+	// A provider may store a 500, and repeat it for one call for ever. Suppose that no other message of the
+	// line can run, and so close the breaker. If this failure opened the breaker again after each restart,
+	// the message would never free its key.
 	mayFailAlone := storedreply.IsPossible(failure) && m.in.lines.IsLeftOver(line, joined)
 	if mayFailAlone || !m.in.lines.IsInherited(line, b) {
 		return time.Time{}
@@ -84,7 +98,8 @@ func (m *inflight) heldElsewhere(b ratelimit.Breaker, failure error) (since time
 	return joined
 }
 
-// tellLines notes the outcome of a message that has joined a line, or has needed none.
+// tellLines updates this process's view of the lines after a message has ended. Either the message has
+// joined a line, or it is a delivery that needed no wait, which is a sign that some keys are healthy.
 func (m *inflight) tellLines(outcome handler.Outcome) {
 	switch {
 	case outcome == handler.Stored && m.Plan.Place != nil:
@@ -94,12 +109,15 @@ func (m *inflight) tellLines(outcome handler.Outcome) {
 	}
 }
 
+// noteJoin records that the message is now stored in a line, and wakes the poller to plan the line's turn.
 func (m *inflight) noteJoin(place *result.Place) {
 	in := m.in
 	if len(m.Message.Key) > 0 {
 		in.heldKeys.Add(m.keyHash(), place.Line)
 	}
-	if place.Breaker == nil { // its predecessor may have left before it could see this row
+	if place.Breaker == nil {
+		// The message waits only for an earlier one of its key. That one may have left before it could see this
+		// row, so the next poll must look at the key.
 		in.lines.NoteKey(m.keyHash())
 	} else {
 		in.lines.Join(place)
@@ -119,7 +137,8 @@ func (p *poller) noteTaken(row *stored.Row) {
 	}
 }
 
-// noteEnd tells the lines that the poller no longer holds a row.
+// noteEnd tells the lines that the poller no longer holds a row. If the row was in a line, the next row of
+// its key or its line may now run, so noteEnd wakes the poller.
 func (p *poller) noteEnd(row *stored.Row) {
 	if keys := p.in.heldKeys; row.Key.Valid && !keys.IsEmpty() {
 		keys.SetTaken(row.Key.Int64, false)
@@ -155,10 +174,11 @@ func (p *poller) takeTurns(ctx context.Context, n int) ([]*stored.Row, error) {
 
 // lineSearch finds the lines that other processes have begun. The zero value is ready to use.
 type lineSearch struct {
-	from string
-	next time.Time
+	from string    // from is the name at which the next step continues.
+	next time.Time // next is the earliest time of that step.
 }
 
+// step reads some names of lines from the table, if that is due.
 func (s *lineSearch) step(ctx context.Context, in *Inbox) error {
 	if time.Now().Before(s.next) {
 		return nil

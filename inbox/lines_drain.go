@@ -10,13 +10,19 @@ import (
 	"github.com/semel-go/semel/internal/pace"
 )
 
+// A line is the stored messages, or rows, that wait for one breaker (lines.go). This file lets a line become
+// empty while new deliveries of its keys keep arriving from the source.
+//
 // A delivery whose key waits in a line is normally stored behind it. But a stored message costs three
 // transactions instead of one. After a recovery, steady traffic could feed the line faster than it
 // drains, and the consumer would never return to its ordinary path.
 //
-// So while the line advances, the first delivery of each key steps aside and waits in memory, with the
-// others behind it. [lines.Keys] knows whether the line advances, and [lines.Window] ends the wait
-// if it stops the source. The delivery then claims again, so the order depends on neither.
+// So while rows are leaving the line (it "advances"), the first delivery of each key steps aside: it waits
+// in memory and lets the rows of its key pass. The later deliveries of that key wait behind it.
+//
+// [lines.Keys] knows whether the line advances. [lines.Window] ends the wait if so many deliveries wait that
+// the source stops. After its wait, the delivery claims again, and that claim checks the order. So a wrong
+// answer of either type cannot break the order.
 
 // noteBehind notes a claim that has met an earlier message of its key. It reports whether the message
 // should step aside for the rows of a line, instead of being stored behind them.
@@ -24,10 +30,12 @@ func (m *inflight) noteBehind(res result.Result) (stepsAside bool) {
 	if res.Kind == result.BehindLine {
 		m.in.heldKeys.Add(m.keyHash(), res.Line)
 	}
-	if m.Row != nil || !m.mayJoinLine() || m.delivery.NearLimit {
+	if m.Row != nil || !m.mayJoinLine() || m.delivery.NearLimit { // NearLimit: the broker may soon drop it
 		return false
 	}
 	key, _ := m.keyInLine()
+
+	// If the poller has taken a row of the key, the delivery lets that row pass. There is one exception.
 	// A trial of the dependency may hang, and blocks its key meanwhile. So the deliveries of that key are
 	// stored first. In memory they would pile up and stop their source.
 	rowPasses := key.HasRowToPass && !m.in.lines.MayHang(key.Line)
@@ -39,7 +47,7 @@ func (m *inflight) noteBehind(res result.Result) (stepsAside bool) {
 // because storing thousands of them would take too long.
 func (m *inflight) stepAside(ctx context.Context) error {
 	keys := m.in.heldKeys
-	m.releaseCopies(0) // one of the rows may be its own copy
+	m.releaseCopies(0) // one of the rows may have the same id, and would wait for this message's lock
 	m.in.dispatcher.StepAside(&m.entry)
 	for waits := m.mayAwaitLine(); waits; {
 		select {
@@ -74,11 +82,11 @@ func (in *Inbox) isDraining(key lines.KeyState) bool {
 func (m *inflight) lineForbidsBatch() bool {
 	key, waits := m.keyInLine()
 	switch row := m.Row; {
-	case row == nil:
+	case row == nil: // a delivery
 		return waits && (m.FollowsLine || m.Ordered)
-	case !row.Line.Valid:
+	case !row.Line.Valid: // a stored message that is in no line
 		return waits && m.FollowsLine
-	default:
+	default: // a message of a line
 		return row.IsTrial || row.NeedsRepeat || !m.in.isDraining(key)
 	}
 }
@@ -90,8 +98,11 @@ func (r *run) noteArrival(m *inflight) {
 	}
 }
 
-// watchHeldKeys reads the first row of each key that waits in a line, until ctx ends. It ignores errors,
-// because the next poll reports them. Without a read no line advances, so no delivery waits.
+// watchHeldKeys regularly reads the first row of each key that waits in a line, until ctx ends. A change of
+// that row shows that the line advances, also through the work of other processes.
+//
+// It ignores errors, because the next poll reports them. Without a read, no line counts as advancing, so no
+// delivery waits.
 func (in *Inbox) watchHeldKeys(ctx context.Context) {
 	keys := in.heldKeys
 	for pace.Sleep(keys.ReadDelay(), ctx.Done()) {
@@ -109,7 +120,7 @@ func (in *Inbox) watchHeldKeys(ctx context.Context) {
 	}
 }
 
-// keyInLine is [lines.Keys.State] for the message's key.
+// keyInLine returns the state of the message's key, and whether that key is known to wait in a line.
 func (m *inflight) keyInLine() (_ lines.KeyState, waits bool) {
 	if m.in.heldKeys.IsEmpty() || len(m.Message.Key) == 0 {
 		return lines.KeyState{}, false

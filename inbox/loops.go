@@ -39,7 +39,8 @@ import "context"
 //	activity.Recorder       writes counts and alarms       every 10 seconds
 
 // runPoller handles stored messages, purges, and watches for lost commits.
-// One call in a process does so at a time.
+// One call in a process does so at a time, and a further call waits for its end. The argument draining
+// receives the event [Draining]. [Inbox.Run] drops that event here, because its source reports it.
 func (in *Inbox) runPoller(ctx context.Context, draining ObserverFunc) {
 	select {
 	case in.poller.running <- struct{}{}:
@@ -47,7 +48,7 @@ func (in *Inbox) runPoller(ctx context.Context, draining ObserverFunc) {
 	case <-ctx.Done():
 		return
 	}
-	defer in.activity.Attend(nil)()
+	defer in.activity.Attend(nil)() // records the start now, and the shutdown on return
 	p := newPoller(in)
 	in.serve(ctx, p, draining, func(r *run) {
 		r.helpers.Go(func() { in.retention.Purge(ctx) })

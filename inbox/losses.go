@@ -25,9 +25,10 @@ import (
 
 // Loss describes acknowledged messages whose commits a failover or a restore has removed.
 //
-// For a source that cannot go back, the span is wider than the loss. It refers to a message's
+// For Kafka, a loss is a gap: a range of offsets. Other sources cannot go back to earlier messages, so
+// their loss is a span of time, which is wider than the real loss. The span refers to a message's
 // OccurredAt or Origin.Time, and without these to the time of its handling. If a consumer has
-// both a span and a gap in Kafka, accepting the span leaves the gap open.
+// both a span and a gap, accepting the span leaves the gap open.
 type Loss struct {
 	// Source is the Kafka consumer group. It is empty for the sources that cannot go back.
 	Source string
@@ -75,7 +76,8 @@ func (m *inflight) watchForLosses(ctx context.Context, res result.Result, a poli
 // witness remembers an acknowledged message, if its record can reveal a loss.
 // Its transaction began after began, and server has answered it.
 func (m *inflight) witness(outcome handler.Outcome, began time.Time, server durable.Server) {
-	// After a loss, a Kafka source reads its messages again, and a row is back in the inbox.
+	// After a loss, a stored message is back in the inbox, and a Kafka source reads its messages again.
+	// OnlyOn is set for the messages of such a source.
 	comesAgain := m.Row != nil || !m.OnlyOn.Started.IsZero()
 
 	// The record of a duplicate or a mismatch may be old enough for the next purge.
@@ -84,6 +86,8 @@ func (m *inflight) witness(outcome handler.Outcome, began time.Time, server dura
 	if comesAgain || !hasNewRecord {
 		return
 	}
+
+	// sent is the earliest known time of the message. It dates the span of messages to resend: see [Loss].
 	sent := began
 	for _, at := range [...]time.Time{m.Message.OccurredAt, m.Message.Origin.Time} {
 		if producers.PlausibleTime(at) && at.Before(sent) {
@@ -98,8 +102,8 @@ var (
 	_ buckets.Sink     = (*run)(nil)
 )
 
-// Track implements [lostcommits.Sink]. Shadow mode keeps no offsets, because it would run every
-// message that is read again.
+// Track implements [lostcommits.Sink]. A Kafka source calls it to keep its offsets in the database.
+// Shadow mode keeps no offsets, because it would run every message that is read again after a loss.
 func (r *run) Track(group lostcommits.Group) lostcommits.Tracker {
 	r.in.warnOfUsedGroup(r.handlers, group.Name)
 	if r.in.cfg.Shadow {
@@ -108,8 +112,9 @@ func (r *run) Track(group lostcommits.Group) lostcommits.Tracker {
 	return boundTracker{r.in.losses.Track(group), r}
 }
 
-// AdmitBuckets implements [buckets.Sink]. An outage does not keep the source from starting,
-// because [losses.Tracker.Sync] repeats the check before the first delivery. Shadow mode has no Sync.
+// AdmitBuckets implements [buckets.Sink]. It checks that the database owns the source's share of a topic
+// (source.go). An outage does not keep the source from starting, because [losses.Tracker.Sync] repeats the
+// check before the first delivery. Shadow mode has no tracker, so there the outage is an error.
 func (r *run) AdmitBuckets(ctx context.Context, configured buckets.Range) error {
 	err := r.in.admitBuckets(ctx, configured)
 	if errors.Is(err, ErrOutage) && !r.in.cfg.Shadow {
@@ -133,8 +138,11 @@ func (k boundTracker) Bind(ctx context.Context, server durable.Server) context.C
 	return context.WithValue(ctx, serverKey{k.run}, server)
 }
 
-// checkedServer returns the only server on which a delivery may take effect, or zero for any.
-// It warns at the first Kafka record that [boundTracker.Bind] has not seen.
+// checkedServer returns the only database server on which a delivery may take effect, or zero for any.
+// A Kafka source checks one server for lost commits, and names it in ctx with [boundTracker.Bind]. Another
+// server may lack the effects of earlier records.
+//
+// checkedServer warns at the first Kafka record that comes without such a context.
 func (r *run) checkedServer(ctx context.Context, msg *handler.Message) durable.Server {
 	server, isBound := ctx.Value(serverKey{r}).(durable.Server)
 	if !isBound && msg.Origin.Transport == "kafka" && !r.in.cfg.Shadow {

@@ -21,8 +21,8 @@ type noEffectWatch struct {
 	// mu guards the fields below.
 	mu sync.Mutex
 
-	// duplicate is the id of the latest duplicate. content is its hash, or 0 if the duplicate
-	// before it had another id.
+	// duplicate is the id of the latest duplicate. content is the hash of that message's key and payload, or 0
+	// if the duplicate before it had another id.
 	duplicate dedup.ID
 	content   uint64
 
@@ -30,7 +30,8 @@ type noEffectWatch struct {
 	refusals map[int]int64
 }
 
-// noteNoEffect records why a message had no effect, unless that is plainly intended.
+// noteNoEffect records why a message had no effect, unless that is plainly intended, as for a type that a
+// [handler.Mux] routes to [handler.Skip].
 func (m *inflight) noteNoEffect(ctx context.Context, outcome handler.Outcome) {
 	c := activity.Condition{Kind: activity.NoEffect}
 	switch {
@@ -66,6 +67,8 @@ func (m *inflight) logSkippedType(ctx context.Context) {
 	}
 }
 
+// whySkipped describes a skipped message for operators. Most skips are routine, which means that a healthy
+// consumer may have them all day. A message that reaches the fallback because it has no type is not.
 func (m *inflight) whySkipped() activity.Condition {
 	c := activity.Condition{Kind: activity.NoEffect, Routine: true}
 	switch routing := m.Routing(); {
@@ -100,13 +103,16 @@ func (w *noEffectWatch) reusesID(id dedup.ID, msg *handler.Message) bool {
 	return before != 0 && before != w.content
 }
 
-// noteWebhook is [control.Inbox.NoteWebhook].
+// noteWebhook records how a webhook request has ended, for the alarms and the metrics. The webhook handler
+// calls it through [control.Inbox].
 func (in *Inbox) noteWebhook(ctx context.Context, w control.Webhook) {
 	c := activity.Condition{Kind: activity.NoEffect, Subject: w.Endpoint, Reason: w.Reason, Type: w.Type, Routine: w.Routine}
 	if w.RefusedWith != 0 {
 		c.Kind = activity.Refused
 		in.noEffect.countRefusal(w.RefusedWith)
-	} else { // even a dropped event proves that the provider's requests get in
+	} else {
+		// Even a dropped event proves that the provider's requests are accepted. A condition without a reason
+		// stands for a success, and ends the endpoint's series of refusals.
 		in.activity.Note(ctx, activity.Condition{Kind: activity.Refused, Subject: w.Endpoint}, nil)
 	}
 	in.activity.Note(ctx, c, nil)
@@ -121,7 +127,7 @@ func (w *noEffectWatch) countRefusal(status int) {
 	w.refusals[status]++
 }
 
-// refusedWebhooks is [control.Inbox.RefusedWebhooks].
+// refusedWebhooks returns the counts of refused webhooks by their HTTP status.
 func (w *noEffectWatch) refusedWebhooks() map[int]int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()

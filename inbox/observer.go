@@ -44,9 +44,10 @@ type Event struct {
 // EventKind says what happened.
 type EventKind int
 
-// The events, in the order in which a message meets them.
+// The events. A message whose first attempt succeeds meets Claimed, Handled, Committing, Committed and
+// Settled, in that order.
 const (
-	// Claimed: the message's row is written, not committed.
+	// Claimed: the message's record is written, but not committed yet.
 	Claimed EventKind = iota + 1
 	// Handled: the handler returned nil.
 	Handled
@@ -71,14 +72,14 @@ const (
 	// Stuck: a handler ignored the end of its context; its goroutine is lost
 	// until it returns.
 	Stuck
-	// Storing: the message is in the inbox, not committed.
+	// Storing: the message is written to the inbox, but not committed yet.
 	Storing
 	// Taken: this process took messages from the inbox.
 	Taken
-	// Leaving: the message is out of the inbox and the next of its key may run,
-	// not committed.
+	// Leaving: the message is removed from the inbox, so that the next of its key may run.
+	// That is not committed yet.
 	Leaving
-	// Parking: the message is dead and holds its key, not committed.
+	// Parking: the message is dead and blocks its key. That is not committed yet.
 	Parking
 )
 
@@ -97,8 +98,8 @@ func (k EventKind) String() string {
 	return "unknown"
 }
 
-// observe recovers from a panic of the observer, which would leak the claim's
-// connection.
+// observe passes an event to [Config.Observer]. It recovers from a panic of the observer, which would leak
+// the connection of an open transaction.
 func (in *Inbox) observe(ctx context.Context, e Event) {
 	if in.cfg.Observer == nil {
 		return
@@ -171,8 +172,9 @@ const (
 	StepBatch
 )
 
-// storedTraceKey holds a pointer to the headers that a message gains if it is stored. telemetry/otel sets them
-// as StepDelivery or StepCall starts. The type has no name, so that module can spell it. Never change it.
+// storedTraceKey is a context key. Its value points to the trace headers that a message gains if it is
+// stored. The module telemetry/otel sets them when StepDelivery or StepCall starts. The key is an alias of
+// an unnamed type, so that module can declare the identical key. Never change it.
 type storedTraceKey = struct{ SemelStoredTrace struct{} }
 
 // traceMessage starts the outermost step of a message.
@@ -188,13 +190,15 @@ func (m *inflight) traceMessage(ctx context.Context) (context.Context, func(hand
 	return m.startStep(context.WithValue(ctx, storedTraceKey{}, &m.Trace), kind, nil)
 }
 
-// traceCall starts the step of a run of user code.
+// traceCall starts the step of a run of user code. Its arguments show which code that is: only a handler
+// or a batch function has a transaction, and a prepare function runs after the message was admitted.
 func (m *inflight) traceCall(ctx context.Context, tx pgx.Tx) (context.Context, func(handler.Outcome, error)) {
 	cause := handler.CauseFrom(ctx)
 	switch batch := attempt.Collected(tx); {
 	case batch != nil:
 		return m.startStep(ctx, StepBatch, batch)
-	case tx != nil && m.span.endHandle != nil: // ctx has the values of the first pass
+	case tx != nil && m.span.endHandle != nil:
+		// The second pass of a handler.Prepared continues the step of the first, whose values ctx has already.
 		end := m.span.endHandle
 		m.span.endHandle = nil
 		return ctx, end
@@ -214,7 +218,8 @@ func (m *inflight) endFirstPass(err error) {
 	}
 }
 
-// startStep recovers from panics of the tracer, which would leak the claim's connection.
+// startStep calls [Tracer.StartStep]. It recovers from panics of the tracer and of its end function, which
+// would leak the connection of an open transaction.
 func (m *inflight) startStep(ctx context.Context, kind StepKind, causes []*handler.Cause) (context.Context, func(handler.Outcome, error)) {
 	guard := func(f func()) {
 		if err := recovered(f); err != nil {

@@ -43,13 +43,13 @@ type Querier interface {
 
 // tables has the statements of one schema.
 type tables struct {
-	sql       sqlfiles.Set
-	rows      stored.Table
-	claims    dedup.Store
-	letters   dlq.Store
-	decisions deadletters.Store
-	pauses    consumerpause.Store
-	blocked   blockedkeys.Finder
+	sql       sqlfiles.Set        // the files in the folder queries
+	rows      stored.Table        // the stored messages
+	claims    dedup.Store         // the records of messages, and the consumers
+	letters   dlq.Store           // reads dead letters
+	decisions deadletters.Store   // replays and discards them
+	pauses    consumerpause.Store // an operator's pauses
+	blocked   blockedkeys.Finder  // the keys whose first message holds up others
 }
 
 var defaultTables = NewStore(schema.Default).t
@@ -64,7 +64,8 @@ func (s Store) WithCodec(codec handler.Codec) Store {
 	return s
 }
 
-// newTables needs a timeout only for the engine. An operator's statements are bounded by their context.
+// newTables builds the statements of a schema. The timeout bounds the engine's round trips. An operator's
+// store passes 0, because its statements are bounded by their context.
 func newTables(schemaName string, timeout time.Duration) *tables {
 	return &tables{
 		sql:       sqlfiles.Load(queries, schemaName),
@@ -193,7 +194,8 @@ func decodeRecord(row pgx.CollectableRow) (Record, error) {
 	return r, nil
 }
 
-// withoutTallies returns the error chain in a row's errors.
+// withoutTallies returns only the error texts of a row. With [Config.RetryOf], the column errors has one
+// more element at its end, the tallies, which count the attempts of each schedule of retries.
 func withoutTallies(errs []string) []string {
 	if last := len(errs) - 1; last >= 0 && policy.IsTallies(errs[last]) {
 		return errs[:last]

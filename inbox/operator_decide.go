@@ -25,7 +25,8 @@ type DB interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// decisionLimits bound the wait for a running handler.
+// decisionLimits let a decision wait 5 seconds for a running handler of its message. The server ends the
+// decision's transaction if it is idle for a minute, which frees the locks of a frozen process.
 var decisionLimits = dedup.NewLimits(5*time.Second, time.Minute)
 
 // undecided lists the states in which a letter can be replayed or discarded.
@@ -41,12 +42,12 @@ func (s Store) Replay(ctx context.Context, db DB, id int64, by string) error {
 	return err
 }
 
-// replay also returns the id under which the message will be claimed.
+// replay is [Store.Replay], and also returns the id under which the message will be claimed.
 func (s Store) replay(ctx context.Context, db DB, id int64, by string) (claimed dedup.ID, err error) {
 	err = s.decide(ctx, db, id, "replay", func(ctx context.Context, letter *dlq.Letter) error {
 		claimed = replayID(letter)
 		switch letter.State {
-		case dlq.Replaying:
+		case dlq.Replaying: // queue the message again only if its row is missing
 			if waiting, err := s.waits(ctx, db, letter); waiting || err != nil {
 				return err
 			}
@@ -113,7 +114,7 @@ func (s Store) Reopen(ctx context.Context, db DB, id int64, by string) error {
 			return ErrRedacted
 		}
 		return inDecisionTx(ctx, db, func(tx pgx.Tx) error {
-			// Row makes the decision fail if a trigger drops the row.
+			// Row is set only for its side effect: the decision then fails if a trigger drops the inserted row.
 			replay := deadletters.Replay{By: by, From: []dlq.State{dlq.Discarded}, Row: new(stored.Row)}
 			return s.tables().decisions.Reopen(ctx, tx, toDecide(letter), replay)
 		})
@@ -137,7 +138,7 @@ func (s Store) decide(ctx context.Context, db DB, id int64, operation string, f 
 
 // enqueue puts the message of a dead letter into the inbox, in one transaction with the
 // letter's new state, replaying. It notes the message's place in row. If row has an owner,
-// that owner gets a lease.
+// that owner gets a lease, so that [Inbox.Replay] can handle the message itself.
 func (s Store) enqueue(ctx context.Context, db DB, letter *dlq.Letter, by string, row *stored.Row, leaseFor time.Duration) error {
 	if !slices.Contains(undecided, letter.State) {
 		return fmt.Errorf("%w: it is %s", ErrNoDeadLetter, letter.State)
@@ -189,6 +190,8 @@ func (s Store) removeRecord(ctx context.Context, db DB, r *Record, by string) (l
 	if r.DeadLetterID != 0 {
 		return r.DeadLetterID, s.Discard(ctx, db, r.DeadLetterID, by)
 	}
+
+	// This letter is not stored. It only lets entryOf and reusedID derive the ids, as for a real one.
 	letter := &dlq.Letter{ConsumerID: r.ConsumerID, MessageID: r.MessageID, Fingerprint: r.Fingerprint, Message: r.Message}
 	waiting := deadletters.Waiting{Claim: entryOf(letter), ReusedID: reusedID(letter), Key: r.Message.Key, Seq: r.Seq, Errors: r.Errors}
 	err = inDecisionTx(ctx, db, func(tx pgx.Tx) (err error) {

@@ -70,11 +70,11 @@ func (s Store) List(ctx context.Context, q Querier, f Filter) ([]Record, error) 
 type search struct {
 	consumer      pgtype.Int4
 	state         State
-	kind          string
-	key           pgtype.Int8
-	after, before int64
+	kind          string      // the message's type
+	key           pgtype.Int8 // the hash of its key
+	after, before int64       // bounds of its seq, the place in the inbox
 	limit         int
-	id            pgtype.UUID
+	id            pgtype.UUID // id or seq selects a single message
 	seq           int64
 }
 
@@ -100,10 +100,13 @@ func (s Store) searchMessages(ctx context.Context, q Querier, w search) ([]Recor
 }
 
 func (s Store) searchTimers(ctx context.Context, q Querier, w search) ([]Record, error) {
+	// A timer precedes no stored message, and is either scheduled or ready.
 	if w.before != 0 || !slices.Contains([]State{"", StateReady, StateScheduled}, w.state) {
 		return nil, nil
 	}
-	// A generic plan could use no index for the optional filters, and would read all timers.
+
+	// QueryExecModeExec avoids a cached prepared statement. Its generic plan could use no index for the
+	// optional filters, and would read all timers.
 	return pgscan.All(ctx, q, decodeRecord, s.tables().sql("list_timers"),
 		pgx.QueryExecModeExec, w.consumer, string(w.state), w.kind, w.after, w.limit, w.id, w.seq, w.key)
 }
@@ -144,6 +147,7 @@ func (s Store) Load(ctx context.Context, q Querier, consumer, id string) (*Whole
 	return w, nil
 }
 
+// loadByName loads the latest timer with this [Timer.Name].
 func (s Store) loadByName(ctx context.Context, q Querier, consumer, name string) (*Whole, error) {
 	id, err := s.timerOfName(ctx, q, consumer, name)
 	if id == "" {
@@ -169,6 +173,7 @@ func (s Store) LoadSeq(ctx context.Context, q Querier, seq int64) (*Whole, error
 	return w, nil
 }
 
+// load returns the message that the search selects, with its content and the earlier messages of its key.
 func (s Store) load(ctx context.Context, q Querier, one search) (*Whole, error) {
 	one.limit = 1
 	found, err := s.search(ctx, q, one)
@@ -195,7 +200,9 @@ func (s Store) load(ctx context.Context, q Querier, one search) (*Whole, error) 
 	return w, err
 }
 
-// complete loads the payload and headers. [Record.Damage] reports a missing dead letter.
+// complete loads the payload and headers, from the message's dead letter if it has one. A letter that is
+// missing or belongs to another consumer is no error here, and leaves w without that content.
+// [Record.Damage] reports a missing letter.
 func (s Store) complete(ctx context.Context, q Querier, w *Whole) error {
 	if w.DeadLetterID != 0 {
 		letter, err := s.tables().letters.WithCodec(s.codec).Load(ctx, q, w.DeadLetterID)

@@ -87,6 +87,8 @@ func (s Store) ReplayAll(ctx context.Context, db DB, ids []int64, cfg ReplayAllC
 	b.cfg.Rate = cmp.Or(cfg.Rate, defaultReplayRate)
 	b.cfg.MaxFailures = cmp.Or(cfg.MaxFailures, defaultReplayFailures)
 	err := b.run(ctx, ids)
+
+	// The final counts are read even if ctx has ended.
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), checkEvery)
 	defer cancel()
 	checkErr := b.check(last)
@@ -110,6 +112,8 @@ type bulkReplay struct {
 	claimed []dedup.ID
 }
 
+// run queues the replays at the configured rate. About once a second it checks their results, and stops if
+// too many have died again.
 func (b *bulkReplay) run(ctx context.Context, ids []int64) error {
 	next, checked := time.Now(), time.Now()
 	interval := checkEvery
@@ -127,9 +131,9 @@ func (b *bulkReplay) run(ctx context.Context, ids []int64) error {
 				return err
 			}
 			checked = time.Now()
-			interval = max(checkEvery, 10*checked.Sub(began)) // a check of many letters is slow
+			interval = max(checkEvery, 10*checked.Sub(began)) // slow checks use at most about a tenth of the time
 			if next.Before(began) {
-				next = checked // no burst after a delay
+				next = checked // the replays are behind their schedule, and must not catch up in a burst
 			}
 		}
 		claimed, err := b.store.replay(ctx, b.db, id, b.cfg.By)
@@ -145,7 +149,8 @@ func (b *bulkReplay) run(ctx context.Context, ids []int64) error {
 	return nil
 }
 
-// check counts the results of the started replays.
+// check counts the results of the started replays, and reports the progress. It returns [ErrDieAgain] if too
+// many have failed.
 func (b *bulkReplay) check(ctx context.Context) error {
 	d := &b.done
 	counts := []any{&d.Waiting, &d.Handled, &d.DiedAgain, &d.Superseded, &d.Skipped}

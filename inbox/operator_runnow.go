@@ -33,16 +33,17 @@ type RunNowResult struct {
 
 // RunNow ends the wait of delayed messages for their next attempt, and makes scheduled
 // timers due. It also readies the first message of a key if that has no ready time.
-// The messages keep their places and
-// their failed attempts. It returns a result for each id in order; after an error, the
-// results so far. An id may also be a [Timer.Name].
+// The messages keep their places and their failed attempts.
+//
+// It returns a result for each id in order; after an error, the results so far. An id may also be a
+// [Timer.Name].
 //
 // RunNow overrides no breaker. If its breaker still holds a message, the message returns to its line.
 func (s Store) RunNow(ctx context.Context, q Querier, consumer string, ids ...string) ([]RunNowResult, error) {
 	results := make([]RunNowResult, 0, len(ids))
 	for _, id := range ids { // one row per statement avoids deadlocks
 		r, err := s.runNow(ctx, q, id, searchFor(consumer, id))
-		if err == nil && !r.Changed && r.State == "" {
+		if err == nil && !r.Changed && r.State == "" { // no message has this id, so it may be a timer's name
 			r, err = s.runNowByName(ctx, q, consumer, id)
 		}
 		if err != nil {
@@ -74,6 +75,8 @@ func (s Store) RunRecordNow(ctx context.Context, q Querier, record *Record) (Run
 	return r, nil
 }
 
+// runNow readies the stored message or the timer that the search selects, and then reads its state. The
+// argument id is only copied into the result.
 func (s Store) runNow(ctx context.Context, q Querier, id string, one search) (RunNowResult, error) {
 	r := RunNowResult{ID: id}
 	changed, err := pgscan.All(ctx, q, pgx.RowTo[int64], s.tables().sql("run_now"), one.consumer, one.id)

@@ -103,6 +103,9 @@ func (s Store) count(ctx context.Context, q Querier, c *ConsumerStatus) (full bo
 	if err := pgscan.Into(ctx, q, columns, s.tables().sql("status"), c.ConsumerID, limit, min(limit, maxScanned), min(limit, control.MaxScheduled)); err != nil {
 		return false, err
 	}
+
+	// Here due counts the rows whose ready time is still ahead, which includes the leased ones. The rows behind
+	// their key are all that remain. Each count stops at a limit, so a difference could be negative.
 	c.Delayed = max(due-c.Taken, 0)
 	c.Behind = max(stored-c.Ready-due-c.Parked, 0)
 	c.OldestReady, c.Oldest = seconds(oldestReady), seconds(oldest)
@@ -113,7 +116,8 @@ func (s Store) count(ctx context.Context, q Querier, c *ConsumerStatus) (full bo
 func seconds(n float64) time.Duration { return time.Duration(n * float64(time.Second)) }
 
 const (
-	// blockedAfter is also the interval between two warnings about one key.
+	// blockedAfter is the time after which a key counts as blocked. It is also the interval between two
+	// warnings about one key.
 	blockedAfter = blockedkeys.After
 
 	checkBlockedEvery = 10 * time.Second
@@ -122,7 +126,7 @@ const (
 // BlockedKey is a key whose first message has been failing, postponed or parked for
 // at least 5 minutes. With [Strict] and [ViaInbox] its later messages cannot run.
 //
-// They wait from the first failure on, and semel inbox list -state behind shows them at once.
+// Those messages wait from the first failure on, and semel inbox list -state behind shows them at once.
 // [Stats.BlockedKeys], semel doctor and a warning every 5 minutes name the 20 blocked keys that
 // hold up the most messages. A consumer looks for them every 10 s, with [Store.BlockedKeys].
 //
@@ -151,7 +155,7 @@ func (s Store) BlockedKeys(ctx context.Context, q Querier, consumer string) (wor
 	return worst, found.Total, nil
 }
 
-// blockedKeys is the result of the last check.
+// blockedKeys keeps the result of the last [Inbox.checkBlocked], for [Inbox.Stats].
 type blockedKeys struct {
 	// checked is the time of the last check, and warned that of the last warning about each
 	// key. Only the poller uses them, so they need no lock.
@@ -183,6 +187,8 @@ func (in *Inbox) checkBlocked(ctx context.Context) {
 		in.cfg.Logger.DebugContext(ctx, "blocked keys not checked", slog.Any("error", err))
 		return
 	}
+
+	// The map is built anew, so that it forgets the keys that are no longer listed.
 	warned := make(map[string]time.Time, len(worst))
 	for _, k := range worst {
 		warned[k.Key] = b.warned[k.Key]

@@ -32,9 +32,13 @@ func (c *Config) withKey(msg *handler.Message) (*handler.Message, error) {
 	return msgrow.WithKey(msg, key), nil
 }
 
-// withEntityCheck warns once if a version guard takes an SQS group for its entity, although Config.Key
-// gives another key. EventBridge sends all events to one group, so unrelated entities would supersede each other.
+// withEntityCheck returns a context under which a version guard causes one warning, if it takes an SQS group
+// for its entity although Config.Key gives another key.
+//
+// A version guard of package dedup skips a message if it has seen a newer version of the same entity, such
+// as an order. EventBridge sends all events to one group, so unrelated entities would supersede each other.
 func (m *inflight) withEntityCheck(ctx context.Context) context.Context {
+	// KeyHeaders is nil unless Config.Key has changed the key.
 	if m.Message.Origin.Transport != "sqs" || msgrow.KeyHeaders(m.Message) == nil {
 		return ctx
 	}
@@ -67,8 +71,8 @@ func (in *Inbox) checkOrder(src handler.Source) error {
 	return nil
 }
 
-// warnOfDisorder reports a source that says it keeps no order, if the settings ask for one. It counts
-// no consumers, because a second replica can come at any time.
+// warnOfDisorder warns if the settings ask for an order, and the source says that it keeps none. It warns
+// even if only one process reads the source now, because a second replica can start at any time.
 func (in *Inbox) warnOfDisorder(ctx context.Context, src handler.Source) {
 	ordered, ok := src.(handler.OrderedSource)
 	asksForOrder := in.cfg.Ordering == ViaInbox || in.cfg.Key != nil || in.cfg.Serial
@@ -92,6 +96,8 @@ func (m *inflight) noteKey(ctx context.Context) {
 	if in.cfg.Ordering != Strict { // ViaInbox also serves sources that only need a quick answer
 		return
 	}
+
+	// A condition without a reason stands for a success, which ends a series of messages without a key.
 	c := activity.Condition{Kind: activity.Unordered}
 	if !m.Ordered {
 		c.Reason, c.Routine = activity.NoKey, true
@@ -99,8 +105,9 @@ func (m *inflight) noteKey(ctx context.Context) {
 	in.activity.Note(ctx, c, nil)
 }
 
-// followsBacklog reports whether a webhook could overtake one that a pause has stored.
-// Only PerKey needs this: the other orderings check with every claim.
+// followsBacklog reports whether a webhook could overtake an earlier one of its key, which was stored during
+// an operator's pause. If the read fails, it assumes so. Only PerKey needs this: the other orderings check
+// with every claim.
 func (m *inflight) followsBacklog(ctx context.Context) bool {
 	in := m.in
 	if m.Ordered || len(m.Message.Key) == 0 {

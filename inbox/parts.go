@@ -20,7 +20,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// This file builds the parts of an inbox. Each owns its state, and knows only what it gets here.
+// This file builds the parts of an inbox that work beside the messages. [New] calls these functions, and the
+// fields of [Inbox] say what each part does. A part owns its state, and reaches the rest of the inbox only
+// through the values and callbacks that it gets here.
 
 func (in *Inbox) newStartup() *startup.Checks {
 	cfg := startup.Config{
@@ -43,7 +45,8 @@ func (in *Inbox) newStartup() *startup.Checks {
 	return startup.New(cfg)
 }
 
-// join registers the consumer in a database that has passed the checks, and lets the parts read their state.
+// join registers the consumer in the database, and lets the parts read their state. The start checks call
+// it once the database has passed them.
 func (in *Inbox) join(ctx context.Context, conn *pgxpool.Conn) error {
 	if err := in.runner.ReadSettings(ctx, conn); err != nil {
 		return err
@@ -139,7 +142,11 @@ func (in *Inbox) newRetention(isDefault bool) *retention.Keeper {
 	})
 }
 
-// settings returns the settings that the doctor reads. The pool's address identifies it within this process.
+// settings returns the settings that the consumer stores for the command semel doctor.
+//
+// PoolID lets the doctor see which consumers share a pool. It is a hash of the host, the process id and the
+// pool's memory address. It stays empty in a semel.Service, whose permits already limit all handlers
+// together.
 func (in *Inbox) settings() dedup.Settings {
 	settings := in.cfg.settings(in.pool.Config().MaxConns, in.policy)
 	if !in.runner.SharesPermits() {

@@ -37,8 +37,9 @@ const (
 	// idlePollDelay is the delay after a poll that finds no row due sooner.
 	idlePollDelay = time.Second
 
-	// maxIdleTime is how long idle checks may replace the polls of an idle poller. Only a poll notices
-	// that the reads from the start have become expensive, and only then does the sweep run.
+	// maxIdleTime is how long idle checks may replace the polls of an idle poller. Real polls are still
+	// needed, for two reasons. Only a poll notices that dead index entries have made the reads expensive
+	// (internal/stored/cursor.go), and the sweep of poller_stuck.go runs only before a poll.
 	maxIdleTime = 30 * time.Second
 
 	// lockedDelay is the shortest delay after a poll that was not full. A ready row that
@@ -67,15 +68,15 @@ var errUnreadable = errors.New("the message cannot be read")
 
 // pollerState is the state that outlasts a poller, and that the rest of the inbox shares with it.
 type pollerState struct {
-	// running has capacity 1. The poller holds it, so that this process runs only one.
+	// running is a lock, as a channel of capacity 1. The poller holds it, so that this process runs only one.
 	running chan struct{}
 
 	// rowReady has capacity 1. It wakes the poller when this process has made a row ready.
 	rowReady chan struct{}
 
-	terms    stored.Terms
-	expected expectedRows
-	blocked  blockedKeys
+	terms    stored.Terms // the durations of leases: see poller_lease.go
+	expected expectedRows // the rows of StoreTx that may commit soon
+	blocked  blockedKeys  // the keys whose first message holds up others
 }
 
 // poller is the source of the messages in the inbox.
@@ -95,7 +96,7 @@ type poller struct {
 	// nextTimers is the earliest time at which a poll checks the timers. Only the polls use it.
 	nextTimers time.Time
 
-	// lineSearch belongs to the polls too.
+	// lineSearch finds the lines of other processes (lines.go). Only the polls use it.
 	lineSearch lineSearch
 
 	// idleUntil is the time until which an idle check precedes each poll. Only the polls use it.
@@ -133,6 +134,7 @@ func (p *poller) Resume() {
 
 // run delivers ready rows until ctx ends, then waits for them and releases the unhandled ones.
 func (p *poller) run(ctx context.Context, r *run) {
+	// The renewals outlast ctx, because handlers keep running during the drain.
 	var renewing sync.WaitGroup
 	leases, stop := context.WithCancel(context.WithoutCancel(ctx))
 	renewing.Go(func() { p.renewAll(leases) })
@@ -149,11 +151,13 @@ func (p *poller) run(ctx context.Context, r *run) {
 // While more rows are ready, it also polls as soon as it has enough room.
 func (p *poller) pollUntilEnd(ctx context.Context, r *run) {
 	in := p.in
-	trouble := jitter.New(in.cfg.QuickDelay, in.cfg.OutageMaxDelay)
+	trouble := jitter.New(in.cfg.QuickDelay, in.cfg.OutageMaxDelay) // the backoff after failed polls
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	stuck := stuckRows{in: in}
 	var polled time.Time
+
+	// more reports that further rows may be ready now. The end of a message then causes the next poll.
 	for more := false; ctx.Err() == nil; {
 		select {
 		case <-ctx.Done():
@@ -170,6 +174,8 @@ func (p *poller) pollUntilEnd(ctx context.Context, r *run) {
 				continue
 			}
 		}
+
+		// This is the regular delay. It applies unless a poll below sets another.
 		timer.Reset(in.poller.expected.delay())
 		in.checkBlocked(ctx)
 		room := p.room()
@@ -191,7 +197,8 @@ func (p *poller) pollUntilEnd(ctx context.Context, r *run) {
 }
 
 // isStillIdle reports whether an idle poller may skip a poll and the search for stuck keys.
-// A process may have hundreds of idle pollers. After an error the poll follows, and reports it.
+// It makes the idle check, which is cheaper than those: a process may have hundreds of idle pollers.
+// After an error it reports false, so that the poll follows and reports the error.
 func (p *poller) isStillIdle(ctx context.Context) bool {
 	if time.Now().After(p.idleUntil) {
 		return false
@@ -213,8 +220,8 @@ func (p *poller) isEmpty() bool {
 	return len(p.held)+len(p.returned) == 0
 }
 
-// poll takes and delivers at most n rows. It returns the time until the next poll, or
-// false if it failed.
+// poll takes and delivers at most n rows, and returns the time until the next poll. The result ok is false
+// if the poll failed without taking a row, or if none of its rows could be read.
 func (p *poller) poll(ctx context.Context, r *run, n int) (next time.Duration, ok bool) {
 	in := p.in
 	p.releaseReturned(ctx)
@@ -226,10 +233,14 @@ func (p *poller) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 		in.intake.noticeOutage(ctx)
 	}
 	next = p.delayAfter(len(rows), n, due)
-	next = min(next, max(in.lines.Wait(next), minPollGap))
-	rows = p.hold(rows) // all first, so that their leases are renewed while deliver waits
+	next = min(next, max(in.lines.Wait(next), minPollGap)) // the turn of a line (lines.go) may be due sooner
+
+	// The poller holds all rows before it delivers any, so that their leases are renewed while deliver waits.
+	rows = p.hold(rows)
 	p.idleUntil = time.Time{}
 	if len(rows) == 0 {
+		// The idle check also reads the timers. So it must not be used while the role lacks that privilege,
+		// which moves nextTimers far ahead.
 		mayReadTimers := time.Until(p.nextTimers) <= idlePollDelay
 		if err == nil && mayReadTimers && p.isEmpty() && in.lines.IsEmpty() {
 			p.idleUntil = time.Now().Add(maxIdleTime)
@@ -238,7 +249,7 @@ func (p *poller) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 	}
 	in.observe(ctx, Event{Kind: Taken, Messages: len(rows)})
 	letters := in.loadAhead(ctx, rows)
-	defer in.dispatcher.Dispatch()
+	defer in.dispatcher.Dispatch() // starts the rows that have waited for each other, to form a batch
 	for _, row := range rows {
 		ok = p.deliver(ctx, r, row, letters[row.LetterID]) || ok
 	}
@@ -278,7 +289,8 @@ func (p *poller) warnOfPoll(ctx context.Context, err error) {
 	}
 }
 
-// take leases at most n rows, and returns the time until the next row may be due.
+// take leases at most n rows: first those of lines whose turn has come (lines.go), then other ready rows,
+// which include the due timers. It also returns the time until the next row may be due.
 func (p *poller) take(ctx context.Context, n int) (rows []*stored.Row, due time.Duration, err error) {
 	in := p.in
 	if err := p.moveDueTimers(ctx, n); err != nil {
@@ -303,7 +315,8 @@ func (p *poller) moveDueTimers(ctx context.Context, n int) error {
 	}
 	due, err := p.in.rows.MoveDueTimers(ctx, p.in.watched, n, p.in.cfg.Ordering != PerKey)
 	switch {
-	case sqlstate.Is(err, sqlstate.Forbidden): // a role with the grants of an earlier release handles all other messages
+	case sqlstate.Is(err, sqlstate.Forbidden):
+		// The role may still have the grants of a release without timers. It can handle all other messages.
 		p.in.log().WarnContext(ctx, "timers cannot be handled: the role lacks a privilege", slog.Any("error", err))
 		p.nextTimers = time.Now().Add(forbiddenDelay)
 		return nil
@@ -330,7 +343,8 @@ func (p *poller) hold(taken []*stored.Row) []*stored.Row {
 	return taken
 }
 
-// deliver passes a row to the engine and reports whether it could be read.
+// deliver passes a row to the engine and reports whether it could be read. The argument letter is the dead
+// letter that the row replays, if that is loaded already.
 func (p *poller) deliver(ctx context.Context, r *run, row *stored.Row, letter *dlq.Letter) bool {
 	msg, letter, err := p.in.read(ctx, row, letter)
 	if err != nil && ctx.Err() == nil {
@@ -341,7 +355,10 @@ func (p *poller) deliver(ctx context.Context, r *run, row *stored.Row, letter *d
 		p.end(row, nil)
 		return false
 	}
-	err = cmp.Or(err, context.Cause(ctx)) // once a row has gone back, no later one may overtake it
+
+	// After ctx has ended, an earlier row of this poll may have been returned. So this one is returned too,
+	// or it could overtake that row.
+	err = cmp.Or(err, context.Cause(ctx))
 	if err == nil {
 		d := &handler.Delivery{Message: msg, Settled: func() { p.end(row, nil) }, Returned: func(err error) { p.end(row, err) }}
 		p.noteTaken(row)
@@ -355,8 +372,11 @@ func (p *poller) deliver(ctx context.Context, r *run, row *stored.Row, letter *d
 	return true
 }
 
-// end stops holding a row. If a retry had a short delay, a later poll may have taken the same message
-// already, and that newer row stays held.
+// end stops holding a row. If returned is not nil, the message was not handled, and its lease is released
+// later.
+//
+// If a retry had a short delay, a later poll may have taken the same message already. That newer row stays
+// held.
 func (p *poller) end(row *stored.Row, returned error) {
 	defer p.noteEnd(row)
 	p.mu.Lock()
@@ -423,7 +443,7 @@ func (in *Inbox) putOffUnreadable(ctx context.Context, row *stored.Row, cause er
 	}
 	if needsOperator(cause) {
 		delay.For = unreadableDelay
-		if row.LetterID != 0 { // a job sees a failing replay by its attempts
+		if row.LetterID != 0 { // a job of package repair recognises a failing replay by its attempts
 			delay.Attempts = max(delay.Attempts, 1)
 		}
 		in.log().ErrorContext(ctx, "stored message cannot be read: postponed", slog.Int64("seq", row.Seq), slog.Any("error", cause))

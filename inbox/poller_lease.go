@@ -20,8 +20,8 @@ import (
 // By default a row's first lease is short, so that other pollers soon take over after a crash.
 // A live poller can lose such a lease too. Three rules limit the cost of that (ADR 30):
 //
-//   - A row that has failed or was abandoned gets the full lease, which outlasts an attempt.
-//     So does a row whose call the ledger could not repeat.
+//   - A row gets the full lease, which outlasts an attempt, if it has failed or its last lease has expired.
+//     So does a row before a call to a provider that the ledger (package calls) could not safely repeat.
 //   - A poller starts no attempt on a row that it has lost: see [stored.Row.MayBeLost].
 //   - After an outage, pollers give each other time to renew: see [leaseClock].
 
@@ -35,6 +35,7 @@ const (
 )
 
 // leaseTerms returns the durations of a first and a full lease. The Config must have its defaults.
+// defaultLease reports that the user has not set Lease.
 func (c Config) leaseTerms(defaultLease bool) stored.Terms {
 	if defaultLease && c.HandlerTimeout <= longHandler {
 		return stored.Terms{First: shortLease, Full: c.Lease}
@@ -65,7 +66,9 @@ func (c *leaseClock) noteSuccess() {
 	c.reached = time.Now()
 }
 
-// termsOfPoll treats first leases as full ones during a gap, and until their owners have had time to reconnect.
+// termsOfPoll returns the terms for the next poll. During a gap, and for two first leases after it, they
+// include a grace time. The poll then leaves an expired first lease alone as long as if it were a full one,
+// so that its owner has time to reconnect.
 func (c *leaseClock) termsOfPoll() stored.Terms {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +81,8 @@ func (c *leaseClock) termsOfPoll() stored.Terms {
 
 func (c *leaseClock) inGap() bool { return time.Since(c.reached) > c.terms.First/2 }
 
-// renewAll renews the leases until ctx ends. After a failure it tries again sooner.
+// renewAll renews the leases until ctx ends, three times in each first lease. After a failure it tries again
+// sooner.
 func (p *poller) renewAll(ctx context.Context) {
 	first := p.in.poller.terms.First
 	var logged pace.Throttle
@@ -103,8 +107,9 @@ func (p *poller) renew(ctx context.Context) error {
 	return nil
 }
 
-// dueForRenewal groups the rows by their lease. It returns none if all were just taken,
-// as under steady traffic. A renewal would then only disturb the batches that remove them.
+// dueForRenewal returns the ids of the rows to renew, grouped by the duration of their lease. It returns
+// none if all rows were just taken, as under steady traffic. A renewal would then only disturb the batches
+// that remove them.
 func (p *poller) dueForRenewal() map[time.Duration][]dedup.ID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -114,7 +119,9 @@ func (p *poller) dueForRenewal() map[time.Duration][]dedup.ID {
 		byLease[row.Lease()] = append(byLease[row.Lease()], id)
 		due = due || time.Since(row.TakenAt) > first/10
 	}
-	for id, end := range p.returned { // a shutdown releases them only after its last handler
+
+	// Returned rows are renewed too, because a shutdown releases them only after its last handler has ended.
+	for id, end := range p.returned {
 		if time.Until(end) > first {
 			byLease[first], due = append(byLease[first], id), true
 		}
@@ -125,7 +132,9 @@ func (p *poller) dueForRenewal() map[time.Duration][]dedup.ID {
 	return byLease
 }
 
-// extendLease gives a row the full lease after a failed attempt, which only this process has counted so far.
+// extendLease gives a row the full lease if its attempt has failed and the retry waits in memory. Only this
+// process has counted that attempt so far, so a takeover would lose the count. It does nothing for a message
+// without a row.
 func (m *inflight) extendLease(ctx context.Context, action policy.Action) {
 	staysHere := action.Failed && action.Kind != policy.AttemptNow
 	if staysHere && m.Row.HasShortLease() {
@@ -133,8 +142,9 @@ func (m *inflight) extendLease(ctx context.Context, action policy.Action) {
 	}
 }
 
-// withShortLease lets the ledger extend the row's lease. The extension commits before the call's
-// intent, so a failover that keeps the intent keeps the lease too.
+// withShortLease returns a context through which the ledger of calls can extend the row's short lease. The
+// ledger does so before a call that it could not safely repeat. The extension commits before the ledger
+// records the call, so a failover that keeps that record keeps the lease too.
 func (m *inflight) withShortLease(ctx context.Context) context.Context {
 	if !m.Row.HasShortLease() {
 		return ctx
@@ -144,7 +154,7 @@ func (m *inflight) withShortLease(ctx context.Context) context.Context {
 }
 
 // extend gives a row the full lease, and returns 0. If that fails, it returns the duration of the full
-// lease.
+// lease. The ledger must then itself keep other workers away for so long: see [twopass.ExtendLease].
 func (in *Inbox) extend(ctx context.Context, row *stored.Row) (missing time.Duration) {
 	timed, cancel := context.WithTimeout(ctx, in.cfg.LockTimeout)
 	defer cancel()
@@ -189,6 +199,7 @@ func (p *poller) releaseReturned(ctx context.Context) {
 	}
 }
 
+// release ends the leases of rows, so that any poller can take them at once. A failure is only logged.
 func (in *Inbox) release(ctx context.Context, owner pgtype.UUID, ids ...dedup.ID) {
 	if len(ids) > 0 {
 		in.warnOfLease(context.WithoutCancel(ctx), in.rows.Release(ctx, in.watched, owner, ids...))

@@ -10,9 +10,12 @@ import (
 )
 
 // A stored message can be stuck: it waits for a predecessor that is gone, or for a wrong time. The
-// poller repairs that in three ways. The search walks through the keys in small steps, and readies a
-// stuck first row. The rarer sweep frees rows that an outdated parked row or ordering blocks. The check
-// of dates corrects the times of a fast clock.
+// poller repairs that in three ways. To ready a row means to make it due.
+//
+//   - The search walks through the keys in small steps, and readies a first row whose predecessor is gone.
+//   - The sweep is rarer. It removes outdated parked rows, which keep the place of a dead letter and block
+//     its key. With PerKey, it also readies the rows that wait because of an earlier, stricter ordering.
+//   - The check of dates readies rows that were written while the database's clock was fast.
 
 const (
 	// searchEvery is the shortest delay after the search has reached the last key.
@@ -63,6 +66,8 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 		s.nextSearch = time.Now().Add(delay)
 		return false
 	}
+
+	// nextSearch stays as it is, so the next poll takes another step at once.
 	if s.logged.Due() {
 		in.log().WarnContext(ctx, "readied messages whose predecessor is gone", slog.Int64("messages", n))
 	}

@@ -27,9 +27,11 @@ func (in *Inbox) Ready(ctx context.Context) error {
 	return nil
 }
 
-// suggestsOutage reports whether the error of a poll calls for a probe. If several schemas share the
-// pool, every error does. Their service stays ready while one schema fails, so only a reported outage
-// tells an operator.
+// suggestsOutage reports whether the poller must test the database after a poll has failed with err.
+// Usually it does so only if the server has stopped answering.
+//
+// If several schemas share the pool (IsLimited), it does so after every error. Their service stays ready
+// while one schema fails, so an operator learns of that failure only if it is reported as an outage.
 func (in *Inbox) suggestsOutage(ctx context.Context, err error) bool {
 	return errors.Is(err, primary.ErrSilent) || in.watched.IsLimited() && ctx.Err() == nil
 }

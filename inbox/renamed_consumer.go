@@ -49,6 +49,7 @@ func (in *Inbox) warnOfLeftTimers(ctx context.Context) {
 	}
 }
 
+// warnOfUsedGroup warns once if the consumer is new, and another consumer has read from its Kafka group.
 func (in *Inbox) warnOfUsedGroup(ctx context.Context, group string) {
 	if !in.rename.group.Swap(false) {
 		return

@@ -73,11 +73,16 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*inflight, error) {
 	if err := in.storeReplay(ctx, letter, row); err != nil {
 		return nil, err
 	}
-	// An edit may have changed the payload since the first read. None can follow now.
+
+	// An operator may have edited the payload since the first read (package repair). No edit can follow now,
+	// because the letter is no longer open.
 	letter, err = in.load(ctx, id)
 	if err != nil {
 		in.release(ctx, row.Owner, row.ID)
-		return nil, fmt.Errorf("read the queued message: %s", err.Error()) // not wrapped: the replay has begun
+
+		// err is not wrapped. It could be one of the errors after which Replay promises that nothing has changed,
+		// but the replay has begun.
+		return nil, fmt.Errorf("read the queued message: %s", err.Error())
 	}
 	return in.storedInflight(row, letter.Message, letter, policy.Process), nil
 }
@@ -92,7 +97,7 @@ func (in *Inbox) storeReplay(ctx context.Context, letter *dlq.Letter, row *store
 	return in.store.enqueue(ctx, conn, letter, "", row, in.cfg.Lease)
 }
 
-// load reads a dead letter whose message is to be handled.
+// load reads a dead letter whose message is to be handled. It fails if the payload cannot be decoded.
 func (in *Inbox) load(ctx context.Context, id int64) (*dlq.Letter, error) {
 	letter, err := in.store.t.letters.WithCodec(in.cfg.Codec).Load(ctx, in.watched, id)
 	if err == nil && letter.Encoded {
@@ -101,8 +106,8 @@ func (in *Inbox) load(ctx context.Context, id int64) (*dlq.Letter, error) {
 	return letter, err
 }
 
-// loadAhead reads the small dead letters of taken rows in one round trip. The poller
-// reads the others one by one, which also reports any error.
+// loadAhead reads in one round trip the dead letters that the rows of a poll replay, if they are small. It
+// ignores errors. The poller reads each missing letter separately, and reports the error of that read.
 func (in *Inbox) loadAhead(ctx context.Context, rows []*stored.Row) (letters map[int64]*dlq.Letter) {
 	var ids []int64
 	for _, row := range rows {
@@ -118,8 +123,9 @@ func (in *Inbox) loadAhead(ctx context.Context, rows []*stored.Row) (letters map
 	return letters
 }
 
-// replayID is the id under which a dead letter is claimed again. A mismatch has its own,
-// because the record of its id belongs to another message.
+// replayID is the id under which a dead letter is claimed again. A mismatch is a message that arrived with
+// a known id but other content. It gets an id of its own, because the record of the known id belongs to the
+// other message.
 func replayID(letter *dlq.Letter) dedup.ID {
 	if letter.Reason != dlq.Mismatch {
 		return letter.MessageID
@@ -130,6 +136,7 @@ func replayID(letter *dlq.Letter) dedup.ID {
 // reusedID is the id under which a mismatch arrived. It is nil for other messages.
 func reusedID(letter *dlq.Letter) *dedup.ID {
 	if letter.Reason != dlq.Mismatch {
+		// It may still be a mismatch, which shadow mode has run under an id of its own.
 		return attempt.FindReusedID(letter.Message.ID, letter.MessageID, entryOf(letter).Fingerprint)
 	}
 	return new(dedup.ID(letter.MessageID))

@@ -22,7 +22,13 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
-// report passes an action on to the counters, the log, the observer and the poller.
+// This file tells operators about the decisions of the policy and the outcomes of messages. It writes to
+// the log, the counters of [Stats], the [Observer], and the activity: the tables that the console and
+// semel show read.
+
+// report passes an action on to the counters, the log, the observer and the poller. The engine calls it after
+// each attempt. An action is Stalled if the message is repeated without using an attempt, although the
+// database is available.
 func (m *inflight) report(ctx context.Context, res result.Result, a policy.Action) {
 	in := m.in
 	m.recordAction(ctx, a)
@@ -33,7 +39,8 @@ func (m *inflight) report(ctx context.Context, res result.Result, a policy.Actio
 		in.counters.failedAttempts.Add(-int64(a.Refunded))
 	}
 	if a.Stalled && m.caller != policy.Store {
-		// In shadow mode each delivery of a copy has a new ID, but the same lockedID.
+		// The set must count a message only once. In shadow mode each delivery of a copy has a new ID, but the
+		// same lockedID. A message that has no id yet is counted under a hash of its position or content.
 		in.intake.stalled.count(in.counters.handled(), cmp.Or(m.lockedID, m.ID, surrogateID(m.Message)))
 	}
 	if a.Stalled {
@@ -48,7 +55,7 @@ func (m *inflight) report(ctx context.Context, res result.Result, a policy.Actio
 	if res.HidDeadlock && in.logged.hiddenDeadlock.Due() {
 		m.log().WarnContext(ctx, "handler committed after a deadlock in a savepoint: its writes may be incomplete")
 	}
-	if res.Readied && m.Plan.Delay < idlePollDelay {
+	if res.Readied && m.Plan.Delay < idlePollDelay { // a row may be due before the next regular poll
 		signal(in.poller.rowReady)
 	}
 }
@@ -67,6 +74,7 @@ func (m *inflight) reportStall(ctx context.Context, res result.Result, a policy.
 	}
 }
 
+// reportNote logs or counts the event that the policy has noted in an action.
 func (m *inflight) reportNote(ctx context.Context, a policy.Action) {
 	cause := slog.Any("error", a.Err)
 	switch a.Note {
@@ -105,6 +113,8 @@ func (m *inflight) reportNote(ctx context.Context, a policy.Action) {
 }
 
 // reportWait tells operators about a wait in memory that holds up other keys, until the caller calls end.
+// There are two such waits: for the one breaker that all names beyond a transport's MaxBreakers share, and
+// the long wait of a serial consumer.
 func (m *inflight) reportWait(a policy.Action) (end func()) {
 	if a.Breaker != nil && a.Breaker.Name() == ratelimit.SharedName {
 		return m.in.activity.Wait(activity.SharedBreaker, ratelimit.SharedName)
@@ -131,8 +141,8 @@ func (m *inflight) announce(ctx context.Context, letter *dlq.Letter) {
 	}
 }
 
-// reportHolder logs the session that holds the message and reports whether there is one.
-// If the search fails, it assumes so.
+// reportHolder logs the database session that holds a lock which the message needs, and reports whether
+// there is such a session. If the search fails, it assumes so.
 func (m *inflight) reportHolder(ctx context.Context) bool {
 	session, err := m.in.runner.FindHolder(ctx, &m.Item)
 	switch {
@@ -159,7 +169,8 @@ func (m *inflight) Reached(ctx context.Context, p attempt.Point, number int) {
 	m.in.observe(ctx, Event{Kind: eventAt[p], Message: m.Message, Attempt: number})
 }
 
-// resetTooOld ends a series of expired messages, unless that series has halted the source.
+// resetTooOld restarts the count of messages in a row that were too old ([Config.TooOld]), unless that
+// count has halted the source.
 func (m *inflight) resetTooOld() {
 	halted := m.run != nil && m.run.interruptions.halted.Load()
 	if !halted && m.tooOld().Load() != 0 {
@@ -199,7 +210,8 @@ type firstMessages struct {
 	lacking atomic.Int64
 }
 
-// allLack counts a message. It reports true once, if n have come and none had the property.
+// allLack counts a message. It reports true exactly once: at the n-th message, if none of them has had the
+// property.
 func (m *firstMessages) allLack(hasProperty bool, n int64) bool {
 	if m.found.Load() {
 		return false
@@ -212,7 +224,8 @@ func (m *firstMessages) allLack(hasProperty bool, n int64) bool {
 }
 
 // FlushActivity writes the recorded activity without waiting for the next periodic write.
-// It first checks for lost commits, whose proof ends with the process; see [Stats.Losses].
+// It first checks for lost commits, because the evidence for them is in this process's memory; see
+// [Stats.Losses].
 // It also writes back an operator's pause that a restore has removed.
 // Run and Work do all this when they return. A program without them calls it before it exits.
 // After an error the activity stays buffered. It is safe for concurrent use.
@@ -247,6 +260,8 @@ func (m *inflight) countOutcome(ctx context.Context, outcome handler.Outcome) {
 	}
 }
 
+// recordAction adds a failed attempt or a dead letter to the activity. A first attempt that only asks for a
+// delay is not counted as a failure there, or many such waits would look like a failing consumer.
 func (m *inflight) recordAction(ctx context.Context, a policy.Action) {
 	if a.Failed {
 		record := m.in.activity.Failed

@@ -25,6 +25,9 @@ import (
 // A tick sets the clock again, and sets a second timer that is due at once: the run. Only the run
 // reaches the user's handler, so its failure cannot end the series. Its payload is the period since the
 // previous run.
+//
+// Each process also repairs the clock regularly: it creates a missing one, or moves it to an earlier time.
+// schedule_calendar.go computes all times.
 
 const (
 	// repairEvery is how often each process checks the clock, and repairAgain how soon after an error.
@@ -43,7 +46,8 @@ var (
 type scheduler struct {
 	timers Timers
 
-	// lockName includes the schema, because advisory locks belong to the database.
+	// lockName names the advisory lock of ticks and repairs. It includes the schema, because all schemas of a
+	// database share its advisory locks.
 	lockName string
 
 	// calendar is nil in a process without a schedule.
@@ -74,11 +78,12 @@ func isClock(msg *handler.Message) bool {
 	return msg.Type == producers.Clock && msg.Origin.Transport == producers.Timer && producers.TimerName(msg.ID) == producers.Clock
 }
 
-// setSchedule is [control.Inbox.SetSchedule].
+// setSchedule takes the Schedule of a semel.Consumer, or refuses it. It also checks that the timer of a run
+// would be valid: its id includes the consumer's name, and its time must not be too far ahead.
 func (s *scheduler) setSchedule(schedule func(time.Time) time.Time) (err error) {
 	s.calendar, err = newCalendar(schedule, time.Now().UTC())
 	if err == nil {
-		longestID := producers.RunID(s.timers.consumer, time.Unix(0, 1))
+		longestID := producers.RunID(s.timers.consumer, time.Unix(0, 1)) // nanoseconds make the longest text
 		err = (&Timer{ID: longestID, At: *s.calendar.firstAnswer.Load()}).check()
 	}
 	if err != nil {
@@ -87,7 +92,9 @@ func (s *scheduler) setSchedule(schedule func(time.Time) time.Time) (err error) 
 	return nil
 }
 
-// watchAnswers tests whether the schedule varies. It must precede each decision of the calendar.
+// watchAnswers tests whether the schedule varies, which means that it gives different answers for one
+// argument, and warns once if so. The [calendar] treats such a schedule differently, so this test must
+// precede each of its decisions.
 func (s *scheduler) watchAnswers(ctx context.Context, from time.Time) {
 	if s.calendar.detectVarying(from) {
 		s.warnedOfVarying.Do(func() {
@@ -96,7 +103,8 @@ func (s *scheduler) watchAnswers(ctx context.Context, from time.Time) {
 	}
 }
 
-// interceptClock keeps the clock away from the user's handler. Without a schedule, it leaves the clock to another process.
+// interceptClock wraps the user's handler, so that the clock goes to [scheduler.tick] instead. A process
+// without a schedule treats the clock as an unknown type, and so leaves it to another process.
 func (s *scheduler) interceptClock(h handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		switch {
@@ -111,9 +119,13 @@ func (s *scheduler) interceptClock(h handler.Func) handler.Func {
 
 // tick handles a clock that is due.
 func (s *scheduler) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *handler.Message) error {
-	ctx = handler.WithCause(ctx, &handler.Cause{}) // otherwise all runs would be one trace and one story
+	// A timer inherits the trace and correlation id of the message that sets it. The empty cause prevents that,
+	// or all runs would form one trace and one story.
+	ctx = handler.WithCause(ctx, &handler.Cause{})
+
+	// A clock that is not the latest does nothing. An operator has reopened it after it was replaced.
 	now, latest, err := s.lock(ctx, tx)
-	if err != nil || latest != msg.ID && latest != "" { // an operator has reopened a clock that was replaced
+	if err != nil || latest != msg.ID && latest != "" {
 		return err
 	}
 	from, due := state.lastEnd(), state.nextDue()
@@ -127,7 +139,7 @@ func (s *scheduler) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *
 		err = s.startRun(ctx, tx, from, to)
 	case next.IsZero():
 		err = errScheduleEnded
-	case due.After(from):
+	case due.After(from): // the clock was set to a time that the current schedule does not have
 		s.warnOfDrop(ctx, due, next)
 	}
 	if err != nil {
@@ -136,6 +148,8 @@ func (s *scheduler) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *
 	return s.setClock(ctx, tx, clockState{to, next})
 }
 
+// startRun sets the timer of the run for a period. Its id follows from the period's end, so a period gets
+// only one run.
 func (s *scheduler) startRun(ctx context.Context, tx pgx.Tx, from, to time.Time) error {
 	payload, err := json.Marshal(struct{ From, To time.Time }{from, to})
 	if err != nil {
@@ -154,6 +168,7 @@ func (s *scheduler) setClock(ctx context.Context, tx pgx.Tx, state clockState) e
 	return s.timers.Set(ctx, tx, Timer{Name: producers.Clock, Type: producers.Clock, At: state.nextDue(), Payload: payload})
 }
 
+// unlessDue drops [ErrTimerDue]: the timer exists already, and is due or was handled.
 func unlessDue(err error) error {
 	if errors.Is(err, ErrTimerDue) {
 		return nil
@@ -161,7 +176,8 @@ func unlessDue(err error) error {
 	return err
 }
 
-// lock excludes other ticks and repairs. It returns the database's time, and the id of the latest clock or "".
+// lock excludes other ticks and repairs until tx ends. It returns the database's time, and the id of the
+// latest clock or "". Each timer of a name has an id of its own: see timer_name.go.
 func (s *scheduler) lock(ctx context.Context, tx pgx.Tx) (now time.Time, latest string, err error) {
 	if err := tx.QueryRow(ctx, s.timers.sql("lock_clock"), s.lockName).Scan(pgscan.FiniteTime(&now)); err != nil {
 		return now, "", err
@@ -205,7 +221,7 @@ func (s *scheduler) repair(ctx context.Context, tx pgx.Tx) error {
 	if err != nil {
 		return err
 	}
-	state := clockState{now}
+	state := clockState{now} // without a stored clock, the first period begins now
 	found, err := s.timers.store.Load(ctx, tx, s.timers.consumer, producers.Clock)
 	if err == nil {
 		err = json.Unmarshal(found.Message.Payload, &state)
@@ -218,7 +234,7 @@ func (s *scheduler) repair(ctx context.Context, tx pgx.Tx) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("ask the Schedule: %w", err)
-	case next.IsZero() && latest != "": // the latest clock reports the end, or has done so
+	case next.IsZero() && latest != "": // the schedule has ended, which the latest clock reports
 		return nil
 	case found == nil || s.calendar.replaces(next, state.nextDue()):
 		state = clockState{state.lastEnd(), next}
@@ -230,7 +246,8 @@ func (s *scheduler) repair(ctx context.Context, tx pgx.Tx) error {
 	return nil
 }
 
-// announce logs the next run. It warns of a dropped run now, because its tick can be weeks after the deploy.
+// announce logs the next run. If a changed schedule drops the run for which the clock is set, announce warns
+// now, because that tick can be weeks after the deploy.
 func (s *scheduler) announce(ctx context.Context, state clockState, now time.Time) {
 	from, due := state.lastEnd(), state.nextDue()
 	next := s.calendar.nextRun(from, due, now)

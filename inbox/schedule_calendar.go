@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	// maxMissed bounds the steps through missed times. After more, the period ends at the present.
+	// maxMissed bounds the search through the scheduled times that have passed without a run. If there are
+	// more, the period ends at the present.
 	maxMissed = 100_000
 
 	// repeatedAsks is how often the schedule is called with one argument, to see whether it varies. It is
@@ -15,8 +16,10 @@ const (
 	repeatedAsks = 16
 )
 
-// calendar derives the times of a clock from the user's schedule. schedule.go defines clock, tick, run
-// and period. It is safe for concurrent use.
+// calendar derives the times of a cron job from the user's schedule. It is safe for concurrent use.
+//
+// The clock is the timer that is due at the next scheduled time, and a tick is its handling. A tick starts a
+// run of the user's handler, for the period since the previous run. schedule.go has that mechanism.
 //
 // A deploy may change the schedule while the clock is set. So a tick starts no run for a stored time
 // that the current schedule does not return.
@@ -29,12 +32,14 @@ type calendar struct {
 
 	varies atomic.Bool
 
-	// firstArgument and its latest answer are kept because some answers change only when their time has passed.
+	// firstArgument is the time of the calendar's creation, and firstAnswer the schedule's latest answer for
+	// it. [calendar.followsThePresent] asks again, because some answers change only when their time has passed.
 	firstArgument time.Time
 	firstAnswer   atomic.Pointer[time.Time]
 }
 
-// newCalendar refuses a schedule that panics, or that neither advances nor varies.
+// newCalendar refuses a schedule that panics. Unless the schedule varies, its first two answers must also be
+// later than their arguments, or zero.
 func newCalendar(schedule func(time.Time) time.Time, now time.Time) (*calendar, error) {
 	c := &calendar{schedule: schedule, firstArgument: now}
 	first, err := c.ask(now)
@@ -84,6 +89,7 @@ func (c *calendar) followsThePresent() bool {
 	return hasPassed && answer.After(former) && answer.After(before)
 }
 
+// contradicts asks about t several times, and reports whether any result differs from answer.
 func (c *calendar) contradicts(t, answer time.Time) bool {
 	for range repeatedAsks {
 		if again, err := c.ask(t); err == nil && !again.Equal(answer) {
@@ -106,12 +112,13 @@ func (c *calendar) next(t time.Time) (time.Time, error) {
 	return next, err
 }
 
-// lastAndNext returns the latest scheduled time between from and now, or else from, and the time after that.
+// lastAndNext returns the latest scheduled time after from and up to now. If there is none, last is from.
+// The result next is the scheduled time after last, or zero if the schedule has ended.
 func (c *calendar) lastAndNext(from, now time.Time) (last, next time.Time, err error) {
 	last = from
 	steps := maxMissed
 	if c.varies.Load() {
-		steps /= samples
+		steps /= samples // each step then calls the schedule at least that often: see schedule_jitter.go
 	}
 	for range steps {
 		next, err = c.next(last)
@@ -130,17 +137,18 @@ func (c *calendar) periodEnd(from, due, now time.Time) (to, next time.Time, err 
 	switch {
 	case now.Before(due) && now.After(from): // an operator has run the clock early
 		return c.lastAndNext(now, now)
-	case c.varies.Load() && due.After(from) && !due.After(now):
+	case c.varies.Load() && due.After(from) && !due.After(now): // the stored time counts as a scheduled one
 		return c.lastAndNext(due, now)
 	}
 	to, next, err = c.lastAndNext(from, now)
-	if to.Before(due) { // another schedule has set that time
+	if to.Before(due) { // due comes from a former schedule, so this tick starts no run
 		to = from
 	}
 	return to, next, err
 }
 
-// nextRun returns due, unless the tick at that time will start no run. It then returns the clock's next time.
+// nextRun predicts the time of the next run, for the log. That is due, unless the tick at that time will
+// start no run. It is then the time to which that tick will set the clock.
 func (c *calendar) nextRun(from, due, now time.Time) time.Time {
 	if c.varies.Load() {
 		return due

@@ -9,17 +9,20 @@ import (
 // A schedule with jitter draws its time inside a window, such as a random minute between 02:00 and 03:00.
 // After a run at 02:16 it may answer 02:37, and the cron job would run twice in that night.
 // One answer cannot show that, but many can: some are in the same window, and the others in the next.
+// So for such a schedule, [calendar.next] takes many samples, and chooses one from the next window.
 
 const (
 	// samples is the number of answers that show a window.
 	samples = 128
 
-	// earliestSamples are never chosen. After a time at the very start of its window, all answers
-	// could be later in that window, and would look like the next one.
+	// earliestSamples is the number of earliest answers that are never chosen. If a run were at the very start
+	// of its window, all answers for that time could lie later in the same window. They would be taken for the
+	// next window.
 	earliestSamples = samples / 8
 )
 
-// draw is [calendar.ask] for a schedule that varies. If t is inside a window, it returns a time of the next one.
+// draw replaces [calendar.ask] for a schedule that gives different answers for one argument. It returns a
+// random answer for t. If t is inside a window, the answer lies in the next one.
 func (c *calendar) draw(t time.Time) (time.Time, error) {
 	answers, err := c.sample(t)
 	if err != nil {
@@ -53,11 +56,16 @@ func pastWindow(t time.Time, answers []time.Time) time.Time {
 	switch {
 	case earliest.IsZero(): // the schedule ends
 		return t
-	case !earliest.After(t): // negative jitter has put t before its undisturbed time, which may end the window
+	case !earliest.After(t):
+		// The schedule subtracts jitter from a fixed time, and t is still before that time. So the answers lie
+		// in t's own window. The fixed time may be at the window's end, so a margin is added.
 		return latest.Add(latest.Sub(earliest) / 4)
 	}
+
+	// If two neighbouring answers are more than half of the whole range apart, the answers lie in two windows.
+	// The middle of that gap is past the first.
 	for i, answer := range answers[:len(answers)-1] {
-		if gap := answers[i+1].Sub(answer); gap > latest.Sub(t)/2 { // the answers lie in two windows
+		if gap := answers[i+1].Sub(answer); gap > latest.Sub(t)/2 {
 			return answer.Add(gap / 2)
 		}
 	}

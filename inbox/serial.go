@@ -16,19 +16,20 @@ import (
 
 // [Config.Serial] changes three things (ADR 38):
 //
-//  1. Messages share a lane, whatever their keys (this file).
+//  1. Messages share one lane, a queue in the dispatcher, whatever their keys (this file).
 //  2. The policy lets a failed delivery wait in that lane, instead of storing it (policy.Situation.KeepsPlace).
 //  3. A lock keeps a stored message from running beside another process's handler (internal/attempt/serial.go).
 
-// Stored messages have their own lane, so that neither a backlog nor a halted source holds them up.
-// The numbers are even, because those of keys are odd.
+// These are the lanes of a serial consumer. Stored messages have their own, so that neither a backlog nor a
+// halted source holds them up. The numbers are even, so that they differ from the lanes of keys, which are
+// odd.
 const (
 	receivedLane = 2
 	storedLane   = 4
 )
 
-// withSerialDefaults must run before the other defaults are set. With one quick attempt, Retry shapes
-// all delays.
+// withSerialDefaults sets the defaults that differ with Serial, so it must run before the other defaults are
+// set. QuickAttempts is 1, so that Retry alone determines the delays between attempts.
 func (c Config) withSerialDefaults() Config {
 	if c.Serial {
 		c.Workers = cmp.Or(c.Workers, 1)
@@ -38,7 +39,8 @@ func (c Config) withSerialDefaults() Config {
 	return c
 }
 
-// validateSerial needs the Config without its defaults.
+// validateSerial refuses the settings that conflict with Serial. It needs the Config without its defaults,
+// to see whether the user has set Retry.Attempts.
 func (c Config) validateSerial() error {
 	if !c.Serial {
 		return nil
@@ -91,7 +93,9 @@ func (m *inflight) lane() uint64 {
 // the short retries of many messages would look like one long stop.
 const standstillAfter = 30 * time.Second
 
-// causesStandstill reports whether the action's wait makes a long stop. No row in the inbox shows such a message.
+// causesStandstill reports whether the message, by the end of the action's wait, will have stopped a serial
+// consumer for standstillAfter. That needs a report of its own, because the message has no row in the inbox
+// that an operator could see.
 func (m *inflight) causesStandstill(a policy.Action) bool {
 	waits := a.Kind == policy.RetryInPlace || a.Kind == policy.WaitForLimit
 	return waits && m.keepsPlace() && a.After >= standstillAfter-time.Since(m.span.began)

@@ -26,18 +26,20 @@ func (m *inflight) runAnyway(ctx context.Context, action policy.Action) {
 		m.overruled = true
 		m.reportOverruled(ctx, action)
 	}
-	m.SentAt = time.Time{}
+	m.SentAt = time.Time{} // turns the check of the message's age off
 	text := pgtype.Text{String: "shadow copy of " + result.Printable(m.Message.ID), Valid: true}
 	switch {
 	case errors.Is(action.Err, ErrTooOld): // its own id is free
 	case errors.Is(action.Err, result.ErrAmbiguousID):
-		m.IgnoresLinks = true
+		m.IgnoresLinks = true // it runs under its own id, although a header links it to a possible copy
 	case errors.Is(action.Err, result.ErrUnusableID) && m.Message.Origin.Position != "":
+		// It runs under the substitute id that it has already, the hash of its position in the broker.
 		m.Text, m.Surrogate, m.Rejection = positionText(&m.Message.Origin), false, nil
 	case action.Outcome == handler.Mismatch:
+		// Its id belongs to a message with other content, so it runs under a hash of id and content.
 		own := attempt.MismatchID(m.ID, m.Fingerprint.Int64)
 		m.Identity = attempt.Identity{ID: own, ReusedID: new(m.ID), Text: text, Fingerprint: m.Fingerprint, Known: true}
-	default:
+	default: // a duplicate, or a message with neither an id nor a position
 		m.Identity = attempt.Identity{Text: text, Fingerprint: m.Fingerprint, Known: true}
 		_, _ = rand.Read(m.ID[:]) // never fails
 	}

@@ -20,7 +20,8 @@ import (
 // optional methods. When several databases share a topic, each owns a range of buckets, which are sets
 // of messages. The source must read the range that its database owns.
 
-// checkSource is [control.Inbox.CheckSource].
+// checkSource returns the error for which [Inbox.Run] would refuse src. A service calls it before it starts
+// any consumer.
 func (in *Inbox) checkSource(ctx context.Context, src handler.Source) error {
 	err := in.checkOrder(src)
 	if err == nil {
@@ -40,8 +41,8 @@ func (in *Inbox) checkBuckets(ctx context.Context, src handler.Source) error {
 	return in.admitBuckets(ctx, owned)
 }
 
-// admitBuckets returns an error unless the database owns the range. It wraps [ErrOutage] if the
-// database has not decided.
+// admitBuckets returns an error unless the database owns the range. The error wraps [ErrOutage] if the
+// check itself has failed, for another reason than a missing privilege.
 func (in *Inbox) admitBuckets(ctx context.Context, configured buckets.Range) error {
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
 	defer cancel()
@@ -64,7 +65,8 @@ func (in *Inbox) awaitBuckets(ctx context.Context, src handler.Source) bool {
 	return true
 }
 
-// sourceLink is the [control.Consumer] of one source.
+// sourceLink lets a source reach its inbox, even through a user's wrapper. It travels in the context of the
+// source's Run, as a [control.Consumer].
 type sourceLink struct {
 	// run is embedded for its optional interfaces, which a wrapper of the sink hides.
 	*run
@@ -72,10 +74,12 @@ type sourceLink struct {
 	// given is the source that the inbox runs. It may wrap the one that uses the link.
 	given handler.Source
 
-	// warned is needed because a wrapper may restart its source.
+	// warned limits WarnIfHidden to one warning, because a wrapper may restart its source.
 	warned sync.Once
 }
 
+// AlarmUnordered tells operators that the source does not keep its order, until the source calls end. It
+// does nothing with PerKey, unless the consumer is serial.
 func (l *sourceLink) AlarmUnordered(subject string, cause error) (end func()) {
 	if l.in.cfg.Ordering == PerKey && !l.in.cfg.Serial {
 		return func() {}
@@ -83,6 +87,8 @@ func (l *sourceLink) AlarmUnordered(subject string, cause error) (end func()) {
 	return l.in.activity.Alarm(activity.Unordered, subject, cause)
 }
 
+// WarnIfHidden warns if src has optional methods that its wrapper lacks, because the inbox cannot use those.
+// A source calls it with itself when it starts.
 func (l *sourceLink) WarnIfHidden(ctx context.Context, src handler.Source) {
 	var off []string
 	if hides[handler.Pauser](l.given, src) {

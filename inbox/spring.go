@@ -26,7 +26,9 @@ func withoutSpringQuotes(next handler.Func) handler.Func {
 	}
 }
 
-// unquoted leaves ID and Key as they are: ledger calls and version guards store them.
+// unquoted returns a copy of the message without the quotes. It also reads the version and the time, if
+// their quotes have kept those fields empty. It leaves ID and Key as they are, because the ledger of calls
+// and version guards store them.
 func unquoted(received *handler.Message) *handler.Message {
 	msg := *received
 	for _, field := range [...]*string{&msg.Type, &msg.CorrelationID, &msg.CausationID, &msg.Source, &msg.ContentType} {

@@ -18,7 +18,7 @@ type Stats struct {
 
 	FailedAttempts int64 // including those followed by a success, excluding refunded ones
 	Reruns         int64 // runs repeated after a serialization failure or a deadlock
-	Outages        int64 // times the intake was paused
+	Outages        int64 // times the intake was paused, for any cause except too_old
 	TooOld         int64 // messages whose record may be purged
 
 	Batches       int64 // transactions of more than one message, see [Config.MaxBatch]
@@ -48,7 +48,8 @@ type Stats struct {
 	BlockedKeys []BlockedKey
 }
 
-// counters are the fields of Stats that only ever change by addition.
+// counters holds the fields of [Stats] that the engine counts itself. The index of outcomes is a
+// [handler.Outcome], of which Mismatch is the highest.
 type counters struct {
 	outcomes         [handler.Mismatch + 1]atomic.Int64
 	failedAttempts   atomic.Int64

@@ -68,7 +68,7 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 	outcome, err := m.settle(ctx)
 	if outcome == handler.Stored {
 		m.resetTooOld()
-		in.poller.expected.add()
+		in.poller.expected.add() // the poller cannot see the commit, so it polls more often for a while
 		signal(in.poller.rowReady)
 	}
 	return outcome, in.wrap("store", msg, err)
@@ -96,8 +96,11 @@ func (in *Inbox) StoreAll(ctx context.Context, msgs []*handler.Message) ([]handl
 	return outcomes, nil
 }
 
-// storeNext stores the first n messages, as many as fit into one transaction. Messages
-// that need more than a claim and a row follow one by one. After a failure all do so.
+// storeNext stores as many of the first messages as fit into one transaction. It fills in their outcomes,
+// and returns their number.
+//
+// The shared transaction writes only claims and rows. A message that needs more, such as a dead letter, is
+// stored afterwards, by itself. If the shared transaction fails, all messages are stored that way.
 func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcomes []handler.Outcome) (n int, err error) {
 	if in.cfg.Ordering != PerKey {
 		msgs = msgs[:min(len(msgs), maxKeyLocks)]
@@ -134,6 +137,8 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 			in.losses.Meet(ctx, res.Server)
 		}
 	}
+
+	// A message whose outcome is still 0 was not settled by the shared transaction.
 	for i, m := range inflights {
 		if outcomes[i] != 0 {
 			m.countOutcome(m.Context, outcomes[i])
@@ -148,12 +153,14 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 	return len(inflights), nil
 }
 
-// storeNearLimit stores and settles a delivery that its broker may soon drop. It runs
-// in the source's goroutine, so messages are stored in order, also while a gate is
-// unavailable or all workers are busy. If it returns false, m must enter the dispatcher.
+// storeNearLimit stores and acknowledges a delivery that its broker may soon drop, because it is near the
+// broker's limit of redeliveries. It also stores the later deliveries of that key, to keep their order.
+//
+// It runs in the source's goroutine, so messages are stored in order, also while a gate is unavailable or
+// all workers are busy. If it returns false, m must enter the dispatcher.
 func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, m *inflight) bool {
 	if r.followsStored(ctx, m) {
-		m.Plan.Work = result.Store
+		m.Plan.Work = result.Store // in case m must enter the dispatcher after all
 	} else if !d.NearLimit {
 		return false
 	}
@@ -168,7 +175,10 @@ func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, m *inflig
 	}
 	if err != nil {
 		m.log().DebugContext(ctx, "message near the delivery limit was not stored", slog.Any("error", err))
-		if mayBeStored { // m must not take that record for another copy's
+
+		// A COMMIT without an answer may have stored the message. m continues with that history, so that it does
+		// not mistake its own record for that of another copy.
+		if mayBeStored {
 			m.Identity, m.history = storing.Identity, storing.history
 		}
 		return false
@@ -197,7 +207,8 @@ func (r *run) followsStored(ctx context.Context, m *inflight) bool {
 	return false
 }
 
-// storeDelivered is [Inbox.Store] for a message that may have crashed a process.
+// storeDelivered is [Inbox.Store] for the delivery of a source. Such a message may have crashed a process
+// (crash.go), and storeDelivered refuses it if the journal has a crash mark for it.
 func (m *inflight) storeDelivered(ctx context.Context) (handler.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.in.cfg.LockTimeout+m.in.cfg.StatementTimeout)
 	defer cancel()
@@ -214,9 +225,9 @@ func (m *inflight) storeDelivered(ctx context.Context) (handler.Outcome, error) 
 	return m.settle(ctx)
 }
 
-// hasDelivery reports whether a message with the key of next is in progress and not stored. A
-// later message must not reach the inbox before it. Revoked deliveries do not
-// count, because their source delivers them again.
+// hasDelivery reports whether an earlier message with the key of next is in the dispatcher and not stored.
+// If so, next must not reach the inbox before it. Revoked deliveries do not count, because their source
+// delivers them again.
 func (r *run) hasDelivery(next *inflight) bool {
 	return next.keyLane != 0 && r.in.dispatcher.InLane(next.entry.Key, func(e *lanes.Entry) bool {
 		m := inflightOf(e)

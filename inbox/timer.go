@@ -26,7 +26,7 @@ const (
 	// maxTimerPayload bounds the work of a poll, which moves many timers into the inbox.
 	maxTimerPayload = 256 << 10
 
-	// maxTimerName leaves room for the rest of an id.
+	// maxTimerName leaves room for the suffix that makes a name an id, which has at most 255 bytes.
 	maxTimerName = 200
 
 	maxTimerType = 255
@@ -35,7 +35,8 @@ const (
 
 // ErrTimerDue is wrapped by the error of [Timers.Set] when it comes too late. The timer of
 // that id is due or was handled, or another message of the consumer has the id.
-// With a name, the timer of that name is due and has not finished, or the same message has set an earlier one.
+// With a name, it is too late if the timer of that name is due and has not finished, or if the same message
+// has set an earlier one.
 // Nothing was changed, and the transaction can go on.
 var ErrTimerDue = errors.New("the timer is already due, or its id is used: a further timer needs another id or name")
 
@@ -52,9 +53,12 @@ var ErrTimerDue = errors.New("the timer is already due, or its id is used: a fur
 // A message with the id of a timer counts as its duplicate, or as a mismatch.
 type Timer struct {
 	// ID is the id of the message, such as "expire:" plus an order's id. A timer needs either ID or Name.
-	// No other message of the consumer may have it. If the timer leads to a call, that includes other
-	// databases and tenants, because the idempotency key follows from it. Their sequences give equal numbers.
-	// It stays in use until the timer is cancelled, or for [Config.Retention] after it was handled.
+	// No other message of the consumer may have the id. It stays in use until the timer is cancelled, or for
+	// [Config.Retention] after it was handled.
+	//
+	// If the timer leads to a call, the id must also differ between databases and tenants, because the call's
+	// idempotency key follows from it. A number from a sequence is not enough: their sequences give equal
+	// numbers.
 	ID string
 
 	// Name replaces ID for a timer that is set again and again, such as "renew:" plus a subscription's
@@ -77,7 +81,7 @@ type Timer struct {
 	// A scheduled timer blocks nothing. Once it is due, a process stores it behind the consumer's stored
 	// messages of that key. Timers of one key keep the order of their due times, if those differ.
 	//
-	// Only with [ViaInbox] does it never run beside another message of its key. With [Strict], another
+	// Only [ViaInbox] keeps a timer from running beside another message of its key. With [Strict], another
 	// process may be handling one straight from the broker. With both, a dead timer blocks its key.
 	// With [PerKey], the key separates messages only within a process. Its due timers then wait in
 	// memory, as stored messages do. If they fill [Config.WorkAhead], those of other keys wait too.
@@ -222,7 +226,8 @@ func (ts Timers) QueueCancel(b *pgx.Batch, id string, tooLate func() error) erro
 
 func (ts Timers) sql(name string) string { return ts.store.tables().sql(name) }
 
-// setArgs returns plain values, which every driver can send.
+// setArgs checks t and returns the arguments of queries/set_timer.sql. They are plain values, which every
+// driver can send.
 func (ts Timers) setArgs(ctx context.Context, t *Timer) ([]any, error) {
 	if err := cmp.Or(dedup.CheckConsumer(ts.consumer), t.check()); err != nil {
 		return nil, err
@@ -235,6 +240,8 @@ func (ts Timers) setArgs(ctx context.Context, t *Timer) ([]any, error) {
 	if payload.Encoded {
 		hashed = nil // a reader of the database could confirm a guess of the payload with its hash
 	}
+
+	// A named timer gets a new id, and an alias that leads from its name to that id: see timer_name.go.
 	cause := handler.CauseFrom(ctx)
 	text, alias := t.ID, sql.NullString{}
 	if t.Name != "" {
@@ -246,7 +253,10 @@ func (ts Timers) setArgs(ctx context.Context, t *Timer) ([]any, error) {
 	if traceparent != "" && cause.Trace != nil && ts.recurs(cause, t) {
 		tracestate = onlyLinked
 	}
-	const roundUp = time.Microsecond - 1 // the database drops nanoseconds
+
+	// The database drops nanoseconds, so times are rounded up, and the timer is never early. An unset At is
+	// sent as NULL, so that After decides.
+	const roundUp = time.Microsecond - 1
 	return []any{
 		consumer, ts.consumer, id.String(), text,
 		sql.NullString{String: text, Valid: dedup.Text(text, id).Valid},
@@ -308,8 +318,9 @@ func causeOf(cause *handler.Cause, name string) (correlation, causation string) 
 	return causation, causation
 }
 
-// onlyLinked is the tracestate of a timer whose run begins a new trace. Otherwise a monthly
-// renewal would be one trace for years. It is stored, and telemetry/otel repeats it.
+// onlyLinked is the tracestate of a timer whose run begins a new trace, with only a link to the old one.
+// Otherwise a monthly renewal would be one trace for years. The value is stored, and the module
+// telemetry/otel has a copy of it.
 const onlyLinked = "semel=link"
 
 // recurs reports whether t is the next run of the timer that is being handled: it has the same name or type.
@@ -335,6 +346,7 @@ func traceOf(cause *handler.Cause) (traceparent, tracestate string) {
 	return string(parent), string(state)
 }
 
+// scanSet reads the result of queries/set_timer.sql, and returns [ErrTimerDue] if the timer was not set.
 func scanSet(row pgx.Row) error {
 	var isSet bool
 	if err := row.Scan(&isSet); err != nil || isSet {

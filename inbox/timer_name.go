@@ -12,9 +12,11 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// A name stands for a series of timers, of which at most one is unfinished (ADR 34). Each has an id
-// of its own, and so its own claim and idempotency keys. The name's record is an alias of the latest.
+// A [Timer.Name] stands for a series of timers, of which at most one is unfinished (ADR 34). Each has an id
+// of its own, and so its own claim and idempotency keys. The name itself has a record in processed_messages,
+// its alias, which holds the id of the latest timer.
 
+// aliasOfName returns the id of that record.
 func aliasOfName(name string) dedup.ID { return dedup.HashID(producers.TimerAlias(name)...) }
 
 // nextTimerID returns the id for a new timer of a name. In a handler, the id is derived from the
@@ -35,8 +37,9 @@ func nextTimerID(name string, cause *handler.Cause) string {
 	return producers.TimerID(name, [8]byte(hash[8:]))
 }
 
-// isNamedTimer reports whether msg is a timer with a name. Such a timer joins no batch.
-// Its claim frees the name for the whole transaction, so another handler's move would set a second timer.
+// isNamedTimer reports whether msg is a timer with a name. Such a timer joins no batch, because its claim
+// frees the name for the whole transaction. If another handler of the batch then tried to move the timer, it
+// would set a second one instead.
 func isNamedTimer(msg *handler.Message) bool {
 	return msg.Origin.Transport == producers.Timer && producers.TimerName(msg.ID) != ""
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
-// manyWithoutTx is the threshold of the warning: none of this many first messages has used its
-// transaction.
+// manyWithoutTx is the number of messages that [inflight.noteTxUse] watches. It warns if none of their
+// handlers has used its transaction.
 const manyWithoutTx = 20
 
 // noteTxUse counts a processed message, and warns once of a handler that seems to write through
@@ -26,8 +26,9 @@ func (m *inflight) noteTxUse(ctx context.Context) {
 	}
 }
 
-// isOfSchedule reports whether the message is the clock of a schedule, or one of its runs. The clock's
-// statements are Semel's own. A run often has work that needs no transaction, such as deleting old files.
+// isOfSchedule reports whether the message belongs to a cron job (schedule.go): it is the clock, which is the
+// timer of the schedule, or one of its runs. Neither counts for the warning. The clock's statements are
+// Semel's own, and a run often has work that needs no transaction, such as deleting old files.
 func (m *inflight) isOfSchedule() bool {
 	msg := m.Message
 	return msg.Origin.Transport == producers.Timer && (isClock(msg) || producers.IsRunID(m.in.consumer, msg.ID))

@@ -18,18 +18,23 @@ import (
 
 // User code runs in another goroutine (goroutines.go), so that the engine survives a handler that
 // panics or never returns. An error whose methods panic or loop is replaced (usercode_errors.go).
+//
+// The engine's goroutine waits for the result. If user code still runs WatchdogGrace after its context has
+// ended, the engine abandons it: the attempt fails, and the other goroutine exits whenever that code returns.
 
 // errNoReturn ends the span of a batch's handler that called runtime.Goexit or was abandoned.
 var errNoReturn = errors.New("handler did not return")
 
 // Call implements [attempt.Hooks]. It runs user code in another goroutine, so that the
 // engine survives a panic, runtime.Goexit and a call that never returns.
+//
+// For a handler, tx is set. It is nil for a prepare step, and for Config.ID and Config.Fingerprint.
 func (m *inflight) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler.Message) (res result.Result) {
 	if m.in.cfg.Tracer != nil {
 		var end func(handler.Outcome, error)
 		ctx, end = m.traceCall(ctx, tx)
 		defer func() {
-			if !res.Stops() && attempt.IsFirstPass(tx) {
+			if !res.Stops() && attempt.IsFirstPass(tx) { // a handler.Prepared runs again, in the same span
 				m.span.endHandle = end
 				return
 			}
@@ -39,10 +44,15 @@ func (m *inflight) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *han
 	res = m.underCrashMark(ctx, m.suspect != nil, func() result.Result {
 		timed, cancel := context.WithTimeoutCause(ctx, m.in.cfg.HandlerTimeout, ErrHandlerTimeout)
 		defer cancel()
-		if tx == nil { // the extension would wait for a transaction's lock on the row
+
+		// A call to a provider may extend the lease of a stored message. Inside a transaction it must not,
+		// because the extension would wait for that transaction's lock on the row.
+		if tx == nil {
 			timed = m.withShortLease(timed)
 		}
-		if tx == nil && m.admitted { // a prepare step
+
+		// A prepare step needs no connection, so the dispatcher may start another message meanwhile.
+		if tx == nil && m.admitted {
 			m.in.dispatcher.StepAway()
 			defer m.in.dispatcher.StepBack()
 		}
@@ -56,7 +66,8 @@ func (m *inflight) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *han
 	return res
 }
 
-// Guard implements [attempt.Hooks].
+// Guard implements [attempt.Hooks]. It protects a batch as Call protects one handler. All steps run in one
+// other goroutine, and start each handler through [invocation.Call].
 func (m *inflight) Guard(ctx context.Context, steps func(attempt.Caller)) result.Result {
 	inv := m.newInvocation(ctx)
 	inv.steps = steps
@@ -83,7 +94,9 @@ type invocation struct {
 	mu sync.Mutex
 
 	// current is the message whose user code ran last. It changes during a batch.
-	current   *inflight
+	current *inflight
+
+	// returned reports that the other goroutine has finished, and abandoned that the engine no longer waits.
 	returned  bool
 	abandoned bool
 }
@@ -98,10 +111,11 @@ func (m *inflight) newInvocation(ctx context.Context) *invocation {
 	return inv
 }
 
-// guard starts the call and waits for it.
+// guard starts the call and waits for it. The invocation is then reused, unless it was abandoned: its
+// goroutine still uses it in that case.
 func (inv *invocation) guard() (res result.Result) {
 	ctx, in := inv.ctx, inv.current.in
-	inv.mu.Lock()
+	inv.mu.Lock() // the other goroutine unlocks it
 	inv.current.goroutines().do(inv.start)
 	res.Abandoned, res.Err = inv.wait(in.cfg.WatchdogGrace)
 	if res.Abandoned {
@@ -122,7 +136,7 @@ func (inv *invocation) guard() (res result.Result) {
 func (inv *invocation) run() {
 	var err error
 	defer func() {
-		if !inv.returned {
+		if !inv.returned { // only runtime.Goexit skips the last line of run
 			err = &goexitError{stack: debug.Stack()}
 		}
 		inv.returned = true
@@ -143,7 +157,7 @@ func (inv *invocation) run() {
 	inv.returned = true
 }
 
-// Call implements [attempt.Caller].
+// Call implements [attempt.Caller]. It runs one handler of a batch, in the goroutine of [inflight.Guard].
 func (inv *invocation) Call(ctx context.Context, it *attempt.Item, f handler.Func, tx pgx.Tx, msg *handler.Message) result.Result {
 	inv.current = it.Hooks.(*inflight)
 	if ctx.Err() != nil { // the batch has ended
@@ -159,7 +173,8 @@ func (inv *invocation) Call(ctx context.Context, it *attempt.Item, f handler.Fun
 	return result.Failure(ctx, result.HandlerFailed, err)
 }
 
-// runUserCode does not return if the call was abandoned meanwhile: the engine has rolled its transaction back.
+// runUserCode runs f without the lock, and turns its panic into an error. If the call was abandoned
+// meanwhile, it ends the goroutine instead of returning, because the engine has rolled the transaction back.
 func (inv *invocation) runUserCode(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler.Message) (err error) {
 	inv.mu.Unlock()
 	defer func() {
@@ -175,7 +190,8 @@ func (inv *invocation) runUserCode(ctx context.Context, f handler.Func, tx pgx.T
 	return f(ctx, tx, msg)
 }
 
-// wait abandons user code that has not returned a grace time after its context ended.
+// wait returns the error of the other goroutine. If user code has not returned a grace time after its
+// context ended, wait abandons it.
 func (inv *invocation) wait(grace time.Duration) (abandoned bool, err error) {
 	select {
 	case err := <-inv.done:

@@ -65,7 +65,8 @@ func safeToInspect(err error) (answer error) {
 	return err
 }
 
-// wrapsMoreThan reports whether err wraps more than left errors.
+// wrapsMoreThan reports whether err and the errors that it wraps are more than left. It counts left down,
+// so that all branches of a joined error share one limit.
 func wrapsMoreThan(err error, left *int) bool {
 	*left--
 	if *left < 0 {

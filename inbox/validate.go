@@ -63,7 +63,8 @@ func atMost(d, limit time.Duration) time.Duration {
 	return min(d, limit)
 }
 
-// validate names every impossible value: the field, its bound, the value.
+// validate returns one error for all invalid settings. For each it names the field, its value and its bound.
+// The Config must have its defaults.
 func (c Config) validate(maxConns int32) error {
 	var errs []error
 	refuse := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
@@ -187,9 +188,12 @@ const (
 	defaultMaxDelay       = 5 * time.Minute
 )
 
-// shortMaxDelay is the default for few attempts.
+// shortMaxDelay is the default of Retry.MaxDelay if there are few attempts, or no room for defaultMaxDelay.
 const shortMaxDelay = 30 * time.Second
 
+// withDefaults fills in the unset fields, given the Config's QuickAttempts and Retention. It chooses them to
+// fit the rules of [Retry.validate]: Delay is at most MaxDelay, MaxDelay is at most MaxAge, and the sum of
+// MaxAge and MaxDelay is below the retention. A negative retention means for ever.
 func (r Retry) withDefaults(quick int, retention time.Duration) Retry {
 	r.Delay = cmp.Or(r.Delay, atMost(time.Second, cmp.Or(r.MaxDelay, r.MaxAge)))
 	r.MaxAge = cmp.Or(r.MaxAge, r.defaultMaxAge(retention))
@@ -200,6 +204,8 @@ func (r Retry) withDefaults(quick int, retention time.Duration) Retry {
 	if needsLongDelays && r.MaxAge >= defaultMaxDelay && retainedLongEnough {
 		r.MaxDelay = cmp.Or(r.MaxDelay, max(defaultMaxDelay, r.Delay))
 	}
+
+	// If MaxDelay is still unset, it gets the short default, lowered to fit MaxAge and the retention.
 	short := atMost(shortMaxDelay, r.MaxAge)
 	if room := retention - r.MaxAge; room <= short {
 		short = atMost(short, room/2)
@@ -214,6 +220,8 @@ func (r Retry) leastMaxDelay() time.Duration {
 	return cmp.Or(r.MaxDelay, max(shortMaxDelay, r.Delay))
 }
 
+// defaultMaxAge returns 24 hours, or at most half of a retention that is too short for that. The result is
+// never below [Retry.leastMaxDelay].
 func (r Retry) defaultMaxAge(retention time.Duration) time.Duration {
 	age := 24 * time.Hour
 	if retention <= age+r.leastMaxDelay() {
@@ -222,6 +230,7 @@ func (r Retry) defaultMaxAge(retention time.Duration) time.Duration {
 	return max(age, r.leastMaxDelay())
 }
 
+// defaultRetention returns 14 days. If the retries can last that long, it returns a day more than they last.
 func (r Retry) defaultRetention() time.Duration {
 	const day = 24 * time.Hour
 	lastAttempt := cmp.Or(r.MaxAge, r.defaultMaxAge(KeepForever)) + r.leastMaxDelay()
@@ -262,7 +271,7 @@ func (c Config) settings(maxConns int32, retries policy.Config) dedup.Settings {
 		tooOld = "run"
 	}
 	if c.Prepare != nil || c.Serial {
-		c.MaxBatch = 0
+		c.MaxBatch = 0 // tells the doctor that this consumer cannot use batches
 	}
 	ordering := c.Ordering.String()
 	if c.Serial {

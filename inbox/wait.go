@@ -14,7 +14,7 @@ import (
 // keeps its place in the lane of its key. The dispatcher calls this resting. Before its next attempt,
 // the message needs a slot again.
 
-// rest frees the message's slot until timer or wake fires, then waits for a slot again.
+// rest frees the message's slot until timer or wake fires, then waits for a slot again. Either may be nil.
 func (m *inflight) rest(ctx context.Context, timer <-chan time.Time, wake <-chan struct{}) error {
 	if m.caller != policy.Store {
 		m.in.dispatcher.Rest(&m.entry)
@@ -31,12 +31,13 @@ func (m *inflight) rest(ctx context.Context, timer <-chan time.Time, wake <-chan
 // yield is [inflight.rest] for a message that waits for room in the inbox. Stored messages of its key
 // may pass it, because they make that room.
 func (m *inflight) yield(ctx context.Context, d time.Duration) error {
-	m.releaseCopies(0) // one of them may be its own copy
+	m.releaseCopies(0) // one of them may have the same id, and would wait for this message's lock
 	m.in.dispatcher.Yield(&m.entry)
 	return m.awaitSlot(ctx, time.After(d), nil, nil)
 }
 
-// waitForRecovery waits for the database or a dependency.
+// waitForRecovery waits in memory until the dependency behind action.Breaker is available, or this message
+// may test it. Without a breaker, it waits for the database.
 func (m *inflight) waitForRecovery(ctx context.Context, action policy.Action) error {
 	m.in.intake.monitor.WaitFor(&m.entry, action.Breaker, action.Err, action.Probed)
 	if action.Breaker != nil { // a drain waits for no dependency, even if other messages go on
@@ -63,7 +64,8 @@ func (m *inflight) restUntilDrain(ctx context.Context, d time.Duration) error {
 	return m.awaitSlot(ctx, time.After(d), nil, draining)
 }
 
-// probe tests the database. If the message is cancelled or revoked first, it returns that cause.
+// probe tests whether the database accepts writes. It returns the server that has answered, or the failure
+// of the test. If the message was cancelled or revoked by its source meanwhile, cause says so.
 func (m *inflight) probe(ctx context.Context) (server durable.Server, failure, cause error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -129,9 +131,12 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// outageMeanwhile returns [ErrOutage] if a probe has failed while the message's caller waited.
-// Otherwise the waiting messages would run into the same timeouts, one after another.
-// A new call always tries, because without a source nothing else detects the recovery.
+// outageMeanwhile returns [ErrOutage] for the message of a call such as Process, if a probe of the database
+// has failed since the message arrived. Otherwise the waiting calls would run into the same timeouts, one
+// after another.
+//
+// An earlier failure does not count. A new call must try the database, because without a source nothing else
+// detects the recovery.
 func (m *inflight) outageMeanwhile() error {
 	outage := m.in.intake.database.Outage()
 	if m.caller == policy.Source || outage == nil || outage == m.earlierOutage {
@@ -140,7 +145,8 @@ func (m *inflight) outageMeanwhile() error {
 	return result.Outage(*outage, nil)
 }
 
-// mayStart returns an error if a message that has got its slot must go back to its caller.
+// mayStart returns an error if a message that has got its slot must go back to its caller, because of an
+// outage or an operator's pause. The dispatcher holds back only the messages of sources in those cases.
 func (m *inflight) mayStart(ctx context.Context) error {
 	if err := m.outageMeanwhile(); err != nil || m.caller != policy.Process {
 		return err
