@@ -47,7 +47,7 @@ type Config struct {
 	// Defaults to 10; negative means no limit.
 	MaxFailures int
 
-	// Try is the number of letters that [Replay] starts first. The job continues
+	// Try is the number of letters that [Replay] starts first, as a test: the job's try. The job continues
 	// when all of them are handled, and stops if one fails. Zero means no try.
 	Try int
 

@@ -14,11 +14,15 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
+// A driver alternates between two kinds of transactions, and each locks the job's row first. A step applies
+// the job's action to its next letters. A check counts the results of the replays, and decides whether the
+// job goes on. All progress is in the database, so several drivers can take turns.
+
 const (
-	// maxStep is the number of letters in one transaction. Each may hold an advisory lock.
+	// maxStep is the most letters in one transaction. Each may hold an advisory lock.
 	maxStep = 200
 
-	// stepsPerSecond divides the rate into steps.
+	// stepsPerSecond spreads the letters of one second over several steps: a step starts a tenth of the rate.
 	stepsPerSecond = 10
 
 	// checkEvery is the shortest interval between two checks of the results.
@@ -71,7 +75,9 @@ func (d *driver) run(ctx context.Context, progress func(Job)) error {
 			if d.job.State != Running {
 				return nil
 			}
-			nextCheck = time.Now().Add(max(checkEvery, 10*time.Since(began))) // a check of many waiting replays is slow
+
+			// A check of many waiting replays is slow. The factor limits checks to about a tenth of the time.
+			nextCheck = time.Now().Add(max(checkEvery, 10*time.Since(began)))
 		}
 		wait, ended, err := d.step(ctx)
 		if err != nil {
@@ -131,7 +137,8 @@ func (s Store) settled(ctx context.Context, tx pgx.Tx, id int64) (status, error)
 	return s.status(ctx, tx, id)
 }
 
-// verdict returns the next state of a running job.
+// verdict returns the next state of a running job, the cause if it stops, and whether its try is still
+// unfinished. The first case that applies decides.
 func (st *status) verdict() (_ State, _ Cause, trying bool) {
 	failures := st.DiedAgain + st.Failing - st.accepted
 	allTried := st.Started >= int64(st.Try) || st.Left() == 0
@@ -140,8 +147,9 @@ func (st *status) verdict() (_ State, _ Cause, trying bool) {
 	tooManyFailures := st.MaxFailures > 0 && failures >= int64(st.MaxFailures)
 	switch {
 	case awaitsTry && failures > 0 && (st.Waiting == st.Failing || st.overdue):
+		// A replay of the try has failed, and each of the others has ended or failed too, or the time is over.
 		return Stopped, TryFailed, true
-	case tryOverdue && st.ready == st.Started:
+	case tryOverdue && st.ready == st.Started: // no process has taken any of the replays
 		return Stopped, NoConsumer, true
 	case tryOverdue:
 		return Stopped, TryTimeout, true
@@ -168,10 +176,15 @@ type position struct {
 	// due is the time until the rate allows the next step.
 	due time.Duration
 
+	// lastID is the last letter that the job has reached.
 	lastID int64
-	by     string
+
+	// by names the operator who started the job, or who last resumed it.
+	by string
 }
 
+// lock locks the job's row until tx ends, and returns its position. The statement's last column only changes
+// settings of the transaction, so it is not scanned.
 func (s Store) lock(ctx context.Context, tx pgx.Tx, id int64) (p position, err error) {
 	var micros int64
 	err = tx.QueryRow(ctx, s.sql("lock"), id).Scan(&p.running, &p.left, &p.untried, &micros, &p.lastID, &p.by, nil)
@@ -195,7 +208,7 @@ func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err 
 		case err != nil:
 		case !p.running || n <= 0 && !d.job.Trying:
 			ended = true
-		case n <= 0:
+		case n <= 0: // the try has started all its letters, and waits for their results
 			wait = checkEvery
 		case p.due > 0:
 			wait = p.due
@@ -209,7 +222,9 @@ func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err 
 		if d.conflicts == maxConflicts {
 			return 0, false, fmt.Errorf("its next letter stays unchanged after %d attempts: look for a lock, trigger or policy: %w", maxConflicts, err)
 		}
-		// Small steps get past the other letters, and hold fewer locks while they wait.
+
+		// One letter can roll the whole step back. Smaller steps get past the letters before it, and hold fewer
+		// locks while they wait.
 		d.size = max(1, d.size/8)
 		return checkEvery / stepsPerSecond, false, nil
 	}
@@ -217,7 +232,8 @@ func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err 
 	return wait, ended, err
 }
 
-// startLetters decides on the next n letters and moves the job past them.
+// startLetters applies the job's action to its next n letters, and moves the job past them. A letter that
+// the action has not changed, for example because it is no longer open, counts as refused.
 func (d *driver) startLetters(ctx context.Context, tx pgx.Tx, p *position, n int64) error {
 	s := d.store
 	if _, err := tx.Exec(ctx, s.sql("yield"), lockWait.Milliseconds()); err != nil {

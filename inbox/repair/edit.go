@@ -64,6 +64,9 @@ func (s Store) Edit(ctx context.Context, db inbox.DB, id int64, payload []byte, 
 	return nil
 }
 
+// edit queues the replay of an open letter, and replaces its payload on the way. The replacement is a
+// callback, because the letter must be locked last to avoid deadlocks with workers. The error is
+// [deadletters.ErrChanged] if the letter is missing, not open or redacted.
 func (s Store) edit(ctx context.Context, tx pgx.Tx, id int64, payload msgrow.Payload, by string) error {
 	letters, err := pgscan.All(ctx, tx, decodeLetter, s.sql("open_letters"), []int64{id}, true)
 	if err != nil || len(letters) == 0 {
@@ -93,6 +96,9 @@ func (s Store) replacePayload(ctx context.Context, tx pgx.Tx, id int64, payload 
 	if err != nil {
 		return err
 	}
+
+	// The key id of an encoded payload is stored among the headers. The old one moves to the edit, and that of
+	// the new payload takes its place.
 	before, names, values, tags := msgrow.Unmark(names, values, tags)
 	if before.Encoded && s.codec == nil {
 		return fmt.Errorf("%w: its payload is encoded under key id %q: edit it in a program that has the codec", handler.ErrCodec, before.KeyID)
@@ -103,6 +109,7 @@ func (s Store) replacePayload(ctx context.Context, tx pgx.Tx, id int64, payload 
 	return err
 }
 
+// whyNotOpen reads a letter again after its edit was refused, and returns the reason as an error.
 func (s Store) whyNotOpen(ctx context.Context, db inbox.DB, id int64) error {
 	l, err := s.tables().letters.Load(ctx, db, id)
 	switch {

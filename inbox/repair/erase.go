@@ -31,7 +31,7 @@ type Erasure struct {
 	// Only limits the erasure to these consumers, aggregate types and APIs. Empty means all.
 	// It is required if a key is a number, because customer 42 and order 42 have the same key.
 	// The same holds for a text that is a number of under 7 characters.
-	// A name without any row may be misspelled, so it is an error if [Erased.Excluded] has rows.
+	// A name without any row may be misspelled, so such a name is an error if [Erased.Excluded] has rows.
 	Only []string
 
 	// Apply makes the changes, which cannot be undone. Without it, [Store.Erase] only previews them.
@@ -93,7 +93,7 @@ type Erased struct {
 
 	// Doubtful quotes, in the same form, the unchanged rows whose match may be part of another person's id or name.
 	// Examples are admin_user_12 for user_12, and "Mary Ann Lee" for "Ann Lee".
-	// Add the person's own to [Erasure.Texts], and decide on the rest with [Erasure.Doubtful].
+	// Add those that mean the person to [Erasure.Texts], and decide on the rest with [Erasure.Doubtful].
 	Doubtful []ErasedRows
 }
 
@@ -122,7 +122,8 @@ type ErasedRows struct {
 //
 // Erase reads every row once, in short transactions and bounded memory. It is safe beside running
 // consumers and relays, but may miss rows that they write meanwhile. It can be cancelled and repeated.
-// With Apply it waits for the activity that they have in memory, usually 13 seconds and at most 35.
+// With Apply it waits until they have written the activity that they have in memory, usually 13 seconds
+// and at most 35.
 // The audit gets a decision at its start and one with the counts at its end, without keys or texts.
 //
 // The error wraps [ErrInvalid] for an unusable e, and schema.ErrForbidden if the role lacks a privilege

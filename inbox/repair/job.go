@@ -120,8 +120,9 @@ func (s Store) Job(ctx context.Context, db inbox.DB, id int64) (Job, error) {
 	return st.Job, nil
 }
 
-// settleEnded stores late results, because an ended job has no driver that would.
-// It ignores errors: the counts are exact without it.
+// settleEnded adds the results of replays that have outlasted their job to its stored counters. A running
+// job has [Store.Drive] for that. It ignores errors, because a read counts the missing results itself, only
+// more slowly.
 func (s Store) settleEnded(ctx context.Context, db inbox.DB) {
 	ids, _ := pgscan.All(ctx, db, pgx.RowTo[int64], s.sql("unsettled"), maxUnsettled)
 	for _, id := range ids {

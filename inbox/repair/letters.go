@@ -14,10 +14,12 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// lockWait is shorter than the server's default deadlock_timeout, so that a job
-// gives way before a worker fails.
+// lockWait is how long a step of a job waits for a lock. It is shorter than the server's default
+// deadlock_timeout, so that in a deadlock the job gives way before a worker fails.
 const lockWait = 250 * time.Millisecond
 
+// claimLimits apply lockWait to a discard, which may wait for a running handler. The server ends the
+// transaction if it is idle for a minute.
 var claimLimits = dedup.NewLimits(lockWait, time.Minute)
 
 // onlyOpen is the state in which a job or an edit may change a letter. A letter that is
@@ -41,7 +43,9 @@ func (s Store) apply(ctx context.Context, tx pgx.Tx, job *Job, letters []deadlet
 	return letters, nil
 }
 
-// decodeLetter reads a row of queries/open_letters.sql.
+// decodeLetter reads a row of queries/open_letters.sql, and derives the id under which the letter's message
+// is claimed. A mismatch arrived with the id of another message, so it gets an id of its own. ReusedID is then
+// the id that it arrived with.
 func decodeLetter(row pgx.CollectableRow) (deadletters.Letter, error) {
 	var (
 		l        deadletters.Letter

@@ -48,17 +48,22 @@ func (s Store) Select(ctx context.Context, db inbox.DB, f dlq.Filter) (Selection
 	return sel, nil
 }
 
+// normalized selects open letters and clears the paging, so that equal selections have equal filters.
 func normalized(f dlq.Filter) dlq.Filter {
 	f.State, f.Before, f.After, f.OldestFirst, f.Group = dlq.Open, 0, 0, false, strings.ToLower(f.Group)
 	return f
 }
 
-// bound reads all bounds from one snapshot.
+// bound fills in At, Count and LastID. The transaction must be REPEATABLE READ, so that all come from one
+// snapshot.
 func (s Store) bound(ctx context.Context, tx pgx.Tx, sel *Selection) error {
 	var at pgtype.Timestamptz
 	if err := tx.QueryRow(ctx, `SELECT timestamptz_send(clock_timestamp())`).Scan(pgscan.Time(&at)); err != nil {
 		return err
 	}
+
+	// With a limit, the ids of the oldest letters give both the count and the highest id. Without one, only the
+	// newest id is read, and a second statement counts the letters.
 	f, letters := sel.Filter, s.tables().letters
 	f.OldestFirst, f.Limit = f.Limit > 0, max(f.Limit, 1)
 	ids, err := letters.IDs(ctx, tx, f)

@@ -50,6 +50,9 @@ func (s Store) Start(ctx context.Context, db inbox.DB, sel Selection, cfg Config
 	return st.Job, nil
 }
 
+// start creates a job and stores its list. Unique indexes on two hashes refuse it if the same decision on the
+// same selection was started before, or if a job with the same filter is running. It then returns that other
+// job with [ErrStarted].
 func (s Store) start(ctx context.Context, tx pgx.Tx, sel Selection, cfg Config) (status, error) {
 	filter, err := json.Marshal(sel.Filter)
 	if err != nil {
@@ -78,13 +81,16 @@ func (s Store) start(ctx context.Context, tx pgx.Tx, sel Selection, cfg Config) 
 	}
 }
 
-// fill stores the list of a new job.
+// fill stores the list of a new job: the oldest letters of the selection, without those that have failed
+// after the selection was made. It also deletes a few jobs that ended long ago.
 func (s Store) fill(ctx context.Context, tx pgx.Tx, job int64, sel Selection) (status, error) {
 	f := sel.Filter
 	f.OldestFirst, f.Before = true, sel.LastID+1
 	var total int64
 	for total < sel.Count {
-		f.Limit = int(min(sel.Count-total, 1<<30)) + itemsAtOnce // some of them may have failed since
+		// It reads more ids than it needs, because add_items.sql leaves out the letters that have failed since.
+		// The cap keeps the limit within an int of 32 bits.
+		f.Limit = int(min(sel.Count-total, 1<<30)) + itemsAtOnce
 		ids, err := s.tables().letters.IDs(ctx, tx, f)
 		if err != nil {
 			return status{}, err

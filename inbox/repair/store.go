@@ -60,7 +60,8 @@ func (s Store) tables() *tables { return cmp.Or(s.t, defaultTables) }
 
 func (s Store) sql(name string) string { return s.tables().sql(name) }
 
-// inTx runs f in a transaction that sees the commits that it waited for.
+// inTx runs f in a transaction. It is READ COMMITTED, so that after a wait for a lock, f sees the commit of
+// the lock's holder.
 func inTx(ctx context.Context, db inbox.DB, f func(pgx.Tx) error) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, f)
 }
