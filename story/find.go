@@ -142,8 +142,8 @@ func (f *finder) readCandidates(ctx context.Context) error {
 	return err
 }
 
-// causes returns all ids of the found messages. An event or a timer that such a message has written has one
-// of them as its causation id.
+// causes returns the search text and all ids of the found messages. An event or a timer that such a message
+// has written has one of them as its causation id.
 func (f *finder) causes() (ids []string) {
 	// The search text can be a cause although no message was found under it. That message's claim may be
 	// purged, or the inbox's Config.ID may have given the message another id.

@@ -159,7 +159,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 }
 
 // isKnown reports whether a call needs no resolution. A failed or ready call is sent by the next attempt of
-// its message. A done call needs one only if it has an error, which means that its result was not kept.
+// its message. A done call needs a resolution only if its result was not kept, and it then has an error.
 func isKnown(r *calls.Record) bool {
 	return r.State == calls.Failed || r.State == calls.Ready || r.State == calls.Done && r.Error == ""
 }

@@ -82,8 +82,8 @@ func complete(ctx context.Context, words []string, w io.Writer) {
 }
 
 // rejoin undoes the way in which bash splits -flag=value and URLs into several words.
-// Bash replaces only the text after the last separator of a word. kept is the rest of the last word, such as
-// "-state=", which the caller must remove from each candidate.
+// Bash replaces only the text after the last separator of a word. kept is the last word up to and including
+// that separator, such as "-state=". The caller must remove it from each candidate.
 func rejoin(parts []string) (words []string, kept string) {
 	isBreak := func(part string) bool { return part != "" && strings.Trim(part, "=:@") == "" }
 	for i, part := range parts {

@@ -64,8 +64,8 @@ func applyConnDefaults(config *pgx.ConnConfig) {
 		config.RuntimeParams["application_name"] = "semel"
 	}
 	if config.DefaultQueryExecMode == pgx.QueryExecModeCacheStatement {
-		// This mode keeps no prepared statement on the server. So it is safe behind a pooler such as PgBouncer,
-		// and it is fast enough for a command.
+		// CacheDescribe keeps no named prepared statement on the server. So it is safe behind a pooler such as
+		// PgBouncer, and it is fast enough for a command.
 		config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	}
 }

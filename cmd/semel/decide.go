@@ -33,7 +33,8 @@ type proposal[ID comparable] struct {
 	// noun is the plural for the rows, such as "events".
 	noun string
 
-	// will names the action in the preview, such as "replay", and did in the report, such as "discarded".
+	// The field will names the action in the preview, such as "replay". The field did names it in the report,
+	// such as "queued for replay".
 	will, did string
 
 	// why has the reason for each row that stayed unchanged. For a row without an entry, the reason is the

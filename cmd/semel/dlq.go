@@ -18,8 +18,8 @@ import (
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
-// A dead letter, or "letter", is a message that could not be handled. It is kept with its reason until an
-// operator replays or discards it. This file lists and shows letters; dlq_decide.go changes them.
+// A dead letter, or "letter", is a message that could not be handled. It is stored with its reason, and stays
+// open until an operator replays or discards it. This file lists and shows letters; dlq_decide.go changes them.
 
 func dlqCommands() []command {
 	return []command{

@@ -47,8 +47,8 @@
 //   - errors, outermost first: the last attempt's error, and the errors that it wraps.
 //
 // "semel dlq list" is ordered by ID, so a failed replay does not move a letter. In "semel dlq groups",
-// "ended" means that no letter of the group has failed for five minutes. A group that got a new
-// letter in the last minute has a rate, and any other is "recent".
+// a group has a rate if it grows by more than one letter a minute, and got a new letter in the last minute.
+// Any other group is "recent" if one of its letters has failed in the last five minutes, and otherwise "ended".
 //
 // "semel dlq edit" warns of an empty payload, of invalid JSON in a JSON message, and of a completed
 // call. With -payload - it reads standard input. Without -yes, "semel dlq purge" counts the letters,
@@ -61,7 +61,7 @@
 // RabbitMQ queue that is a stream, and unsafe values of client_encoding and
 // standard_conforming_strings.
 //
-// The problems that "semel check" reports, such as open dead letters, are only warnings for the doctor.
+// The concerns that "semel check" reports, such as open dead letters, are only warnings for the doctor.
 // So the doctor does not block the deploy that mends them. Lost commits do count as a problem.
 //
 // A consumer records its consumer group when it gets its first partition, except in shadow mode or in

@@ -74,7 +74,7 @@ func erase(c *invocation) runFunc {
 		e.Apply = f.yes
 		e.Progress = func(table string, rows int64) {
 			text := fmt.Sprintf("%s: %s searched", table, display.Count(rows, "row"))
-			if table == "" { // the erasure searches no table at the moment
+			if table == "" {
 				text = "waiting for running processes to write their activity"
 			}
 			line.Unknown(text)

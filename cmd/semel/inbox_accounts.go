@@ -15,9 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 )
 
-// semel inbox accounts shows for whom messages wait. An account is the name of a circuit breaker, such as that
-// of one customer at a provider. Its line is the stored messages that wait for that breaker, or for its rate
-// limit. A waiter is a message of a line that is the first of its key.
+// semel inbox accounts lists the accounts for which messages wait. An account is the name of a circuit breaker,
+// such as that of one customer at a provider. Its line is the stored messages that wait for that breaker, or for
+// its rate limit. A waiter is a message of a line that is the first of its key.
 
 const accountsNote = `An account is the name of a circuit breaker, so it can also be a whole provider. It is down while
 that breaker is open, and otherwise limited. Its state is unknown unless a process of its consumer reports.

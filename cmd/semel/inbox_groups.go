@@ -15,7 +15,7 @@ import (
 )
 
 // In this file, a group is the stored messages that wait for a retry and agree in consumer, type and the cause
-// of their last failure. A survey of package retrying finds the groups.
+// of their last failure. [retrying.Store.Survey] finds the groups, and its result is a survey.
 
 // partialSurvey is the note for a survey that has not examined all messages, and so may miss groups.
 const partialSurvey = "only the messages that are due first were examined: -search finds rare causes"

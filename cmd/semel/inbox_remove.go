@@ -71,8 +71,8 @@ func inboxRemove(c *invocation) runFunc {
 }
 
 // chooseStored returns the stored messages with these ids and sequence numbers or, without any, all that
-// match f. A match leaves out scheduled timers, which are not due yet, unless withTimers is set. An operator
-// who clears a backlog does not mean those timers.
+// match f. In the latter case it leaves out scheduled timers, which are not due yet, unless withTimers is set.
+// An operator who clears a backlog does not mean those timers.
 func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbox.Filter, ids []string, seqs []int64, withTimers bool) (records []inbox.Record, err error) {
 	if len(ids)+len(seqs) > 0 {
 		named, err := loadStored(ctx, conn, store, f.Consumer, ids, seqs)

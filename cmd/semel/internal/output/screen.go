@@ -22,7 +22,7 @@ func terminalOf(w io.Writer) *os.File {
 }
 
 // screenWidth returns the width of the terminal w, or [ScreenWidth] if it is unknown. It returns at least
-// usualColumns, and so lets a narrower terminal wrap the lines. Cells that fit it would be unreadable.
+// usualColumns, because shorter cells would be unreadable. A narrower terminal then wraps the lines.
 func screenWidth(w io.Writer) int {
 	f := terminalOf(w)
 	if f == nil {
