@@ -147,7 +147,7 @@ func (e *Event) inherit(by *handler.Cause) {
 
 // inheritTrace adds the valid part of a trace context to the event's headers. ofAttempt has the trace
 // context of the handler's own attempt. Without one, the event inherits from received, the headers of the
-// handled message. A header that the caller has set takes precedence, and its slice is not changed.
+// handled message. A header that the caller has set takes precedence. The caller's slice is not changed.
 func (e *Event) inheritTrace(received, ofAttempt handler.Headers) {
 	trace, altered := msgrow.Trace(received)
 	if own, _ := msgrow.Trace(ofAttempt); own != nil {

@@ -78,8 +78,9 @@ func columns(rows []row) []any {
 	}
 }
 
-// arrays returns the three header columns, which are all NULL without headers. tags has one letter for each
-// header: its AMQP type, or msgrow.NoTag. It is NULL if no header has a tag.
+// arrays returns the three header columns. They are all NULL if there are no headers, and the payload is
+// not encoded. tags has one letter for each header, such as its AMQP type or msgrow.NoTag. It is NULL if
+// no header has a tag.
 func (r *row) arrays() (names []string, values [][]byte, tags *string) {
 	if len(r.Headers) == 0 && !r.stored.Encoded {
 		return nil, nil, nil

@@ -125,8 +125,8 @@ func (w Writer) insert(rows []row) (statement string, args []any) {
 }
 
 // wakeAfter arranges the wake-up of the relays after a write. Inside a handler, the wake-up waits for the
-// handler's transaction. Elsewhere the writer cannot see the commit. It then sends the default hint at
-// once, and does not call the function of [Writer.AfterCommit].
+// handler's transaction. Elsewhere the writer cannot see the commit, so it wakes the relays at once. If
+// [Writer.AfterCommit] has replaced that wake-up, a write outside a handler wakes no relay.
 func (w Writer) wakeAfter(ctx context.Context) {
 	if w.wake == nil {
 		control.AtTxEnd(ctx, &w.queries().hint)

@@ -104,7 +104,7 @@ func firstAndLast(lines []Line) (first, last time.Time) {
 		if at.IsZero() {
 			at = Finite(l.Row.DiscardedAt)
 		}
-		if y := at.Year(); at.IsZero() || y > 9999 || y < 0 { // The manifest's JSON cannot hold such a time.
+		if y := at.Year(); at.IsZero() || y > 9999 || y < 0 { // It was set by hand, and JSON cannot encode it.
 			continue
 		}
 		if first.IsZero() || at.Before(first) {

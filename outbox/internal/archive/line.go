@@ -125,7 +125,7 @@ const (
 	checksumSize  = len(checksumBegin) + 8 + len(checksumEnd)
 )
 
-// withChecksum adds the checksum to a JSON object, as its last field. It covers all bytes before that field.
+// withChecksum adds a last field to a JSON object, with the checksum of all bytes before that field.
 func withChecksum(object []byte) []byte {
 	open := object[:len(object)-1] // without }
 	return fmt.Appendf(open, "%s%08x%s", checksumBegin, checksum(open), checksumEnd)

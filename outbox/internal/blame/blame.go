@@ -103,8 +103,8 @@ func (j *Judge) Ticket() int64 {
 	return j.tickets
 }
 
-// InOutage reports whether the broker seems to be down: at least outageAfter attempts that were sent after
-// the last confirmed one have failed, and an outage may be the cause.
+// InOutage reports whether the broker seems to be down. That takes outageAfter new failures that may be an
+// outage, all of attempts that were sent after the last confirmed one.
 func (j *Judge) InOutage() bool { return j.doubts[0] > j.confirmed }
 
 // WorthRetrying reports whether another attempt of a suspect can lead to a verdict.
@@ -125,7 +125,7 @@ func (j *Judge) Confirm(h *History, ticket int64) {
 		return
 	}
 
-	// The event has failed before and works now, so the cause of its failures was an outage.
+	// The event has failed before and works now, so the judge takes its failures for an outage.
 	if h.firstStreak != nil {
 		h.firstStreak.outage, h.lastStreak.outage = true, true
 	}
@@ -159,7 +159,7 @@ func (j *Judge) fail(h *History, ticket int64, symptom int) bool {
 }
 
 // doubt makes the event a suspect, because its last failure may be an outage. Only a new failure is
-// evidence of an outage: its ticket replaces the lowest one in j.doubts. A repeated failure adds none.
+// evidence of an outage. Its ticket replaces the lowest one in j.doubts, if it is higher.
 func (j *Judge) doubt(h *History, isNew bool) {
 	h.suspect, h.blamed, h.due = true, 0, time.Time{}
 	if isNew {

@@ -29,8 +29,8 @@ type Rows struct {
 func (s *Set) Merge(rows Rows, inMemory func(seq int64) bool) (ended []Event) {
 	s.noteIncomplete(rows.Leases, rows.Incomplete)
 
-	// Drop the blocks that the table no longer has. If the rows of a type are incomplete, such a block may
-	// still exist, so it does not count as ended. That type stops instead.
+	// Drop the stored blocks that rows lacks. If the rows of a type are incomplete, the table may still
+	// have such a block, so it does not count as ended. That type stops instead.
 	for a, b := range s.blocks {
 		_, found := rows.ByAggregate[a]
 		gone := !found && rows.Leases.Has(b.head.Lease)

@@ -99,7 +99,7 @@ func (r *reader) trimQueue(stream *stream, now time.Time) bool {
 		return false
 	}
 
-	// Each aggregate keeps an equal number of its first events. places counts the events seen so far.
+	// Each aggregate may keep the same number of its first events. places counts its events so far.
 	places := make(map[blocked.Aggregate]int)
 	stream.queue = slices.DeleteFunc(stream.queue, func(e *event) bool {
 		places[e.aggregate]++

@@ -119,7 +119,7 @@ func (r *reader) readTable(ctx context.Context, p *plan) (delay time.Duration, e
 		got, err := r.readFrom(ctx, c, p)
 		got, err = r.rangeLimit.adapt(c, got, err)
 		if err != nil || got.torn {
-			// The cursor returns to where this read began, and the next poll repeats the read.
+			// The read does not count, so the cursor must not move past its start.
 			r.advance(c, p, progress{last: c.after, more: true, torn: got.torn})
 			r.torn = err == nil
 			return 0, err

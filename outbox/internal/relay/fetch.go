@@ -33,7 +33,7 @@ type page struct {
 	events    []*event
 	truncated bool // truncated is set if the read stopped at maxRead, so that rows may be missing.
 
-	// server has answered the read. [table.awaitStandby] waits for its standby.
+	// server is the one that answered the read. [table.awaitStandby] waits for its standby.
 	server durable.Server
 }
 

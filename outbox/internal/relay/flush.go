@@ -19,7 +19,7 @@ const flushPoll = 20 * time.Millisecond
 //
 // It reads the table and not the relay's memory, because other relays own some of the shards.
 func (r *Relay) Flush(ctx context.Context) error {
-	// last is the highest sequence number to wait for. The first successful read sets it.
+	// last is the highest sequence number to wait for. Each read that finds a pending event sets it.
 	last, notified := int64(math.MaxInt64), false
 	for {
 		newest, err := r.newestPending(ctx, last)

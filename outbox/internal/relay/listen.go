@@ -49,8 +49,8 @@ type listener struct {
 	written, hinted signal
 }
 
-// run stays subscribed until ctx ends, and logs the faults of the connection. The relays of a pool share
-// that connection, which sends the signals itself, see listenconn.go.
+// run stays subscribed until ctx ends, or a test shows that notifications do not arrive. The relays of a
+// pool share one connection, which sends the signals itself (see listenconn.go). run logs its first failure.
 func (l listener) run(ctx context.Context) {
 	sub := &subscriber{channel: ChannelOf(l.cfg.Schema), written: l.written, hinted: l.hinted, broken: make(chan error, 1)}
 	conn := l.listenConns.join(ctx, l.env, sub)

@@ -23,7 +23,7 @@ type reader struct {
 
 	reloader     *reloader     // reloader loads the aggregates that wait behind a failed event.
 	follower     *follower     // follower chooses between PostgreSQL's log and the table.
-	stoppedTypes *stoppedTypes // stoppedTypes reports the types with too many such aggregates.
+	stoppedTypes *stoppedTypes // stoppedTypes reports the types with too many waiting aggregates.
 	rangeLimit   rangeLimit    // rangeLimit shortens the reads while dead rows make them slow.
 	pollInterval pollInterval  // pollInterval chooses the delay between polls.
 
@@ -150,7 +150,7 @@ func (r *reader) wakeDelay() time.Duration {
 
 // nextPollDelay returns the delay after a poll that has read the table or the log. If more events follow,
 // the next poll starts at once. The exception is a poll that has only skipped the backlog of a type that
-// has fallen behind: the reader then waits for the time that [reader.advance] has set.
+// has fallen behind: the reader then waits, at most until the time that [reader.advance] has set.
 func (r *reader) nextPollDelay(p *plan, found progress) time.Duration {
 	s := r.state
 	s.mu.Lock()

@@ -40,8 +40,8 @@ type reloader struct {
 	due time.Time // due is when all blocks are read again.
 }
 
-// reload runs before each read of the reader. It loads the blocks of the leases that are not loaded yet,
-// or those of all leases if that is due.
+// reload runs in each poll, before the reader reads events. It loads the blocks of the leases that are not
+// loaded yet, or those of all leases if that is due.
 func (r *reloader) reload(ctx context.Context) error {
 	began := time.Now()
 	all := !began.Before(r.due)
