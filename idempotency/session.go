@@ -35,8 +35,8 @@ type session struct {
 }
 
 // trials lets one request at a time try its claim, the insert of its key's row, after a claim has run out
-// of time. Tenants with a schema each may share a pool. If the table of one tenant is locked, its waiting
-// requests would otherwise hold the permits and connections of all tenants.
+// of time. This matters if several tenants, each with its own schema and [Keys], share a pool. If the table
+// of one tenant is locked, its waiting requests would otherwise hold the shared permits and connections.
 type trials struct {
 	needed atomic.Bool         // the latest claim has run out of time
 	turn   *semaphore.Weighted // has size 1; a request holds it until its claim has ended

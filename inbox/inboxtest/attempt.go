@@ -83,8 +83,8 @@ func (a *attempt) beforeStatement(sql string) {
 	a.statements++
 }
 
-// afterStatement records a failed statement. A missing row or a failed scan does not count, because the
-// server has executed the statement.
+// afterStatement records a failed statement, except one that sets, releases or rolls back to a savepoint.
+// A missing row or a failed scan does not count, because the server has executed the statement.
 func (a *attempt) afterStatement(sql string, err error) {
 	executed := err == nil || errors.Is(err, pgx.ErrNoRows) || errors.As(err, new(pgx.ScanArgError))
 	if executed || isSavepoint(sql) {

@@ -40,8 +40,8 @@ func (c *check) maxBatch() int {
 
 // batched delivers the first messages of all keys together, then the second ones, and so on.
 func (s *scenario) batched(ctx context.Context) error {
-	// This inbox bypasses [scenario.handle]. That wrapper uses the transaction to follow the statements, and
-	// middleware that uses the transaction splits the batches.
+	// This inbox bypasses [scenario.handle], which uses the transaction to follow the statements. After any
+	// middleware has used the transaction, a set-based handler gets its messages one by one.
 	err := s.open(1, s.maxBatch(), func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		return withShortDelay(s.handler(ctx, tx, msg))
 	})

@@ -61,7 +61,6 @@ func (r *rendezvous) hold(ctx context.Context, _ *attempt, err error) error {
 	}
 }
 
-// leave records that a lane has ended.
 func (r *rendezvous) leave() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

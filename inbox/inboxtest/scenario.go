@@ -143,7 +143,8 @@ func (s *scenario) deliver(ctx context.Context, h hooks, messages ...*handler.Me
 
 // abort runs the handler once, and injects f at the statement with that index. It then cancels the
 // delivery, so that the inbox rolls back and counts no attempt. injected is false if the handler sent too
-// few statements, or if f is noFault.
+// few statements, or if f is noFault. It is also false if the handler returns a permanent error after the
+// fault. abort then cancels nothing, and the message becomes a dead letter.
 func (s *scenario) abort(ctx context.Context, msg *handler.Message, f fault, statement int) (injected bool, err error) {
 	errInjected, errCompleted := errors.New("fault injected"), errors.New("handler completed")
 	ctx, stop := context.WithCancelCause(ctx)

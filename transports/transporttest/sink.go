@@ -66,8 +66,8 @@ type Sink struct {
 	// faults lists the source's violations of the contract.
 	faults []string
 
-	// changed is closed and replaced at each change of these fields. It works like a sync.Cond, but a
-	// goroutine can wait for it in a select, together with a deadline.
+	// notify closes and replaces changed, to announce a change of these fields. The channel works like a
+	// sync.Cond, but a goroutine can wait for it in a select, together with a deadline.
 	changed chan struct{}
 }
 

@@ -49,8 +49,8 @@ type Handler struct {
 	counts counters     // for Stats
 	memory memory       // bounds the bodies of all requests together
 
-	// storer is the argument in of NewHandler. If it is an inbox, it is told how each request ends, also if
-	// the messages go to [Config.Accept].
+	// storer is the first argument of NewHandler. If it is an inbox or embeds one, it is told how each request
+	// ends, also if the messages go to [Config.Accept].
 	storer Storer
 
 	// refused limits the log lines of each reason for a refusal separately, so that a scanner's requests
@@ -122,7 +122,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		signed, end, check = h.verify(ctx, r, body)
 	}
 	if end == pending {
-		// The context tells the inbox to store the messages during a pause, and how long to keep their records.
+		// The context tells the inbox how long to keep the records of the messages. It also tells the inbox
+		// to store the messages, not to refuse them, while an operator has paused the consumer.
 		end = h.receive(control.WithRetention(control.AsWebhook(ctx), h.traits.retention), r, body, signed)
 	}
 	if end != settled { // the events of a settled request are already counted

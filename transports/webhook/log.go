@@ -44,7 +44,6 @@ type refusalLimiters struct {
 	byCause map[refusalCause]*logLimiter
 }
 
-// refusalCause is the reason why a request was refused.
 type refusalCause struct {
 	end   disposition
 	check string // the text of a [checkError], or ""

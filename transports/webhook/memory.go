@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// freeBytes is the size of a body's first buffer, which needs no reservation. It can be ignored, because
-	// the connection's own buffers are larger.
+	// freeBytes is the largest size of a body's first buffer. That buffer needs no reservation, because the
+	// connection's own buffers are larger.
 	freeBytes = 4 << 10
 
 	// minHalf is the least size of each half of a handler's memory.
@@ -21,10 +21,10 @@ var errNoRoom = errors.New("other requests fill the handler's memory")
 // memory bounds the bytes that the bodies of a handler's requests take together. [Handler.readWithin] reserves
 // them. It is safe for concurrent use.
 //
-// The memory has two halves. A request reserves bytes in the half growing as its body arrives, so a sender
-// cannot take memory by only announcing a length. But unfinished bodies could fill that half, and wait for
-// each other for ever. So a body that cannot grow there moves to the half whole. It waits until it can reserve
-// its whole length at once, and then needs nothing more.
+// The memory has two halves, named growing and whole. A request reserves bytes in the first half as its body
+// arrives, so a sender cannot take memory by only announcing a length. But unfinished bodies could fill that
+// half, and wait for each other. So a body that cannot grow there moves to the second half. It waits until it
+// can reserve its whole length at once, and never waits again.
 type memory struct{ growing, whole *semaphore.Weighted }
 
 func newMemory(maxBody int64) memory {
@@ -38,7 +38,8 @@ type room struct {
 	growing, whole int64
 }
 
-// grow tries to raise the reservation to size bytes, and reports whether it has succeeded. It never waits.
+// grow tries to raise the reservation to size bytes, and reports whether the request may go on. It never waits.
+// After awaitWhole it reserves nothing more, and returns true for any size.
 func (r *room) grow(size int64) bool {
 	if r.whole > 0 {
 		return true
@@ -50,7 +51,7 @@ func (r *room) grow(size int64) bool {
 	return fits
 }
 
-// awaitWhole waits for size bytes in the half whole, and then frees the request's earlier reservation.
+// awaitWhole waits for size bytes in the second half, and then frees the request's earlier reservation.
 func (r *room) awaitWhole(ctx context.Context, size int64) error {
 	if r.memory.whole.Acquire(ctx, size) != nil {
 		return errNoRoom

@@ -146,8 +146,8 @@ func groupByKey(msgs []*handler.Message) [][]int {
 	return groups
 }
 
-// publish sends one message, once a slot is free and p.health allows a request. Otherwise the message is
-// not at fault, so its error has the mark [handler.BrokerDown].
+// publish sends one message. If no slot becomes free, or p.health holds the request back, the message is not
+// at fault. Its error then has the mark [handler.BrokerDown].
 func (p *Publisher) publish(ctx context.Context, msg *handler.Message) error {
 	if msg == nil {
 		return handler.Permanent(errors.New("publish to a webhook: message is nil"))

@@ -136,7 +136,7 @@ func percentEncoded(text string, more ...byte) string {
 	return string(out)
 }
 
-// checkID rejects an id that a receiving inbox would not accept.
+// checkID rejects an invalid message id. It has the same rules as dedup.CheckID.
 func checkID(id string) error {
 	switch {
 	case strings.TrimSpace(id) == "":

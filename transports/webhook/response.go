@@ -66,7 +66,7 @@ func isUnrouted(status int) bool {
 //   - [handler.Permanent]: a retry of this message cannot help.
 //   - [handler.BrokerDown]: the request was not sent, so the message is not at fault.
 //   - [handler.Unavailable]: several messages have failed in a row, so the endpoint is probably at fault.
-//   - No mark: the message has used an attempt.
+//   - No mark: the attempt has failed, and the message may be at fault.
 //
 // A retryable failure also gets a symptom, such as its status. The relay uses the symptom to see whether
 // an event fails in the same way as before.

@@ -32,7 +32,7 @@ var (
 	errTooMany   = errors.New("body has too many parts")
 )
 
-// checkError adds a description of the failed check to one of those errors. Only the log shows it, not the
+// checkError adds a description of the failed check to an error of verify. Only the log shows it, not the
 // response. The description must quote no part of the request. The request is untrusted, and the handler
 // keeps a log limiter for each distinct description, so their number must stay small.
 type checkError struct {
