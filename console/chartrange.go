@@ -82,8 +82,8 @@ func fittingRange(now, began time.Time) timeRange {
 }
 
 // startOf returns the start of the first concern, or zero. A concern is a problem that package health has
-// found. One of the kind [health.Held] counts only if there is no other kind, because its start keeps moving:
-// it is the start of the longest current wait for a circuit breaker.
+// found. A concern of the kind [health.Held] counts only if there is no other kind, because its start keeps
+// moving: it is the start of the longest current wait for a circuit breaker.
 func startOf(concerns []health.Concern) time.Time {
 	if len(concerns) == 0 {
 		return time.Time{}

@@ -96,9 +96,9 @@ func (s *snapshot) addRows(concerns []health.Concern) {
 }
 
 // mergeRejections avoids two rows for one problem. When a dependency rejects a consumer's credentials, the
-// consumer may have a row for that outage, and another for the dead letters that it has caused. Only the row
-// of the letters stays. It takes the higher of both places, because a few old letters alone would rank a
-// lasting outage too low.
+// consumer may have a row for that outage, and another for the dead letters that the rejection has caused.
+// Only the row of the letters stays. It takes the higher of both places, because a few old letters alone
+// would rank a lasting outage too low.
 func mergeRejections(rows []*row) []*row {
 	for _, r := range slices.Clone(rows) {
 		// The row of an outage with several accounts stays, because no other row names them all.

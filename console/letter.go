@@ -102,7 +102,8 @@ func (h *Handler) decideLetter(ctx context.Context, r *request) error {
 }
 
 // changeLetter runs change if the letter is still as the operator saw it. It first compares the form's
-// version with l. The database that change receives then compares l with the row, under the row's lock.
+// version with l. Then change gets a wrapper of the pool, which compares l with the row under the
+// row's lock.
 func (h *Handler) changeLetter(ctx context.Context, r *request, l *dlq.Letter, change func(inbox.DB) error) error {
 	page := link("message", "letter", l.ID)
 	err := inbox.ErrNoDeadLetter // stays if the operator's page was out of date

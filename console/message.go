@@ -37,7 +37,7 @@ type messageView struct {
 	Subject string // the id or key whose story is shown
 	Story   *story.Story
 	Summary summary
-	Lanes   int // the number of lanes in the timeline
+	Lanes   int // the number of columns in the timeline: see timeline.go
 	Moments []*moment
 	Panels  []*letterPanel // the story's dead letters, with their buttons
 
@@ -108,9 +108,9 @@ func (h *Handler) messagePage(ctx context.Context, r *request) (err error) {
 	return r.show("message", v)
 }
 
-// findByLetter sets the story that includes a dead letter. It prefers the story of the letter's key. That of
-// a busy key may be cut off before this letter, so findByLetter then tries the message's id. If neither story
-// has the letter, it sets an empty one.
+// findByLetter sets the story that includes a dead letter. It prefers the story of the letter's key. If the
+// key has many messages, its story may be cut off before this letter, so findByLetter then tries the message's
+// id. If neither story has the letter, it sets an empty one.
 func (h *Handler) findByLetter(ctx context.Context, v *messageView, l *dlq.Letter) error {
 	for _, subject := range []string{string(l.Message.Key), l.Message.ID} {
 		found, err := h.stories.Find(ctx, h.pool, subject)

@@ -13,8 +13,8 @@ type overview struct {
 	// Handled counts the messages that all consumers handle in a minute.
 	Handled health.Count
 
-	// Checkup has the findings of semel doctor. It is nil until the checks have succeeded once. CheckupError
-	// is set if their last run failed.
+	// Checkup has the findings of semel doctor. It is nil until the checks have succeeded once, and while the
+	// snapshot cannot be read. CheckupError is set if their last run failed.
 	Checkup      *checkup
 	CheckupError string
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/display"
 )
 
-// These limit the bytes of a dead letter's payload on a page. A download has no limit.
+// These limit the bytes of a payload, or of a provider's answer, on a page. A download has no limit.
 const (
 	maxShown    = 64 << 10  // shown as text
 	maxDumped   = 1 << 10   // shown as a hex dump

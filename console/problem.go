@@ -17,7 +17,8 @@ type problem struct {
 	Status      int
 	Title, Text string
 
-	// Faster is set if the action was refused because of an earlier decision, and the audit has that decision.
+	// Faster is set only if the operator's page was out of date. It is the newest decision that has changed the
+	// object of the action, or nil if the audit has none.
 	Faster *audit.Decision
 
 	// Next is the address of the page with the current state. It may be empty.

@@ -39,9 +39,9 @@ func (s Store) Retire(ctx context.Context, db inbox.DB, consumer, by string) err
 	return nil
 }
 
-// DecideLoss records the operator's answer to a loss, which means that the database no longer has commits
-// whose messages were acknowledged. With [lostcommits.GoBack], the consumer reads those messages again. With
-// [lostcommits.Accept], it continues without them.
+// DecideLoss records the operator's answer to a loss. A loss usually means that the database no longer has the
+// commits of acknowledged messages; [lostcommits.Loss] has the other cases. With [lostcommits.GoBack], a Kafka
+// consumer reads the messages again. With [lostcommits.Accept], the consumer continues without them.
 //
 // DecideLoss returns [ErrUnchanged] if another decision came after l was read, or if the answer does not
 // apply: see [lostcommits.Store.Decide].

@@ -30,7 +30,7 @@ func (s Store) AsSeen(db inbox.DB, letter *dlq.Letter) inbox.DB {
 	return letterDB{DB: db, lock: s.sql("lock_letter"), seen: letter}
 }
 
-// letterDB is a database whose transactions are each a [letterTx].
+// letterDB wraps each transaction that it begins in a [letterTx].
 type letterDB struct {
 	inbox.DB
 	lock string

@@ -73,8 +73,8 @@ func unsplit(owners []Owner, consumer string) Finding {
 	return f
 }
 
-// coverage checks that each of a consumer's count buckets has exactly one owner. A database in which the
-// consumer reads Kafka without buckets owns them all.
+// coverage checks that each bucket of a consumer has exactly one owner. count is the number of buckets. A
+// database in which the consumer reads Kafka without buckets owns them all.
 func coverage(owners []Owner, consumer string, count int) []Finding {
 	f := Finding{Check: BucketCheck, Consumer: consumer, Level: Problem}
 	ownersOf := make([][]string, count)

@@ -15,8 +15,8 @@
 // names such a client, or the role may not see the clients' state, the result is "not checked".
 //
 // If the setting is empty and the connection string expects a failover, the result is "not checked"
-// too. If an asynchronous standby is connected in that case, the result is a warning. It is no problem,
-// because that standby may be only a read replica.
+// too. If an asynchronous standby is connected in that case, the result is a [Warning]. It is not a
+// [Problem], because that standby may be only a read replica.
 //
 // A connection string with several hosts gets a warning if it lacks a parameter that a failover needs, or
 // has a timeout above 5 s.

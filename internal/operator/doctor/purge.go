@@ -28,7 +28,8 @@ func Purges(ctx context.Context, db DB, schemaName string, consumers []Consumer)
 			findings = append(findings, f)
 			continue
 		}
-		var recently, old bool // the consumer has purged in the last day; a record has been expired for a day
+		// recently is set if the consumer has purged in the last day. old is set if a record expired over a day ago.
+		var recently, old bool
 		if err := db.QueryRow(ctx, overdue, dedup.ConsumerID(c.Name), c.Retention).Scan(&recently, &old); err != nil {
 			f = QueryFailed(purgeCheck, "", fmt.Errorf("find overdue records: %w", err))
 			f.Consumer = c.Name

@@ -90,8 +90,8 @@ func (s *State) isMended(a *Alarm) bool {
 	return a.SucceededAt.After(a.SeenAt) && s.hasLasted(a.SeenAt, currentFor)
 }
 
-// stands reports whether the condition still holds. While a lasting condition holds, a process records it
-// again with each write. So its streak must have a recent occurrence, and no later success.
+// stands reports whether a lasting condition still holds: a process has recorded it within [repeatedWithin],
+// and there has been no success since its streak began.
 func (s *State) stands(a *Alarm) bool {
 	return a.BeganAt.After(a.SucceededAt) && !s.hasLasted(a.SeenAt, repeatedWithin)
 }

@@ -99,7 +99,8 @@
 //
 // A success stays on record for 7 days by default. If the consumer has one, the messages must also keep
 // arriving for 2 minutes. As an exception, a burst of 10 is enough if its reason is new, and is not routine.
-// A routine reason counts only if it is new, or if it ends an hour of successes without an idle minute.
+// With a success on record, a routine reason counts only if it is new, or if it ends an hour of successes
+// without an idle minute.
 //
 // So a routine reason can go unreported. For example, scanners already send unsigned requests, and
 // a proxy then starts to remove the signature. Only the log and the count of refusals show that.

@@ -28,8 +28,8 @@ const (
 	panicsAtLeast = 3
 
 	// A failure counts as repeated if its message has failed repeatedAttempts times, or has failed again at
-	// least repeatedAfter after the first time. One short fault can fail all quick attempts, the first ones in
-	// memory. So both limits lie beyond the default quick attempts.
+	// least repeatedAfter after the first time. A message gets its first attempts quickly, in memory, and one
+	// short fault can fail them all. So the default quick attempts reach neither limit.
 	repeatedAttempts = 4
 	repeatedAfter    = time.Minute
 
@@ -323,7 +323,7 @@ func (j *judge) failures(c *Consumer) {
 	case f.Panics >= panicsAtLeast:
 		j.add(NeedsPerson, panicking(c))
 	case !streak.IsZero() && (f.Since.IsZero() || f.Since.Sub(streak) >= time.Minute):
-		// No stored message has failed as early as the streak's first minute, so the streak dates the concern.
+		// The stored messages give no start, or a later one than the streak. So the streak dates the concern.
 		found := failing(c, streak)
 		found.MayBeOlder = j.hasLasted(streak, history)
 		j.add(NeedsPerson, found)
@@ -352,7 +352,7 @@ func (j *judge) hadOutageWithin(c *Consumer, d time.Duration) bool {
 	return slices.ContainsFunc(c.Outages, func(p story.Pause) bool { return !j.hasLasted(p.EndedAt, d) && c.Lines.Of(&p) == nil })
 }
 
-// handledSince counts the handled messages from the minute that contains t.
+// handledSince counts the messages that were handled since the start of the minute that contains t.
 func (c *Consumer) handledSince(t time.Time) (n int64) {
 	for _, m := range c.Minutes {
 		if !m.At.Before(t.Truncate(time.Minute)) {

@@ -118,7 +118,8 @@ type Consumer struct {
 	Operator consumerpause.State
 
 	// Outages holds the times in which its processes waited, for example for the database or a dependency.
-	// They are open or have ended recently. The judge takes an operator's pause from Operator instead.
+	// They are open or have ended recently. The list also has the waits during an operator's pause, but
+	// [Consumer.Outage] ignores those.
 	Outages []story.Pause
 
 	// Alarms holds the conditions that its processes have met recently, the most frequent first.

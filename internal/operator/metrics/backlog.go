@@ -115,7 +115,7 @@ func (b *Backlog) checkPrivileges(ctx context.Context) {
 	}
 }
 
-// report adds the series [BacklogUp] for a table. It logs an error only if the previous read had none.
+// report adds the series [BacklogUp] for a table. It logs err only if the table's previous read did not fail.
 func (b *Backlog) report(ctx context.Context, s *Snapshot, table string, err error) {
 	if err != nil && !b.failing[table] && !errors.Is(ctx.Err(), context.Canceled) {
 		b.logger.WarnContext(ctx, "backlog not read: its metrics are missing", slog.String("table", table), slog.Any("error", err))

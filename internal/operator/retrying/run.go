@@ -62,8 +62,9 @@ func (s Store) RunNow(ctx context.Context, db inbox.DB, sel Selection, by string
 	}
 }
 
-// step examines the next stepSize messages whose ids follow after, in one transaction. It returns the last id
-// that it has examined, which is NULL if no message was left.
+// step examines up to stepSize messages in one transaction, in the order of their ids. The parameter after is
+// the last id of the previous step, or NULL at the start. step returns the last id that it has examined, which
+// is NULL if no message was left.
 func (s Store) step(ctx context.Context, db inbox.DB, sel Selection, by string, after pgtype.UUID) (last pgtype.UUID, r Result, err error) {
 	var chosen int64
 	err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {

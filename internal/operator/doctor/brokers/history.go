@@ -7,9 +7,9 @@ import (
 	"github.com/semel-go/semel/internal/operator/doctor"
 )
 
-// A consumer recognises a duplicate only while it keeps the message's id, which is for its retention. This
-// file compares that retention with the time for which a broker keeps messages. The checks of Kafka topics
-// and of RabbitMQ queues share it.
+// A consumer recognises a duplicate only while it keeps the message's id. That time is its retention. This
+// file compares the retention with the time for which a broker keeps messages. The checks of Kafka topics
+// and of RabbitMQ queues share this comparison.
 
 // margin is the time by which a consumer's retention must exceed the broker's. It allows for long
 // transactions and clock skew.
@@ -20,7 +20,7 @@ const forever time.Duration = -1
 
 // history describes how long a topic or queue keeps messages.
 type history struct {
-	// check names the check, and name the topic or queue.
+	// check is the name of the doctor's check. name is the name of the topic or queue.
 	check, name string
 
 	// holds is how long the broker keeps a message. It may be forever.

@@ -41,8 +41,8 @@ const (
 	managementTimeout = 10 * time.Second
 	maxAnswerBytes    = 4 << 20
 
-	// From RabbitMQ's major version limitSince on, a quorum queue has the delivery limit defaultLimit unless
-	// another is set.
+	// limitSince is the first major version of RabbitMQ whose quorum queues have a default delivery limit.
+	// defaultLimit is that limit.
 	limitSince   = 4
 	defaultLimit = 20
 )
