@@ -69,8 +69,8 @@ type assignment struct {
 	// ownerState is the owner state in the last commit, such as ownerRunning.
 	ownerState string
 
-	// pinned is set if the source has chosen the start position itself, instead of reading it from the
-	// group's commit. Such a position is committed even before the first record is fetched.
+	// pinned is set if the start position must be committed even before the first record is fetched. The
+	// source has then chosen that position itself, in [assignment.pin] or [assignment.continueFrom].
 	pinned bool
 
 	// topicID is the topic id of the latest fetch.

@@ -50,8 +50,8 @@ func (m *member) routeFetch(ctx context.Context, topic *kgo.FetchTopic, f *kgo.F
 		m.fail(err)
 	}
 	if ctx.Err() != nil {
-		// If findForeign has failed, its record must stay in the topic. So neither this fetch nor a later
-		// one of the same poll may move the offset past that record.
+		// If findForeign has failed at a record, the next Run must read that record again. So neither this
+		// fetch nor a later one of the same poll may move the offset past it.
 		return
 	}
 	expected, lost, ok := a.enqueue(f, topic.TopicID, foreign)

@@ -14,8 +14,9 @@ import (
 //
 // Only ownerRunning makes records suspect. Missing or unknown metadata is no
 // evidence of a crash. If such metadata made records suspect, the inbox would run a whole window of them
-// serially whenever a group migrates to Semel or a tool sets its offsets. If such an owner did crash, only
-// the next crash is detected, because this owner commits ownerRunning before its first delivery.
+// serially whenever a group migrates to Semel or a tool sets its offsets. So a crash that left such metadata
+// goes unnoticed. The next crash is detected, because the new owner commits ownerRunning before its first
+// delivery.
 const (
 	// ownerRunning means that records from the offset on may be in flight.
 	ownerRunning = kafkaowner.Running

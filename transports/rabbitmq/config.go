@@ -79,8 +79,8 @@ type SourceConfig struct {
 	DrainTimeout time.Duration
 
 	// HoldTime is how long one pause keeps the prefetched messages of a quorum queue. Keeping them is called
-	// a hold. They then return to the broker, which counts each return against its delivery limit. If
-	// negative, every pause returns them immediately. Defaults to 5 minutes, and to 1 minute for a source
+	// a hold. After that time they return to the broker, which counts each return against its delivery limit.
+	// If negative, every pause returns them immediately. Defaults to 5 minutes, and to 1 minute for a source
 	// that keeps order, because its standby gets no messages meanwhile.
 	//
 	// The inbox can end a pause to test a dependency in its Config.Gates, and the next pause starts a new

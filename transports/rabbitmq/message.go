@@ -34,7 +34,7 @@ func message(d *amqp.Delivery, queue string) *handler.Message {
 	}
 	msg.ReadHeaders()
 
-	// ReadHeaders prefers the id in a header. But a producer may have copied its headers from another
+	// ReadHeaders prefers the header message-id. But a producer may have copied its headers from another
 	// message, so the properties win if the ids differ. The header's id becomes the alias: see "Two ids" in
 	// the package comment.
 	if d.MessageId != "" && msg.ID != d.MessageId {

@@ -38,8 +38,8 @@ type sharedCheck struct {
 // registered, which is the error of registering the consumer, or nil.
 //
 // It runs after the registration, because the queue cannot be replaced unnoticed from then on: deleting it
-// cancels the consumer. While another exclusive consumer has the queue (errOccupied), refuseShared checks only
-// once, to detect a configuration that can never work.
+// cancels the consumer. While an exclusive source waits for another consumer to leave the queue (errOccupied),
+// refuseShared checks only once, to detect a configuration that can never work.
 func (c *consumer) refuseShared(ctx context.Context, conn *connection, registered error) error {
 	if errors.Is(registered, errOccupied) {
 		if c.shared.whileWaiting {

@@ -120,7 +120,7 @@ func (v *supervisor) run(ctx context.Context, work func(context.Context, *connec
 		}
 
 		// Each failure leads to the next node, because a node can accept connections and still fail each
-		// channel. Only a source that waits for another exclusive consumer stays with its node.
+		// channel. Only an exclusive source that waits for another consumer to leave stays with its node.
 		if len(v.link.nodes) > 1 && !errors.Is(err, errOccupied) {
 			v.index = (v.index + 1) % len(v.link.nodes)
 			if conn != nil {

@@ -39,8 +39,9 @@ type SourceConfig struct {
 	// UnwrapEventBridge reads an EventBridge event, also inside an unwrapped SNS envelope.
 	// Its detail becomes the payload. Its id, detail-type, source and time apply unless
 	// headers give these fields. The headers eventbridge-account, eventbridge-region, eventbridge-resource and
-	// eventbridge-replay-name hold the fields of those names, and further fields are dropped. A producer that
-	// puts an event again gets a new id. A replay from an archive, or a copy in another region, may get one too.
+	// eventbridge-replay-name hold its account, region, resources and replay-name. Further fields are dropped.
+	// A producer that puts an event again gets a new id. A replay from an archive, or a copy in another region,
+	// may get one too.
 	//
 	// A body that is no such event stays unchanged.
 	UnwrapEventBridge bool

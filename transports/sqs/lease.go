@@ -174,8 +174,8 @@ func (l *lease) untilRenewal(interval time.Duration) time.Duration {
 }
 
 // collect records answers until the deadline, or until all messages are answered, or the run's last
-// receive has ended. Once all messages of one FIFO group are answered, it waits at most for linger. It does
-// not return at each answer, because SQS charges for each request.
+// receive has ended. Once all messages of one group are answered, it waits at most for linger. On a standard
+// queue, each message is a group. collect does not return at each answer, because SQS charges for each request.
 func (l *lease) collect(deadline time.Time) {
 	due := time.After(time.Until(deadline))
 	var lingered <-chan time.Time

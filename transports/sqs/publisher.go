@@ -67,7 +67,7 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 		all[i] = p.prepare(msg)
 	}
 
-	// Each round sends at most one message of each key, and all its batches run concurrently.
+	// Each round sends at most one message of each key, and up to maxRequests batches at a time.
 	for round := link(all); len(round) > 0; round = successors(round) {
 		var requests errgroup.Group
 		requests.SetLimit(maxRequests)

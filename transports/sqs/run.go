@@ -26,8 +26,8 @@ type run struct {
 	// batch is the number of messages that a receive asks for.
 	batch int
 
-	// room limits the messages that the run holds to SourceConfig.Prefetch. A lease frees a message's room when
-	// it has deleted or released that message. helpers limits the goroutines of [run.help].
+	// room lets the run hold at most SourceConfig.Prefetch messages. A lease frees a message's room in
+	// [lease.drop]. helpers limits the goroutines of [run.help].
 	room, helpers *semaphore.Weighted
 
 	// helping and leasing count the goroutines of help and of the leases.
