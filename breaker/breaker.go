@@ -23,6 +23,15 @@
 //	panic, Goexit          none                   opens
 //	never returns          none                   admits the next trial after TrialTimeout
 //
+// These errors say nothing about the dependency, and have the effect of "cancelled by caller":
+//
+//   - handler.ErrNotPrepared, with which a handler asks the inbox to run it a second time.
+//   - An error that middleware returns in place of ErrNotPrepared.
+//   - [ErrOpen] of another breaker.
+//   - An error for which IsFailure returns false, if its method NotSent() bool returns true.
+//
+// If the caller's deadline has expired, the row "caller's deadline" applies to all but the first.
+//
 // If the state changed during a call, its result does not affect the state.
 //
 // # Several processes

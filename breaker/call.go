@@ -251,8 +251,8 @@ func (b *Breaker) refuse(c *Call, err error) {
 	}
 	b.refusals++
 
-	// The credentials are certainly wrong after enough refusals, if refusals have opened the breaker
-	// already, or if this one confirms the outage that another process met.
+	// The credentials count as wrong in three cases: there were enough refusals, refusals have opened the
+	// breaker already, or this one confirms the outage that another process met.
 	isCertain := b.refusals >= b.cfg.Refusals || b.refused || c.confirms
 	switch {
 	case isCertain && b.cfg.Refusals > 0:

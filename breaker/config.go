@@ -40,9 +40,10 @@ type Config struct {
 
 	// IsFailure reports whether the error of a call is the dependency's fault.
 	// Any other error counts as an answer, unless its method NotSent() bool
-	// returns true. IsFailure is not called for a caller's cancellation, a
-	// refusal, or [ErrOpen] of another breaker. If it is nil, all remaining
-	// errors are failures.
+	// returns true. IsFailure is not called for a caller's cancellation or
+	// deadline, a refusal, a rate limit, an error that the provider marks as
+	// stored, handler.ErrNotPrepared, or [ErrOpen] of another breaker. If it is
+	// nil, all remaining errors are failures.
 	IsFailure func(err error) bool
 
 	// OnChange is called for each state change, sequentially and in order. It

@@ -12,9 +12,9 @@ import (
 var errLate = errors.New("deadline passed before the request was sent: the process was suspended")
 
 // deadlineBody is a request body that fails after the request's deadline. While
-// a process is suspended, another process may repeat its request. The first one
-// must not send that request when it resumes. The context alone does not prevent
-// that, because its timer may not have fired yet.
+// a process is suspended, another process may repeat its request. The suspended
+// process must not send that request when it resumes. The context alone does not
+// prevent that, because its timer may not have fired yet.
 type deadlineBody struct {
 	io.ReadCloser
 	ctx context.Context //nolint:containedctx // that of the request
