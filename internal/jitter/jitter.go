@@ -1,6 +1,6 @@
 // Package jitter implements Semel's only backoff: full jitter. The n-th delay
-// is drawn uniformly from 0 to min(ceiling, base·2ⁿ). This spreads simultaneous
-// retries better than a fixed schedule
+// is drawn uniformly from 0 to min(ceiling, base·2ⁿ⁻¹), where n counts from 1.
+// This spreads simultaneous retries better than a fixed schedule
 // (https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/).
 package jitter
 
