@@ -140,7 +140,7 @@ func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, limit rate
 	isFull := s.Take(ctx, ratelimit.NoWait) != nil
 	mayJoinLine := a.repeatable && ratelimit.HasLine(ctx, limit.Breaker())
 	// If the message has sent a request outside the ledger, its next run after a line would repeat that
-	// request. So it rather sleeps for a slot, or for a limit that ends soon.
+	// request. So the request sleeps instead, if it waits for a slot or for a limit that ends soon.
 	waitsHere := ratelimit.HasSent(ctx) && (isFull || limit.EndsSoon(ctx))
 	switch {
 	case mayJoinLine && !waitsHere: // pass, or fail at once

@@ -114,8 +114,8 @@ func (t *try) inconclusive(callCtx context.Context, err error) outcome {
 // outcome of the call open. ifNotDone is the outcome if the provider answers No.
 func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone outcome) {
 	if !t.resent() {
-		// This attempt has its answer, so restore the call's deadline from before it. The
-		// question must wait for that deadline. If each repeat extended it, the ledger would never ask.
+		// The ledger may ask only after the call's deadline. This attempt has ended, so restore the deadline
+		// that the call had before. If each repeat extended the deadline, the ledger would never ask.
 		t.onRelease.deadline = t.before.deadline
 		t.call.Deadline = t.before.deadline.Time
 	}

@@ -12,8 +12,8 @@ import (
 type Requests struct {
 	API string
 
-	// A request has run its handler, has got the stored response again, was refused with a status
-	// below 500, or has failed in any other way.
+	// Ran counts the requests that got a new response from their handler, and Repeated those that got the
+	// stored one. Refused counts the errors with a status below 500, and Failed all other requests.
 	Ran, Repeated, Refused, Failed atomic.Int64
 }
 

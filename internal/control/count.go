@@ -10,7 +10,8 @@ func WithCountLimit(ctx context.Context, rows int64) context.Context {
 	return context.WithValue(ctx, countLimitKey{}, rows)
 }
 
-// CountLimit returns the lower of own, the caller's limit, and the limit that [WithCountLimit] has set.
+// CountLimit returns the limit that [WithCountLimit] has set, if that is lower than the caller's own.
+// Otherwise it returns own.
 func CountLimit(ctx context.Context, own int64) int64 {
 	if rows, ok := ctx.Value(countLimitKey{}).(int64); ok {
 		return min(rows, own)

@@ -32,7 +32,7 @@ const (
 )
 
 // UsableTag reports whether the tag of an external header can be stored. It must be printable ASCII, and
-// not one of the two characters with a meaning of their own.
+// neither [NoTag] nor keyTag.
 func UsableTag(tag byte) bool { return tag > ' ' && tag <= '~' && tag != NoTag && tag != keyTag }
 
 // Encode returns the stored form of a payload. A tombstone is left unchanged,

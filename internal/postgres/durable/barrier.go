@@ -51,9 +51,9 @@ func NewBarrier(pool *pgxpool.Pool, timeout time.Duration) *Barrier {
 	return &Barrier{pool: primary.Watch(pool), timeout: timeout}
 }
 
-// Wait returns nil once the standby has everything that was visible before the call on read,
-// the server that answered the caller's read. Without a standby it returns at once. The caller
-// must hold no connection of the pool, because Wait needs one.
+// Wait returns nil once the standby has everything that was visible on a server before the call.
+// read is that server: the one that answered the caller's read. Without a standby, Wait returns at
+// once. The caller must hold no connection of the pool, because Wait needs one.
 //
 // After an error the rows may be gone: the caller must read again.
 func (b *Barrier) Wait(ctx context.Context, read Server) error {
@@ -110,7 +110,7 @@ func (b *Barrier) commit(ctx context.Context, read Server) error {
 }
 
 // Confirm is one commit of a [Barrier], for a caller that has a connection and no pool. It returns
-// [ErrOtherServer] without a commit unless conn leads to read, and that server is writable.
+// [ErrOtherServer] without a commit if conn leads to a server other than read, or to a read-only one.
 // After an error, the connection may have an open transaction.
 func Confirm(ctx context.Context, conn *pgx.Conn, read Server) error {
 	var now Server

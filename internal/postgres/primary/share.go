@@ -30,8 +30,8 @@ const (
 // Acquire, Exec, Query, QueryRow and SendBatch of each returned pool keep to the share of its schema.
 // ShareOf does no I/O.
 //
-// The holder of such a connection must not wait for a second connection. A handler may do that, so
-// handlers use [Pool.Whole].
+// The holder of such a connection must not wait for a second connection. A handler sometimes needs
+// one, so handlers use [Pool.Whole].
 func (p *Pool) ShareOf(schema string) *Pool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -80,7 +80,7 @@ type share struct {
 	// withholding: a slow use leaves its element in the channel.
 	places chan struct{}
 
-	// reserve is one more place, which only the renewals of leases may use: see [Pool.ForLeases].
+	// reserve is one more place, which only a pool from [Pool.ForLeases] may use.
 	reserve chan struct{}
 
 	mu       sync.Mutex // guards the fields below

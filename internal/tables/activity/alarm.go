@@ -21,7 +21,7 @@ const (
 	DiskFull  = "disk_full" // a write has met a full disk, although the database seems available
 	Unordered = "unordered" // the consumer's ordering lacks keys, or its source does not keep the order
 
-	// This release never notes HeldInMemory. It reads the alarms of older processes too.
+	// This release never notes HeldInMemory. Package health still reads it from older processes.
 	HeldInMemory  = "held_in_memory" // a process of schema 28 holds a message in memory, for lack of a setting
 	Unscheduled   = "unscheduled"    // the timer of a schedule cannot be checked or set
 	SharedBreaker = "shared_breaker" // a message waits in memory for the breaker of all names beyond MaxBreakers

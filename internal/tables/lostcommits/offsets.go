@@ -20,7 +20,7 @@ import (
 // the copies in Kafka of its rows in partition_offsets.
 const CheckpointSuffix = ".semel"
 
-// errReadOnly refuses a standby. Its rows may only lag behind the primary, which would look like a loss.
+// errReadOnly refuses a standby. Its rows may lag behind the primary, which would look like a loss.
 var errReadOnly = errors.New("the server is read-only")
 
 // ErrNoPrivilege is returned by [Offsets.Sync] if the role may not read and write its tables.
@@ -225,8 +225,8 @@ func (o *Offsets) noteDeleted(ctx context.Context, db DB, s *state, p Progress) 
 	return passed, nil
 }
 
-// autoRecover decides the group's losses with [GoBack] in place of an operator, if [Group.AutoRecover]
-// is set.
+// autoRecover decides the group's lost commits with [GoBack] in place of an operator, if
+// [Group.AutoRecover] is set. A new topic id still needs an operator.
 func (o *Offsets) autoRecover(ctx context.Context, db DB, s *state) error {
 	if !o.Group.AutoRecover || !s.isPaused() {
 		return nil

@@ -155,8 +155,8 @@ func (s *state) judge(p Progress) Verdict {
 	former, ofFormerTopic := s.resumesFormerTopic(p)
 	hasNewID := s.hasNewTopicID(p)
 	switch {
-	// The log is not examined yet. That happens even during a pause, so that one decision of an operator
-	// covers all partitions.
+	// The owner must examine Kafka's log first. It does so even during a pause, so that one decision of an
+	// operator covers all partitions.
 	case hasNewID && p.Evidence == 0:
 		return Verdict{Step: Examine, Checkpoint: former.Checkpoint, Landmark: former.landmark, WrittenAt: former.writtenAt}
 	case p.isChecked() && (s.isPaused() || s.hasLost(p) || !p.Server.Is(s.server)):
