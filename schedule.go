@@ -23,7 +23,7 @@ func (p Period) Validate() error {
 }
 
 // Daily returns a [Consumer.Schedule] with one time on each day of zone. If the clocks skip that
-// time, the result is the end of the gap. If they show it twice, the result is one of the two moments.
+// time, the schedule uses the end of the gap. If they show it twice, it uses one of the two moments.
 //
 // [New] refuses the result unless hour is from 0 to 23, minute is from 0 to 59, and zone is not nil.
 // The result is safe for concurrent use.

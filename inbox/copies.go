@@ -47,8 +47,8 @@ type idLock struct {
 type unlocking struct {
 	done chan struct{}
 
-	// outcome is 0 if the holder was not settled. fingerprint and variant describe its content: the hash, and
-	// the shape of the payload ([handler.Message.Variant]).
+	// outcome is 0 unless the holder was settled under this id. fingerprint and variant describe its content:
+	// the hash, and the shape of the payload ([handler.Message.Variant]).
 	outcome     handler.Outcome
 	fingerprint pgtype.Int8
 	variant     pgtype.Text
@@ -160,8 +160,8 @@ type histories struct {
 // keptHistory is the part of a [policy.History] that outlasts one delivery.
 type keptHistory struct {
 	// stalls and claim are kept for a message that was returned unsettled to its source or caller.
-	// A stall is a repeat that used no attempt, although the database was available. claim is set if an
-	// earlier handler may have committed its transaction itself, which the next attempt must check.
+	// stalls counts repeats that used no attempt: see internal/policy/bounds.go. claim is set if an earlier
+	// handler may have committed its transaction itself, which the next attempt must check.
 	stalls policy.Stalls
 	claim  *result.Claim
 

@@ -38,7 +38,7 @@ func (m *inflight) isSuspect() bool {
 		return m.Row.Abandoned || m.Row.Suspect
 	}
 
-	// With ViaInbox a delivery is only stored, so it runs no user code except Config.ID and Config.Fingerprint.
+	// With ViaInbox a delivery is only stored, so only Config.ID and Config.Fingerprint would need a crash mark.
 	onlyStored := m.in.cfg.Ordering == ViaInbox && !m.needsUserCode()
 	return m.Message.Origin.Redelivered && !onlyStored
 }

@@ -299,9 +299,9 @@ func surrogateID(msg *handler.Message) dedup.ID {
 
 // formOf chooses the form in which the engine handles a CloudEvent. Other messages stay as they are.
 //
-// A consumer with Config.ID or BadIDPosition needs no id from the event. It gets the event as it arrived,
-// because its existing records and its code rely on that form. Any other consumer gets the event with its
-// attributes read.
+// A consumer needs no id from the event if it has Config.ID, or if it has BadIDPosition and the event has a
+// position. It then gets the event as it arrived, because its existing records and its code rely on that
+// form. Otherwise it gets the event with its attributes read.
 func (c *Config) formOf(msg *handler.Message) *handler.Message {
 	byPosition := c.BadID == BadIDPosition && msg.Origin.Position != ""
 	if c.ID != nil || byPosition {

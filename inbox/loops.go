@@ -48,7 +48,7 @@ func (in *Inbox) runPoller(ctx context.Context, draining ObserverFunc) {
 	case <-ctx.Done():
 		return
 	}
-	defer in.activity.Attend(nil)() // records the start now, and the shutdown on return
+	defer in.activity.Attend(nil)() // the activity is written regularly until runPoller returns
 	p := newPoller(in)
 	in.serve(ctx, p, draining, func(r *run) {
 		r.helpers.Go(func() { in.retention.Purge(ctx) })

@@ -157,7 +157,7 @@ func (p *poller) pollUntilEnd(ctx context.Context, r *run) {
 	stuck := stuckRows{in: in}
 	var polled time.Time
 
-	// more reports that further rows may be ready now. The end of a message then causes the next poll.
+	// more reports that further rows may be ready now. The end of a message can then cause the next poll.
 	for more := false; ctx.Err() == nil; {
 		select {
 		case <-ctx.Done():

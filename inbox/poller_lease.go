@@ -67,8 +67,8 @@ func (c *leaseClock) noteSuccess() {
 }
 
 // termsOfPoll returns the terms for the next poll. During a gap, and for two first leases after it, they
-// include a grace time. The poll then leaves an expired first lease alone as long as if it were a full one,
-// so that its owner has time to reconnect.
+// include a grace time. The poll then treats a first lease as a full one, so that its owner has time to
+// reconnect.
 func (c *leaseClock) termsOfPoll() stored.Terms {
 	c.mu.Lock()
 	defer c.mu.Unlock()

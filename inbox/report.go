@@ -27,8 +27,8 @@ import (
 // semel show read.
 
 // report passes an action on to the counters, the log, the observer and the poller. The engine calls it after
-// each attempt. An action is Stalled if the message is repeated without using an attempt, although the
-// database is available.
+// each attempt. An action is Stalled after an error that looks like an outage although the database is
+// available, or while another process makes the message's call: see internal/policy/bounds.go.
 func (m *inflight) report(ctx context.Context, res result.Result, a policy.Action) {
 	in := m.in
 	m.recordAction(ctx, a)
@@ -261,7 +261,7 @@ func (m *inflight) countOutcome(ctx context.Context, outcome handler.Outcome) {
 }
 
 // recordAction adds a failed attempt or a dead letter to the activity. A first attempt that only asks for a
-// delay is not counted as a failure there, or many such waits would look like a failing consumer.
+// delay is not counted as a failure there.
 func (m *inflight) recordAction(ctx context.Context, a policy.Action) {
 	if a.Failed {
 		record := m.in.activity.Failed

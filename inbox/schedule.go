@@ -26,8 +26,8 @@ import (
 // reaches the user's handler, so its failure cannot end the series. Its payload is the period since the
 // previous run.
 //
-// Each process also repairs the clock regularly: it creates a missing one, or moves it to an earlier time.
-// schedule_calendar.go computes all times.
+// Each process that has the schedule also repairs the clock regularly: it creates a missing one, or moves it
+// to an earlier time. schedule_calendar.go computes all times.
 
 const (
 	// repairEvery is how often each process checks the clock, and repairAgain how soon after an error.
@@ -123,7 +123,7 @@ func (s *scheduler) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *
 	// or all runs would form one trace and one story.
 	ctx = handler.WithCause(ctx, &handler.Cause{})
 
-	// A clock that is not the latest does nothing. An operator has reopened it after it was replaced.
+	// An operator can reopen a clock that was replaced. Such a clock is not the latest, and does nothing.
 	now, latest, err := s.lock(ctx, tx)
 	if err != nil || latest != msg.ID && latest != "" {
 		return err

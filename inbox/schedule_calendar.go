@@ -118,7 +118,7 @@ func (c *calendar) lastAndNext(from, now time.Time) (last, next time.Time, err e
 	last = from
 	steps := maxMissed
 	if c.varies.Load() {
-		steps /= samples // each step then calls the schedule at least that often: see schedule_jitter.go
+		steps /= samples // each step then takes many samples of the schedule: see schedule_jitter.go
 	}
 	for range steps {
 		next, err = c.next(last)
@@ -141,7 +141,7 @@ func (c *calendar) periodEnd(from, due, now time.Time) (to, next time.Time, err 
 		return c.lastAndNext(due, now)
 	}
 	to, next, err = c.lastAndNext(from, now)
-	if to.Before(due) { // due comes from a former schedule, so this tick starts no run
+	if to.Before(due) { // another schedule has set due, so this tick starts no run
 		to = from
 	}
 	return to, next, err

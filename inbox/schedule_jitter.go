@@ -62,8 +62,8 @@ func pastWindow(t time.Time, answers []time.Time) time.Time {
 		return latest.Add(latest.Sub(earliest) / 4)
 	}
 
-	// If two neighbouring answers are more than half of the whole range apart, the answers lie in two windows.
-	// The middle of that gap is past the first.
+	// The answers lie in two windows if a gap between them is more than half of the time from t to the latest
+	// answer. The middle of that gap is past the first window.
 	for i, answer := range answers[:len(answers)-1] {
 		if gap := answers[i+1].Sub(answer); gap > latest.Sub(t)/2 {
 			return answer.Add(gap / 2)

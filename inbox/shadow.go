@@ -33,7 +33,7 @@ func (m *inflight) runAnyway(ctx context.Context, action policy.Action) {
 	case errors.Is(action.Err, result.ErrAmbiguousID):
 		m.IgnoresLinks = true // it runs under its own id, although a header links it to a possible copy
 	case errors.Is(action.Err, result.ErrUnusableID) && m.Message.Origin.Position != "":
-		// It runs under the substitute id that it has already, the hash of its position in the broker.
+		// It runs under the surrogate id that it has already, the hash of its position in the broker.
 		m.Text, m.Surrogate, m.Rejection = positionText(&m.Message.Origin), false, nil
 	case action.Outcome == handler.Mismatch:
 		// Its id belongs to a message with other content, so it runs under a hash of id and content.

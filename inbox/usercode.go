@@ -136,7 +136,7 @@ func (inv *invocation) guard() (res result.Result) {
 func (inv *invocation) run() {
 	var err error
 	defer func() {
-		if !inv.returned { // only runtime.Goexit skips the last line of run
+		if !inv.returned { // runtime.Goexit has skipped the last line of run
 			err = &goexitError{stack: debug.Stack()}
 		}
 		inv.returned = true
