@@ -211,8 +211,8 @@ func (it *Item) findCopy(records []*aliasRecord) result.Result {
 			}
 			continue
 		}
-		// Two records show no copy: an alias that this transaction has just written, and a mere alias under
-		// the id of a mismatch's replay.
+		// Two kinds of record are no sign of a copy: an alias that this transaction has just written, and a
+		// mere alias under the id of a mismatch's replay.
 		notReplayed := a.replay && a.seen.AliasOf != ""
 		if err := it.mayCopy(a.name, a.seen); err != nil && !a.claimed && !notReplayed {
 			return result.Result{Kind: result.Rejected, Err: err}

@@ -90,7 +90,7 @@ type handlerBatch struct {
 	wasOpen bool
 
 	// calledBack reports that the callback of a queued query has run. Close may then return that callback's
-	// error, which does not mean that a statement was not sent.
+	// error, although the statement was executed.
 	calledBack bool
 }
 

@@ -149,7 +149,7 @@ func (tx *handlerTx) Conn() *pgx.Conn {
 
 // LargeObjects implements [pgx.Tx]. The engine cannot see their statements.
 func (tx *handlerTx) LargeObjects() pgx.LargeObjects {
-	target := tx.closed // it stays if the handler has returned, because update then does nothing
+	target := tx.closed // after the handler has returned, update does nothing and leaves this value
 	tx.update(func() {
 		tx.noteUse()
 		target = tx.Tx

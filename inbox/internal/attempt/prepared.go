@@ -77,7 +77,9 @@ func (tx *transaction) handleAfter(ctx context.Context, first *part) result.Resu
 	}
 	_, res = tx.handle(withValuesOf(ctx, &first.state.pass)) // the values continue the tracer's span
 	tx.end(ctx)
-	// The step was skipped because the preview saw a record, but the claim has not found that record.
+
+	// The second pass can ask for a step too. Either the first step was only a Reservation, or it was skipped
+	// because the preview saw a record that is now gone.
 	if res.Kind == result.Unprepared {
 		res.Kind = result.Repeat
 	}

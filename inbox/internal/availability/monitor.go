@@ -63,7 +63,7 @@ type Monitor struct {
 	stop       context.CancelFunc // stop ends them when the last source is removed.
 
 	mu        sync.Mutex                  // guards the fields below; held while a source is paused or resumed
-	spawn     func(func(context.Context)) // spawn starts such a goroutine. The first source's Add sets it.
+	spawn     func(func(context.Context)) // spawn starts a goroutine of the monitor. The first Add sets it.
 	sources   []*Source
 	outages   map[*breaker.Breaker]*outage // outages has the current ones. The key nil is the database.
 	recovered time.Time                    // recovered is the end of the database's last outage.

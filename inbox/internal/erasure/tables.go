@@ -91,7 +91,7 @@ func texts(name string) column {
 }
 
 // linkedKey describes a message key that is stored outside the row's own key column, for example in a header
-// or in the row's dead letter. It only helps to select the row.
+// or in the row's dead letter. It is searched, but not blanked through this column.
 func linkedKey(sql string) column { return column{role: orderingKey, value: sql} }
 
 // labels describes text columns with the role label. They are searched, but never blanked.

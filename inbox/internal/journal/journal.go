@@ -21,7 +21,7 @@ import (
 var queries embed.FS
 
 // endTimeout is how long [Journal.End] retries. If an outage is shorter, End still removes the mark before
-// another process can receive the message, and mistake the mark for a crash.
+// another process can receive the message. That process would mistake the mark for a crash.
 const endTimeout = 2 * time.Second
 
 // Journal holds the crash marks of one consumer. It is safe for concurrent use.

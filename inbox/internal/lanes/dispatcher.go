@@ -48,7 +48,7 @@ type Entry struct {
 	state   state
 	started bool          // started reports that the entry has had a slot.
 	links   [kinds]link   // links has its neighbours in each list, see list.go.
-	granted chan struct{} // granted is made when the entry first has to wait, see [Entry.Granted].
+	granted chan struct{} // granted is the channel of [Entry.Granted]. It is nil until it is needed.
 	trial   *trial        // trial is set while the entry tests an outage, see hold.go.
 	group   *group        // group is set while the entry shares a slot, see group.go.
 

@@ -33,7 +33,7 @@ const (
 //
 // Keys are given as their stored hashes. It is safe for concurrent use.
 type Keys struct {
-	// count is the size of waiting. It is atomic, so that a consumer without lines never takes the lock.
+	// count is the size of waiting. A consumer without lines reads nothing else, see [Keys.IsEmpty].
 	count atomic.Int64
 
 	// added has capacity 1. See [Keys.Added].

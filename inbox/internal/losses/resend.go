@@ -170,7 +170,7 @@ func (w *Watch) record(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Only a closed row ends a span. A missing row does not, because a restore may have removed it.
+	// Only a closed row ends a span. A missing row does not prove that an operator has decided.
 	closed := slices.DeleteFunc(recorded, lostcommits.Loss.IsOpen)
 	w.open = lacking(w.open, closed)
 	w.known.set(nil, slices.Clone(w.open))

@@ -52,8 +52,9 @@ func (t *Transaction) isSlowWith(messages int) bool {
 // BatchSize adapts the size of batches: it halves after a failure and grows slowly.
 //
 // Growth counts transactions, and not messages. With one more message in every ten transactions, the way
-// from n/2 back to n takes 5n of them. So the size n is kept only if at most about one in 5n batches fails.
-// The reason is that larger batches lose more by a failure, and save less by one more message.
+// from n/2 back to n takes 5n of them, or fewer for a large n (see stepsToHurry). So a larger size is kept only
+// if failures are rarer. That is intended, because larger batches lose more by a failure, and save less by one
+// more message.
 type BatchSize struct {
 	Size, Max int
 

@@ -253,8 +253,8 @@ func (d *decider) waitForOther(cause error) Action {
 	return Action{Kind: RetryHere, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.waits), Err: cause}
 }
 
-// waitForDependency decides about a message that the outage of b's dependency has stopped. The message waits
-// in the line of b (see line.go) or in memory. That wait has no bound while the breaker stays open.
+// waitForDependency decides about a message that the outage of b's dependency has stopped. A source's message
+// waits in the line of b (see line.go) or in memory. That wait has no bound while the breaker stays open.
 // [Relapses] bounds the outages that the message causes itself.
 func (d *decider) waitForDependency(b *breaker.Breaker, cause error) Action {
 	d.outages++

@@ -139,7 +139,7 @@ func (d *decider) reduceLetter(err error) Action {
 // fail counts a failed attempt. It chooses between a retry in memory, a retry from the inbox, and a dead
 // letter.
 func (d *decider) fail(err error) Action {
-	if !d.handling() { // only a run of the handler can use an attempt
+	if !d.handling() {
 		return d.repeat(err)
 	}
 	d.spend()

@@ -14,8 +14,8 @@ import (
 )
 
 // This file keeps the order within a key. The key's rows are ordered by their seq. With ordered messages,
-// only the first row has a ready time, and the transaction that removes it makes the next one ready. If that
-// was missed, for example because an operator deleted a row, Unpark and the Resume methods repair the key.
+// normally only the first row has a ready time, and the transaction that removes it makes the next one ready.
+// If that was missed, for example because an operator deleted a row, [Table.ResumeFirst] repairs the key.
 
 // Last is the seq of a message that is not stored: all stored ones come before it.
 const Last int64 = math.MaxInt64
@@ -100,7 +100,7 @@ func (t *Table) ResumeFirst(ctx context.Context, db DB, s *Search) (readied int6
 }
 
 // ResumeAll makes all rows ready that wait behind another, except those in a line. It serves a consumer that
-// has turned ordering off.
+// has changed to the ordering PerKey, in which a stored message does not block its key.
 func (t *Table) ResumeAll(ctx context.Context, db DB) (int64, error) {
 	return t.resumeInBatches(ctx, db, t.sql("resume_behind"))
 }

@@ -61,9 +61,9 @@ func (l *list) add(w Witness) {
 
 // thin drops the witnesses that are close to an older one.
 //
-// Workers commit in one order and report in another. A witness certainly precedes another in the log only if
-// it ended before the other began. So thin keeps each witness that ended after the latest beginning, because
-// any of them may be the last in the log. It also keeps the last witness of each server.
+// Workers commit in one order and report in another. A witness certainly precedes another in the write-ahead
+// log only if it ended before the other began. So thin keeps each witness that ended after the latest
+// beginning, because any of them may be the last in that log. It also keeps the last witness of each server.
 func (l *list) thin() {
 	all := l.witnesses
 	now := all[len(all)-1].Ended
