@@ -36,7 +36,7 @@ const (
 // eventCode, and the time eventDate. The key is originalReference, or else pspReference,
 // so a refund is ordered with its payment. Use no version guard: each event is a change.
 //
-// Stable: the signed fields, because eventDate and others differ between copies.
+// Compared between copies: the signed fields, because eventDate and others differ between copies.
 //
 // [Preset.Sign] adds the signature to each item, and reformats the body.
 //
@@ -125,7 +125,7 @@ func withMember[T any](object []byte, name string, value T) (_ json.RawMessage, 
 func adyenEvents(r *Request) (events []Event) {
 	items, live, err := readAdyenItems(r.Body)
 	if err != nil {
-		return []Event{{}}
+		return []Event{{}} // an event without an ID becomes a dead letter, which keeps the body
 	}
 	for _, item := range items {
 		events = append(events, Event{
@@ -150,7 +150,7 @@ func adyenEvents(r *Request) (events []Event) {
 // sweep, payment instrument, card order, token, payment, merchant, mandate, payout schedule or
 // boarded terminal. For a balance, it is the balance account and the currency, as in "BA1/EUR".
 //
-// Stable: the member data, or all of the body if the id is its hash.
+// Compared between copies: the member data, or all of the body if the id is its hash.
 //
 // For a card order, the key is cardOrderItemId, and for a token storedPaymentMethodId. For changed
 // bank details of a payment it is pspReference, and for a merchant merchantId. Other webhooks have
@@ -198,7 +198,7 @@ func adyenPlatformEvents(r *Request) []Event {
 		Data json.RawMessage
 	}
 	if !decode(r.Body, &body) || body.Type == "" {
-		return []Event{{}}
+		return []Event{{}} // an event without an ID becomes a dead letter, which keeps the body
 	}
 	var data adyenPlatformData
 	decode(body.Data, &data) // all members are optional

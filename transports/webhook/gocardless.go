@@ -17,7 +17,7 @@ import (
 // the id of that resource in links. The event of an export has no such link, and so no key.
 // Use no version guard: each event is a change.
 //
-// Stable: all of the event.
+// Compared between copies: all of the event.
 //
 // GoCardless retries 8 times. It states no limit for manual resends, so the
 // preset asks for a retention of 92 days.
@@ -35,7 +35,7 @@ func GoCardless(secrets ...string) Preset {
 func goCardlessEvents(r *Request) []Event {
 	var body struct{ Events []json.RawMessage }
 	if !decode(r.Body, &body) || body.Events == nil {
-		return []Event{{}}
+		return []Event{{}} // an event without an ID becomes a dead letter, which keeps the body
 	}
 	events := make([]Event, len(body.Events))
 	for i, raw := range body.Events {

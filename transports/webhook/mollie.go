@@ -24,7 +24,7 @@ const mollieHeader = "X-Mollie-Signature"
 //
 // The message: id, type, key and time are id, type, entityId and createdAt.
 //
-// Stable: all of the body.
+// Compared between copies: all of the body.
 //
 // Mollie retries for 26 hours. It states no limit for manual resends, so the
 // preset asks for a retention of 92 days.
@@ -68,7 +68,7 @@ func (s mollie) sign(r *Request, _ time.Time) error {
 func mollieEvents(r *Request) []Event {
 	var e struct{ ID, Type, EntityID, CreatedAt string }
 	if !decode(r.Body, &e) {
-		return []Event{{}}
+		return []Event{{}} // an event without an ID becomes a dead letter, which keeps the body
 	}
 	return []Event{{ID: e.ID, Type: e.Type, Key: e.EntityID, OccurredAt: timeOf(e.CreatedAt)}}
 }
@@ -145,7 +145,7 @@ func mollieClassicEvents(r *Request) []Event {
 	id := form.Get("id")
 	match := mollieID.FindStringSubmatch(id)
 	if match == nil {
-		return []Event{{}}
+		return []Event{{}} // an event without an ID becomes a dead letter, which keeps the body
 	}
 	return []Event{{ID: id + ":" + rand.Text(), Type: match[1], Key: id}}
 }

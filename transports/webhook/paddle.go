@@ -12,7 +12,7 @@ import (
 //
 // The message: id, type, key and time are event_id, event_type, data.id and occurred_at.
 //
-// Stable: everything but notification_id, because one event can have several notifications.
+// Compared between copies: everything but notification_id, because one event can have several notifications.
 //
 // Paddle waits 5 seconds for an answer, so [Config.Timeout] defaults to 3 seconds.
 // It allows replays for 90 days, so a consumer with the default retention keeps its

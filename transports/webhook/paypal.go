@@ -62,7 +62,7 @@ type PayPalConfig struct {
 // Without resource.id, the key is the id of the dispute, invoice, payout batch, payout item,
 // merchant or managed account. A reversed approval has the key of its order.
 //
-// Stable: all of the body.
+// Compared between copies: all of the body.
 //
 // Each request names its certificate's URL. The preset fetches only from
 // https://api.paypal.com/v1/notifications/certs/ and the same directory of api-m.paypal.com.
@@ -171,7 +171,7 @@ func payPalEvents(r *Request) []Event {
 		} `json:"resource"`
 	}
 	if !decode(r.Body, &body) {
-		return []Event{{}}
+		return []Event{{}} // an event without an ID becomes a dead letter, which keeps the body
 	}
 	e := Event{
 		ID:         string(body.ID),

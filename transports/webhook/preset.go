@@ -22,8 +22,8 @@ import (
 //
 //   - Signed: the parts of a request that the signature covers. Trust no others.
 //   - The message: the provider's fields that become id, type, key and time.
-//   - Stable: the content that is compared when an id arrives again. If it differs,
-//     the copy is a mismatch. See [handler.Message.Stable].
+//   - Compared between copies: the content that must be the same when an id arrives again.
+//     If it differs, the copy is a mismatch. See [handler.Message.Stable].
 //   - The trap: a property of the provider that a handwritten receiver often misses.
 type Preset struct {
 	scheme scheme

@@ -13,7 +13,7 @@ import "time"
 // entity in the payload. The payment's id does not identify a notification: the payment's failure, its
 // capture and its refunds all have it.
 //
-// Stable: all of the body.
+// Compared between copies: all of the body.
 //
 // Razorpay waits 5 seconds for an answer, so [Config.Timeout] defaults to 3 seconds.
 // It replays events for 15 days, so the preset asks for a retention of 17 days.
@@ -42,7 +42,7 @@ func razorpayEvents(r *Request) []Event {
 		} `json:"payload"`
 	}
 	if !decode(r.Body, &body) {
-		return []Event{{}}
+		return []Event{{}} // an event without an ID becomes a dead letter, which keeps the body
 	}
 	e := Event{
 		ID:         r.Header.Get("X-Razorpay-Event-Id"),

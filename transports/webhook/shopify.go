@@ -24,7 +24,7 @@ import (
 // fulfillment orders. With a key, a version guard could skip such an event, which no later event replaces.
 // If you use no guard, [Config.Key] can order them.
 //
-// Stable: all of the body.
+// Compared between copies: all of the body.
 //
 // Shopify waits 5 seconds for an answer, so [Config.Timeout] defaults to 3 seconds.
 // It retries for 4 hours, which the default retention covers.
@@ -50,7 +50,7 @@ func shopifyEvents(r *Request) []Event {
 		ID text `json:"id"`
 	}
 	if !decode(r.Body, &body) {
-		return []Event{{}}
+		return []Event{{}} // an event without an ID becomes a dead letter, which keeps the body
 	}
 	e := Event{
 		ID:         r.Header.Get("X-Shopify-Webhook-Id"),

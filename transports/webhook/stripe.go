@@ -28,7 +28,7 @@ const stripeHeader = "Stripe-Signature"
 // and the customer, as in "cash_balance:cus_1". Other objects without an id have no key: an
 // upcoming invoice, a triggered alert, and the balance and the settings of your own account.
 //
-// Stable: everything but pending_webhooks, which counts the endpoints that have not
+// Compared between copies: everything but pending_webhooks, which counts the endpoints that have not
 // answered yet. See [Preset.Fingerprint]. During an API version upgrade, Stripe sends
 // each event in two shapes. The first to arrive is handled, and the copy with another
 // api_version is a duplicate ([handler.Message.Variant]).
