@@ -113,7 +113,9 @@ func (s Store) claim(consumer, id string, tx driver) (bool, error) {
 	return claimed, nil
 }
 
-// tryClaim writes the record of a message, or reads the one that is in its way.
+// tryClaim writes the record of a message, or reads the one that is in its way. The loop has a second round
+// only if that record is an alias, which claim_alias then overwrites. If the alias remains even then, the
+// message has neither a claim nor a record of its own, and the result is ErrNoRecord.
 func (s Store) tryClaim(stored ID, tx driver) (bool, error) {
 	q := s.queries()
 	for _, query := range [...]string{q.sql("claim"), q.sql("claim_alias")} {
@@ -154,6 +156,7 @@ func checkClaim(consumer, id string) error {
 //
 // Deprecated: Not for applications. It serves the engine of package inbox.
 func Text(id string, stored ID) pgtype.Text {
+	// The upper half of byte 6 is the version of a UUID. [MessageID] gives version 8 only to hashes.
 	return pgtype.Text{String: id, Valid: stored[6]>>4 == 8}
 }
 

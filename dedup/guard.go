@@ -102,7 +102,8 @@ func ByTime(msg *handler.Message) (version int64, ok bool) {
 		return 0, false
 	}
 	at := msg.OccurredAt
-	// The headers come after every other source of the time, so that all releases agree on a version.
+	// A header counts only if no earlier source has given a time. Keep this order: releases that know fewer
+	// of these headers must compute the same version for a message.
 	for _, name := range [...]string{handler.HeaderOccurredAt, "ce_time", "cloudEvents_time", "cloudEvents:time"} {
 		if at.IsZero() {
 			text, _ := msg.Headers.First(name)
@@ -185,8 +186,12 @@ func (s Store) VersionGuard(cfg GuardConfig) handler.Middleware {
 	}
 }
 
-// keyedTx is the engine's transaction. After a middleware's statement, [handler.Batch] handles its
-// message at once. Statements on ForKey are exempt if no other message of the batch can have that key.
+// keyedTx is the transaction that an inbox passes to a handler.
+//
+// [handler.Batch] normally postpones the work of each message, to do it for the whole batch at once. If a
+// middleware has run a statement, it handles the message alone instead. The guard avoids that by running its
+// statements on the result of ForKey. That works only if key is the message's own key, which no other
+// message of the batch has.
 type keyedTx interface {
 	ForKey(key []byte) pgx.Tx
 }
@@ -198,7 +203,9 @@ type guard struct {
 
 // admit reports whether msg may run. It marks a stale message as superseded.
 func (g guard) admit(ctx context.Context, tx pgx.Tx, msg *handler.Message) (runs bool, err error) {
-	msg = msgrow.AsReceived(msg) // under the key of their customer, one invoice would supersede another
+	// Ignore a key from the inbox's Config.Key, which may cover several entities. If it orders invoices by their
+	// customer, for example, one invoice would supersede another.
+	msg = msgrow.AsReceived(msg)
 	entity := g.Entity(msg)
 	version, versioned := g.Version(msg)
 	if len(entity) == 0 || !versioned {
@@ -253,6 +260,7 @@ type entityVersion struct {
 	below, gaps int64
 }
 
+// versionOf prepares the statements' arguments. The call of max keeps version-1 from overflowing.
 func (g guard) versionOf(cause *handler.Cause, entity []byte, version int64) entityVersion {
 	v := entityVersion{
 		queries: g.queries, consumer: ConsumerID(cause.Consumer), kind: g.Kind, entity: entity, id: entityID(g.Kind, entity),
@@ -271,7 +279,7 @@ func (g guard) versionOf(cause *handler.Cause, entity []byte, version int64) ent
 func entityID(kind string, entity []byte) ID { return HashID([]byte(kind), entity) }
 
 // record stores v as the highest version, unless v is older. It returns the
-// previous highest version.
+// previous highest version. If counts is set, the versions that v skips are added to the entity's gaps.
 func (v entityVersion) record(ctx context.Context, tx pgx.Tx, counts bool) (older bool, previous int64, err error) {
 	var before pgtype.Int8
 	err = tx.QueryRow(ctx, v.queries.sql("guard"), v.consumer, v.id, v.kind, v.entity, v.message, v.version, v.below, v.gaps, counts).Scan(&before)

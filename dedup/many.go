@@ -24,7 +24,8 @@ import (
 // ([Seen.AliasOf]). Use [Store.SeenMany] to tell these from duplicates.
 //
 // As with [Store.Claim], commit tx before you acknowledge, also if nothing was claimed.
-// The guarantee excludes a cancelled wait for a synchronous standby.
+// If the COMMIT's wait for a synchronous standby is cancelled, PostgreSQL still reports
+// success, and a failover can lose the messages. ClaimMany cannot detect that.
 func (s Store) ClaimMany(ctx context.Context, tx pgx.Tx, consumerID int32, entries []Entry, outcome handler.Outcome) (map[ID]struct{}, error) {
 	ids, fingerprints, texts := make([]pgtype.UUID, len(entries)), make([]pgtype.Int8, len(entries)), make([]pgtype.Text, len(entries))
 	variants := make([]pgtype.Text, len(entries))
@@ -43,7 +44,9 @@ func (s Store) ClaimMany(ctx context.Context, tx pgx.Tx, consumerID int32, entri
 		if err == nil {
 			return claimed, nil
 		}
-		// A purge may have deleted records between the insert and the read. A repeat then claims them.
+		// A purge may have deleted records between the insert and the read. A repeat then claims them. But a
+		// trigger that drops the rows gives the same error for ever. So after the first repeat, the loop goes on
+		// only while each round claims another message.
 		mayBePurged := errors.Is(err, ErrNoRecord) && (isFirst || len(claimed) > before)
 		if !mayBePurged {
 			return nil, fmt.Errorf("claim %d messages: %w", len(entries), err)

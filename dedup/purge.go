@@ -48,8 +48,8 @@ type PurgeConfig struct {
 //
 //   - The message is stored for later handling.
 //   - It has a dead letter that is neither resolved nor discarded.
-//   - It has a call with an unknown outcome. A done call becomes one if its
-//     message was superseded or skipped.
+//   - It has a call with an unknown outcome. A call that was done also counts as
+//     unknown if its message was superseded or skipped.
 //   - A later mismatch reuses its id, or it is the alias of a message that is
 //     kept. A copy of those messages is recognised through this record.
 //   - The record was manually dated before the year 2000.
@@ -59,8 +59,9 @@ type PurgeConfig struct {
 // are recognised. The versions of a version guard stay until [Store.PurgeVersions].
 //
 // Purge needs DELETE on processed_messages and calls, and UPDATE on some columns of consumers.
-// A consumer also starts without these privileges. With UPDATE on calls, Purge reports the
-// remaining calls of skipped messages instead of deleting them.
+// A consumer also starts without these privileges. A skipped message may have left a done call
+// that is not yet marked as unknown. With UPDATE on calls, Purge marks such a call, so that
+// operators see it. Without that privilege, it deletes the call.
 //
 // Calls are deleted with their messages. The time of each consumer's newest
 // deleted record is stored in consumers.purged_before. This watermark
@@ -88,8 +89,11 @@ func (s Store) Purge(ctx context.Context, db DB, retention time.Duration, cfg Pu
 	return deleted, nil
 }
 
-// reportUnusedCalls finds the done calls of superseded and skipped messages that the engine has not
-// reported. An earlier release may have ended the message, or its end and the answer crossed.
+// reportUnusedCalls gives the done calls of superseded and skipped messages the state unknown, so that
+// operators see them and the purge keeps them. The engine normally does that when the message ends. It has
+// not if an earlier release ended the message, or if the call's answer came after the message's end.
+//
+// It uses [Store.purge] only for the scan of the table: its query updates rows, and deletes none.
 func (s Store) reportUnusedCalls(ctx context.Context, db DB, retention time.Duration, cfg PurgeConfig) error {
 	cfg.Progress = nil
 	_, err := s.purge(ctx, db, "calls", s.queries().sql("purge_unused"), retention, cfg)
@@ -119,6 +123,9 @@ func (s Store) purge(ctx context.Context, db DB, table, query string, retention 
 	}
 	var consumers []int32 // nil means all
 	var cutoffs []time.Time
+
+	// latest is the database's time minus the shortest retention. A consumer with a longer retention gets a
+	// cutoff that is earlier by the difference.
 	for id, own := range retentions {
 		consumers, cutoffs = append(consumers, id), append(cutoffs, latest.Time.Add(shortest-own))
 	}

@@ -32,7 +32,7 @@ type Settings struct {
 	HandlerTimeout time.Duration // of one attempt
 	MaxPayload     int           // bytes
 	Ordering       string        // "per_key", "strict", "via_inbox", "serial"
-	TooOld         string        // action for a message older than the purge watermark: "dead_letter", "run"
+	TooOld         string        // for a message so old that its record may be purged: "dead_letter", "run"
 
 	RetryAttempts int           // total attempts before dead-lettering
 	RetryMaxAge   time.Duration // measured from the first failed attempt
@@ -129,6 +129,8 @@ func (s Store) NoteSettings(ctx context.Context, db DB, consumer string, setting
 		DeadLetterRetention: seconds(settings.DeadLetterRetention),
 	})
 	if err == nil {
+		// The last argument lets the commit skip the wait for a standby. If a caller passes a transaction after
+		// all, that would also weaken the commit of its other writes, so the argument is false then.
 		_, inTx := db.(pgx.Tx)
 		_, err = db.Exec(ctx, s.queries().sql("settings_note"), ConsumerID(consumer), string(text), !inTx)
 		// Above READ COMMITTED, a process that starts concurrently causes a conflict.

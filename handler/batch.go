@@ -23,7 +23,8 @@ type BatchErrors []error
 func (e BatchErrors) Error() string { return fmt.Sprint(errors.Join(e...)) }
 
 // collector is the engine's transaction. Collect reports false outside a batch. Otherwise
-// the engine calls run before COMMIT, with all messages that were collected for it.
+// the engine calls run before COMMIT, with all messages that were collected for it. run is a
+// pointer because Go cannot compare functions: the engine groups the messages by that address.
 type collector interface {
 	Collect(run *func(context.Context, pgx.Tx, []*Message, []*Cause) error, msg *Message, cause *Cause) bool
 }
@@ -37,14 +38,14 @@ type collector interface {
 // transaction after the handler makes each message run alone.
 //
 // If middleware has used the transaction before the handler, f gets that message at once,
-// in a call of its own. The middleware of the next message then sees its writes.
-// The statements of dedup's version guard do not count if the entity is the message's key.
+// in a call of its own. The middleware of the next message then sees the writes of f, so
+// a check such as "skip if already paid" stays correct.
+//
+// The statements of dedup's version guard cause no separate call if the guarded entity is the
+// message's key, because the messages of a batch have different keys. If the guarded entity is
+// instead the key of an earlier message in the batch, each message runs alone.
 //
 // The context of f has no [Cause]. Use [ContextOf] for work on behalf of one message.
-//
-// The separate call keeps a check such as "skip if already paid" correct. A version guard on the
-// key needs none, because the messages of a batch have different keys. If a guard has another
-// entity, which is also the key of an earlier message in the batch, each message runs alone.
 func Batch(f BatchFunc) Func {
 	run := f.run
 	return func(ctx context.Context, tx pgx.Tx, msg *Message) error {

@@ -101,7 +101,8 @@ type causeKey struct{}
 
 // WithCause returns a copy of ctx that carries cause. The engine calls it for
 // each attempt. Call it yourself only to run a handler without an inbox, as in
-// a unit test. Outside handlers, it can also give a timer its trace.
+// a unit test. Code outside a handler can also use it to pass [Cause.Trace] to a
+// timer that it schedules.
 func WithCause(ctx context.Context, cause *Cause) context.Context {
 	return context.WithValue(ctx, causeKey{}, cause)
 }

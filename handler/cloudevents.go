@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// A CloudEvent arrives in one of two modes. In binary mode, its attributes are headers, and its data is the
+// payload. In structured mode, the payload is one JSON object with both the attributes and the data.
+
 // cloudEvent is the identity of a CloudEvents message in binary mode.
 type cloudEvent struct{ id, source, kind, time string }
 
@@ -91,7 +94,9 @@ func (e envelope) headers() (headers Headers) {
 	return headers
 }
 
-// data returns the body of binary mode. An event without data is not a tombstone.
+// data returns the payload that the event would have in binary mode. If the content type is not JSON, a
+// string loses its quotes and escapes. An event without data gets an empty payload and not nil, which would
+// mean a tombstone.
 func (e envelope) data() (data []byte, contentType string, err error) {
 	contentType = e.text("datacontenttype")
 	if e.text("data_base64") != "" {

@@ -19,12 +19,12 @@ import (
 //
 // # Data that stays readable
 //
-// An error of the database driver can quote values, but those of [JSON] never do. A result that an
-// operator supplies with semel calls resolve stays plain. The fingerprint of an encoded timer
-// covers only its type.
+// Error texts are not encoded, and an error of the database driver can quote values of a payload. The
+// decoding errors of [JSON] never quote one. If an operator supplies the result of a call with the command
+// "semel calls resolve", that result stays plain. The fingerprint of an encoded timer covers only its type.
 //
-// A request with an idempotency key has a hash of its method, path and body, which cannot be
-// replaced. Its account, key, route and status stay readable.
+// For a request with an idempotency key, Semel stores a hash of the method, path and body. No setting
+// replaces that hash. The request's account, key, route and status stay readable.
 //
 // The command semel shows only the size and the key id of an encoded payload. It can still replay,
 // discard and assign dead letters. It cannot publish an encoded event: the attempts fail, and the
@@ -32,8 +32,8 @@ import (
 //
 // # Keys in use
 //
-// A message or an event names its key in the header [HeaderKeyID]. Calls, timers, edits and
-// responses have a column for it. docs/guides/encryption.md has a query that lists all those keys.
+// A message or an event names its key in the header [HeaderKeyID]. Calls, timers, responses and the edits
+// of dead letters have a column for it. docs/guides/encryption.md has a query that lists all those keys.
 //
 // # Failures
 //

@@ -22,11 +22,11 @@
 // the same message, but its writes take effect once.
 //
 // The transaction takes one statement at a time, also from several goroutines. If a statement is
-// running when the handler returns, the attempt fails. Later statements are refused. The engine
-// cannot guard tx.Conn and tx.LargeObjects in this way. So never pass those two to a goroutine.
+// running when the handler returns, or the rows of a query are still open, the attempt fails and the
+// engine closes the connection. A statement that begins after the handler has returned is refused, but
+// does not prevent the commit.
 //
-// Open rows fail the attempt as a running statement does, and the engine closes the connection. A
-// refused later statement does not prevent the commit.
+// The engine cannot guard tx.Conn and tx.LargeObjects in this way. So never pass those two to a goroutine.
 //
 // # Errors
 //

@@ -82,7 +82,9 @@ func detectEncoding(payload []byte) string {
 			return e.name
 		}
 	}
-	// JSON begins with ASCII, so without a mark the zero bytes show the width.
+
+	// UTF-16 and UTF-32 may lack a byte order mark. But JSON begins with ASCII characters, which UTF-16 pads
+	// with one zero byte each, and UTF-32 with three. shape has a 0 for each zero byte, and a 1 for any other.
 	shape := bytes.Clone(payload[:min(len(payload), 8)])
 	for i, b := range shape {
 		shape[i] = '0' + min(b, 1)

@@ -42,7 +42,8 @@ func IsUnavailable(err error) bool {
 // a refused connection or throttling. It implies [Unavailable]. BrokerDown(nil) is nil.
 //
 // It is for the errors of a [Publisher] and a [BacklogSource]. A relay retries such an event without
-// limit, and spends no attempt. So use Unavailable for a timeout, which a large message can cause.
+// limit, and spends no attempt. A timeout can be the fault of a large message, which would then be retried
+// for ever. So mark a timeout with Unavailable instead.
 func BrokerDown(err error) error {
 	if err == nil {
 		return nil
@@ -62,8 +63,8 @@ func IsBrokerDown(err error) bool {
 // nil) is nil. A negative delay counts as 0.
 //
 // For a stored message, the consumer takes the longer of delay and its own random delay. Short
-// delays thus cannot use up the attempts early. The message waits only for delay if you set
-// Retry.Attempts below the default, or together with Retry.MaxDelay.
+// delays thus cannot use up the attempts early. In two cases the consumer uses delay alone: if you set
+// Retry.Attempts below the default, and if you set both Retry.Attempts and Retry.MaxDelay.
 // If a message's first failure has this mark, that failure raises no alarm.
 func RetryAfter(delay time.Duration, err error) error {
 	if err == nil {

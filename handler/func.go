@@ -13,11 +13,13 @@ import (
 // A write through a pool or another transaction can take effect twice. A process
 // logs a warning if none of its first 20 processed messages has used tx.
 //
-// It must not execute COMMIT or ROLLBACK, or turn synchronous_commit off. If it
+// The handler must not execute COMMIT or ROLLBACK, or turn synchronous_commit off. If it
 // returns nil after ctx has ended, or after a statement that failed or was not
-// sent, nothing is committed. The exception is a failure in a savepoint (tx.Begin) that
-// it has rolled back: its other writes commit. If that failure was a deadlock, the engine
-// logs a warning. Return that error instead, and the handler runs again.
+// sent, nothing is committed.
+//
+// The exception is a statement that fails in a savepoint (tx.Begin). If the handler rolls that
+// savepoint back and returns nil, its other writes commit. If the failure was a deadlock, the engine
+// also logs a warning. Return the error of a deadlock instead of nil, so that the handler runs again.
 type Func func(ctx context.Context, tx pgx.Tx, msg *Message) error
 
 // Middleware wraps a [Func]. It runs inside the transaction and must be safe

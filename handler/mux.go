@@ -21,9 +21,10 @@ var ErrUnknownType = errors.New("unknown message type")
 // type has no route goes to fallback; if that is nil it fails with
 // [ErrUnknownType]. The map is copied.
 //
-// For your own messages, pass nil, and route the unwanted types to [Skip]. After a rollback, a new type
-// then waits or becomes a dead letter, whereas a skipped message never runs again. The fallback Skip
-// suits a provider's webhooks. The inbox logs each type that it skips, once and up to 200 types.
+// For your own messages, pass a nil fallback, and route the unwanted types to [Skip]. If you roll back to a
+// release that lacks the route of a new type, its messages then wait or become dead letters, whereas a
+// skipped message never runs again. The fallback Skip suits a provider's webhooks. The inbox logs each type
+// that it skips, once and up to 200 types.
 //
 // A message without a type takes the route "", if there is one. If the fallback skips
 // such a message, or skips all messages, the inbox reports that to its operators.
@@ -55,7 +56,9 @@ func Mux(routes map[string]Func, fallback Func) Func {
 	}
 	return func(ctx context.Context, tx pgx.Tx, msg *Message) error {
 		if h, ok := routeOf(routes, msg); ok {
-			twopass.NoteRouting(ctx, twopass.Routing{}) // this Mux may be the fallback of another
+			// This Mux may be the fallback of another, which has noted for the inbox that the type has no route.
+			// The empty Routing clears that note.
+			twopass.NoteRouting(ctx, twopass.Routing{})
 			return h(ctx, tx, msg)
 		}
 		twopass.NoteRouting(ctx, twopass.Routing{ToFallback: true, Type: msg.Type})

@@ -16,8 +16,8 @@ import (
 var ErrNotPrepared = twopass.ErrPending
 
 // Prepared is like [Validated], and first runs prepare, which holds no transaction and
-// no connection. Use prepare for calls to other services. h gets its result, and its errors
-// are treated like those of h. Each attempt runs prepare again, so use calls.Step
+// no connection. Use prepare for calls to other services. h gets the result of prepare. An error
+// of prepare is treated like an error of h. Each attempt runs prepare again, so use calls.Step
 // for a call that must take effect once.
 //
 // Only a valid message that reaches this handler is prepared. So a [Mux], a version

@@ -64,8 +64,8 @@ var sendCollected = func(ctx context.Context, tx pgx.Tx, _ []*Message, causes []
 // trip. If it passes, each message runs alone.
 //
 // In a batch, middleware sees the error of f, but no error of a statement or a callback. It sees
-// that error when the message runs again alone. The version guard of package dedup has the same
-// exception as with [Batch].
+// that error when the message runs again alone. As with [Batch], the statements of dedup's version
+// guard do not count as a use of the transaction if the entity is the message's key.
 func Queued(f func(ctx context.Context, b *pgx.Batch, msg *Message) error) Func {
 	if f == nil {
 		panic("handler: Queued handler is nil")
@@ -131,6 +131,9 @@ func (q *queue) check() error {
 func (q *queue) postpone(ctx context.Context, tx pgx.Tx, msg *Message) bool {
 	engine, ok := tx.(collector)
 	cause := CauseFrom(ctx)
+
+	// The message's Cause carries q to sendCollected, and has room for only one queue. Collect refuses the
+	// message if it is not in a batch.
 	canCarry := cause != nil && cause.queued == nil
 	if !ok || !canCarry || !q.canShare() || !engine.Collect(&sendCollected, msg, cause) {
 		return false

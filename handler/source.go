@@ -71,8 +71,8 @@ type Delivery struct {
 
 	// Revoked, once closed, tells the engine not to start this delivery. A running
 	// delivery may finish. Nil means never revoked. All deliveries of one
-	// assignment share one channel. The engine watches each channel until it is closed or Run
-	// returns, so close a channel that is no longer used.
+	// assignment, such as a Kafka partition while this process owns it, share one channel. The engine
+	// watches each channel until it is closed or Run returns, so close a channel that is no longer used.
 	Revoked <-chan struct{}
 
 	// NearLimit reports that the broker may drop the message after a few more
@@ -95,10 +95,11 @@ type Pauser interface {
 // RecallingPauser is a [Pauser] whose Pause revokes the deliveries that have
 // not started. It closes Revoked immediately or after a delay.
 //
-// PauseRecalls reports whether Pause does so. The engine may keep deliveries
-// that it has started, and can still settle them. It uses them as trials of a
-// dependency. Otherwise each trial would need a new fetch, with all the
-// messages that the broker sends along.
+// PauseRecalls reports whether Pause does so. During such a pause, the engine may
+// keep deliveries that it has started, and can still settle them. It runs them as
+// trials, to test whether an unavailable dependency has recovered. Without them,
+// the source would have to fetch again for each trial, and the broker would send
+// many messages although the trial needs only one.
 type RecallingPauser interface {
 	Pauser
 	PauseRecalls() bool
@@ -152,7 +153,8 @@ type BacklogSource interface {
 // After the latter, a relay tries other events to find out whether the message is the cause.
 //
 // To wrap a publisher, embed its concrete type. An embedded Publisher hides its
-// limits, its Close, and the destination by which relays notice that they disagree.
+// limits, its Close, and its destination. Relays compare destinations, and warn if
+// two relays of one outbox publish to different places.
 type Publisher interface {
 	Publish(ctx context.Context, msgs []*Message) []error
 }

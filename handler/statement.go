@@ -3,7 +3,8 @@ package handler
 import "strings"
 
 // transactionCommands are the first words of the statements that control a transaction.
-// PREPARE TRANSACTION is one of them, and a plain PREPARE would fail for the second message.
+// PREPARE stands for PREPARE TRANSACTION, but also matches the PREPARE of a named statement. A handler cannot
+// use that either: the name lasts for the session, so the next message on the connection would fail.
 var transactionCommands = [...]string{"ABORT", "BEGIN", "COMMIT", "END", "PREPARE", "RELEASE", "ROLLBACK", "SAVEPOINT", "START"}
 
 // transactionCommand returns the first word of sql if that statement controls the transaction.

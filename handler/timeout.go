@@ -14,12 +14,14 @@ import (
 // is an ordinary failed attempt.
 var ErrRouteTimeout = errors.New("route timeout")
 
-// Timeout returns a middleware that gives its route less time than the
-// consumer's handler timeout. It cancels the context after limit. A handler
-// that ignores its context is left to the engine's watchdog. A handler that
+// Timeout returns a middleware that gives its route, the handler that it wraps, less time than the
+// consumer's handler timeout. It cancels the context after limit. It cannot stop a handler that ignores
+// its context: that is left to the inbox, see its Config.WatchdogGrace. A handler that
 // returns after the limit fails with [ErrRouteTimeout], even if it returns nil:
-// its last statements may not have been sent. With a [Prepared] handler, the limit
-// applies twice: up to the end of its prepare function, and to its second pass.
+// its last statements may not have been sent.
+//
+// With a [Prepared] handler, the limit applies twice. The first period ends with the prepare function.
+// A new period begins for the second pass, in which the handler writes to the database.
 //
 // It panics if limit is not positive.
 func Timeout(limit time.Duration) Middleware {

@@ -64,9 +64,11 @@ const headerDebeziumID = "id"
 //
 // Spring Cloud Function can write the prefix "ce-" to a broker. ReadHeaders ignores such headers.
 // But if a message has no other id, a consumer reads its id, type, source and time from them, also
-// in Process. It does not with Config.ID or BadIDPosition, or if their id is unusable or has
-// differing values. On Kafka it also records the position of such an event, so that a process
-// that identifies it by position recognises a redelivery.
+// in Process. The consumer ignores them too if it has Config.ID or BadIDPosition, or if the id in those
+// headers is unusable or is repeated with differing values.
+//
+// On Kafka, the consumer also records the position of an event with "ce-" headers. Another process
+// may identify the same record by its position, and can then recognise a redelivery.
 // That costs three more round trips, also in a batch, so prefer "ce_".
 //
 // # Repeated id headers

@@ -22,9 +22,12 @@ type admission struct {
 	// repeatable allows stopping the function at its first request, so that its message can join a line.
 	repeatable bool
 
-	// suspend runs the sleep of the first request. For that time it takes back the intent, the row's state
-	// [Started], so that a crash does not leave the outcome unknown. needsOperator reports whether an
-	// operator would have to resolve the call after a 429. Both are nil if the ledger can resolve an unknown
+	// Before the function runs, the ledger commits the intent to send: the state [Started] in the call's row.
+	// A crash in that state leaves the outcome unknown, even if the first request was only sleeping. So suspend
+	// takes the intent back, runs the sleep of that request, and commits the intent again.
+	//
+	// needsOperator reports whether an operator would have to resolve the call after a 429, because the 429
+	// would not prove that the call had no effect. Both functions are nil if the ledger can resolve an unknown
 	// outcome itself.
 	suspend       func(sleep func()) error
 	needsOperator func() bool
@@ -102,8 +105,9 @@ func (a *admission) Admit(ctx context.Context, s ratelimit.Slot, limit ratelimit
 	return a.admitFirst(ctx, s, limit)
 }
 
-// admitLater admits a request after the first. Such a request always sleeps and never joins a line,
-// because its error would leave the outcome unknown.
+// admitLater admits a request after the first. Such a request always sleeps and never joins a line.
+// To join, it would have to fail. An earlier request may have had an effect, so that failure would leave the
+// call's outcome unknown.
 func (a *admission) admitLater(ctx context.Context, s ratelimit.Slot, limit ratelimit.Limit) error {
 	keep := func(s ratelimit.Slot) {
 		a.mu.Lock()
@@ -151,8 +155,9 @@ func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, limit rate
 		a.stopped = a.suspend(sleep)
 	}
 
-	// A held request stops the whole function if its message can join a line, or if it has got no slot.
-	// To fail only the request is not enough, because an SDK may hide its error, or retry at once.
+	// A held request stops the whole function if its message can join a line, or if it has got no slot,
+	// which CapOf detects. To fail only the request is not enough, because an SDK may hide its error, or retry
+	// at once.
 	if a.stopped == nil && (mayJoinLine || ratelimit.CapOf(held) != nil) {
 		a.stopped = held
 	}

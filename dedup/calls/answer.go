@@ -27,7 +27,9 @@ const (
 // an earlier request under the same key.
 func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 	if !t.changedNothing(err) {
-		t.lastError = "" // err replaces the error of the earlier request
+		// lastError has the error of an earlier request, which the outcome would quote. This attempt may have
+		// reached the provider, so its own error replaces that one.
+		t.lastError = ""
 	}
 	refused := handler.IsPermanent(err)
 	switch {
@@ -77,7 +79,9 @@ func (t *try) sentNothing(err error) bool {
 	return isNotSent(err) && t.requests.keyed.Load() == 0 && !t.followed.Load()
 }
 
-// rejectedByRateLimit reports whether [Options.RateLimitMeansNotDone] applies to err.
+// rejectedByRateLimit reports whether [Options.RateLimitMeansNotDone] applies to err. A rate limit proves
+// that nothing was done only if it has answered the attempt's only request. It proves nothing if it is a
+// stored reply to an earlier request, or if err itself declares the outcome unknown.
 func (t *try) rejectedByRateLimit(err error) bool {
 	limited := storedreply.Status(err) == statusTooManyRequests || ratelimit.IsRefusal(err)
 	onlyRequest := t.requests.all.Load() <= 1 && !t.followed.Load()
@@ -112,14 +116,21 @@ func (t *try) inconclusive(callCtx context.Context, err error) outcome {
 
 // clarify asks the provider, or else an operator, after a final answer that leaves the
 // outcome of the call open. ifNotDone is the outcome if the provider answers No.
+//
+// t.before is the state of the call's row before this attempt. t.onRelease is the state that the ledger
+// writes when it releases the row.
 func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone outcome) {
 	if !t.resent() {
-		// The ledger may ask only after the call's deadline. This attempt has ended, so restore the deadline
-		// that the call had before. If each repeat extended the deadline, the ledger would never ask.
+		// The ledger may ask only after the call's deadline, the time until which a request may be running.
+		// This attempt has extended the deadline, but it has sent no second request and has its answer. So
+		// restore the earlier deadline. If each repeat extended it, the ledger would never ask.
 		t.onRelease.deadline = t.before.deadline
 		t.call.Deadline = t.before.deadline.Time
 	}
-	t.before = t.onRelease // if the question fails, the call stays started
+
+	// If the question fails, ask falls back to the state in t.before. This attempt has sent a request, so
+	// that state must now be Started.
+	t.before = t.onRelease
 	switch {
 	case t.opts.WasItDone == nil:
 		t.outcome = t.unknown(reason)
@@ -140,7 +151,8 @@ func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone ou
 }
 
 // unresolved reports whether an earlier attempt under this key has an unknown outcome.
-// An operator's decision to retry does not resolve that attempt.
+// That is not so if no request was sent, if the call has failed for certain, or if WasItDone has just answered
+// No (notDone). An operator's decision to retry does not resolve that attempt.
 func (t *try) unresolved() bool {
 	return !t.before.neverSent() && t.before.state != Failed && !t.notDone
 }

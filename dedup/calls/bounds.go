@@ -45,13 +45,18 @@ func (t *try) boundRepeats(callCtx context.Context) {
 	switch age := t.now.Sub(t.call.SentFirst); {
 	case t.outcome.state == Failed: // each repeat has a new key, so it has no age
 		t.outcome.err = handler.Permanent(counted(err))
-	case t.outcome.keepLease && !t.resent(): // no bound is needed, because the next try asks the provider
+	case t.outcome.keepLease && !t.resent():
+		// The ledger only waits for the call's deadline, and the next try then asks the provider. So no bound is
+		// needed. If the HTTP client has resent the request, the deadline has moved, and could move each time.
 	case age >= max(limit, t.lease):
 		t.outcome = t.unknown(fmt.Errorf("no result after %d attempts in %s: %w", t.call.Attempt, age.Round(time.Second), err))
 	}
 }
 
-// askedTooLong reports whether the ledger gives up on [Options.WasItDone], which has failed with err.
+// askedTooLong reports whether the ledger gives up on [Options.WasItDone], which has failed with err. It does
+// so once maxAsking has passed since the deadline of the last attempt, and that attempt's outcome is still
+// unknown. An error that costs the message an attempt needs no such bound. Nor does the ledger give up after
+// a question that never reached the provider.
 func (t *try) askedTooLong(err error) bool {
 	overdue := !t.call.Deadline.IsZero() && t.now.Sub(t.call.Deadline) >= maxAsking
 	return overdue && t.unresolved() && isFreeRepeat(err) && !isNotSent(err)

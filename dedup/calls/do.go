@@ -30,7 +30,8 @@ import (
 // logs one warning for each consumer. The handler then holds its connection and its locks
 // during the call, and Do needs a second connection. If the handler runs in a batch, or for a Kafka
 // record with "ce-" headers, Do first returns [handler.ErrNotPrepared] without calling. The inbox then
-// runs the handler again.
+// runs the handler again. For the Kafka record, the reason is a rolling deploy: an earlier release
+// does not read those headers, and could repeat the call.
 //
 // The error determines how the inbox treats the message; see the package
 // documentation. If ctx ends during the call, the outcome is unknown.
@@ -57,12 +58,14 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 		}
 	}
 	if o.KeyTTL < 0 || o.AskFirst {
+		// A negative KeyTTL and AskFirst both mean that the ledger cannot rely on an idempotency key.
 		// Another worker could not repeat this call, so it must not take over early. ExtendLease prolongs
 		// the lease of a stored message. Where it cannot, it returns how long the call's lease must last
 		// instead.
 		t.lease = max(t.lease, twopass.ExtendLease(ctx))
 	}
 	result, err := l.run(ctx, t, call)
+	// If the outcome is still open, markExpiry tells the inbox how long the key allows a repeat.
 	return result, t.markExpiry(err, l.cfg.Grace)
 }
 
@@ -216,6 +219,9 @@ func messageID(cause *handler.Cause, msg *handler.Message) dedup.ID {
 func (c Call) name() string { return fmt.Sprintf("call %q of message %s", c.Step, c.MessageID) }
 
 // work performs the action that [try.next] chooses, and sets the outcome of the try.
+//
+// All requests under one idempotency key form a generation. If the call is [Failed], because the provider has
+// refused it or an operator has resolved it as not done, the next request begins a new generation.
 func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 	if !t.taken {
 		return l.notTaken(ctx, t)
@@ -319,7 +325,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	default:
 		t.errorBody, t.answered = bodyOf(err)
 		l.classify(ctx, callCtx, t, err)
-		t.boundRepeats(callCtx)
+		t.boundRepeats(callCtx) // gives up a call that was repeated too often without using the message's attempts
 	}
 	// Let the next try wait for this rate limit before it commits an intent. A call that is Started
 	// already would gain nothing from that, and its next try must read the row for markExpiry.

@@ -11,8 +11,8 @@
 //	}
 //	h := handler.Prepared(calls.Step(ledger, "create-invoice", send, calls.Options{}), record)
 //
-// [Step] makes one call for a route. For several calls, use [Ledger.Do] in a prepare
-// function of your own.
+// [Step] returns a prepare function, which makes one call before the handler's transaction. For several
+// calls, use [Ledger.Do] in a prepare function of your own.
 //
 // # What the answer of a call means
 //
@@ -36,7 +36,7 @@
 // After an error marked by [handler.InFlight], the call stays [Started] and its message waits.
 // [handler.ErrCallUnknown] makes the call [Unknown], and its message a dead letter. After an unsent
 // request the state is unchanged, except that [Failed] becomes [Ready]. The message is then treated
-// as if its handler had returned that error.
+// as if its handler had returned the error of that request.
 //
 // # How an unknown outcome is resolved
 //
@@ -50,9 +50,9 @@
 //   - An operator: Do returns [handler.ErrCallUnknown], and the operator runs
 //     semel calls resolve.
 //
-// An answer proves something about its own attempt only. If the provider
-// redirects, refuses the repeat or sends a stored error, the ledger asks the
-// provider or an operator. It also asks the provider after a 409 to a repeat.
+// An answer proves something about its own attempt only, and nothing about an earlier one. So if the
+// provider redirects, refuses the repeat or sends a stored error, the ledger asks the provider or an
+// operator whether the call was done. It also asks the provider after a 409 to a repeat.
 // Before it asks, the ledger waits until the last attempt's timeout and [Config.Grace] have passed.
 // The message uses no attempt meanwhile.
 //
@@ -80,8 +80,8 @@
 // stored. That says nothing about their health. So while the breaker is closed, a 500 in answer to
 // a repeat does not count towards opening it. Otherwise one message could stop all calls. The
 // message uses its attempts instead, and ends as a dead letter exhausted, which is safe to replay.
-// That can also happen in a real outage with only one or two messages, because three first requests
-// must fail to open the breaker.
+// That can also happen in a real outage with only one or two messages. Only the first request of each
+// call counts then, and the breaker needs three failures to open.
 //
 // # Bounds of repeats
 //
@@ -94,8 +94,8 @@
 //   - 20 tries and 1 hour: a timeout, a reset, 5xx or a 429 that is no rate limit, through a
 //     breaker.
 //   - 20 tries: a refusal that a breaker counts as a failure.
-//   - 24 hours since the last try: InFlight or a failure through a breaker, in WasItDone for a sent
-//     call.
+//   - 24 hours since the last try: the call was sent, and WasItDone keeps returning InFlight or a
+//     failure through a breaker.
 //
 // The third bound ends in a dead letter with the reason permanent, and the others in call_unknown. A
 // longer Lease extends the times of the first two, and KeyTTL can shorten them. Unsent tries, rate
@@ -105,19 +105,22 @@
 //
 // If package httpbreaker holds back the first request of a call, the call waits in one of two ways:
 //
-//   - In a line, if its message can join one, and the call has keys or [Options.RateLimitMeansNotDone].
-//     The request fails at once, and the function's context ends. Any error except
-//     [handler.ErrCallUnknown] then means that nothing was sent. The function runs again later, as after a 429.
-//   - Otherwise the request sleeps in its worker, and the function continues. Without keys and
-//     WasItDone, the call is [Ready] during that sleep, so a crash needs no operator.
+//   - In a line, if its message can join one. The provider must have idempotency keys, or
+//     [Options.RateLimitMeansNotDone] must be set. The request fails at once, and the context of your
+//     [Func] ends. Any error except [handler.ErrCallUnknown] then means that nothing was sent. The
+//     function runs again later, as after a 429.
+//   - Otherwise the request sleeps in its worker, and the function continues afterwards. Without
+//     idempotency keys and WasItDone, the call is [Ready] during that sleep, so a crash needs no operator.
 //
 // A line is the queue of stored messages that wait for one breaker, without occupying a worker.
 //
 // The ledger sees only HTTP requests with the function's context. Give any other effect its own step.
 //
-// The ledger learns which limit applies only from the call's first request. So a held call has the
-// state [Started] until that request, and for one more statement. A later request of a call sleeps in
-// that state, so fetch tokens before the call. A crash at those times leaves the outcome unknown.
+// The ledger marks a call as [Started] before your function runs, and learns which limit applies only
+// from the first request. If that request is held back, the call stays Started until the ledger's next
+// SQL statement has changed the state. If a later request is held back, the call stays Started while
+// that request sleeps. So fetch access tokens before the call, not as its first request. A crash at
+// those times leaves the outcome unknown.
 //
 // # Using a provider's SDK
 //
@@ -137,8 +140,8 @@
 // an operator reopens a discarded letter, its replay gets the stored answer.
 //
 // Middleware must skip with [handler.Skip]. If it only returns nil, the message counts as
-// processed, and an answered call may go unreported. Neither is that call reported if its message
-// is never delivered again.
+// processed, and an answered call may go unreported. An answered call also goes unreported if its
+// message is never delivered again.
 //
 // The inbox's ordering ViaInbox keeps a newer version of the same key from overtaking the message.
 // The ordering Strict is enough for stored messages and for an ordered source, but not if several

@@ -7,10 +7,11 @@ import (
 	"github.com/semel-go/semel/dedup"
 )
 
-// keyOf derives the idempotency key for the generation of c. If the call's row has a
-// key for that generation already, [Ledger.take] replaces the derived key by it.
+// keyOf derives the idempotency key for the generation of c. A generation is the attempts that share one
+// key: see [Call.Generation]. If the call's row has a key for that generation already, [Ledger.take] uses
+// the stored key instead of the derived one.
 func (o *Options) keyOf(c Call) (string, error) {
-	c.Key = ""
+	c.Key = "" // Options.Key must derive the key from the other fields, and not from an earlier key
 	if o.Key == nil {
 		return defaultKey(c), nil
 	}

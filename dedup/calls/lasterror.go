@@ -29,7 +29,7 @@ func (t *try) lastErrorIn(recorded string) string {
 	switch {
 	case found:
 		return last
-	case t.fresh || t.before.neverSent():
+	case t.fresh || t.before.neverSent(): // this try has inserted the call's row, or no earlier try has sent the call
 		return ""
 	case recorded == errNoKey.Error(): // an older release wrote this text over the request's error
 		return noLastError
@@ -37,8 +37,9 @@ func (t *try) lastErrorIn(recorded string) string {
 	return cmp.Or(recorded, noLastError)
 }
 
-// withLastError adds the last request's error as text only. Its wrappers, such as handler.Permanent, must
-// not decide again what happens to the message.
+// withLastError appends the last request's error to o.reason, which the ledger records, and to o.err, which
+// the caller gets. It adds only the text. The marks of that old error, such as handler.Permanent, must not
+// decide again what happens to the message.
 func (o outcome) withLastError(last string) outcome {
 	if last == "" || o.err == nil {
 		return o

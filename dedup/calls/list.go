@@ -38,7 +38,7 @@ type Record struct {
 	Message string
 
 	State      State
-	Generation int
+	Generation int    // starts at 1, and rises when the call is made again under a new key: see [Call.Generation]
 	Attempts   int    // how often the ledger has recorded that it is about to send the call
 	Key        string // idempotency key
 

@@ -19,16 +19,22 @@ const (
 // next chooses the action. Sending is safe if the call has had no effect or the
 // provider recognises the key. Otherwise the provider or an operator must be
 // asked.
+//
+// t.before describes the call as this try has found it. grace is [Config.Grace], the time for which a request
+// may still be in transit after its timeout.
 func (t *try) next(grace time.Duration) action {
 	o, unsent := &t.opts, t.unsent()
 	switch {
+	// With AskFirst, the provider is asked even if sending would be safe, as for an unsent or a failed call.
 	case o.AskFirst && unsent, o.AskFirst && t.before.state == Failed:
 		return ask
 	case t.fresh: // this try has inserted the row, together with the intent
 		return sendIntended
 	case t.before.state == Failed:
 		return sendNewKey
-	// A call that was sent is Ready only if an operator has asked for a retry.
+
+	// The same key is safe if the provider has not seen it, if an operator has asked for a retry, or if the
+	// provider still knows it. Only such an operator's request makes a call Ready after it was sent.
 	case !o.AskFirst && (unsent || t.before.state == Ready || t.remembered(grace)):
 		return sendAgain
 	case o.WasItDone == nil:

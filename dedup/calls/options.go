@@ -66,7 +66,7 @@ type Options struct {
 
 	// Key derives the idempotency key from the other fields of the call. It must
 	// be deterministic and return 1 to 255 printable ASCII characters. Defaults to
-	// a hash of consumer, message id, step and generation, formatted as a UUID.
+	// a hash of consumer, message id, step and [Call.Generation], formatted as a UUID.
 	// The hash reveals nothing about the message. It includes neither database nor schema, so
 	// message ids must be unique across all databases and tenants that share a provider's account.
 	//
@@ -76,8 +76,8 @@ type Options struct {
 
 	// IsDuplicate reports whether a permanent error of the call means that the provider
 	// received the request before. Such a refusal never leads to a new key, even on the
-	// first attempt: a Yes of WasItDone or an operator resolves the call. If it is nil,
-	// a refusal of the first attempt means that nothing was done.
+	// first attempt. The call is done if WasItDone answers Yes, and otherwise needs an operator.
+	// If IsDuplicate is nil, a refusal of the first attempt means that nothing was done.
 	IsDuplicate func(err error) bool
 
 	// RateLimitMeansNotDone states that the provider does nothing for a request that it answers
@@ -89,8 +89,9 @@ type Options struct {
 	// of net/http with the call's context, so any other client must not retry.
 	//
 	// If it is false, a 429 has an unknown outcome. Without idempotency keys and
-	// WasItDone, an operator must then resolve the call. With keys, that is also needed if
-	// the repeat is refused for another reason. The setting avoids both.
+	// WasItDone, an operator must then resolve the call. With keys, the ledger repeats the call,
+	// but an operator is still needed if the provider refuses that repeat for another reason. The
+	// setting avoids the operator in both cases.
 	RateLimitMeansNotDone bool
 }
 

@@ -8,6 +8,9 @@ import (
 
 // This file holds all facts about providers. The table in docs/guides/calls.md shows the
 // lifetimes, and a test compares the two. Copies of the sources were read on 2026-12-25.
+//
+// A stored reply is a provider's first answer to a key, which it sends again for each repeat. Some providers
+// mark such a reply with a header. If it is an error, the ledger then knows that further repeats are useless.
 
 // defaultKeyTTL is the shortest key lifetime of the providers below.
 const defaultKeyTTL = time.Hour

@@ -12,8 +12,8 @@ import (
 )
 
 // Before a call, the ledger commits its intent: it marks the row as [Started]. A crash in that state
-// leaves the outcome unknown, so a call should not wait for a provider's rate limit in it. But only
-// the call's first HTTP request tells which limit applies, and the intent must precede that request.
+// leaves the outcome unknown, so a call should not be Started while it waits for a provider's rate limit.
+// But only the call's first HTTP request tells which limit applies, and the intent must precede that request.
 //
 // So if an unknown outcome would need an operator, the ledger takes the intent back while the limit
 // holds that request back. It also remembers the limit, so the next try (an invocation of
@@ -56,7 +56,9 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 		return nil
 	}
 	var err error
-	if ratelimit.HasSent(ctx) { // another run of the message would repeat an earlier request
+	// If the message has already sent a request outside the ledger, it would send that request again after a
+	// wait in a line. WaitAfterRequest avoids that: it sleeps here if the limit ends soon.
+	if ratelimit.HasSent(ctx) {
 		err = ratelimit.WaitAfterRequest(ctx, limit)
 	} else {
 		err = limit.Wait(ctx)
@@ -67,14 +69,18 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 	return ratelimit.Give(ctx, err) // returns err, and lets the inbox recognise it even by its text
 }
 
-// admissionOf returns the rules by which the requests of t wait: see admission.go. The user's function may
-// be stopped and run again if a 429 to its first request would make it run again too.
+// admissionOf returns the rules by which the requests of t wait: see admission.go.
+//
+// With idempotency keys or RateLimitMeansNotDone, the ledger runs the user's function again after a 429 to
+// its first request. Such a function is repeatable: it may also be stopped before that request, and run later.
 func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
 	hasKeys := t.opts.KeyTTL > 0
 	a := &admission{repeatable: hasKeys || t.opts.RateLimitMeansNotDone}
 	if hasKeys || t.opts.WasItDone != nil { // the ledger can resolve an unknown outcome
 		return a
 	}
+	// A 429 proves that the call had no effect only with RateLimitMeansNotDone, and only if no earlier request
+	// was sent.
 	a.needsOperator = func() bool { return !t.opts.RateLimitMeansNotDone || t.requests.all.Load() > 1 }
 	a.suspend = func(sleep func()) error { return l.suspend(ctx, t, sleep) }
 	return a
@@ -85,7 +91,8 @@ func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
 func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
 	began, intent := time.Now(), t.onRelease
 	if err := l.withdraw(ctx, t); err != nil {
-		return err // the withdrawal could still reach the database, and undo a new intent
+		// Stop here. The failed withdrawal could still reach the database later, and would undo a new intent.
+		return err
 	}
 	spent := time.Since(began)
 
@@ -96,14 +103,17 @@ func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
 	spent += time.Since(began)
 	switch {
 	case err != nil:
-		// The user's function has not returned yet. Until it has, a release must leave the call Started.
+		// onRelease is the state that the row gets when the ledger releases its lease, and intend may have set
+		// it to "not sent". But until the user's function has returned, a release must leave the call Started.
 		t.onRelease = intent
 		return err
 	case !ours:
 		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrInHand))
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case spent > t.opts.Timeout/4: // a request that times out would need an operator
+	case spent > t.opts.Timeout/4:
+		// The two statements have used up much of the call's time. If the request were sent now and timed out,
+		// its outcome would be unknown, and an operator would have to resolve it.
 		return handler.Outage(fmt.Errorf("%s: recording its wait took %s, more than a quarter of Options.Timeout",
 			t.call.name(), spent.Round(time.Millisecond)))
 	}
@@ -112,7 +122,10 @@ func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
 
 // markExpiry adds to err how long a call with an unknown outcome can still be repeated. The inbox needs
 // that time, because the provider could forget the idempotency key while the message waits behind a
-// backlog.
+// backlog. grace is [Config.Grace], the time for which a request may still be in transit after its timeout.
+//
+// It adds nothing if the ledger does not rely on a key: with AskFirst, the ledger asks the provider before
+// each repeat, and a negative KeyTTL means that the provider has no keys.
 func (t *try) markExpiry(err error, grace time.Duration) error {
 	if err == nil || t.outcome.state != Started || t.opts.AskFirst || t.opts.KeyTTL < 0 {
 		return err

@@ -70,11 +70,13 @@ func (r Resolution) check() error {
 	return nil
 }
 
-// Resolve applies r to calls that are [Unknown], or [Started] and abandoned. It
-// returns the calls that it changed. It skips calls that another operator
-// resolved first, and calls that may be in progress. It ignores a lease or
-// deadline that was manually set never to expire. With [WasDone], it can also
-// supply a result that was not kept.
+// Resolve applies r to calls that are [Unknown] or [Started], and returns the calls
+// that it changed. It skips calls that another operator resolved first. It also skips
+// calls that may be in progress, because their lease or deadline has not expired.
+// A lease or deadline that was manually set never to expire does not prevent the change.
+//
+// With [WasDone], Resolve can also supply the result of a [Done] call whose result the
+// ledger has not kept.
 //
 // Resolve does not resume the message: replay its dead letter afterwards. An
 // error does not undo earlier changes.

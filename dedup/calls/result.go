@@ -39,8 +39,8 @@ func (l *Ledger) Result(ctx context.Context, tx pgx.Tx, msg *handler.Message, st
 	return result, nil
 }
 
-// load reads the state and the result of t's call, and sets t.server. A missing call is no error: s.found
-// is then false.
+// load reads the state and the result of the call that t names. It notes in t.server which database server
+// has answered. A missing call is no error: s.found is then false.
 func (l *Ledger) load(ctx context.Context, db Querier, t *try) (s stored, state State, err error) {
 	err = db.QueryRow(ctx, l.sql("result"), t.consumerID, t.call.MessageID, t.call.Step).
 		Scan(t.server.Targets(&state, pgscan.Bytes(&s.result), &s.codec, &s.lost)...)

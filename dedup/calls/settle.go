@@ -34,10 +34,11 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 	if e.state == Done {
 		return l.done(ctx, t)
 	}
-	s := t.onRelease
+	s := t.onRelease // the values that the release of the lease writes to the row
 	s.state = e.state
 	reason := cmp.Or(e.reason, e.err)
-	// If the ledger only makes the message wait, there is no error of the provider to record.
+	// If the outcome only makes the message wait, and has no reason of its own, there is no error of the
+	// provider to record. e.reason cannot show that, because withLastError may have filled it.
 	if handler.IsInFlight(e.err) && t.outcome.reason == nil {
 		reason = nil
 	}

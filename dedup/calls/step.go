@@ -17,8 +17,10 @@ import (
 //
 // It panics if l or send is nil, or if [Ledger.Check] refuses name or o.
 //
-// A duplicate makes no call, and neither does a message while it waits behind its key. To use
-// database/sql or GORM in the handler, return sqltx.Func(f)(ctx, tx, msg) from it.
+// A duplicate makes no call. Neither does a message while it waits for an earlier message of its key.
+//
+// To use database/sql or GORM in the handler, put that code in a function f that takes a *sql.Tx, and let
+// the handler return sqltx.Func(f)(ctx, tx, msg).
 func Step[T any](
 	l *Ledger, name string, send func(ctx context.Context, key string, value T) (result []byte, err error), o Options,
 ) func(ctx context.Context, value T, msg *handler.Message) ([]byte, error) {

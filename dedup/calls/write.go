@@ -17,10 +17,13 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// This file has the statements with which a try (see do.go) changes the row of its call. The try takes a
-// lease on the row, which keeps other workers away. Before a request it commits the intent, the state
-// [Started], so that a crash leaves evidence of the request. At the end it writes the outcome and releases
-// the lease.
+// This file has the statements with which a try changes the row of its call. A try is one invocation of
+// [Ledger.Do]. It takes a lease on the row, which keeps other workers away. Before a request it commits the
+// intent, the state [Started], so that a crash leaves evidence of the request. At the end it writes the
+// outcome and releases the lease.
+//
+// The row's epoch grows each time that the lease is taken, so a statement can tell whether its try still has
+// the lease. The generation grows when a [Failed] call is made again: see [Call.Generation].
 
 // maxError bounds the text of an error in the ledger, in bytes.
 const maxError = 2000
@@ -36,8 +39,8 @@ func newOwner() (pgtype.UUID, error) {
 func (l *Ledger) take(ctx context.Context, t *try) error {
 	l.trace(ctx, BeforeIntent, t.call)
 
-	// ends is the time until the attempt's deadline. With AskFirst it is NULL, and a new row then records no
-	// intent, because nothing is sent before the provider was asked.
+	// ends is the time until the attempt's deadline. With [Options.AskFirst], the try first asks the provider
+	// whether the call was done, and sends nothing yet. Then ends is NULL, and a new row records no intent.
 	var ends pgtype.Interval
 	if !t.opts.AskFirst {
 		ends = interval(t.opts.Timeout + l.cfg.Grace)
@@ -69,6 +72,9 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 		t.call.SentFirst, t.call.Deadline = sentFirst.Time, deadline.Time
 		t.before = rowState{State(state.Int16), sentFirst, deadline}
 	}
+
+	// t.taken says that the try got the lease, and t.held that it must still release it. t.before is the call's
+	// state before this try. t.onRelease is the state that the release writes, unless an outcome replaces it.
 	t.epoch, t.taken, t.held = epoch.Int64, taken.Bool, taken.Bool
 	t.fresh = t.taken && t.epoch == 1                 // only a new row has epoch 1
 	t.lastError = t.lastErrorIn(t.stored.lost.String) // lost is the column error, which also holds a request's error
@@ -129,8 +135,9 @@ func (l *Ledger) withdraw(ctx context.Context, t *try) error {
 	return nil
 }
 
-// start runs the first statement of a try through [Ledger.begin], once l.starts has room for it. That wait
-// has its own timeout, so that it leaves the time of ctx to the request.
+// start runs the first statement of a try through [Ledger.begin]. It first waits for l.starts, which limits
+// how many such statements run at once. That wait has its own timeout, so that it cannot use up the time
+// that ctx leaves for the request.
 func (l *Ledger) start(ctx context.Context, t *try, sql string, args []any, targets ...any) error {
 	waiting, stopWaiting := l.bounded(ctx)
 	defer stopWaiting()
@@ -207,7 +214,8 @@ func (l *Ledger) awaitStandby(ctx context.Context, t *try) error {
 }
 
 // awaitStandbyInTime is awaitStandby before a request. The row's deadline is fixed by then, so the
-// wait shortens the request's time. A request that times out for that reason could need an operator.
+// wait shortens the request's time. A request that then times out has an unknown outcome, which an operator
+// may have to resolve. So after a long wait, awaitStandbyInTime returns an error, and nothing is sent.
 func (l *Ledger) awaitStandbyInTime(ctx context.Context, t *try) error {
 	if err := l.awaitStandby(ctx, t); err != nil {
 		return err

@@ -12,8 +12,8 @@ import (
 )
 
 // ErrEngineOwnsTx is returned by Commit and Rollback of a handler's transaction.
-// The attempt fails even if the handler ignores it, as in "defer tx.Rollback()".
-// After either call, database/sql rejects all statements, so writes may be missing.
+// After either call, database/sql rejects all statements, so some of the handler's writes may be missing.
+// The attempt therefore fails even if the handler ignores this error, as in "defer tx.Rollback()".
 var ErrEngineOwnsTx = errors.New("the engine ends this transaction when the handler returns: do not call or defer Commit or Rollback")
 
 var errStillInUse = errors.New("a goroutine still used the transaction when the handler returned: wait for it in the handler")
@@ -51,14 +51,18 @@ func JSON[T any](h func(ctx context.Context, tx *sql.Tx, value T, msg *handler.M
 // *sql.Tx can no longer reach tx.
 func run(ctx context.Context, tx pgx.Tx, work func(*sql.Tx) error) (err error) {
 	c := &conn{tx: tx, handlerCtx: ctx}
-	db := sql.OpenDB(connector{c}) // a DB for all calls would need a goroutine that never ends
-	defer db.Close()               //nolint:errcheck // conn.Close cannot fail
+
+	// Each call opens its own sql.DB. A sql.DB runs a goroutine until it is closed, and a shared one would
+	// never be closed.
+	db := sql.OpenDB(connector{c})
+	defer db.Close() //nolint:errcheck // conn.Close cannot fail
 
 	// The sql.Tx is ended by cancelling its context, which releases it in the background. A call of
 	// Rollback could block forever, for example on open rows that were scanned into sql.RawBytes.
 	lifetime, release := context.WithCancel(context.Background())
 	defer release()
 	defer func() {
+		// detach returns tx to the engine. It reports true if it had to interrupt a running statement.
 		if c.detach() {
 			err = errors.Join(err, errStillInUse)
 		}

@@ -61,7 +61,8 @@ func (r *rows) Next(dest []driver.Value) error {
 }
 
 // Close implements [driver.Rows]. database/sql may call it in the background, when the query's context
-// ends. That is no fault of the handler, so Close does not count as a running call: see [conn.use].
+// ends. So Close avoids [conn.use]: if a call through use is still running when the handler returns, the
+// attempt fails, and such a Close is no fault of the handler.
 func (r *rows) Close() error {
 	return r.conn.locked(func(pgx.Tx) error {
 		r.source.Close()
