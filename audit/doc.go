@@ -5,7 +5,7 @@
 // # Recorded decisions
 //
 // The database records each replay, discard and reopening of a dead letter, in the
-// same transaction. Package inbox/repair records edits and the assignments of its jobs.
+// same transaction. Package inbox/repair records edits, and each letter that a job assigns to an owner.
 // Package inbox records each pause and resume of a consumer.
 //
 // The command semel and the console record the other actions. If your program takes such an action
@@ -13,9 +13,9 @@
 // A payload that is read with plain SQL leaves no record.
 //
 // With a synchronous standby, the command and the console report success only after the standby
-// has the decision. The stores' methods rely on the commit's own wait for the standby, and do not wait
-// a second time if that wait is cancelled.
-// A failover can then remove the decision, and its letter or call is open again.
+// has the decision. If your program calls a store's method, only the COMMIT itself waits for the standby.
+// If that wait is cancelled, the COMMIT still succeeds, and the method does not wait again. A failover can then
+// remove the decision, and its letter or call is open again.
 //
 // # Retention
 //

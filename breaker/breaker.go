@@ -30,7 +30,8 @@
 //   - [ErrOpen] of another breaker.
 //   - An error for which IsFailure returns false, if its method NotSent() bool returns true.
 //
-// If the caller's deadline has expired, the row "caller's deadline" applies to all but the first.
+// If the caller's deadline has expired, only ErrNotPrepared keeps that effect. The other three errors
+// then count as "caller's deadline".
 //
 // If the state changed during a call, its result does not affect the state.
 //
@@ -46,7 +47,8 @@
 // A provider may store an error under an idempotency key and send it for every repeat.
 // An error with a method Replayed() bool that returns true is therefore an answer.
 //
-// Some providers store a 500 without marking it. That says nothing about their health.
+// Some providers store a 500 and send it for every repeat, without marking it as stored. A 500 for a
+// repeat may therefore come from a provider that has recovered.
 // So when the ledger of package dedup/calls repeats a call, a closed breaker does not count a 500.
 // The breaker reads the status from the error's method HTTPStatusCode() int.
 package breaker

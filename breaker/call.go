@@ -88,6 +88,7 @@ func (c *Call) Done(ctx context.Context, err error) error {
 	confirms := err != nil && c.noteOtherOutage(ctx, err)
 	verdict := c.classify(ctx, err, confirms)
 	c.end(verdict, err)
+	// Refused credentials count as a failure only while the breaker is open or half open.
 	if verdict == failed || verdict == refused && c.breaker.State() != Closed {
 		return &FailureError{Breaker: c.breaker, Err: err}
 	}
@@ -154,6 +155,7 @@ func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 	case err == nil:
 		return answered
 	case errors.Is(ended, context.DeadlineExceeded):
+		// A call that had less time than Patience is no evidence against the dependency, unless it is the trial.
 		if c.trial || time.Since(c.began) >= cfg.Patience {
 			return failed
 		}
@@ -173,7 +175,8 @@ func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 	case cfg.IsFailure == nil || cfg.IsFailure(err):
 		if storedreply.Suspected(ctx, err) && c.breaker.State() == Closed && !confirms {
 			// This 500 answers a repeated call, so the provider may have stored it under the idempotency
-			// key. One key must not open the breaker for all others.
+			// key. One key must not open the breaker for all others. The 500 does count if there is other
+			// evidence of an outage: the breaker is not closed, or another process has met that outage.
 			return unknown
 		}
 		return failed
@@ -213,6 +216,8 @@ func (b *Breaker) conclude(c *Call, v verdict, err error) {
 
 	case failed:
 		b.fail(c, err)
+		// With confirmed set, the report below opens the breaker at once. A call that began in an earlier
+		// state of the breaker must not do that.
 		b.confirmed = c.confirms && c.generation == b.generation
 		c.report(errFailed)
 
@@ -255,7 +260,7 @@ func (b *Breaker) refuse(c *Call, err error) {
 	// breaker already, or this one confirms the outage that another process met.
 	isCertain := b.refusals >= b.cfg.Refusals || b.refused || c.confirms
 	switch {
-	case isCertain && b.cfg.Refusals > 0:
+	case isCertain && b.cfg.Refusals > 0: // with a negative setting, refusals never open the breaker
 		b.refused = true
 		b.last = fmt.Errorf("%w %d times in a row: %w", ErrRefused, b.refusals, err)
 		if c.confirms {

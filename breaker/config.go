@@ -8,8 +8,8 @@ import (
 // Config configures a [Breaker]. The zero value is ready to use.
 type Config struct {
 	// Failures is how many consecutive failures open the breaker. Defaults to
-	// 3, so that the quick retries of one message open it before that message
-	// is postponed.
+	// 3, which is how often an inbox tries a message in memory by default. So one
+	// message can open the breaker before the inbox stores it for a later retry.
 	Failures uint32
 
 	// Refusals is how many credential refusals (see [Refused]) without an answer in
@@ -39,11 +39,13 @@ type Config struct {
 	Patience time.Duration
 
 	// IsFailure reports whether the error of a call is the dependency's fault.
-	// Any other error counts as an answer, unless its method NotSent() bool
-	// returns true. IsFailure is not called for a caller's cancellation or
-	// deadline, a refusal, a rate limit, an error that the provider marks as
-	// stored, handler.ErrNotPrepared, or [ErrOpen] of another breaker. If it is
-	// nil, all remaining errors are failures.
+	// Any other error counts as an answer of the dependency. But if that error's
+	// method NotSent() bool returns true, it counts as neither.
+	//
+	// IsFailure is not called for a caller's cancellation or deadline, a refusal,
+	// a rate limit, an error that the provider marks as the stored reply to an
+	// idempotency key, handler.ErrNotPrepared, or [ErrOpen] of another breaker.
+	// If IsFailure is nil, all remaining errors are failures.
 	IsFailure func(err error) bool
 
 	// OnChange is called for each state change, sequentially and in order. It

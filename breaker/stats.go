@@ -45,7 +45,7 @@ func kind(err error) string {
 	switch {
 	case errors.Is(err, ErrRefused):
 		return "credentials refused"
-	case errors.Is(err, errHung), errors.Is(err, errAborted):
+	case errors.Is(err, errHung), errors.Is(err, errAborted): // the breaker's own errors, which hold no secret
 		return err.Error()
 	case errors.As(err, &kinder):
 		return kinder.Kind()

@@ -56,7 +56,8 @@ func (l *Letter) check() error {
 	return nil
 }
 
-// Again counts a further copy of a message that is dead and has no usable id. It reports
+// Again counts a further copy of a message that is dead and has no usable id. messageID is the
+// surrogate id that the inbox has derived from the message's position in its broker. Again reports
 // false if there is no such dead letter.
 //
 // Deprecated: Not for applications. It serves the engine of package inbox.

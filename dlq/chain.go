@@ -28,6 +28,8 @@ func Chain(err error) []string {
 	var walk func(error)
 	walk = func(err error) {
 		unwraps++
+
+		// The walk collects one text more than MaxErrors, so that bound notices the excess and marks it.
 		if err == nil || unwraps > maxUnwraps || len(texts) > MaxErrors {
 			return
 		}
@@ -83,7 +85,8 @@ func shorten(text string, size int) string {
 	return cutText(text, size-len(mark)) + mark
 }
 
-// cutText returns at most size bytes of text, not cutting a character in two.
+// cutText returns at most size bytes of text, not cutting a character in two. text must be longer
+// than size.
 func cutText(text string, size int) string {
 	for back := 0; back < utf8.UTFMax && size > back; back++ {
 		if utf8.RuneStart(text[size-back]) {

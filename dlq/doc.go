@@ -27,15 +27,18 @@
 //
 // A consumer has one dead letter per message. If the message fails again, the
 // same row is reopened. A different payload under the same id, a [Mismatch],
-// gets its own row. The claim of the message (package dedup) in the same
-// transaction decides which writer may add a row. This package does not check
-// it.
+// gets its own row. The writer first tries to claim the message (package dedup) in the
+// same transaction, and the result decides whether it may add a row. This package does
+// not check that result.
 //
 // After the replay or the discard of a mismatch, later copies of both payloads are duplicates.
 //
-// A message with neither an id nor a position in its broker counts as a copy only if its source marks
-// it as redelivered. An open letter must also have the same type, key, routing key, correlation id and
-// payload as that message.
+// A message with neither an id nor a position in its broker is hard to recognise, because a producer may
+// send the same payload twice on purpose. Such a message counts as a copy of an open letter only if its
+// source marks it as redelivered, and if both have the same type, key, routing key, correlation id, headers
+// and payload. SQS's MessageId, or Kafka's partition and offset, must match too. Otherwise the message gets
+// its own row. The comparison of the headers ignores their order, RabbitMQ's delivery counters, and the
+// headers that Semel has added for one delivery only.
 //
 // # Groups
 //

@@ -61,9 +61,10 @@ type Group struct {
 	// describe all letters of the group.
 	Count int64
 
-	// First is the first failure of the oldest letter or of the letter that died first,
-	// whichever is earlier. A job that replays or discards a part of the group does not
-	// change it. Last is the latest failure of any letter.
+	// First is the earlier of the first failures of two letters: the oldest letter, and the
+	// letter whose last failure is the earliest. These can be different letters, for example
+	// after a failed replay. A job that replays or discards a part of the group does not
+	// change First. Last is the latest failure of any letter.
 	First, Last time.Time
 
 	// Owner is the owner of the oldest letter, or "".
@@ -158,7 +159,9 @@ func (s Store) measureGrowth(ctx context.Context, q Querier, all *Groups) error 
 		switch {
 		case added == 0 || all.At.Sub(last.Time) >= growsFor:
 			byID[id].PerMinute = 0
-		case added < examinedLetters: // otherwise the count was cut off, and the index's rate stays
+		// The query examines only the group's newest letters. If all of them are recent, there may be more,
+		// so the rate from the index stays.
+		case added < examinedLetters:
 			byID[id].PerMinute = perMinute(added, all.At.Sub(first.Time))
 		}
 	}, s.queries().sql("added"), ids, examinedLetters)

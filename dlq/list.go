@@ -127,7 +127,8 @@ func (s Store) filtered(ctx context.Context, q Querier, f *Filter, indexed, scan
 	if err != nil || f.Group != "" {
 		return s.withFilter(indexed), args, err
 	}
-	// q may carry a search by key or time. That needs the scan, because the index has neither.
+	// Filter has no fields for a search by key or time. The command semel passes such a search in a wrapper of the
+	// connection q. It needs the scan, because queries/search.sql reads columns of the letters themselves.
 	if searcher, ok := q.(control.LetterSearcher); ok {
 		search := searcher.LetterSearch()
 		args["key"] = []byte(search.Key)
@@ -135,7 +136,7 @@ func (s Store) filtered(ctx context.Context, q Querier, f *Filter, indexed, scan
 		args["until"] = pgtype.Timestamptz{Time: search.Until, Valid: !search.Until.IsZero()}
 		return strings.Replace(scan, filterMark, s.queries().sql("filter")+s.queries().sql("search"), 1), args, nil
 	}
-	if left, _, err := s.backlog(ctx, q); err != nil || left > 0 {
+	if left, _, err := s.backlog(ctx, q); err != nil || left > 0 { // the index may still lack some letters
 		return s.withFilter(scan), args, err
 	}
 	return s.withFilter(indexed), args, nil

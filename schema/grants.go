@@ -77,7 +77,8 @@ type grant struct {
 	unchecked bool
 }
 
-// on returns the object in the syntax of GRANT.
+// on returns the object in the syntax of GRANT. "semel." is a placeholder, which [Qualify] replaces with the
+// real schema.
 func (r grant) on() string {
 	if strings.HasSuffix(r.object, ")") {
 		return "FUNCTION semel." + r.object

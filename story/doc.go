@@ -34,10 +34,13 @@
 // A cancelled timer leaves no trace, and the record of a handled one does not name its cause.
 //
 // A named timer that renews itself stays in the story of its first message and of each renewal.
-// In any other chain of timers, a handled timer interrupts the links. The story still has the chain's
-// dead timers, if one of its messages, timers or events has kept the correlation id. A search for a later
-// timer's name, key or correlation id always finds that timer. If the first message had no correlation id,
-// its own id serves as one. With inbox.ActivityAll, key and correlation id also find the handled timers.
+// Any other chain of timers breaks at a handled timer. For example, a message sets timer A, and A's handler
+// sets timer B. The record of the handled A does not name the message, so nothing links B to that message.
+//
+// The story still has the chain's dead timers, if one of the story's messages, timers or events has kept the
+// correlation id. A search for B's name, key or correlation id always finds B. If the first message had no
+// correlation id, its own id serves as one. With inbox.ActivityAll, key and correlation id also find the
+// handled timers.
 //
 // Timers and events name their cause by the producer's id. If the inbox's Config.ID gives a
 // message another id, search for both.

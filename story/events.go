@@ -25,7 +25,7 @@ func (f *finder) matchEvents(ctx context.Context) error {
 		f.limit("Events are missing: the database role may not read the outbox.")
 		return nil
 	}
-	if f.text == "" { // the search has bytes that no text column can hold
+	if f.text == "" { // Find leaves text empty if the searched id has bytes that no text column can hold
 		return nil
 	}
 	sql, args := f.sql("match_events"), []any{f.text, maxEvents + 1}
@@ -59,7 +59,7 @@ func (f *finder) readWrittenEvents(ctx context.Context) error {
 	}
 	var ids []string
 	for _, t := range f.found {
-		ids = append(ids, t.claimedAs)
+		ids = append(ids, t.claimedAs) // the message's id as a UUID, which is the form of an event's id
 	}
 	return f.readEvents(ctx, ids, f.causes())
 }

@@ -68,7 +68,7 @@ type finder struct {
 	text string // text is the key as text. It is empty if PostgreSQL's text cannot hold the key.
 
 	// readCatalog sets these four: the ids of all consumers, the tables that the database role may read,
-	// and whether the outbox has the optional indexes of doc.go.
+	// and whether the outbox has the optional indexes on aggregate id and correlation id (see doc.go).
 	consumers      []int32
 	readsOutbox    bool
 	outboxIndexed  bool
@@ -92,8 +92,10 @@ func (f *finder) readCatalog(ctx context.Context) error {
 // matchMessages adds candidates: the search text itself as a message id, and the messages that have that
 // text as their key or correlation id.
 func (f *finder) matchMessages(ctx context.Context) error {
+	// The text may be the id that the producer has sent, which consider converts to the stored UUID. It may also
+	// be that UUID itself, which an operator has copied from a table.
 	f.consider(f.text)
-	if id, err := uuid.Parse(f.text); err == nil { // the tables store message ids as UUIDs, so an operator may search for one
+	if id, err := uuid.Parse(f.text); err == nil {
 		f.candidates = append(f.candidates, id.String())
 	}
 	var id string

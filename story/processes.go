@@ -52,8 +52,8 @@ const (
 	PauseDatabase   PauseCause = activity.Database   // the database was unavailable
 	PauseGate       PauseCause = activity.Gate       // a dependency of all messages was unavailable
 	PauseDependency PauseCause = activity.Dependency // only the messages that need this dependency waited
-	PauseStalled    PauseCause = activity.Stalled    // many messages in a row failed in the engine's statements
-	PauseTooOld     PauseCause = activity.TooOld     // many messages in a row were expired; it needs a restart
+	PauseStalled    PauseCause = activity.Stalled    // Semel's own statements failed for many messages in a row
+	PauseTooOld     PauseCause = activity.TooOld     // many messages in a row were too old to be deduplicated; restart the process
 	PauseBroker     PauseCause = activity.Broker     // a relay could not publish an aggregate type, or a source could not read
 	PauseOperator   PauseCause = activity.Operator   // an operator had paused the consumer
 )

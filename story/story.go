@@ -26,16 +26,17 @@ type Message struct {
 	Type, Key, CorrelationID string
 
 	// State is processed, superseded, skipped, dead or discarded. For a message in the inbox
-	// it is ready, taken, delayed or behind. For a timer that is not due it is scheduled. For any other
-	// message without an outcome, it is failing if an attempt has failed, and otherwise unsettled.
+	// it is ready, taken (a process has leased it), delayed, or behind (it waits for an earlier message
+	// of its key). For a timer that is not due it is scheduled. For any other message without an
+	// outcome, it is failing if an attempt has failed, and otherwise unsettled.
 	State string
 
 	ReadyAt time.Time // when a delayed message or a scheduled timer is due
 	Behind  string    // for the state behind, the id of the first message of its key
 
 	// WaitsFor names the circuit breaker that the message waits for. Such messages form a queue, the
-	// breaker's line. The message runs when its turn comes, usually long before ReadyAt. WaitsSince is the
-	// start of that wait, and zero for a message in no line.
+	// breaker's line. The message runs when its turn comes, usually long before ReadyAt. At ReadyAt it is
+	// tried even without a turn. WaitsSince is the start of the wait, and zero for a message in no line.
 	WaitsFor   string
 	WaitsSince time.Time
 

@@ -42,6 +42,8 @@ func (f *finder) latestTimers(ctx context.Context, names []string) (ids []string
 // followNames adds the latest timer of each name in the story. All renewals keep the cause of the first
 // timer of their name, so followTimers does not get from one renewal to the next.
 func (f *finder) followNames(ctx context.Context) error {
+	// causes returns the search text and all ids of the messages found so far. The id of a named timer contains
+	// its name.
 	var names []string
 	for _, id := range f.causes() {
 		if name := producers.TimerName(id); name != "" && !slices.Contains(names, name) {
@@ -65,6 +67,8 @@ func (f *finder) followTimers(ctx context.Context) error {
 	var timers []string
 	for causes := f.causes(); len(causes) > 0; {
 		var next []string
+		// claimedAs is the UUID under which the tables hold a timer. id is its id as text, which the timers that
+		// it has set name as their cause. It is empty if the row stores no text, as for an id that is a UUID.
 		var claimedAs, id string
 		err := f.each(ctx, f.sql("timers"), []any{causes, maxTimers + 1}, []any{&claimedAs, &id}, func() {
 			switch {
@@ -80,6 +84,7 @@ func (f *finder) followTimers(ctx context.Context) error {
 		}
 		causes = next
 	}
+	// A trail is the history of one message at one consumer. readTrails adds those of the timers to f.found.
 	cut, err := f.readTrails(ctx, timers, maxTimers)
 	if cut {
 		f.limit(tooManyTimers, maxTimers)

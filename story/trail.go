@@ -180,6 +180,9 @@ func (t *trail) finish() {
 		t.ID = t.names[0]
 	}
 	t.addDeaths()
+
+	// If the activity does not say when the message was stored, its row in the inbox does. With a dead letter
+	// that is not reliable, because the row's time may then be that of a replay.
 	if !t.storedAt.IsZero() && len(t.Letters) == 0 && t.lastStep(Stored) == nil {
 		t.Steps = append(t.Steps, Step{At: t.storedAt, Kind: Stored})
 	}
@@ -217,6 +220,9 @@ func (t *trail) addDeaths() {
 				s.Letter, s.Detail, diedAgain = d.ID, d.Reason, s.At
 			}
 		}
+
+		// If the last replay has failed, a death must follow it. Without any replay, replayed and diedAgain are
+		// both zero, so the next branch is not taken.
 		lastReplayFailed := d.LastFailedAt.After(replayed) && d.State != "replaying" && d.State != "resolved"
 		if lastReplayFailed && diedAgain.Before(replayed) {
 			last := death // the activity lacks this death: its process has not written yet, or records nothing

@@ -22,7 +22,8 @@ type dependency struct {
 	limit   *rateLimit
 	slots   *slots
 
-	// pinned is set if a caller holds the breaker, which must then not be evicted.
+	// pinned is set once [Transport.Breaker] has returned the breaker to the application, which may keep it.
+	// The dependency must then not be evicted, or requests would use another breaker.
 	pinned bool
 }
 
@@ -44,7 +45,7 @@ type breakers struct {
 
 // forRequest returns the dependency of a request. It warns if the name has to share bs.others.
 func (bs *breakers) forRequest(ctx context.Context, name string) *dependency {
-	d := bs.of(name, false)
+	d := bs.of(name, false) // a request does not pin its dependency
 	if d.breaker.Name() != name && bs.full.DueEvery(logEvery) {
 		bs.cfg.Logger.WarnContext(ctx, "no room for another breaker: raise MaxBreakers", slog.Int("max_breakers", bs.cfg.MaxBreakers))
 	}

@@ -52,17 +52,20 @@
 // a failure nor a success. If the error of [Check] reaches the inbox, its message waits for that
 // time, at least 100 ms, and uses no attempt. [breaker.Stats.RateLimited] counts these answers.
 //
-// After refusals of two messages in a row, the transport holds back all requests to the
-// host for that time. A message that was refused before begins no such hold. Outside an
-// inbox, one refusal is enough.
+// One refusal may concern only its own message. If the host refuses two messages in a row, the
+// transport begins a hold: it sends the host no request until the wait of that 429 is over. A message
+// that was refused before begins no hold. Outside an inbox, one refusal is enough for a hold.
 //
 // A line is the queue of stored messages that wait for one breaker, without occupying a worker.
 //
-// A held request sleeps for at most 2.5 s, and a quarter of the time until its context's deadline.
-// If the hold lasts longer, the request fails with a [breaker.OpenError]. The breaker stays closed,
-// and no attempt is used. It fails at once if its message can wait in a line, unless the attempt
-// has sent an earlier request and the sleep would outlast the hold. The inbox also recognises that
-// error if your client formats it with %v. Package calls has further rules.
+// During a hold, a request sleeps for at most 2.5 s, or for a quarter of the time until its context's
+// deadline if that is less. If the hold lasts longer, the request fails with a [breaker.OpenError].
+// The breaker stays closed, and no attempt is used. The inbox also recognises that error if your client
+// formats it with %v.
+//
+// If the message can wait in a line, the request fails at once instead of sleeping. But after a wait in
+// the line, the handler would repeat the requests that it has already sent in this attempt. So if it has
+// sent one, and the hold ends within the allowed sleep, the request sleeps. Package calls has further rules.
 //
 // If a host refuses all requests for longer than RateLimitWait, its 429s count as failures.
 // So does a 429 in answer to a trial. So does a 429 after which an operator must resolve a call of
@@ -84,16 +87,18 @@
 // With [Config.MaxConcurrent], each request needs one of its breaker's slots. If none is free:
 //
 //   - The first request of an attempt fails at once with a [breaker.OpenError], if its message can
-//     wait in a line. So does the first request of a ledger's call that a 429 would repeat,
-//     unless the attempt has made a request outside the ledger.
+//     wait in a line. So does the first request of a ledger's call, if the ledger may repeat that call
+//     after a 429, and the attempt has made no request outside the ledger.
 //   - Any other first request of a call, or of a source's message, waits for a quarter of the time until its deadline.
-//     Then it fails in the same way. With less time it could time out, and its outcome would be unknown.
+//     Then it fails in the same way. A longer wait would leave the request too little time, and a request
+//     that times out after it was sent has an unknown outcome.
 //   - A later request of a ledger's call gets the next free slot. After half of its time it exceeds
 //     the cap, because a failure would leave the call unknown.
 //   - All other requests wait until their context ends.
 //
-// A waiting request occupies its worker, and goes before the line. So the cap isolates an account
-// only if that account gets the attempt's first request. Cache your tokens.
+// A waiting request occupies its worker, and gets a slot before the messages in the line. So the cap keeps
+// a slow account from occupying the workers only if the attempt's first request goes to that account.
+// Cache your OAuth tokens, for example, so that the request for a token does not come first.
 //
 // A request without a slot is not sent. It counts against neither the breaker nor the retry budget.
 // It uses no attempt, unless it has waited for the whole HandlerTimeout.

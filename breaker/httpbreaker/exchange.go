@@ -77,12 +77,12 @@ func (x *exchange) begin(timeout time.Duration) *http.Request {
 		GotConn: func(httptrace.GotConnInfo) { x.connected.Store(true) },
 	})
 	out := x.caller.WithContext(traced)
-	sendOnce(out)
+	sendOnce(out) // only prepares out, so that net/http does not resend a POST or the like by itself
 	if out.Body != nil && out.Body != http.NoBody && out.GetBody == nil {
 		x.upload = &upload{ReadCloser: out.Body}
 		out.Body = x.upload
 	}
-	sendInTime(out)
+	sendInTime(out) // makes the body fail with errLate if it is read after the request's deadline
 	return out
 }
 
@@ -180,9 +180,12 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 
 // mayBeLimit reports whether a 429 may be treated as a rate limit, and not as a failure.
 //
+// A 429 in answer to a trial is no rate limit. Nor is a stored reply, which only repeats an old answer.
+//
 // For some calls of the ledger (package dedup/calls), each 429 leaves the outcome unknown and makes a dead
 // letter. Their 429 is a rate limit only if it has a Retry-After, or [Config.RateLimit] has recognised it.
-// Otherwise it is cheaper to let the breaker open, because an open breaker risks only one call at a time.
+// Otherwise the wait would be a guess, and each call that is sent too early would become a dead letter too.
+// It is safer to let the breaker open, because an open breaker risks only one call at a time.
 func (x *exchange) mayBeLimit(ctx context.Context, resp *http.Response) bool {
 	if x.call.Trial() || statusError(resp).isStoredReply {
 		return false
