@@ -19,7 +19,8 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// With [Config.MaxBatch], the dispatcher gives one slot to several waiting messages of different keys.
+// The dispatcher (package lanes) has one slot for each worker, and a message needs a slot to run. With
+// [Config.MaxBatch], the dispatcher gives one slot to several waiting messages of different keys.
 // They are the members of a batch, and make their first attempt in one transaction. If that is rolled
 // back ("undone"), each member continues alone.
 //
@@ -174,7 +175,9 @@ func (m *inflight) mayShare() bool {
 	if !usesBatches || len(m.Message.Payload) > maxBatchedPayload || m.in.runner.MayAskForStep(m.Message.Type) {
 		return false
 	}
-	// A message that has failed before, or may have crashed a process, could undo the batch.
+	// A message that has failed before, or may have crashed a process, could undo the batch. A replay has
+	// failed before too. If the plan has a Claim, the next attempt must first check whether an earlier
+	// handler has committed that claim. [isNamedTimer] says why a timer with a name runs alone.
 	neverFailed := m.Failures.Attempts == 0 && m.Plan.Claim == nil && m.Replay == nil && !m.isSuspect()
 	return m.Plan.Work == result.Handle && neverFailed && !isNamedTimer(m.Message)
 }
@@ -219,8 +222,12 @@ func (m *inflight) joinBatch() bool {
 	}
 	ctx := m.beginSpan(m.Context)
 	m.Context = ctx
+
+	// A result that Stops has already decided the attempt, so the remaining steps are skipped. Copies of a
+	// message take turns through a lock on their id. take returns nil if m has got that lock. Otherwise m
+	// would have to wait for a copy, so it continues alone.
 	res := m.identify(ctx)
-	if !res.Stops() && m.copies().take(m.ID, m) == nil { // nil: no copy of the message has the lock of its id
+	if !res.Stops() && m.copies().take(m.ID, m) == nil {
 		res = m.finishAdmission(ctx)
 		if !res.Stops() && m.mayShare() && !m.lineForbidsBatch() {
 			return true
@@ -261,8 +268,9 @@ func (m *inflight) resumeAndAnswer(ctx context.Context, action policy.Action) {
 // leaveSharedSlot precedes an attempt that the message makes alone. If the message still shares the slot of
 // its batch, it gives that up and waits for a slot of its own.
 func (m *inflight) leaveSharedSlot(ctx context.Context) error {
-	// If a handler has committed the batch's transaction itself, the dead letter must be written. A wait for
-	// a slot could be cancelled.
+	// A handler may have committed the batch's transaction itself, and with it the claims. A redelivery would
+	// then be a duplicate, so only this run can write the member's dead letter. The member therefore keeps the
+	// shared slot, because a wait for another one could be cancelled.
 	writesLetterAtOnce := m.batched && m.Plan.Work == result.DeadLetter
 	if m.entry.Group() == nil || writesLetterAtOnce {
 		return nil

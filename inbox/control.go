@@ -49,8 +49,9 @@ func (in *Inbox) newHandle() controlled {
 }
 
 // limitTransactions lets at most n handlers have a transaction. It sets that limit in two places. The
-// dispatcher holds back new messages, and the runner holds back those that return from a prepare step, for
-// which they needed no connection.
+// dispatcher holds back new messages, but does not count a message whose prepare function is running, because
+// that needs no connection. Such a message later begins its transaction without waiting for the dispatcher,
+// so the runner must enforce the limit too.
 func (in *Inbox) limitTransactions(n int) {
 	in.dispatcher.LimitBusy(n)
 	in.runner.LimitTransactions(n)

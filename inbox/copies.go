@@ -78,7 +78,9 @@ func (ls *idLocks) leave(id dedup.ID, outcome handler.Outcome) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if current := ls.byID[id]; current.end != nil {
-		if current.holder.ID != id { // an outcome under another id proves nothing about this one
+		// The holder's ID can change after it has taken the lock, for example in shadow mode. An outcome under
+		// that other id proves nothing about the waiting copies.
+		if current.holder.ID != id {
 			outcome = 0
 		}
 		current.end.outcome, current.end.fingerprint = outcome, current.holder.Fingerprint
@@ -105,7 +107,7 @@ func (m *inflight) copies() *idLocks {
 // If a copy with the same content commits meanwhile, the message is a duplicate.
 func (m *inflight) awaitCopies(ctx context.Context) result.Result {
 	for end := m.copies().take(m.ID, m); end != nil; end = m.copies().take(m.ID, m) {
-		if err := m.rest(ctx, nil, end.done); err != nil {
+		if err := m.rest(ctx, nil, end.done); err != nil { // frees the worker, and waits without a timer
 			return stopped(err)
 		}
 		if m.duplicates(end) {
@@ -135,7 +137,7 @@ func (m *inflight) duplicates(end *unlocking) bool {
 
 // releaseCopies releases the message's lock. Outcome is 0 if the message is not settled.
 func (m *inflight) releaseCopies(outcome handler.Outcome) {
-	if m.admitted {
+	if m.admitted { // set while the message holds the lock of its id
 		m.admitted = false
 		m.in.copies.histories.keep(m, outcome)
 		m.copies().leave(m.lockedID, outcome)
@@ -165,8 +167,9 @@ type keptHistory struct {
 	stalls policy.Stalls
 	claim  *result.Claim
 
-	// failures is kept for such a message if it opens a breaker by itself, or stops a serial consumer.
-	// Otherwise each delivery would begin with all attempts.
+	// failures has the failed attempts of such a message. It is kept in two cases: the message has relapsed so
+	// often (see below) that it gets the blame for opening its breaker, or it holds up a serial consumer, which
+	// retries it in memory. Otherwise each delivery would count from 0, and the attempts would never run out.
 	failures result.Failures
 
 	// relapses counts how often the message's call has failed again after its breaker had closed. It is kept
@@ -190,6 +193,7 @@ func (hs *histories) keep(m *inflight, outcome handler.Outcome) {
 	var kept keptHistory
 	id := m.ID
 	hasFailedCall := m.history.Relapses != policy.Relapses{}
+	// A serial consumer retries a message in memory, so the database does not know its failed attempts.
 	failedInPlace := m.Failures.Attempts > 0 && m.keepsPlace()
 	switch h := &m.history; {
 	case m.caller == policy.Store:

@@ -38,14 +38,15 @@ func (m *inflight) isSuspect() bool {
 		return m.Row.Abandoned || m.Row.Suspect
 	}
 
-	// With ViaInbox a delivery is only stored, so only Config.ID and Config.Fingerprint would need a crash mark.
+	// With the ordering ViaInbox, a delivery is only stored, and its handler runs later. So the delivery needs a
+	// crash mark only if the user's Config.ID or Config.Fingerprint runs for it.
 	onlyStored := m.in.cfg.Ordering == ViaInbox && !m.needsUserCode()
 	return m.Message.Origin.Redelivered && !onlyStored
 }
 
 // identify sets the message's id and fingerprint (identify.go), unless it has them. That can run user code,
-// so for a suspect it reads the journal first. After too many crashes it sets Rejection, which makes the
-// message a dead letter.
+// so for a suspect it reads the journal first, unless the caller only stores the message. After too many
+// crashes it sets Rejection, which makes the message a dead letter.
 func (m *inflight) identify(ctx context.Context) (res result.Result) {
 	if m.Known {
 		return res
@@ -61,6 +62,9 @@ func (m *inflight) identify(ctx context.Context) (res result.Result) {
 		m.Rejection = fmt.Errorf("%w: it was in progress during %d crashes, the last time alone", result.ErrCrashed, s.crashes+1)
 		return res
 	}
+
+	// User code runs here for a new delivery if Config.ID or Config.Fingerprint is set. It may also run for a
+	// replayed dead letter whose id must be computed again (mayHaveNewID).
 	return m.isolated(ctx, m.needsUserCode() || m.mayHaveNewID(), func() result.Result {
 		m.Identity, res = m.identity(ctx)
 		return res
@@ -74,11 +78,13 @@ func (m *inflight) readJournal(ctx context.Context) (*suspicion, result.Result) 
 	if !m.needsUserCode() {
 		item := m.Item
 		item.Identity = m.identityWithoutUserCode()
+
+		// A duplicate needs no journal. The result is dropped, because a later step answers the duplicate.
 		if m.findDuplicate(ctx, &item).Stops() {
 			return nil, result.Result{}
 		}
 		settled, res := m.in.runner.Settled(ctx, &item)
-		skipsHandler := settled && !m.in.cfg.Shadow
+		skipsHandler := settled && !m.in.cfg.Shadow // shadow mode runs the handler even for a duplicate
 		if skipsHandler || res.Stops() {
 			return nil, res
 		}
@@ -97,6 +103,9 @@ func (m *inflight) isolated(ctx context.Context, userCode bool, f func() result.
 	if m.suspect == nil || !userCode {
 		return f()
 	}
+
+	// alone is a table of locks by id. All suspects lock the zero id, so it acts as a single lock. take returns
+	// nil once m holds that lock. Otherwise m waits until the holder has released it, and tries again.
 	alone := &m.in.copies.alone
 	if m.suspect.crashes > 0 {
 		for end := alone.take(dedup.ID{}, m); end != nil; end = alone.take(dedup.ID{}, m) {
@@ -130,8 +139,8 @@ func (m *inflight) underCrashMark(ctx context.Context, needed bool, f func() res
 	return res
 }
 
-// endSuspicion removes the marks of earlier crashes once a message was admitted and the process has
-// survived.
+// endSuspicion removes the marks of earlier crashes when a message has ended and the process has
+// survived. The marks stay if the message is not admitted: see [inflight.admit], the step before an attempt.
 //
 // A message that joins a line (Plan.Place) keeps its marks, because a run that a breaker has cut short does
 // not prove it harmless. But marks under a surrogate id are removed, because its row has another id.

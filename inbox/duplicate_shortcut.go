@@ -20,14 +20,16 @@ import (
 // can only prove a duplicate: a message without a matching record takes the claim.
 //
 // A message joins a read that is not sent yet. So the read sees the database between the message's
-// arrival and its acknowledgement, as a claim would. The first member that gets a slot sends it.
+// arrival and its acknowledgement, as a claim would. The messages that have joined a read are its members.
+// The first member that gets a slot, which stands for a free worker, sends the read.
 
 const (
 	// maxSharedRead is the most ids of one read.
 	maxSharedRead = 100
 
 	// trustReadFor bounds the age of a read. A message may wait for hours, for example in a
-	// pause, and a restore may remove its record meanwhile. A busy machine must not reach this bound.
+	// pause, and a restore may remove its record meanwhile. The bound must be longer than the ordinary delays
+	// of a busy machine, because a message whose read is too old takes the claim after all.
 	trustReadFor = 2 * time.Second
 
 	// duplicateShortcut.share is a moving average over about shareWindow messages. It is an integer, in which
@@ -77,8 +79,9 @@ type readPlace struct {
 
 // mayTakeShortcut reports whether the message's first attempt would end as soon as its claim meets a matching record.
 func (m *inflight) mayTakeShortcut() bool {
-	// A stored message needs a transaction that removes its row. With Plan.Claim, the record may be this
-	// message's own, committed by a handler that then failed. Shadow mode runs duplicates.
+	// A stored message needs a transaction that removes its row. Plan.Claim is set if an earlier handler of this
+	// message may have executed COMMIT itself and then failed, so the record may be the message's own. Shadow
+	// mode runs the handler for duplicates too.
 	return m.Plan.Work == result.Handle && m.Row == nil && m.Plan.Claim == nil && !m.in.cfg.Shadow
 }
 
@@ -90,8 +93,9 @@ func (m *inflight) joinRead() {
 	}
 }
 
-// findDuplicate stops the attempt if a read proves that the message is a duplicate. The item is m.Item,
-// or a copy of it that has the message's identity.
+// findDuplicate stops the attempt if a read proves that the message is a duplicate. Otherwise it returns the
+// zero Result, which lets the attempt continue. The item is m.Item, or a copy of it that has the message's
+// identity.
 func (m *inflight) findDuplicate(ctx context.Context, it *attempt.Item) result.Result {
 	s, p := &m.in.shortcut, &m.place
 	if !m.mayTakeShortcut() || it.Rejection != nil {
@@ -122,6 +126,8 @@ func (m *inflight) findDuplicate(ctx context.Context, it *attempt.Item) result.R
 // noteDuplicate updates the recent share of duplicates. A duplicate that its read has missed does not
 // count: if each copy follows its original at once, reads find nothing.
 func (m *inflight) noteDuplicate(res result.Result, a policy.Action) {
+	// A message counts once, when it has its outcome. Stored messages and those that Store writes to the inbox
+	// do not count, because they never take the shortcut.
 	if a.Kind != policy.Acknowledge || m.Row != nil || m.caller == policy.Store {
 		return
 	}
@@ -132,7 +138,7 @@ func (m *inflight) noteDuplicate(res result.Result, a policy.Action) {
 	case res.Kind == result.Recorded && !res.Differs && !m.place.missed:
 		s.share.Store(share + (allDuplicates-share)/shareWindow)
 	case share > 0:
-		s.share.Store(share - share/shareWindow - 1)
+		s.share.Store(share - share/shareWindow - 1) // without the -1, the integer division would never reach 0
 	}
 }
 
@@ -165,7 +171,8 @@ func (s *duplicateShortcut) isWorthSending(p *readPlace) bool {
 }
 
 // send waits for the reads before r, and sends r unless another member has. A failure turns the
-// shortcut off, so that the waiting reads do not run into the same timeout. The claims report its cause.
+// shortcut off, so that the waiting reads do not run into the same timeout. The messages then take the
+// claim, which reports the database's failure if it persists.
 func (s *duplicateShortcut) send(ctx context.Context, runner *attempt.Runner, r *sharedRead) (err error) {
 	select {
 	case s.reading <- struct{}{}:

@@ -26,7 +26,10 @@ import (
 //
 // A structured CloudEvent has its attributes in the payload, and a source unwraps it. A dashed event has
 // them in headers with the prefix "ce-" (identify_headers.go). For both, Message.Envelope is the message as
-// it arrived. Releases are named after their schema version, such as schema7.
+// it arrived.
+//
+// Some code here recognises the records and dead letters of earlier releases of Semel. A release is named
+// after its schema version, such as schema7.
 
 // names is a message's id and fingerprint before they are checked and hashed.
 type names struct {
@@ -59,9 +62,9 @@ func (m *inflight) identity(ctx context.Context) (attempt.Identity, result.Resul
 // mayHaveNewID reports whether the message replays a dead letter, and might get another id today than the
 // letter has. For example, Config.ID was set after the letter was written.
 //
-// If this process has no Config.ID, a letter with a usable id keeps it, because the process may only call
-// Work and lack a function that the others have. A timer always keeps its id, because Config.ID could give
-// it the id of the message that set the timer.
+// If this process has no Config.ID, a letter with a usable id keeps that id. The process may be one that only
+// calls [Inbox.Work], while the process that wrote the letter has a Config.ID. A timer always keeps its id,
+// because Config.ID could give it the id of the message that set the timer.
 func (m *inflight) mayHaveNewID() bool {
 	if m.Replay == nil || m.Message.Origin.Transport == producers.Timer {
 		return false
@@ -79,7 +82,8 @@ func (m *inflight) identityWithNewID(ctx context.Context) (attempt.Identity, res
 	identity := m.identityWithoutUserCode()
 	switch {
 	case attempt.MismatchID(current.ID, identity.Fingerprint.Int64) == identity.ID:
-		// The letter is a mismatch of the current id, so that id belongs to another message.
+		// The letter's id was derived from the current id, because the message was a mismatch. So the current id
+		// belongs to another message, and the replay must not claim it.
 		identity.ReusedID = new(current.ID)
 	case current.ID != m.Replay.MessageID && !current.Surrogate:
 		identity.NewID = &attempt.NewID{ID: current.ID, Fingerprint: current.Fingerprint, Shadow: m.in.cfg.Shadow}
@@ -117,7 +121,7 @@ func (m *inflight) identityWithoutUserCode() attempt.Identity {
 		return attempt.Identity{ID: m.Row.ID, Text: textOf(m.Message, m.Row.ID), Fingerprint: m.Row.Fingerprint, ReusedID: reused, Known: true}
 	case !m.needsUserCode():
 		n = ownNames(m.Message)
-	case m.in.cfg.ID != nil:
+	case m.in.cfg.ID != nil: // only a message that has crashed its process too often gets here, see crash.go
 		n.err = result.ErrCrashed
 	}
 	return m.in.identityOf(m.Message, n)
@@ -153,6 +157,7 @@ func (c *Config) findNames(msg *handler.Message, n *names) (err error) {
 		return nil
 	}
 	if n.alias != "" {
+		// Config.ID converts the alias like an id. If that fails, the message only loses its alias.
 		n.alias, err = c.ID(underAlias(msg))
 		if err != nil {
 			n.alias = ""
@@ -187,6 +192,9 @@ func (in *Inbox) identityOf(msg *handler.Message, n names) attempt.Identity {
 		if n.alias != "" && n.alias != n.id && dedup.CheckID(n.alias) == nil {
 			identity.Alias = n.alias
 		}
+
+		// If the id's header occurs with several values, the id has only the first, and other messages may share
+		// it. That does not concern an id from Config.ID.
 		if header, values := repeatedID(msg); header != "" && in.cfg.ID == nil {
 			identity.NoteRepeated(header, values)
 		}
@@ -198,8 +206,9 @@ func (in *Inbox) identityOf(msg *handler.Message, n names) attempt.Identity {
 	case in.cfg.BadID == BadIDPosition && hasPosition:
 		identity.ID, identity.Text = dedup.HashID([]byte("position"), []byte(origin.Transport), []byte(origin.Position)), positionText(origin)
 	case in.cfg.BadID == BadIDDeadLetter && hasPosition && missing && !hasIDHeader(msg):
-		// The message is handled, but under its surrogate. Another process may make the same Kafka record a dead
-		// letter, and both must claim the same id.
+		// The producer has not even tried to send an id, so this policy too lets the message be handled. It is
+		// claimed under its surrogate, because another process may make the same Kafka record a dead letter, and
+		// both must claim the same id.
 		identity.ID, identity.Text = surrogateID(msg), positionText(origin)
 		in.logged.missingID.Do(func() {
 			in.log().Warn("messages without an id are identified by position: resent copies and mirrored topics count as new messages",
@@ -213,8 +222,9 @@ func (in *Inbox) identityOf(msg *handler.Message, n names) attempt.Identity {
 		identity.Rejection = fmt.Errorf("%w: %w", result.ErrUnusableID, err)
 	}
 
-	// An unusable id is normally reported before the size. But shadow mode would overrule that rejection,
-	// and must not run an oversized message.
+	// If the message has an unusable id and is also too large, the id is normally the reported reason. But with
+	// [Config.Shadow], the handler runs even for an unusable id. The size is then the reason, so that an
+	// oversized message does not run.
 	if size := len(msg.Payload); size > in.cfg.MaxPayload && (identity.Rejection == nil || in.cfg.Shadow) {
 		identity.Rejection = fmt.Errorf("%w: %d bytes, limit %d", handler.ErrPayloadTooLarge, size, in.cfg.MaxPayload)
 	}

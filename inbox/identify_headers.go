@@ -61,8 +61,9 @@ func valuesDiffer(headers handler.Headers, name string) bool {
 // asDashedEvent reads a message without an id as a CloudEvent with the prefix "ce-", which Spring Cloud
 // Function also uses on brokers. It returns msg itself unless that gives one usable id.
 //
-// [handler.Message.ReadHeaders] cannot do this. Its caller may set an id afterwards, and a new
-// type would change the fingerprint under that id.
+// [handler.Message.ReadHeaders] cannot do this, because its caller may still give the message an id of
+// its own. Such a message would get its type from "ce-type" too. The type is part of the fingerprint, so the
+// message would no longer match a copy that was recorded without that type.
 func asDashedEvent(msg *handler.Message) *handler.Message {
 	// For a webhook, the provider's preset decides which headers to trust.
 	if msg.ID != "" || msg.AliasID != "" || msg.Origin.Transport == "webhook" {
@@ -80,6 +81,9 @@ func asDashedEvent(msg *handler.Message) *handler.Message {
 	event := *msg
 	event.Headers = attributes
 	event.ReadHeaders()
+
+	// The headers give no usable id if they have several, or a missing or invalid one. They also give none if
+	// ReadHeaders has set Envelope, the message as it arrived: it has then taken the event from the payload.
 	repeated, _ := repeatedID(&event)
 	if repeated != "" || dedup.CheckID(event.ID) != nil || event.Envelope != nil {
 		return msg

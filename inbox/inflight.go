@@ -21,8 +21,8 @@ import (
 	"github.com/semel-go/semel/internal/provider/ratelimit"
 )
 
-// unpurgedAge is the age below which no purge can have deleted a message's record. It
-// leaves half a day for clocks that differ.
+// unpurgedAge is the age below which no purge can have deleted a message's record. The shortest allowed
+// retention is one day, and half of it is left as a margin for clocks that differ.
 const unpurgedAge = dedup.MinRetention / 2
 
 // laneSeed seeds the hash that maps a message's key to its lane, the key's queue in the dispatcher.
@@ -66,7 +66,8 @@ type inflight struct {
 	// admitted reports that the message has its id, and that its copies in this process wait for it.
 	admitted bool
 
-	// lockedID is the id under which those copies wait. Shadow mode replaces ID, but not lockedID.
+	// lockedID is the id under which those copies wait. Shadow mode ([Config.Shadow]) runs even a duplicate,
+	// under a new id. It replaces ID, but not lockedID.
 	lockedID dedup.ID
 
 	// overruled reports that the message runs only because of shadow mode, and is counted as such.
@@ -75,10 +76,11 @@ type inflight struct {
 	// suspect is set if the message may have crashed a process.
 	suspect *suspicion
 
-	// batched reports that the first attempt ran in a shared slot.
+	// batched reports that the first attempt ran in a batch, which shares one worker and one transaction.
 	batched bool
 
-	// place is set if a shared read may find the message's record. See duplicate_shortcut.go.
+	// place is set if the message takes part in a shared read: one query that looks up the records of many
+	// waiting messages, to find the duplicates among them. See duplicate_shortcut.go.
 	place readPlace
 
 	// earlierOutage is the result of [availability.Database.Outage] when the message arrived. Each failed probe
@@ -95,7 +97,8 @@ type owner interface {
 	answerAndLeave(m *inflight, outcome handler.Outcome, err error)
 }
 
-// span is the time from a message's first slot to its outcome.
+// span is the time from a message's first slot to its outcome. A slot is the right to run, and stands for
+// one worker.
 type span struct {
 	began time.Time
 	end   func(handler.Outcome, error) // end is nil without a tracer, and after its call.
@@ -108,7 +111,8 @@ type span struct {
 	endHandle func(handler.Outcome, error)
 }
 
-// newInflight prepares a message that has just arrived. It applies [Config.Key].
+// newInflight prepares a message that has just arrived. It applies [Config.Key]. Before that, formOf chooses
+// whether a CloudEvent is handled with or without its envelope.
 func (in *Inbox) newInflight(msg *handler.Message, caller policy.Caller) *inflight {
 	msg, err := in.cfg.withKey(in.cfg.formOf(msg))
 	m := in.keyedInflight(msg, caller)
@@ -122,7 +126,7 @@ func (in *Inbox) keyedInflight(msg *handler.Message, caller policy.Caller) *infl
 	m.Item = attempt.Item{
 		Message:   withUsableID(msg),
 		Ordered:   in.cfg.Ordering != PerKey && len(msg.Key) > 0,
-		ReadFirst: caller == policy.Store,
+		ReadFirst: caller == policy.Store, // look for a record first, because a claim would wait for a running copy
 		Plan:      &m.history.Plan,
 		Failures:  &m.history.Failures,
 		Hooks:     m,
@@ -156,7 +160,7 @@ func mayBePurged(brokerTime time.Time) bool {
 // storedInflight prepares the message of a leased row. Letter is nil unless the row is a replay.
 func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *dlq.Letter, caller policy.Caller) *inflight {
 	if letter != nil {
-		msg = unwrapped(msg)
+		msg = unwrapped(msg) // a dead letter may hold a CloudEvent that is still in its envelope
 	}
 	m := in.keyedInflight(in.cfg.formOf(msg), caller) // the row has its place under the stored key
 	m.Row, m.Replay = row, letter
@@ -284,8 +288,8 @@ func (m *inflight) addBreaker(ctx context.Context, s *policy.Situation, b *break
 	}
 }
 
-// tooOld returns the counter of expired messages in a row. Each run has its own, and all
-// callers share one.
+// tooOld returns the counter of consecutive messages that were so old that their records may be purged.
+// Each run has its own counter. Messages without a run, such as those of Process, share one.
 func (m *inflight) tooOld() *atomic.Int64 {
 	if m.run != nil {
 		return &m.run.interruptions.tooOld

@@ -49,7 +49,8 @@ type intake struct {
 	// stalled holds the messages that fail although the database is available.
 	stalled stalledSet
 
-	// tooOld counts the expired messages that Process and Store have met in a row. A run has its own count.
+	// tooOld counts the messages that Process and Store have met in a row, and that were too old to be checked
+	// for duplicates. Each call of [Inbox.Run] has its own count.
 	tooOld atomic.Int64
 
 	// causes counts the causes that keep intake paused, so that only the last one logs a resume.
@@ -223,7 +224,7 @@ func (i *intake) endCause() (staysPaused bool) { return i.causes.Add(-1) > 0 }
 // or nil.
 func (i *intake) reportInterruption(ctx context.Context, cause, dependency error) (ended func(recovered bool)) {
 	began := time.Now()
-	if !errors.Is(cause, ErrTooOld) {
+	if !errors.Is(cause, ErrTooOld) { // [Stats.Outages] is documented to count all causes except this one
 		i.outages.Add(1)
 	}
 	i.interruptions.Add(1)

@@ -30,8 +30,8 @@ type interruptions struct {
 	stallLog pace.Throttle
 }
 
-// interruptForStalls pauses the source until a message is handled, at most for
-// [policy.MinStallAge]. The messages in this process keep trying.
+// interruptForStalls pauses the source until a message is handled, at most for the policy's StallAge, which
+// is [policy.MinStallAge] except in tests. The messages in this process keep trying.
 func (r *run) interruptForStalls(ctx context.Context, cause error) {
 	if r.interruptions.byStall.Swap(true) {
 		return
@@ -50,7 +50,7 @@ func (r *run) interruptForStalls(ctx context.Context, cause error) {
 		}
 		in.intake.endCause()
 		endRecord()
-		ended(!isClosed(r.drain.ended))
+		ended(!isClosed(r.drain.ended)) // sends the event Resumed, unless a shutdown has ended the pause
 		resume()
 
 		// While byStall stays set, no new pause can begin. That gives new messages time to succeed, and so to
@@ -74,11 +74,13 @@ func (r *run) halt(ctx context.Context, cause error) {
 		defer in.intake.endCause()
 
 		// Each of these three lines begins its report or pause now, and defers the function that ends it.
+		// The argument false says that the source has not recovered, so no event Resumed is sent.
 		defer in.activity.Pause(activity.TooOld, "", cause)()
 		defer in.intake.reportInterruption(ctx, cause, nil)(false)
 		defer in.intake.monitor.Interrupt(&r.source)()
 
-		// The halted messages get no slot again, so a shutdown must not wait for them.
+		// After Halt, the dispatcher lets no message of this source start another attempt. So a shutdown must
+		// not wait for these messages.
 		<-r.drain.begun
 		r.giveUp()
 		<-r.drain.ended

@@ -69,8 +69,9 @@ func (m *inflight) asSender(run context.Context) context.Context {
 	s := &m.sender
 	s.Context, s.WasRefused = run, m.Row != nil && m.Row.RefusedFor > 0
 
-	// With Lines set, the message leaves the trials of an open breaker to the messages in its line. A row whose
-	// turn has come is one of those, so it does not get Lines.
+	// If messages wait in the line of an open breaker, only they should make its trials, because the inbox limits
+	// how many workers they occupy. So a message that has Lines makes no trial while such a line exists. A row
+	// whose turn has come must be able to make one, and therefore does not get Lines.
 	if isInTurn := m.Row != nil && m.Row.InTurn; m.mayJoinLine() && !isInTurn {
 		s.Lines = m.in.lines
 	}
@@ -88,9 +89,12 @@ func (m *inflight) asSender(run context.Context) context.Context {
 func (m *inflight) heldElsewhere(b ratelimit.Breaker, failure error) (since time.Time) {
 	line, joined := m.Row.Line.String, m.Row.TakenAt.Add(-m.Row.InLineFor)
 
-	// A provider may store a 500, and repeat it for one call for ever. Suppose that no other message of the
-	// line can run, and so close the breaker. If this failure opened the breaker again after each restart,
-	// the message would never free its key.
+	// A provider may store a 500, and repeat it for one call for ever. Suppose that this message is the only one
+	// of its line that can run. Then no other message of the line can succeed and close the breaker. If this
+	// failure opened the breaker again after each restart, the message would block its key for ever.
+	//
+	// Apart from that case, the failure counts only if the line is inherited: it has the name of b, but b has
+	// held none of its messages, so the breaker of another process has.
 	mayFailAlone := storedreply.IsPossible(failure) && m.in.lines.IsLeftOver(line, joined)
 	if mayFailAlone || !m.in.lines.IsInherited(line, b) {
 		return time.Time{}
@@ -98,8 +102,10 @@ func (m *inflight) heldElsewhere(b ratelimit.Breaker, failure error) (since time
 	return joined
 }
 
-// tellLines updates this process's view of the lines after a message has ended. Either the message has
-// joined a line, or it is a delivery that needed no wait, which is a sign that some keys are healthy.
+// tellLines updates this process's view of the lines after a message has ended. Two cases matter. The message
+// may have joined a line. Or a source's delivery has ended without being stored, while some keys wait in lines.
+// That can show that the consumer also has keys which no line affects. lines_drain.go uses that fact to limit
+// how long deliveries wait in memory.
 func (m *inflight) tellLines(outcome handler.Outcome) {
 	switch {
 	case outcome == handler.Stored && m.Plan.Place != nil:
@@ -166,7 +172,7 @@ func (p *poller) takeTurns(ctx context.Context, n int) ([]*stored.Row, error) {
 		return nil, nil
 	}
 	rows, err := in.rows.TakeTurns(ctx, in.watched, p.owner, in.poller.terms, turns, keys, in.cfg.MaxInFlightBytes)
-	if err == nil {
+	if err == nil { // after an error, End is not needed: Begin has already planned each line's next turn
 		in.lines.End(turns)
 	}
 	return rows, err

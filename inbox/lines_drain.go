@@ -21,8 +21,8 @@ import (
 // in memory and lets the rows of its key pass. The later deliveries of that key wait behind it.
 //
 // [lines.Keys] knows whether the line advances. [lines.Window] ends the wait if so many deliveries wait that
-// the source stops. After its wait, the delivery claims again, and that claim checks the order. So a wrong
-// answer of either type cannot break the order.
+// the source stops. After its wait, the delivery claims again, and that claim checks the order. So the
+// order holds even if Keys or Window gives a wrong answer.
 
 // noteBehind notes a claim that has met an earlier message of its key. It reports whether the message
 // should step aside for the rows of a line, instead of being stored behind them.
@@ -47,7 +47,9 @@ func (m *inflight) noteBehind(res result.Result) (stepsAside bool) {
 // because storing thousands of them would take too long.
 func (m *inflight) stepAside(ctx context.Context) error {
 	keys := m.in.heldKeys
-	m.releaseCopies(0) // one of the rows may have the same id, and would wait for this message's lock
+	// One of the rows may have the same id, and would wait for this message's lock in memory. So the lock is
+	// released. The argument 0 says that the message has no outcome yet.
+	m.releaseCopies(0)
 	m.in.dispatcher.StepAside(&m.entry)
 	for waits := m.mayAwaitLine(); waits; {
 		select {
@@ -61,7 +63,7 @@ func (m *inflight) stepAside(ctx context.Context) error {
 	}
 	resumed := time.Now()
 	m.in.dispatcher.Resume(&m.entry)
-	err := m.awaitSlot(ctx, nil, nil, nil)
+	err := m.awaitSlot(ctx, nil, nil, nil) // waits for a worker, with no timer, wake-up or extra stop signal
 	keys.Passed(m.keyHash(), time.Since(resumed))
 	return err
 }
@@ -80,6 +82,7 @@ func (in *Inbox) isDraining(key lines.KeyState) bool {
 // lineForbidsBatch reports whether the message would probably undo a batch, because its key or its
 // breaker would hold it. The backlog of a draining line uses batches, or it might never catch up.
 func (m *inflight) lineForbidsBatch() bool {
+	// FollowsLine is set for an unordered message that must still wait if its key has a message in a line.
 	key, waits := m.keyInLine()
 	switch row := m.Row; {
 	case row == nil: // a delivery
@@ -94,7 +97,7 @@ func (m *inflight) lineForbidsBatch() bool {
 // noteArrival tells the source's window of a delivery, while keys wait in lines.
 func (r *run) noteArrival(m *inflight) {
 	if !r.in.heldKeys.IsEmpty() {
-		r.window.Arrive(m.partition(), r.budget.count()+1)
+		r.window.Arrive(m.partition(), r.budget.count()+1) // the source's unanswered deliveries, and this one
 	}
 }
 
@@ -114,6 +117,7 @@ func (in *Inbox) watchHeldKeys(ctx context.Context) {
 			}
 		}
 		hashes := keys.BeginRead()
+		// With a stricter ordering than PerKey, the read also includes the rows that were stored behind a line.
 		if first, err := in.rows.FirstRows(ctx, in.watched, hashes, in.cfg.Ordering != PerKey); err == nil {
 			keys.EndRead(hashes, first)
 		}

@@ -5,15 +5,18 @@ import "context"
 // This file lists the background loops of an inbox.
 //
 // A row is a message that is stored in the inbox's table, for example until its retry. To ready a row is to
-// make it due. The poller takes due rows under a lease. By default the first lease is short, so that another
-// process soon takes over after a crash. A line is the rows that wait for one breaker or its rate limit.
-// A key is stuck if its rows wait for a predecessor that is gone.
+// make it due. The poller takes due rows under a lease. By default, the first lease that a row gets is short,
+// so that another process soon takes over after a crash. A line is the rows that wait for one breaker or its
+// rate limit. A key is stuck if its rows wait for a predecessor that is gone.
+//
+// A row is misdated if it was written while the database's clock was fast, so that its dates lie in the future.
+// A timer is abandoned if its consumer has stopped, for example because it was renamed.
 //
 // An inbox has one poller in each process. [Inbox.runPoller] starts its loops:
 //
 //	poller.pollUntilEnd     takes ready rows and timers    every second, and when this process readies one
 //	poller.renewAll         renews their leases            three times in a first lease
-//	poller.checkDates       corrects a fast clock's dates  every minute, or less often
+//	poller.checkDates       readies misdated rows          every minute, or less often
 //	Inbox.watchHeldKeys     checks the keys in lines       ten times a second, while keys wait in lines
 //	retention.Purge         deletes expired rows           every 6 hours, in one of the processes
 //	retention.CatchUp       records the settings           every StatementTimeout, if a write has failed
@@ -39,8 +42,10 @@ import "context"
 //	activity.Recorder       writes counts and alarms       every 10 seconds
 
 // runPoller handles stored messages, purges, and watches for lost commits.
-// One call in a process does so at a time, and a further call waits for its end. The argument draining
-// receives the event [Draining]. [Inbox.Run] drops that event here, because its source reports it.
+// One call in a process does so at a time, and a further call waits for its end.
+//
+// The function draining receives the event [Draining] when the poller begins to shut down. [Inbox.Run] passes a
+// function that does nothing, because it reports that event for its source already.
 func (in *Inbox) runPoller(ctx context.Context, draining ObserverFunc) {
 	select {
 	case in.poller.running <- struct{}{}:

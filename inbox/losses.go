@@ -28,7 +28,8 @@ import (
 // For Kafka, a loss is a gap: a range of offsets. Other sources cannot go back to earlier messages, so
 // their loss is a span of time, which is wider than the real loss. The span refers to a message's
 // OccurredAt or Origin.Time, and without these to the time of its handling. If a consumer has
-// both a span and a gap, accepting the span leaves the gap open.
+// both a span and a gap, and an operator accepts the loss of the span (semel recover -accept), the gap
+// stays open.
 type Loss struct {
 	// Source is the Kafka consumer group. It is empty for the sources that cannot go back.
 	Source string
@@ -44,7 +45,8 @@ type Loss struct {
 	Since, Until time.Time
 }
 
-// publicLosses returns each loss once, the earliest first. Two sources may share a group.
+// publicLosses returns each loss once, the earliest first. open may have a loss twice, if two sources share
+// a consumer group.
 func publicLosses(open []lostcommits.Loss) []Loss {
 	var all []Loss
 	for _, l := range open {
@@ -63,14 +65,15 @@ func publicLosses(open []lostcommits.Loss) []Loss {
 // watchForLosses runs before a message is acknowledged. So the first message that reaches a new database
 // server starts the search for lost commits there.
 func (m *inflight) watchForLosses(ctx context.Context, res result.Result, a policy.Action) {
-	// The caller of StoreTx may still roll back, and may hold the whole pool.
+	// A message of StoreTx is left out. It is no witness, because the caller may still roll back. Nor may it
+	// start a search, which needs a connection, because such callers may hold the whole pool.
 	if a.Kind != policy.Acknowledge || m.CallersTx != nil {
 		return
 	}
 	if res.Kind == result.Committed { // after a commit in doubt, the record may be another copy's
 		m.witness(a.Outcome, m.span.began, res.Server)
 	}
-	m.in.losses.Meet(ctx, res.Server)
+	m.in.losses.Meet(ctx, res.Server) // searches for lost commits if this server is new, or a search is due
 }
 
 // witness remembers an acknowledged message, if its record can reveal a loss.
@@ -103,7 +106,8 @@ var (
 )
 
 // Track implements [lostcommits.Sink]. A Kafka source calls it to keep its offsets in the database.
-// Shadow mode keeps no offsets, because it would run every message that is read again after a loss.
+// With them, the source can go back after a loss. Shadow mode ([Config.Shadow]) keeps no offsets, because it
+// does not skip duplicates: going back would repeat the effects that were not lost.
 func (r *run) Track(group lostcommits.Group) lostcommits.Tracker {
 	r.in.warnOfUsedGroup(r.handlers, group.Name)
 	if r.in.cfg.Shadow {

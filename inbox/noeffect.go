@@ -84,9 +84,12 @@ func (m *inflight) whySkipped() activity.Condition {
 	return c
 }
 
-// reusesID reports whether a duplicate has the id of the one before it, but another key or payload. That
-// reveals a producer that sends a constant id, even if the fingerprints are equal. Only a repeated id is
-// hashed, so the duplicates after a rewind stay cheap.
+// reusesID records a duplicate, and reports whether it has the id of the duplicate before it, but another key
+// or payload. That reveals a producer that sends a constant id. The check for a mismatch can miss such a
+// producer, because a fingerprint does not cover the key, for example.
+//
+// A source that rereads old messages delivers many duplicates, each with another id. To keep those cheap,
+// the first duplicate of an id is not hashed. So the third in a row is the first that can be reported.
 func (w *noEffectWatch) reusesID(id dedup.ID, msg *handler.Message) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -94,7 +97,7 @@ func (w *noEffectWatch) reusesID(id dedup.ID, msg *handler.Message) bool {
 		w.duplicate, w.content = id, 0
 		return false
 	}
-	payload := msg.Stable
+	payload := msg.Stable // if set, the part of the payload that the producer keeps when it resends
 	if payload == nil {
 		payload = msg.Payload
 	}
@@ -115,7 +118,7 @@ func (in *Inbox) noteWebhook(ctx context.Context, w control.Webhook) {
 		// stands for a success, and ends the endpoint's series of refusals.
 		in.activity.Note(ctx, activity.Condition{Kind: activity.Refused, Subject: w.Endpoint}, nil)
 	}
-	in.activity.Note(ctx, c, nil)
+	in.activity.Note(ctx, c, nil) // if the request has produced a message, c has no reason and is a success too
 }
 
 func (w *noEffectWatch) countRefusal(status int) {

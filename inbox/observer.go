@@ -14,8 +14,9 @@ import (
 	"github.com/semel-go/semel/internal/control"
 )
 
-// Observer receives the engine's events, for logs, metrics and traces. The message waits
-// for Observe, so it must return soon. It must be safe for concurrent use.
+// Observer receives the events of the engine, the code that handles the messages of an [Inbox]. Use it for
+// logs, metrics and traces. The message waits for Observe, so Observe must return soon. It must be safe for
+// concurrent use.
 type Observer interface {
 	Observe(ctx context.Context, e Event)
 }
@@ -35,7 +36,7 @@ type Event struct {
 	Attempt  int              // from 1; 0 for events that belong to no attempt
 	Outcome  handler.Outcome  // Settled
 	Reason   string           // DeadLettered
-	Err      error            // AttemptFailed, DeadLettered, Paused, Stuck; Resumed: of a dependency
+	Err      error            // AttemptFailed, DeadLettered, Paused, Stuck; Resumed: the error of a gate, or nil
 	Delay    time.Duration    // AttemptFailed: until the next attempt
 	Messages int              // Taken: how many
 	Took     time.Duration    // Settled: since it first had a worker; Resumed: of the outage
@@ -63,7 +64,8 @@ const (
 	Settled
 	// Paused: intake has stopped. The database or a gate (Err is a DependencyError) is
 	// unavailable, many messages in a row are too old or stalled, or commits are lost.
-	// An operator's pause has this event too.
+	// An operator's pause has this event too. A message stalls if its error looks like an outage although
+	// the database is available, or while another process makes its call to a provider.
 	Paused
 	// Resumed: the cause of the pause has ended.
 	Resumed
@@ -153,8 +155,8 @@ type Step struct {
 // StepKind says which part a [Step] is.
 type StepKind int
 
-// The first three kinds last from a message's first worker to its outcome, including quick
-// attempts and COMMIT. The others are runs of user code, nested in one of those.
+// The first three kinds last from a message's first worker to its outcome, including its attempts in
+// memory ([Config.QuickAttempts]) and COMMIT. The others are runs of user code, nested in one of those.
 const (
 	// StepDelivery: a message from the source of [Inbox.Run].
 	StepDelivery StepKind = iota + 1
@@ -165,7 +167,8 @@ const (
 	// StepPrepare: one run of [Config.Prepare], or of the prepare function of a
 	// [handler.Prepared]. The latter is nested in its StepHandle.
 	StepPrepare
-	// StepHandle: one run of the handler. It includes both passes of a [handler.Prepared].
+	// StepHandle: one run of the handler. A [handler.Prepared] runs in two passes, one before its prepare
+	// function and one after it, and the step includes both.
 	StepHandle
 	// StepBatch: one run of a [handler.BatchFunc] that was postponed to the end of a batch.
 	// It is also the round trip that the [handler.Queued] handlers of a batch share.
@@ -179,7 +182,7 @@ type storedTraceKey = struct{ SemelStoredTrace struct{} }
 
 // traceMessage starts the outermost step of a message.
 func (m *inflight) traceMessage(ctx context.Context) (context.Context, func(handler.Outcome, error)) {
-	ctx = control.WithGroup(ctx, m.span.group)
+	ctx = control.WithGroup(ctx, m.span.group) // tells the tracer the Kafka consumer group
 	if m.Row != nil {
 		return m.startStep(ctx, StepStored, nil)
 	}
@@ -191,7 +194,8 @@ func (m *inflight) traceMessage(ctx context.Context) (context.Context, func(hand
 }
 
 // traceCall starts the step of a run of user code. Its arguments show which code that is: only a handler
-// or a batch function has a transaction, and a prepare function runs after the message was admitted.
+// or a batch function has a transaction. Of the others, only a prepare function runs after the message has
+// got its id, which m.admitted reports.
 func (m *inflight) traceCall(ctx context.Context, tx pgx.Tx) (context.Context, func(handler.Outcome, error)) {
 	cause := handler.CauseFrom(ctx)
 	switch batch := attempt.Collected(tx); {

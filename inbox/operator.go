@@ -85,7 +85,8 @@ type State string
 
 // The states of a message in the inbox.
 const (
-	// StateReady: a process may take it. A slow first run can have this state too; see [Config.Lease].
+	// StateReady: a process may take it. A message that is still running can have this state too, if its
+	// first run outlasts the short first lease; see [Config.Lease].
 	StateReady State = "ready"
 
 	// StateDelayed: an attempt failed, and the next one is due later. Or it waits for a
@@ -114,8 +115,8 @@ type Record struct {
 	// [Store.List] leaves out payload and headers.
 	Message *handler.Message
 
-	// Seq is its place: messages of a key are handled in this order. A timer has a
-	// number above 10^15, and gets another when a process takes it.
+	// Seq is its place: messages of a key are handled in this order. A timer has a number above
+	// 10^15. It gets an ordinary number when a process takes it.
 	Seq int64
 
 	// Consumer is the name of the consumer, "" where it is not registered.

@@ -54,7 +54,7 @@ func (s Store) replay(ctx context.Context, db DB, id int64, by string) (claimed 
 		case dlq.Discarded:
 			return fmt.Errorf("%w: it is discarded; reopen it instead", ErrNoDeadLetter)
 		}
-		return s.enqueue(ctx, db, letter, by, new(stored.Row), 0)
+		return s.enqueue(ctx, db, letter, by, new(stored.Row), 0) // no owner and no lease, so any poller may take it
 	})
 	return claimed, err
 }
@@ -191,7 +191,8 @@ func (s Store) removeRecord(ctx context.Context, db DB, r *Record, by string) (l
 		return r.DeadLetterID, s.Discard(ctx, db, r.DeadLetterID, by)
 	}
 
-	// This letter is not stored. It only lets entryOf and reusedID derive the ids, as for a real one.
+	// This letter is not stored. It only serves to derive two values, as for a real letter: the message's claim
+	// (entryOf), and for a mismatch the id under which it has arrived (reusedID).
 	letter := &dlq.Letter{ConsumerID: r.ConsumerID, MessageID: r.MessageID, Fingerprint: r.Fingerprint, Message: r.Message}
 	waiting := deadletters.Waiting{Claim: entryOf(letter), ReusedID: reusedID(letter), Key: r.Message.Key, Seq: r.Seq, Errors: r.Errors}
 	err = inDecisionTx(ctx, db, func(tx pgx.Tx) (err error) {

@@ -100,7 +100,8 @@ func (s Store) searchMessages(ctx context.Context, q Querier, w search) ([]Recor
 }
 
 func (s Store) searchTimers(ctx context.Context, q Querier, w search) ([]Record, error) {
-	// A timer precedes no stored message, and is either scheduled or ready.
+	// Two searches cannot match a timer. One with w.before asks for the predecessors of a message, and a
+	// timer is never among those. The other asks for a state other than scheduled or ready.
 	if w.before != 0 || !slices.Contains([]State{"", StateReady, StateScheduled}, w.state) {
 		return nil, nil
 	}

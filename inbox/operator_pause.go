@@ -24,8 +24,8 @@ var ErrNoConsumer = consumerpause.ErrNoConsumer
 // # During a pause
 //
 //   - The order of each key is kept. Retries and replays wait in the inbox, and no prepare function
-//     starts. The first letters of a job with Try wait too, and the job does not time out
-//     meanwhile.
+//     starts. If a job first replays a few letters as a test (repair.Config.Try), they wait too, and
+//     the job does not time out meanwhile.
 //   - [Inbox.Process] and [Inbox.ProcessBatch] return [ErrOutage]. But if a webhook's Accept passes
 //     its context to Process, the message is stored. For 6 hours after the resume, that call still
 //     stores a message whose key has stored messages, so that it does not overtake them.
@@ -46,8 +46,9 @@ func (s Store) Pause(ctx context.Context, db DB, consumer, by, reason string) (c
 // Resume ends the pause of [Store.Pause], and records that by has done so. The processes
 // continue within a few seconds, unless an outage or lost commits pause them too.
 //
-// If the database has no pause, changed is false. The call still resumes a process whose pause
-// a restore has removed. Like every resume, it delays the purge for 6 hours.
+// If the database has no pause, changed is false. A running process may still be paused then, because
+// it keeps its pause when a restore removes that from the database. The call resumes such a process
+// too. Like every resume, it delays the purge for 6 hours.
 // The error wraps [ErrNoConsumer] for an unknown name.
 func (s Store) Resume(ctx context.Context, db DB, consumer, by string) (changed bool, err error) {
 	_, changed, err = s.tables().pauses.Resume(ctx, db, consumer, by)

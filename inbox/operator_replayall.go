@@ -39,7 +39,8 @@ type ReplayAllConfig struct {
 
 	// MaxFailures is the number of failed replays that stops the bulk replay. Defaults to
 	// 10; negative means no limit. Unlike in a job, a replay counts only once its letter is
-	// open again. For an unknown type, that takes three attempts.
+	// open again. If no process has a handler for the message's type, that happens only after
+	// three attempts.
 	MaxFailures int
 
 	// Progress, if set, is called about once a second and at the end.

@@ -32,8 +32,9 @@ type RunNowResult struct {
 }
 
 // RunNow ends the wait of delayed messages for their next attempt, and makes scheduled
-// timers due. It also readies the first message of a key if that has no ready time.
-// The messages keep their places and their failed attempts.
+// timers due. A message has no ready time while it waits behind others of its key. If those
+// are gone and it still has none, RunNow readies it too. The messages keep their places and
+// their failed attempts.
 //
 // It returns a result for each id in order; after an error, the results so far. An id may also be a
 // [Timer.Name].

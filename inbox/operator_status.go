@@ -104,8 +104,9 @@ func (s Store) count(ctx context.Context, q Querier, c *ConsumerStatus) (full bo
 		return false, err
 	}
 
-	// Here due counts the rows whose ready time is still ahead, which includes the leased ones. The rows behind
-	// their key are all that remain. Each count stops at a limit, so a difference could be negative.
+	// Despite its name, due counts the rows that become ready only in the future: the delayed and the taken ones.
+	// A row that is not ready, due or parked waits behind an earlier message of its key. Each count stops at a
+	// limit, so a difference could be negative.
 	c.Delayed = max(due-c.Taken, 0)
 	c.Behind = max(stored-c.Ready-due-c.Parked, 0)
 	c.OldestReady, c.Oldest = seconds(oldestReady), seconds(oldest)

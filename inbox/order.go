@@ -32,11 +32,12 @@ func (c *Config) withKey(msg *handler.Message) (*handler.Message, error) {
 	return msgrow.WithKey(msg, key), nil
 }
 
-// withEntityCheck returns a context under which a version guard causes one warning, if it takes an SQS group
-// for its entity although Config.Key gives another key.
+// withEntityCheck returns a context that detects a misconfigured version guard, and logs one warning.
 //
-// A version guard of package dedup skips a message if it has seen a newer version of the same entity, such
-// as an order. EventBridge sends all events to one group, so unrelated entities would supersede each other.
+// A version guard skips a message if it has seen a newer version of the same entity, such as an order. Its
+// default entity is the key that the message arrived with, even if Config.Key gives another key. On SQS,
+// that can be the message group. EventBridge sends all events to one group, so unrelated orders would
+// supersede each other. The guard reports its entity to the context, which compares it with the group.
 func (m *inflight) withEntityCheck(ctx context.Context) context.Context {
 	// KeyHeaders is nil unless Config.Key has changed the key.
 	if m.Message.Origin.Transport != "sqs" || msgrow.KeyHeaders(m.Message) == nil {
@@ -90,14 +91,20 @@ func (m *inflight) noteKey(ctx context.Context) {
 	if in.cfg.Ordering == PerKey || m.Message.Origin.Transport == producers.Timer {
 		return
 	}
+
+	// allLack counts this message. It is true only once: when the first ManyKeyless messages have all had no key.
 	if in.logged.keys.allLack(m.Ordered, activity.ManyKeyless) {
 		in.log().WarnContext(ctx, "no message has a key: the ordering orders nothing", slog.String("ordering", in.cfg.Ordering.String()))
 	}
-	if in.cfg.Ordering != Strict { // ViaInbox also serves sources that only need a quick answer
+
+	// Only Strict also reports missing keys to operators. A user may choose ViaInbox just to answer a source
+	// quickly, and then needs no keys.
+	if in.cfg.Ordering != Strict {
 		return
 	}
 
 	// A condition without a reason stands for a success, which ends a series of messages without a key.
+	// Routine says that a healthy consumer may also receive such messages all day.
 	c := activity.Condition{Kind: activity.Unordered}
 	if !m.Ordered {
 		c.Reason, c.Routine = activity.NoKey, true
@@ -106,8 +113,8 @@ func (m *inflight) noteKey(ctx context.Context) {
 }
 
 // followsBacklog reports whether a webhook could overtake an earlier one of its key, which was stored during
-// an operator's pause. If the read fails, it assumes so. Only PerKey needs this: the other orderings check
-// with every claim.
+// an operator's pause. If the read fails, it assumes so. Only PerKey needs this. Under the other orderings, a
+// message with a key is Ordered, and each of its claims checks for earlier messages of that key.
 func (m *inflight) followsBacklog(ctx context.Context) bool {
 	in := m.in
 	if m.Ordered || len(m.Message.Key) == 0 {

@@ -39,7 +39,7 @@ func (in *Inbox) newStartup() *startup.Checks {
 		TxOptions: in.cfg.TxOptions,
 		Join:      in.join,
 	}
-	if in.cfg.Ordering != PerKey {
+	if in.cfg.Ordering != PerKey { // the other orderings need READ COMMITTED, which the checks then enforce
 		cfg.Ordering = in.cfg.Ordering.String()
 	}
 	return startup.New(cfg)
@@ -118,6 +118,8 @@ func (in *Inbox) newLosses() *losses.Watch {
 	})
 }
 
+// newRetention builds the part that purges old rows. isDefault reports that the user has not set
+// [Config.Retention].
 func (in *Inbox) newRetention(isDefault bool) *retention.Keeper {
 	return retention.New(retention.Config{
 		Pool:     in.pool,
@@ -145,8 +147,8 @@ func (in *Inbox) newRetention(isDefault bool) *retention.Keeper {
 // settings returns the settings that the consumer stores for the command semel doctor.
 //
 // PoolID lets the doctor see which consumers share a pool. It is a hash of the host, the process id and the
-// pool's memory address. It stays empty in a semel.Service, whose permits already limit all handlers
-// together.
+// pool's memory address. It stays empty in a semel.Service. There the consumers share the permits of one
+// semaphore, which already keeps their handlers from taking the whole pool.
 func (in *Inbox) settings() dedup.Settings {
 	settings := in.cfg.settings(in.pool.Config().MaxConns, in.policy)
 	if !in.runner.SharesPermits() {

@@ -182,6 +182,7 @@ func (p *poller) pollUntilEnd(ctx context.Context, r *run) {
 		if room == 0 || p.isStillIdle(ctx) {
 			continue
 		}
+		// A row is stuck if it waits for an earlier row of its key that is gone. resume makes such rows ready.
 		resumed := stuck.resume(ctx)
 		polled = time.Now()
 		if next, ok := p.poll(ctx, r, room); ok {
@@ -313,6 +314,7 @@ func (p *poller) moveDueTimers(ctx context.Context, n int) error {
 	if time.Now().Before(p.nextTimers) {
 		return nil
 	}
+	// With any ordering but PerKey, a timer must wait behind the stored messages of its key.
 	due, err := p.in.rows.MoveDueTimers(ctx, p.in.watched, n, p.in.cfg.Ordering != PerKey)
 	switch {
 	case sqlstate.Is(err, sqlstate.Forbidden):
@@ -330,8 +332,9 @@ func (p *poller) moveDueTimers(ctx context.Context, n int) error {
 	return err
 }
 
-// hold begins to hold the taken rows, and returns those that are new. If a lease expired
-// while this poller still held the row, the take has only renewed it.
+// hold begins to hold the taken rows, and returns those that are new. A row is Abandoned if its previous
+// lease has expired. If this poller still holds such a row, the message is already in the engine, and the
+// poll has only renewed its lease.
 func (p *poller) hold(taken []*stored.Row) []*stored.Row {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -438,6 +441,9 @@ func (in *Inbox) read(ctx context.Context, row *stored.Row, letter *dlq.Letter) 
 // happens, the message does not become a dead letter.
 func (in *Inbox) putOffUnreadable(ctx context.Context, row *stored.Row, cause error) {
 	delay := stored.Delay{For: time.Second, Attempts: row.Attempts, Since: time.Now().Add(-row.Failing), Errors: dlq.Chain(cause)}
+
+	// The tallies count the failed attempts for each retry rule. They are stored as the last of the row's
+	// errors, which this write replaces. So they are written again, if they are well-formed.
 	if policy.IsTallies(row.Tallies) {
 		delay.Tallies = row.Tallies
 	}
@@ -448,7 +454,10 @@ func (in *Inbox) putOffUnreadable(ctx context.Context, row *stored.Row, cause er
 		}
 		in.log().ErrorContext(ctx, "stored message cannot be read: postponed", slog.Int64("seq", row.Seq), slog.Any("error", cause))
 	}
-	if row.Line.Valid { // the later messages of its key must go on waiting
+
+	// A row that was in a line returns to it, so that the later messages of its key go on waiting. With Tried,
+	// the row gets no turn until its delay is over. The other fields keep the row's history.
+	if row.Line.Valid {
 		place := &result.Place{Line: row.Line.String, Tried: true, RefusedFor: row.RefusedFor, Suspect: row.Suspect || row.Abandoned}
 		in.warnOfLease(ctx, in.rows.Join(context.WithoutCancel(ctx), in.watched, row, place, delay))
 		return

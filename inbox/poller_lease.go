@@ -29,7 +29,8 @@ const (
 	// shortLease is the default of a row's first lease.
 	shortLease = 10 * time.Second
 
-	// longHandler is the highest HandlerTimeout that allows the short lease. Beyond it, a running row
+	// longHandler is the highest HandlerTimeout that allows the short lease. An attempt locks its row, so the
+	// poller cannot renew the lease, and the row looks ready once that has expired. With a higher timeout it
 	// could look ready for minutes, and operators would be told that no process takes it.
 	longHandler = time.Minute
 )
@@ -120,7 +121,9 @@ func (p *poller) dueForRenewal() map[time.Duration][]dedup.ID {
 		due = due || time.Since(row.TakenAt) > first/10
 	}
 
-	// Returned rows are renewed too, because a shutdown releases them only after its last handler has ended.
+	// Rows that came back unhandled are renewed too, because a shutdown releases them only after its last
+	// handler has ended. end is the latest time at which such a row's lease may end, so a renewal that would
+	// reach beyond it is left out.
 	for id, end := range p.returned {
 		if time.Until(end) > first {
 			byLease[first], due = append(byLease[first], id), true
@@ -136,6 +139,7 @@ func (p *poller) dueForRenewal() map[time.Duration][]dedup.ID {
 // process has counted that attempt so far, so a takeover would lose the count. It does nothing for a message
 // without a row.
 func (m *inflight) extendLease(ctx context.Context, action policy.Action) {
+	// With AttemptNow no retry waits: the engine goes on at once, for example to store the message with its count.
 	staysHere := action.Failed && action.Kind != policy.AttemptNow
 	if staysHere && m.Row.HasShortLease() {
 		m.in.extend(ctx, m.Row)

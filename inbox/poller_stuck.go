@@ -34,8 +34,9 @@ const (
 
 // stuckRows readies the rows that wait for a predecessor that is gone. It belongs to the poller.
 //
-// A process with [PerKey] removes a row without readying the next one of its key. In a rolling
-// deploy, a process with [Strict] stores rows behind such a row. Their keys would stall.
+// That can happen in a rolling deploy that changes the [Ordering]. A process with [Strict] stores a row that
+// waits for an earlier row of its key. A process with [PerKey] then handles and removes the earlier row, but
+// does not ready the next one. Without the search, that row could wait for ever.
 type stuckRows struct {
 	in                    *Inbox
 	search                stored.Search
@@ -76,7 +77,8 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 
 // sweep removes parked rows whose dead letter is closed or missing. With [PerKey], it also readies all
 // rows that wait behind another.
-// It is rare, so that a process with PerKey seldom undoes the order of the others during a deploy.
+// During a deploy, that undoes the order of the processes that still have a stricter ordering, so the sweep
+// is rare.
 func (s *stuckRows) sweep(ctx context.Context) {
 	in := s.in
 	if n, _ := in.rows.Unpark(ctx, in.watched); n > 0 {

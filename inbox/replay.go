@@ -22,7 +22,7 @@ import (
 // leaves it open.
 //
 // The message passes through the inbox, so a replay survives a crash and a parked message
-// keeps its place. The outcome is Stored if its quick attempts fail, its key has earlier
+// keeps its place. The outcome is Stored if its [Config.QuickAttempts] fail, its key has earlier
 // messages, or this process has no handler for its type. It is also Stored while the
 // consumer is paused. [Inbox.Work] or [Inbox.Run] then continues. The other outcomes are
 // Processed, Superseded, Skipped, Duplicate and Dead.
@@ -69,7 +69,9 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*inflight, error) {
 		return nil, fmt.Errorf("%w: it belongs to consumer %q", ErrNoDeadLetter, letter.Consumer)
 	}
 	row := &stored.Row{Owner: stored.NewOwner(), ID: replayID(letter), Key: stored.KeyHash(letter.Message.Key), LetterID: letter.ID}
-	row.Terms = stored.Terms{First: in.cfg.Lease, Full: in.cfg.Lease} // no poller renews this lease
+
+	// A row's first lease is usually short. This one has the full duration, because no poller renews it.
+	row.Terms = stored.Terms{First: in.cfg.Lease, Full: in.cfg.Lease}
 	if err := in.storeReplay(ctx, letter, row); err != nil {
 		return nil, err
 	}
@@ -94,6 +96,8 @@ func (in *Inbox) storeReplay(ctx context.Context, letter *dlq.Letter, row *store
 		return err
 	}
 	defer func() { conn.ReleaseAfter(ctx, err) }()
+
+	// The empty argument is the operator's name, which Replay does not know.
 	return in.store.enqueue(ctx, conn, letter, "", row, in.cfg.Lease)
 }
 
@@ -130,7 +134,7 @@ func replayID(letter *dlq.Letter) dedup.ID {
 	if letter.Reason != dlq.Mismatch {
 		return letter.MessageID
 	}
-	return attempt.MismatchID(letter.MessageID, *letter.Fingerprint)
+	return attempt.MismatchID(letter.MessageID, *letter.Fingerprint) // a constraint ensures that a mismatch has one
 }
 
 // reusedID is the id under which a mismatch arrived. It is nil for other messages.

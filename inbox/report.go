@@ -35,12 +35,14 @@ func (m *inflight) report(ctx context.Context, res result.Result, a policy.Actio
 	if a.Failed {
 		in.counters.failedAttempts.Add(1)
 	}
-	if a.Refunded > 0 {
+	if a.Refunded > 0 { // a dependency's outage has turned out to explain this many earlier failures
 		in.counters.failedAttempts.Add(-int64(a.Refunded))
 	}
 	if a.Stalled && m.caller != policy.Store {
-		// The set must count a message only once. In shadow mode each delivery of a copy has a new ID, but the
-		// same lockedID. A message that has no id yet is counted under a hash of its position or content.
+		// intake.stalled is the set of messages that have stalled since the last handled one. Many of them
+		// point to a common fault, so each message must count only once. In shadow mode each delivery of a
+		// copy gets a new ID, while lockedID keeps the original one. A message that has no id yet is counted
+		// under a hash of its position or content.
 		in.intake.stalled.count(in.counters.handled(), cmp.Or(m.lockedID, m.ID, surrogateID(m.Message)))
 	}
 	if a.Stalled {
@@ -55,13 +57,16 @@ func (m *inflight) report(ctx context.Context, res result.Result, a policy.Actio
 	if res.HidDeadlock && in.logged.hiddenDeadlock.Due() {
 		m.log().WarnContext(ctx, "handler committed after a deadlock in a savepoint: its writes may be incomplete")
 	}
-	if res.Readied && m.Plan.Delay < idlePollDelay { // a row may be due before the next regular poll
+
+	// Readied says that the attempt has made a stored message ready, at once or after Plan.Delay. If that may
+	// be before the next regular poll, the poller is woken.
+	if res.Readied && m.Plan.Delay < idlePollDelay {
 		signal(in.poller.rowReady)
 	}
 }
 
-// reportStall logs why a message must be repeated although the probe of the database succeeds. A full
-// disk can cause that, if Semel's tables are on another disk or have free pages.
+// reportStall logs why a message must be repeated although the probe of the database succeeds. One cause is
+// a full disk. The probe does not notice it if Semel's own tables are on another disk, or have free pages.
 func (m *inflight) reportStall(ctx context.Context, res result.Result, a policy.Action) {
 	switch {
 	case sqlstate.Is(res.Err, sqlstate.DiskFull):
@@ -230,7 +235,9 @@ func (m *firstMessages) allLack(hasProperty bool, n int64) bool {
 // Run and Work do all this when they return. A program without them calls it before it exits.
 // After an error the activity stays buffered. It is safe for concurrent use.
 func (in *Inbox) FlushActivity(ctx context.Context) error {
-	if !in.startup.Passed() && !in.activity.HasAlarms() { // a refused webhook runs no start checks
+	// A consumer that has not passed its start checks has handled no message. It may still have an alarm to
+	// write, because a refused webhook raises one without running those checks.
+	if !in.startup.Passed() && !in.activity.HasAlarms() {
 		return nil
 	}
 	in.intake.pause.Leave(ctx)

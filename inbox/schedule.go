@@ -84,6 +84,8 @@ func (s *scheduler) setSchedule(schedule func(time.Time) time.Time) (err error) 
 	s.calendar, err = newCalendar(schedule, time.Now().UTC())
 	if err == nil {
 		longestID := producers.RunID(s.timers.consumer, time.Unix(0, 1)) // nanoseconds make the longest text
+
+		// firstAnswer is the first scheduled time, for which newCalendar has just asked the schedule.
 		err = (&Timer{ID: longestID, At: *s.calendar.firstAnswer.Load()}).check()
 	}
 	if err != nil {
@@ -123,7 +125,8 @@ func (s *scheduler) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *
 	// or all runs would form one trace and one story.
 	ctx = handler.WithCause(ctx, &handler.Cause{})
 
-	// An operator can reopen a clock that was replaced. Such a clock is not the latest, and does nothing.
+	// An operator can reopen the dead letter of a clock that a newer clock has replaced. The old clock must then
+	// do nothing. If latest is empty, no newer clock is known, so this one continues the series.
 	now, latest, err := s.lock(ctx, tx)
 	if err != nil || latest != msg.ID && latest != "" {
 		return err

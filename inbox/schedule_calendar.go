@@ -75,9 +75,13 @@ func (c *calendar) detectVarying(t time.Time) bool {
 	return c.varies.Load()
 }
 
-// followsThePresent detects a schedule that reads the present time: its first answer moves into the
-// future once that time has passed. Any other change comes from new settings, such as a further holiday,
-// and the former time must then get no run.
+// followsThePresent detects a schedule that reads the present time. It asks about firstArgument again, and
+// stores the answer for its next call. It reports true if the former answer has passed, and the new answer
+// lies in the future. For example, a schedule returns the next full hour after time.Now. For the same
+// argument, it answers 10:00 at 9:30, and 11:00 at 10:01.
+//
+// Any other change of the answer comes from new settings, such as a further holiday. It does not count as
+// varying, because the former time must then get no run.
 func (c *calendar) followsThePresent() bool {
 	before := time.Now()
 	answer, err := c.ask(c.firstArgument)
@@ -103,7 +107,7 @@ func (c *calendar) contradicts(t, answer time.Time) bool {
 func (c *calendar) next(t time.Time) (time.Time, error) {
 	ask := c.ask
 	if c.varies.Load() {
-		ask = c.draw
+		ask = c.draw // draw picks one of several answers at random: see schedule_jitter.go
 	}
 	next, err := ask(t)
 	if err == nil && !next.IsZero() && !next.After(t) {
@@ -135,7 +139,7 @@ func (c *calendar) lastAndNext(from, now time.Time) (last, next time.Time, err e
 // began at from, and the clock's next time. If the tick starts no run, that end is from.
 func (c *calendar) periodEnd(from, due, now time.Time) (to, next time.Time, err error) {
 	switch {
-	case now.Before(due) && now.After(from): // an operator has run the clock early
+	case now.Before(due) && now.After(from): // an operator has run the clock early, so the period ends now
 		return c.lastAndNext(now, now)
 	case c.varies.Load() && due.After(from) && !due.After(now): // the stored time counts as a scheduled one
 		return c.lastAndNext(due, now)
@@ -164,9 +168,11 @@ func (c *calendar) nextRun(from, due, now time.Time) time.Time {
 	return next
 }
 
-// replaces reports whether the clock must move from its stored time to next. For a varying schedule, two
-// of its times must precede the stored one. Otherwise each repair would keep the earlier of two random
-// times, until no jitter is left.
+// replaces reports whether the clock must move from its stored time to next. [scheduler.repair] asks this
+// whenever it compares the clock with the schedule, and moves the clock only to an earlier time.
+//
+// For a varying schedule, the time after next must also precede the stored time. Otherwise each comparison
+// would keep the earlier of two random times, until no jitter is left.
 func (c *calendar) replaces(next, stored time.Time) bool {
 	if !next.Before(stored) {
 		return false

@@ -15,9 +15,9 @@ const (
 	// samples is the number of answers that show a window.
 	samples = 128
 
-	// earliestSamples is the number of earliest answers that are never chosen. If a run were at the very start
-	// of its window, all answers for that time could lie later in the same window. They would be taken for the
-	// next window.
+	// earliestSamples is the number of earliest answers that are never chosen, so that no run is at the very
+	// start of its window. After a run at 02:00:05, all samples could lie between then and 03:00. [pastWindow]
+	// would see only one window and take it for the next night's, so the job would run twice.
 	earliestSamples = samples / 8
 )
 

@@ -63,6 +63,9 @@ func (c Config) validateSerial() error {
 	if c.Held == HeldInInbox {
 		refuse("Held is HeldInInbox; with Serial a held message must wait in memory, or later ones would overtake it")
 	}
+
+	// A transaction may first wait for the handler of another process. Under REPEATABLE READ its snapshot would
+	// be older than that wait, and would miss the other handler's writes.
 	if c.TxOptions.IsoLevel == pgx.RepeatableRead {
 		refuse("TxOptions.IsoLevel is %q; Serial needs %q or %q", c.TxOptions.IsoLevel, pgx.ReadCommitted, pgx.Serializable)
 	}
@@ -70,7 +73,8 @@ func (c Config) validateSerial() error {
 }
 
 // keepsPlace reports whether the message waits in memory for all its attempts. A stored one does not:
-// another process would take the later rows anyway, and its wait would stop the replays and timers.
+// another process would take the later rows anyway, and its wait would stop the replays and timers. Nor does
+// a message that was passed to [Inbox.Store], whose caller has asked for it to be stored.
 func (m *inflight) keepsPlace() bool {
 	return m.in.cfg.Serial && m.Row == nil && m.caller != policy.Store
 }

@@ -19,8 +19,9 @@ import (
 // changes the message's identity or checks, so that the next claim succeeds. Retries, the inbox and dead
 // letters then work as for any new message.
 //
-// If possible, the message is recorded under the id that a copy will claim after shadow mode is turned
-// off. If that id is taken, or there is none, the message gets a random id.
+// A copy of the message may arrive after shadow mode is turned off, and should then be recognised. So if
+// possible, the message is recorded under the id that such a copy will claim. If that id is taken, or there
+// is none, the message gets a random id.
 func (m *inflight) runAnyway(ctx context.Context, action policy.Action) {
 	if !m.overruled {
 		m.overruled = true
@@ -33,7 +34,8 @@ func (m *inflight) runAnyway(ctx context.Context, action policy.Action) {
 	case errors.Is(action.Err, result.ErrAmbiguousID):
 		m.IgnoresLinks = true // it runs under its own id, although a header links it to a possible copy
 	case errors.Is(action.Err, result.ErrUnusableID) && m.Message.Origin.Position != "":
-		// It runs under the surrogate id that it has already, the hash of its position in the broker.
+		// It has no usable id, so m.ID is already a substitute, or surrogate: the hash of its position in the
+		// broker. That id was meant only for a dead letter. Now the message runs under it.
 		m.Text, m.Surrogate, m.Rejection = positionText(&m.Message.Origin), false, nil
 	case action.Outcome == handler.Mismatch:
 		// Its id belongs to a message with other content, so it runs under a hash of id and content.

@@ -78,8 +78,9 @@ type sourceLink struct {
 	warned sync.Once
 }
 
-// AlarmUnordered tells operators that the source does not keep its order, until the source calls end. It
-// does nothing with PerKey, unless the consumer is serial.
+// AlarmUnordered tells operators that the source does not keep its order, until the source calls end. For
+// example, a second process may read the same RabbitMQ queue. The ordering [PerKey] promises an order only
+// within one process, so it needs no alarm, unless [Config.Serial] is set.
 func (l *sourceLink) AlarmUnordered(subject string, cause error) (end func()) {
 	if l.in.cfg.Ordering == PerKey && !l.in.cfg.Serial {
 		return func() {}

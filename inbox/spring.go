@@ -11,8 +11,8 @@ import (
 )
 
 // withoutSpringQuotes removes the JSON quotes that Spring Kafka puts around header values, before next
-// sees the message's fields. The engine keeps the quotes, because ids and fingerprints are made from
-// them.
+// sees the message's fields. The rest of the inbox keeps the quotes, because ids and fingerprints are made
+// from the values as they arrived.
 func withoutSpringQuotes(next handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if _, fromSpring := msg.Headers.First(producers.SpringMarker); !fromSpring {

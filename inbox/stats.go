@@ -16,7 +16,7 @@ type Stats struct {
 	Dead       int64
 	Stored     int64 // into the inbox: for a later attempt, behind their key, in a line, or by Store
 
-	FailedAttempts int64 // including those followed by a success, excluding refunded ones
+	FailedAttempts int64 // including those followed by a success, excluding those later blamed on a dependency
 	Reruns         int64 // runs repeated after a serialization failure or a deadlock
 	Outages        int64 // times the intake was paused, for any cause except too_old
 	TooOld         int64 // messages whose record may be purged
@@ -42,8 +42,8 @@ type Stats struct {
 
 	GatesClosed []string // unavailable dependencies of [Config.Gates]
 
-	// Blocked counts the consumer's blocked keys, and BlockedKeys names 20 of them.
-	// With [Strict] or [ViaInbox], Run and Work refresh both every 10 s.
+	// Blocked counts the keys that their first message holds up (see [BlockedKey]), and BlockedKeys names
+	// 20 of them. With [Strict] or [ViaInbox], Run and Work refresh both every 10 s.
 	Blocked     int
 	BlockedKeys []BlockedKey
 }

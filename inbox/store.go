@@ -44,8 +44,9 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 // the check of [Config.TooOld] can cause a serialization failure.
 //
 // Commit tx before you acknowledge the message, also after a duplicate. A synchronous standby
-// may still lack its record, so StoreTx makes the COMMIT wait for it. As with dedup.Claim,
-// the guarantee excludes a cancelled wait, and a synchronous_commit of local or off.
+// may still lack the record of the first copy, so StoreTx makes the COMMIT wait for that standby.
+// As with dedup.Claim, the guarantee excludes a cancelled wait, and a synchronous_commit of
+// local or off.
 //
 // If this Inbox has a Run or Work, it looks for the message at once, and then at doubling intervals. So
 // the sooner tx commits, the sooner the message starts. Any other process finds it within a second of
@@ -67,7 +68,7 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 	m.CallersTx = tx
 	outcome, err := m.settle(ctx)
 	if outcome == handler.Stored {
-		m.resetTooOld()
+		m.resetTooOld()          // this message ends a series of messages that were too old (Config.TooOld)
 		in.poller.expected.add() // the poller cannot see the commit, so it polls more often for a while
 		signal(in.poller.rowReady)
 	}
@@ -131,6 +132,9 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 		case result.Committed:
 			copy(outcomes, committed)
 			signal(in.poller.rowReady)
+
+			// To notice a loss after a failover, the inbox remembers some committed messages, its witnesses.
+			// If another server has answered than before, Meet looks for their records there.
 			for i, outcome := range committed {
 				inflights[i].witness(outcome, began, res.Server)
 			}
@@ -170,6 +174,9 @@ func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, m *inflig
 	began, storing := time.Now(), r.in.newInflight(d.Message, policy.Store)
 	outcome, err := storing.storeDelivered(ctx)
 	mayBeStored := err == nil || storing.history.InDoubt()
+
+	// Remember the key, so that [run.followsStored] keeps its later deliveries behind this message. keyLane
+	// is a hash of the key, or 0 for a message without one.
 	if mayBeStored && m.keyLane != 0 && r.in.cfg.Ordering == PerKey {
 		r.storedKeys.Store(m.keyLane, nil)
 	}
@@ -219,7 +226,10 @@ func (m *inflight) storeDelivered(ctx context.Context) (handler.Outcome, error) 
 			return 0, res.Err
 		}
 	}
-	if m.suspect != nil && m.suspect.crashes > 0 { // from the inbox, its first run would have no crash mark
+
+	// A newly stored message is no suspect, so the poller would run it without a crash mark, next to other
+	// messages. It could then crash the process again.
+	if m.suspect != nil && m.suspect.crashes > 0 {
 		return 0, errors.New("the message may have crashed a process and must run alone first")
 	}
 	return m.settle(ctx)

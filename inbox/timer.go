@@ -35,8 +35,9 @@ const (
 
 // ErrTimerDue is wrapped by the error of [Timers.Set] when it comes too late. The timer of
 // that id is due or was handled, or another message of the consumer has the id.
-// With a name, it is too late if the timer of that name is due and has not finished, or if the same message
-// has set an earlier one.
+// With a name, it is too late if the timer of that name is due and has not finished. It is also too late if
+// the message that is being handled has set that name before, and that timer has become due. The new timer
+// would get the same id: see [Timer.Name].
 // Nothing was changed, and the transaction can go on.
 var ErrTimerDue = errors.New("the timer is already due, or its id is used: a further timer needs another id or name")
 
@@ -67,11 +68,13 @@ type Timer struct {
 	// A name has at most one unfinished timer. It is free again in that timer's own handler, and once
 	// the timer is handled, cancelled or discarded. A dead letter keeps it in use.
 	// A discarded letter that an operator reopens runs in addition to a later timer of its name.
-	// A new name also addresses an unfinished timer that has it as its ID.
+	// If a name is used for the first time, and an unfinished timer has the same text as its ID, that
+	// timer counts as the timer of the name.
 	//
-	// Each timer of a name gets a new id: the name, "#" and 16 digits. In a handler, these follow from
-	// the message, so calls keep their idempotency keys after a restore. Elsewhere they are random.
-	// That includes a [handler.BatchFunc], unless it passes the result of [handler.ContextOf].
+	// Each timer of a name gets a new id: the name, "#" and 16 digits. In a handler, the digits follow from
+	// the message. If that message runs again after a restore, its timer gets the same id, and the timer's
+	// calls keep their idempotency keys. Elsewhere the digits are random. They are also random in a
+	// [handler.BatchFunc], unless it passes the result of [handler.ContextOf].
 	// A timer with such an id never runs in a batch.
 	//
 	// If a timer's handler sets the same name again, the new timer keeps the causation id.
@@ -82,7 +85,8 @@ type Timer struct {
 	// messages of that key. Timers of one key keep the order of their due times, if those differ.
 	//
 	// Only [ViaInbox] keeps a timer from running beside another message of its key. With [Strict], another
-	// process may be handling one straight from the broker. With both, a dead timer blocks its key.
+	// process may be handling one straight from the broker. With either of these two orderings, a timer that
+	// has become a dead letter blocks its key.
 	// With [PerKey], the key separates messages only within a process. Its due timers then wait in
 	// memory, as stored messages do. If they fill [Config.WorkAhead], those of other keys wait too.
 	//
@@ -250,6 +254,8 @@ func (ts Timers) setArgs(ctx context.Context, t *Timer) ([]any, error) {
 	consumer, id, key := dedup.ConsumerID(ts.consumer), dedup.MessageID(text), stored.KeyHash(t.Key)
 	correlation, causation := causeOf(cause, t.Name)
 	traceparent, tracestate := traceOf(cause)
+
+	// The next run of a recurring timer begins a new trace. If cause is nil, traceparent is empty.
 	if traceparent != "" && cause.Trace != nil && ts.recurs(cause, t) {
 		tracestate = onlyLinked
 	}

@@ -25,6 +25,9 @@ func aliasOfName(name string) dedup.ID { return dedup.HashID(producers.TimerAlia
 func nextTimerID(name string, cause *handler.Cause) string {
 	var consumer string
 	var message dedup.ID
+
+	// In a handler, cause describes the message that is being handled, and MessageID is the id of its claim.
+	// Elsewhere cause is nil, unless the caller has passed one with [handler.WithCause].
 	switch {
 	case cause != nil && cause.MessageID != uuid.Nil:
 		consumer, message = cause.Consumer, cause.MessageID
@@ -37,9 +40,10 @@ func nextTimerID(name string, cause *handler.Cause) string {
 	return producers.TimerID(name, [8]byte(hash[8:]))
 }
 
-// isNamedTimer reports whether msg is a timer with a name. Such a timer joins no batch, because its claim
-// frees the name for the whole transaction. If another handler of the batch then tried to move the timer, it
-// would set a second one instead.
+// isNamedTimer reports whether msg is a timer with a name. Such a timer joins no batch. Its claim marks it as
+// finished before its handler runs, so that this handler can set the name's next timer. In a batch, the other
+// handlers share that transaction, and would see the timer as finished too. If one of them tried to move the
+// timer, it would set a second timer instead.
 func isNamedTimer(msg *handler.Message) bool {
 	return msg.Origin.Transport == producers.Timer && producers.TimerName(msg.ID) != ""
 }

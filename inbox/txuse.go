@@ -19,6 +19,9 @@ func (m *inflight) noteTxUse(ctx context.Context) {
 	if use == attempt.TxNotNeeded || m.isOfSchedule() {
 		return
 	}
+
+	// allLack counts this message. It returns true only once: at message number manyWithoutTx, if no handler
+	// has used its transaction until then.
 	if m.in.logged.txUses.allLack(use == attempt.TxUsed, manyWithoutTx) {
 		m.in.log().WarnContext(ctx, "the handler has not used its transaction: its effects elsewhere can happen twice",
 			slog.Int("messages", manyWithoutTx),

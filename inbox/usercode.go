@@ -16,8 +16,8 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// User code runs in another goroutine (goroutines.go), so that the engine survives a handler that
-// panics or never returns. An error whose methods panic or loop is replaced (usercode_errors.go).
+// User code runs in another goroutine (goroutines.go), so that the engine, the inbox's own code, survives a
+// handler that panics or never returns. An error whose methods panic or loop is replaced (usercode_errors.go).
 //
 // The engine's goroutine waits for the result. If user code still runs WatchdogGrace after its context has
 // ended, the engine abandons it: the attempt fails, and the other goroutine exits whenever that code returns.
@@ -34,24 +34,29 @@ func (m *inflight) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *han
 		var end func(handler.Outcome, error)
 		ctx, end = m.traceCall(ctx, tx)
 		defer func() {
-			if !res.Stops() && attempt.IsFirstPass(tx) { // a handler.Prepared runs again, in the same span
+			// A handler.Prepared runs in two passes: the first only asks for its prepare step, and the second
+			// follows that step. Both share one span, so the span stays open after a successful first pass.
+			if !res.Stops() && attempt.IsFirstPass(tx) {
 				m.span.endHandle = end
 				return
 			}
-			end(0, res.Err)
+			end(0, res.Err) // a span of user code has no outcome
 		}()
 	}
+	// Only a suspect, a message that may have crashed a process before, needs a crash mark.
 	res = m.underCrashMark(ctx, m.suspect != nil, func() result.Result {
 		timed, cancel := context.WithTimeoutCause(ctx, m.in.cfg.HandlerTimeout, ErrHandlerTimeout)
 		defer cancel()
 
-		// A call to a provider may extend the lease of a stored message. Inside a transaction it must not,
-		// because the extension would wait for that transaction's lock on the row.
+		// If a stored message has only a short lease, withShortLease lets a call to a provider extend that lease.
+		// Inside a transaction the call must not do so, because the extension would wait for that transaction's
+		// lock on the row.
 		if tx == nil {
 			timed = m.withShortLease(timed)
 		}
 
 		// A prepare step needs no connection, so the dispatcher may start another message meanwhile.
+		// Config.ID and Config.Fingerprint have no tx either, but they run before m.admitted is set.
 		if tx == nil && m.admitted {
 			m.in.dispatcher.StepAway()
 			defer m.in.dispatcher.StepBack()

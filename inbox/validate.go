@@ -198,8 +198,13 @@ func (r Retry) withDefaults(quick int, retention time.Duration) Retry {
 	r.Delay = cmp.Or(r.Delay, atMost(time.Second, cmp.Or(r.MaxDelay, r.MaxAge)))
 	r.MaxAge = cmp.Or(r.MaxAge, r.defaultMaxAge(retention))
 	retainedLongEnough := retention < 0 || retention > r.MaxAge+defaultMaxDelay
-	// If the user sets at least the default number of Attempts with a short Delay, the policy raises
-	// MaxDelay later. Raising it here would also lengthen the delays of a RetryOf with few attempts.
+
+	// MaxDelay gets the long default here in two cases: Attempts is unset, or the user has set at least the
+	// default number of Attempts together with a Delay above shortMaxDelay.
+	//
+	// With that many Attempts and a shorter Delay, MaxDelay gets the short default below. Package policy then
+	// raises it for each error whose rule has that many attempts. Raising it here would also lengthen the delays
+	// of the errors to which Config.RetryOf gives only few attempts.
 	needsLongDelays := r.Attempts == 0 || r.Attempts-defaultStoredAttempts >= quick && r.Delay > shortMaxDelay
 	if needsLongDelays && r.MaxAge >= defaultMaxDelay && retainedLongEnough {
 		r.MaxDelay = cmp.Or(r.MaxDelay, max(defaultMaxDelay, r.Delay))

@@ -10,9 +10,15 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
+// A message needs a slot to run. The dispatcher (internal/lanes) has one slot for each worker.
+//
 // A message that waits, for example for a retry, frees its slot so that the worker can run another. It
 // keeps its place in the lane of its key. The dispatcher calls this resting. Before its next attempt,
 // the message needs a slot again.
+//
+// A drain is the shutdown of a run. When it begins, it ends the waits for a breaker, a rate limit or the long
+// retry of a serial consumer. The other waits end when it gives up (drain.givenUp): after the drain time, or
+// sooner in an outage or a pause.
 
 // rest frees the message's slot until timer or wake fires, then waits for a slot again. Either may be nil.
 func (m *inflight) rest(ctx context.Context, timer <-chan time.Time, wake <-chan struct{}) error {
@@ -31,7 +37,9 @@ func (m *inflight) rest(ctx context.Context, timer <-chan time.Time, wake <-chan
 // yield is [inflight.rest] for a message that waits for room in the inbox. Stored messages of its key
 // may pass it, because they make that room.
 func (m *inflight) yield(ctx context.Context, d time.Duration) error {
-	m.releaseCopies(0) // one of them may have the same id, and would wait for this message's lock
+	// A stored message that passes may have the same id, and would wait for this message's lock on that id. So
+	// release the lock. The 0 means that this message has no outcome yet.
+	m.releaseCopies(0)
 	m.in.dispatcher.Yield(&m.entry)
 	return m.awaitSlot(ctx, time.After(d), nil, nil)
 }
@@ -48,6 +56,8 @@ func (m *inflight) waitForRecovery(ctx context.Context, action policy.Action) er
 
 // waitForLimit waits for a provider's rate limit.
 func (m *inflight) waitForLimit(ctx context.Context, action policy.Action) error {
+	// A refused call may have to be repeated before its idempotency key expires at the provider. Such a message
+	// is preferred: after its wait, it gets a slot ahead of the backlog.
 	if action.Prefer {
 		m.in.dispatcher.Prefer(&m.entry)
 	}
@@ -103,7 +113,7 @@ func (m *inflight) awaitSlot(ctx context.Context, timer <-chan time.Time, wake, 
 			m.in.dispatcher.Resume(&m.entry)
 		case <-revoked:
 			revoked = nil
-			if !m.run.keepsRevoked() {
+			if !m.run.keepsRevoked() { // during a gate's outage, the message may stay to test that gate
 				return cmp.Or(context.Cause(ctx), ErrRevoked)
 			}
 		case <-stop:
@@ -146,7 +156,8 @@ func (m *inflight) outageMeanwhile() error {
 }
 
 // mayStart returns an error if a message that has got its slot must go back to its caller, because of an
-// outage or an operator's pause. The dispatcher holds back only the messages of sources in those cases.
+// outage or an operator's pause. In those cases the dispatcher holds back the messages of sources, so they
+// need no check here. It does not hold back the message of a call such as Process.
 func (m *inflight) mayStart(ctx context.Context) error {
 	if err := m.outageMeanwhile(); err != nil || m.caller != policy.Process {
 		return err

@@ -40,8 +40,9 @@ func (c *check) maxBatch() int {
 
 // batched delivers the first messages of all keys together, then the second ones, and so on.
 func (s *scenario) batched(ctx context.Context) error {
-	// This inbox bypasses [scenario.handle], which uses the transaction to follow the statements. After any
-	// middleware has used the transaction, a set-based handler gets its messages one by one.
+	// This inbox has one worker, and calls the user's handler without the usual wrapper [scenario.handle]. That
+	// wrapper calls tx.Conn, to watch the handler's statements. The inbox would take it for middleware that uses
+	// the transaction, and behind such middleware a set-based handler gets its messages one by one.
 	err := s.open(1, s.maxBatch(), func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		return withShortDelay(s.handler(ctx, tx, msg))
 	})

@@ -75,13 +75,14 @@ func (c *check) run(ctx context.Context) error {
 	if err := c.validate(); err != nil {
 		return err
 	}
+	// A lane is here a group of messages that must keep their order: they share a key, or a call of [InOrder].
 	if err := c.findLanes(); err != nil {
 		return err
 	}
 	switch {
 	case c.config.Serial:
 		c.logf("inboxtest: order, lost updates and batches are not checked, because Config.Serial is set")
-	case len(c.lanes()) == 1: // all messages form one group that must keep its order
+	case len(c.lanes()) == 1:
 		c.logf("inboxtest: order and lost updates are not checked: add a message with another key")
 	}
 
@@ -92,6 +93,8 @@ func (c *check) run(ctx context.Context) error {
 		c.db.use(c.db.name)
 		<-c.db.checking
 	}()
+
+	// A DB starts with Semel's tables only in the default schema. The target 0 applies all migrations.
 	if c.config.Schema != "" {
 		if _, err := schema.Up(ctx, c.db.Pool, c.config.Schema, 0); err != nil {
 			return fmt.Errorf("create Semel's tables: %w", err)

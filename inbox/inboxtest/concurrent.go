@@ -72,7 +72,7 @@ func (r *rendezvous) leave() {
 func (r *rendezvous) release(blocked int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	allArrived := r.held+blocked >= min(r.lanes, workers)
+	allArrived := r.held+blocked >= min(r.lanes, workers) // the inbox runs at most workers handlers at once
 	if r.held > 0 && (allArrived || time.Since(r.since) > maxHold) {
 		close(r.open)
 		r.held, r.open = 0, make(chan struct{})

@@ -17,7 +17,7 @@
 //   - depends on the order of messages with different keys
 //   - loses an update
 //   - keeps state in memory between attempts
-//   - ignores a failed statement, other than a deferred one
+//   - ignores a failed statement, except one that it runs with defer, as a cleanup
 //   - has another effect in a batch, see [Check]
 //
 // # Timers

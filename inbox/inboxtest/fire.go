@@ -62,7 +62,8 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 	}
 
 	// One goroutine runs the inbox. The other stops it once the timer has left the inbox table, or is parked
-	// there as the placeholder of its dead letter.
+	// there as the placeholder of its dead letter. If Load finds a message with another MessageID, the timer
+	// has left too.
 	group, running := errgroup.WithContext(ctx)
 	working, stop := context.WithCancel(running)
 	group.Go(func() error { return in.Work(working) })

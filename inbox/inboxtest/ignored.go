@@ -30,6 +30,8 @@ type cleanups struct{ statements sync.Map }
 // It also adds to c. [scenario.interrupted] injects a fault at the first statement, then in a new run at the
 // second, and so on. So an earlier run has added a deferred statement before that statement gets the fault.
 func (c *cleanups) ignored(failures []failure, err error) (sql string) {
+	// The failures after the returned one are cleanups, so only an earlier failure can count as ignored. If err
+	// is nil, returned is len(failures). No i is then greater, so failures[returned] is never read.
 	returned := indexOfReturned(failures, err)
 	for i, f := range failures {
 		_, isCleanup := c.statements.Load(f.sql)

@@ -31,7 +31,8 @@ type scenario struct {
 	inbox   *inbox.Inbox
 	fail    context.CancelCauseFunc // fail ends the scenario. Only the first cause is reported.
 
-	// cleanups holds the handler's deferred statements, whose errors the handler may ignore.
+	// cleanups holds the SQL that the handler still sends after a failure, as from a defer. The handler may
+	// ignore the errors of those statements.
 	cleanups cleanups
 
 	mu      sync.Mutex // guards letters
@@ -66,11 +67,14 @@ func workersOf(cfg inbox.Config) int {
 func (s *scenario) open(workers, maxBatch int, h handler.Func) (err error) {
 	cfg := s.config
 	cfg.Workers, cfg.MaxBatch, cfg.WorkAhead = workers, maxBatch, 0
-	cfg.QuickAttempts, cfg.QuickDelay, cfg.QuickMaxDelay = 0, time.Millisecond, time.Millisecond
+	cfg.QuickAttempts, cfg.QuickDelay, cfg.QuickMaxDelay = 0, time.Millisecond, time.Millisecond // 0 selects the default
 	// A message may fail until each of the others is handled, so the attempts grow with their number.
 	cfg.Retry = inbox.Retry{Attempts: 10 + 2*len(s.messages), Delay: 5 * time.Millisecond, MaxDelay: 200 * time.Millisecond}
 	cfg.RetryOf, cfg.OnDeadLetter = nil, s.recordLetter
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
+
+	// ViaInbox would store each message and handle it later, without the hooks that deliver passes in the
+	// context. Strict keeps the same order, and runs the handler during the delivery.
 	if cfg.Ordering == inbox.ViaInbox {
 		cfg.Ordering = inbox.Strict
 	}
@@ -92,7 +96,8 @@ func (s *scenario) handle(ctx context.Context, tx pgx.Tx, msg *handler.Message) 
 		return withShortDelay(s.handler(ctx, watchedTx{Tx: tx, setBased: &s.setBased}, msg))
 	})
 	// A [handler.Prepared] runs twice. Its first pass only asks the inbox to run the prepare function, and
-	// never commits. So the hook waits for the second pass, unless the first one has met the fault.
+	// never commits. So the hook waits for the second pass, unless the scenario has already injected a
+	// fault into the first.
 	awaitsSecondPass := twopass.Asked(ctx) && !a.injected
 	if h.after != nil && !awaitsSecondPass {
 		return h.after(ctx, a, err)

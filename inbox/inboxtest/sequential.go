@@ -82,6 +82,7 @@ func (s *scenario) rollBack(ctx context.Context, msg *handler.Message) error {
 	if err != nil {
 		return err
 	}
+	// With noFault, abort lets the handler run to its end before the rollback, and ignores the statement's index.
 	if _, err := s.abort(ctx, msg, noFault, 0); err != nil {
 		return err
 	}

@@ -106,6 +106,8 @@ func (d *driver) check(ctx context.Context) error {
 			return err
 		}
 		state, cause, trying := st.verdict()
+
+		// The empty argument is stopped_by, which is set only if an operator stops the job.
 		if _, err = tx.Exec(ctx, d.store.sql("advance"), d.id, string(state), string(cause), "", trying); err != nil {
 			return err
 		}
@@ -140,6 +142,7 @@ func (s Store) settled(ctx context.Context, tx pgx.Tx, id int64) (status, error)
 // verdict returns the next state of a running job, the cause if it stops, and whether its try is still
 // unfinished. The first case that applies decides.
 func (st *status) verdict() (_ State, _ Cause, trying bool) {
+	// accepted counts the failures from before an operator resumed the job. They must not stop it again.
 	failures := st.DiedAgain + st.Failing - st.accepted
 	allTried := st.Started >= int64(st.Try) || st.Left() == 0
 	awaitsTry := st.Trying && allTried // only the results of the try are missing
@@ -236,6 +239,8 @@ func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err 
 // the action has not changed, for example because it is no longer open, counts as refused.
 func (d *driver) startLetters(ctx context.Context, tx pgx.Tx, p *position, n int64) error {
 	s := d.store
+
+	// The statement yield sets lock_timeout, so that the step gives up if another session holds a letter.
 	if _, err := tx.Exec(ctx, s.sql("yield"), lockWait.Milliseconds()); err != nil {
 		return err
 	}
@@ -246,6 +251,8 @@ func (d *driver) startLetters(ctx context.Context, tx pgx.Tx, p *position, n int
 	if len(ids) == 0 {
 		return fmt.Errorf("%d letters are missing from its list: stop it and start a new job", p.left)
 	}
+
+	// A replay needs the payload. For that action, the last argument leaves out the letters that have lost it.
 	letters, err := pgscan.All(ctx, tx, decodeLetter, s.sql("open_letters"), ids, d.job.Action == Replay)
 	if err != nil {
 		return err

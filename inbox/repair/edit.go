@@ -68,10 +68,12 @@ func (s Store) Edit(ctx context.Context, db inbox.DB, id int64, payload []byte, 
 // callback, because the letter must be locked last to avoid deadlocks with workers. The error is
 // [deadletters.ErrChanged] if the letter is missing, not open or redacted.
 func (s Store) edit(ctx context.Context, tx pgx.Tx, id int64, payload msgrow.Payload, by string) error {
+	// The argument true leaves out a letter whose payload is redacted.
 	letters, err := pgscan.All(ctx, tx, decodeLetter, s.sql("open_letters"), []int64{id}, true)
 	if err != nil || len(letters) == 0 {
 		return cmp.Or(err, deadletters.ErrChanged)
 	}
+	// The query yield sets lock_timeout for the rest of the transaction.
 	if _, err := tx.Exec(ctx, s.sql("yield"), editWait.Milliseconds()); err != nil {
 		return err
 	}

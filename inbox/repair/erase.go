@@ -12,9 +12,11 @@ import (
 type Erasure struct {
 	// Keys are compared with the keys of messages, timers and versions, the aggregate ids of events,
 	// and the scopes of responses. A key such as cus_1 is also searched as a text. For that it needs at least
-	// four letters or digits, and must contain both a letter and a digit, "_" or "@". A plain word or number is
-	// only reported in [Erased.Similar], because it can occur in any person's data.
-	// A key also finds the calls of the messages that handlers got with it. Other calls must match as texts.
+	// four letters or digits. It must contain a digit, "_" or "@", and must not be a number. A plain word
+	// or number is only reported in [Erased.Similar], because it can occur in any person's data.
+	//
+	// A key also finds the calls that a handler made for a message with that key. Other calls are found only
+	// by the search for texts.
 	Keys []string
 
 	// Texts are searched as whole words in all columns. Each needs at least four letters or digits,
@@ -31,7 +33,8 @@ type Erasure struct {
 	// Only limits the erasure to these consumers, aggregate types and APIs. Empty means all.
 	// It is required if a key is a number, because customer 42 and order 42 have the same key.
 	// The same holds for a text that is a number of under 7 characters.
-	// A name without any row may be misspelled, so such a name is an error if [Erased.Excluded] has rows.
+	// If no row belongs to one of these names, and [Erased.Excluded] has rows, Erase returns an error. The name
+	// may be misspelled, and the excluded rows may be the ones that it was meant to select.
 	Only []string
 
 	// Apply makes the changes, which cannot be undone. Without it, [Store.Erase] only previews them.
@@ -74,7 +77,9 @@ type Erased struct {
 	Unfinished []ErasedRows
 
 	// Unsearched counts the encoded rows of any person that the store could not decode. See [Store.WithCodec].
-	// Without [Erasure.Texts], it also counts the results of calls whose key was not recorded, with the column key_hash.
+	//
+	// Calls that were made before schema version 29 lack the key of their message, so only a text can find
+	// them. If [Erasure.Texts] is empty, Unsearched counts their results too, in an element whose Column is key_hash.
 	Unsearched []ErasedRows
 
 	// Kept counts the matches in columns that an erasure never changes, such as the scope of a response.
@@ -87,8 +92,9 @@ type Erased struct {
 	// Excluded counts the matching rows that [Erasure.Only] has left out.
 	Excluded []ErasedRows
 
-	// Matches is set only in a preview. It has an element for each distinct match in a table, whose
-	// only example quotes the words around it. Keep those out of logs. After 200, it only counts the rows.
+	// Matches is set only in a preview. It has an element for each distinct match in a table. The only example
+	// of an element quotes the match with the words around it, so keep the examples out of logs.
+	// Once there are 200 elements, rows with further matches are counted without a quote.
 	Matches []ErasedRows
 
 	// Doubtful quotes, in the same form, the unchanged rows whose match may be part of another person's id or name.
@@ -118,12 +124,13 @@ type ErasedRows struct {
 //
 // It deletes no row, so a copy of a message stays a duplicate for as long as before. A dead letter
 // can no longer be reopened, and the result of a call gives calls.ErrNotKept. A repeated API request
-// gets its original status without headers or body. If only a custom fingerprint made it a repeat, it gets 422.
+// gets its original status without headers or body. It gets 422 if its body differs from that of the first
+// request, even if idempotency.Config.Fingerprint would have recognised it as a repeat.
 //
 // Erase reads every row once, in short transactions and bounded memory. It is safe beside running
 // consumers and relays, but may miss rows that they write meanwhile. It can be cancelled and repeated.
-// With Apply it waits until they have written the activity that they have in memory, usually 13 seconds
-// and at most 35.
+// Consumers and relays keep their recent activity in memory, and it can name the person. So with Apply,
+// Erase waits until they have written that activity, usually 13 seconds and at most 35.
 // The audit gets a decision at its start and one with the counts at its end, without keys or texts.
 //
 // The error wraps [ErrInvalid] for an unusable e, and schema.ErrForbidden if the role lacks a privilege

@@ -40,7 +40,7 @@ const (
 // Cause says why a job is [Stopped]. The texts are stored.
 type Cause string
 
-// The causes.
+// The causes. The try of a job is the first few replays, which it makes as a test; see [Config.Try].
 const (
 	// ByOperator: an operator called [Store.Stop].
 	ByOperator Cause = "operator"
@@ -109,8 +109,9 @@ type status struct {
 // Job returns a job with its current counts. Its cost grows with the number of
 // waiting replays. The error wraps [ErrNoJob] for an unknown id.
 //
-// If the role may write, Job and [Store.Jobs] store the results that arrived after
-// the end of a job. For other roles, these results cost as much as waiting replays.
+// A replay may end after its job. If the database role may write, Job and [Store.Jobs] store
+// such late results. With a read-only role, each call counts them again, which costs as much
+// as counting waiting replays.
 func (s Store) Job(ctx context.Context, db inbox.DB, id int64) (Job, error) {
 	s.settleEnded(ctx, db)
 	st, err := s.status(ctx, db, id)
@@ -131,6 +132,7 @@ func (s Store) settleEnded(ctx context.Context, db inbox.DB) {
 }
 
 func (s Store) status(ctx context.Context, q pgscan.Querier, id int64) (status, error) {
+	// The arguments after id mean any state, any group, and at most one job.
 	found, err := pgscan.All(ctx, q, decodeStatus, s.sql("jobs"), id, "", "", 1)
 	if err != nil || len(found) == 0 {
 		return status{}, cmp.Or(err, ErrNoJob)

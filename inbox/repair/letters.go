@@ -40,7 +40,7 @@ func (s Store) apply(ctx context.Context, tx pgx.Tx, job *Job, letters []deadlet
 		b.Queue(s.sql("assign"), deadletters.IDs(letters), by, job.Owner).Exec(deadletters.ChangesAll(letters))
 		return letters, tx.SendBatch(ctx, b).Close()
 	}
-	return letters, nil
+	return letters, nil // Start accepts no other action
 }
 
 // decodeLetter reads a row of queries/open_letters.sql, and derives the id under which the letter's message
@@ -59,9 +59,11 @@ func decodeLetter(row pgx.CollectableRow) (deadletters.Letter, error) {
 		l.Claim.MessageID = attempt.MismatchID(id.Bytes, l.Claim.Fingerprint.Int64)
 		l.ReusedID = new(dedup.ID(id.Bytes))
 	} else {
+		// With inbox.Config.Shadow, a mismatch runs under a new id, and can become a letter with another reason.
+		// FindReusedID recognises such a letter, and returns nil for all others.
 		l.ReusedID = attempt.FindReusedID(text, id.Bytes, l.Claim.Fingerprint)
 	}
-	if dedup.CheckID(text) == nil {
+	if dedup.CheckID(text) == nil { // text is the message's id as it arrived, which may be missing or invalid
 		l.Claim.Text = dedup.Text(text, l.Claim.MessageID)
 	}
 	return l, err

@@ -119,7 +119,7 @@ func (s Store) fill(ctx context.Context, tx pgx.Tx, job int64, sel Selection) (s
 	return s.status(ctx, tx, job)
 }
 
-// Stop stops a running job. It waits for the letters that a driver is starting;
+// Stop stops a running job. It waits for the letters that [Store.Drive] is starting;
 // no letter starts afterwards. By names the operator. The error wraps [ErrNoJob],
 // [ErrInvalid] or [ErrState]. With [ErrState], Stop also returns the job.
 func (s Store) Stop(ctx context.Context, db inbox.DB, id int64, by string) (Job, error) {
@@ -131,11 +131,16 @@ func (s Store) Stop(ctx context.Context, db inbox.DB, id int64, by string) (Job,
 
 // Resume lets a stopped job run again; then call [Store.Drive]. By names the
 // operator, who is recorded for the remaining letters. The failures so far no
-// longer count. A failed try is skipped; a try without a result waits again.
+// longer count.
+//
+// A job may begin with a try: a few replays that it makes first, as a test (see [Config.Try]). If the
+// try has failed, the resumed job continues with the remaining letters. If the try has no result yet, the
+// job waits for that result again.
 //
 // The errors are those of [Store.Stop], and [ErrStarted].
 func (s Store) Resume(ctx context.Context, db inbox.DB, id int64, by string) (Job, error) {
 	return s.change(ctx, db, "resume", id, by, Stopped, func(tx pgx.Tx, st *status) error {
+		// The try is over if failed replays have stopped the job, which both TryFailed and DieAgain mean.
 		keepsTrying := st.Trying && st.Cause != TryFailed && st.Cause != DieAgain
 		_, err := tx.Exec(ctx, s.sql("resume"), id, by, st.DiedAgain+st.Failing, keepsTrying)
 		if sqlstate.Is(err, uniqueViolation) {
@@ -152,6 +157,7 @@ func (s Store) change(ctx context.Context, db inbox.DB, operation string, id int
 	}
 	var st status
 	err := inTx(ctx, db, func(tx pgx.Tx) (err error) {
+		// settled locks the job, adds the results of its ended replays to its counters, and reads it.
 		if st, err = s.settled(ctx, tx, id); err != nil {
 			return err
 		}

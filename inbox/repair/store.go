@@ -18,8 +18,8 @@ import (
 //go:embed queries
 var queries embed.FS
 
-// Store holds the jobs and edits of one schema. The zero value uses
-// [schema.Default]. It is safe for concurrent use.
+// Store holds the jobs and edits of one schema. An edit is an operator's correction of a dead letter's
+// payload. The zero value uses [schema.Default]. It is safe for concurrent use.
 type Store struct {
 	// t is nil in the zero value. The method tables then returns those of the default schema.
 	t *tables
@@ -49,8 +49,9 @@ func NewStore(schemaName string) Store {
 }
 
 // WithCodec returns a copy of the store that encodes and decodes the payloads of
-// edits. [Store.Erase] searches all encoded columns with it, so it should know the keys of
-// consumers, writers, ledgers and APIs. Jobs need no codec.
+// edits. [Store.Erase] also decodes all other encoded columns with this codec. So the codec should
+// have every encryption key that the consumers, outbox writers, ledgers of calls and idempotent APIs
+// use. Jobs need no codec.
 func (s Store) WithCodec(codec handler.Codec) Store {
 	s.codec = codec
 	return s

@@ -24,7 +24,7 @@ func asServerUser(cmd *exec.Cmd) {
 		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: unprivilegedID, Gid: unprivilegedID}
 		return
 	}
-	nameTheUser(cmd.SysProcAttr)
+	nameTheUser(cmd.SysProcAttr) // initdb refuses a user id without a name, which many containers have
 }
 
 // terminateGroup signals a command of [asServerUser] and its children.
@@ -33,7 +33,8 @@ func terminateGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.
 // makeServerFolder returns a new temporary folder that belongs to the server's user.
 func makeServerFolder() (string, error) {
 	if os.Geteuid() != 0 {
-		// The path must be absolute, because the supervisor script removes the folder while it runs in it.
+		// The path must be absolute. The shell script that owns the server ([supervisor]) removes the folder
+		// while that folder is the script's working directory.
 		parent, err := filepath.Abs(os.TempDir())
 		if err != nil {
 			return "", err

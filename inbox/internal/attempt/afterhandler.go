@@ -52,7 +52,8 @@ func mayBeDueToSettings(err error) bool {
 }
 
 // leavesLate reports whether work on the message's stored form must follow its handler: the removal of
-// an ordered row from the inbox, or the resolution of a replayed dead letter.
+// an ordered row from the inbox, or the resolution of a replayed dead letter. It is false if the message's
+// batch removes the row together with those of its other messages (leavesWithBatch).
 func (p *part) leavesLate() bool {
 	return p.Row != nil && (p.Ordered || p.Replay != nil) && !p.leavesWithBatch
 }
@@ -102,7 +103,8 @@ func (r *Runner) hadNoEffect(p *part) bool {
 		return !step.Used()
 	}
 	// No step ran in this attempt, but one may have run in an earlier attempt, if this type of message has
-	// steps. That is not assumed if Config.Prepare or the handler itself accounts for the message's calls.
+	// steps. The exception is a consumer with Config.Prepare, or a handler that has just used the ledger itself.
+	// The message's calls are then taken to come from that code, and not from an unused step.
 	isRepeat := p.Failures.Attempts > 0 || p.Replay != nil
 	callsWithoutStep := r.cfg.Prepare != nil || p.state.pass.Called()
 	return isRepeat && !callsWithoutStep && r.stepTypes.prepared.mayHave(p.Message.Type)

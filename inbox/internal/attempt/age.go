@@ -24,7 +24,8 @@ func checkAge(sentAt, purgedBefore time.Time) result.Result {
 		result.ErrTooOld, sentAt.UTC().Format(time.RFC3339), purgedBefore.UTC().Format(time.RFC3339))}
 }
 
-// checkAgeIn reads purgedBefore in tx and calls checkAge. It sends nothing if sentAt is zero.
+// checkAgeIn reads purgedBefore in tx and calls checkAge. It sends nothing if sentAt is zero, which means
+// that the message needs no check, for example because it is too young for any purge.
 func (r *Runner) checkAgeIn(ctx context.Context, tx pgx.Tx, sentAt time.Time) result.Result {
 	if sentAt.IsZero() {
 		return result.Result{}

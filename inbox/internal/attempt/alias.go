@@ -19,8 +19,9 @@ import (
 // This file keeps a message with two ids from taking effect once under each.
 //
 // A RabbitMQ message can have one id in its property message_id, and another in a header. This release
-// claims it under the property. The earlier release schema7 claims it under the header, which is
-// Message.AliasID today. During a rolling deploy, the two claims would not conflict.
+// claims it under the property, and has the header's id in Message.AliasID. The earlier release schema7,
+// named after its schema version, claims it under the header. During a rolling deploy, the two claims would
+// not conflict, so both releases would handle the message.
 //
 // So the engine also looks for a record under the second id, and writes one there together with the
 // claim. That record is an alias. When release schema7 meets it, it treats the message as a duplicate.
@@ -33,7 +34,8 @@ type aliasRecord struct {
 	// name is the id as text, for the error in a dead letter.
 	name string
 
-	// replay marks the id under which a mismatch is replayed, and former marks [Identity.FormerID].
+	// replay is set if id is a [MismatchID]. former is set if id is [Identity.FormerID]: another id under
+	// which this very message may have become a dead letter.
 	replay, former bool
 
 	// claimed reports that this transaction wrote the alias. seen is the record under id.
@@ -50,8 +52,9 @@ func MismatchID(id dedup.ID, fingerprint int64) dedup.ID {
 	return dedup.HashID(id[:], binary.BigEndian.AppendUint64(nil, uint64(fingerprint)))
 }
 
-// FindReusedID recovers the id under which a mismatch arrived. Shadow mode stores and dead-letters a
-// mismatch under its [MismatchID], and those rows have no column for the reused id.
+// FindReusedID recovers the id under which a mismatch arrived. Shadow mode (the inbox's Config.Shadow) runs
+// the handler even for a known id. It stores and dead-letters a mismatch under its [MismatchID], and those
+// rows have no column for the reused id.
 //
 // name is the message's id as text, and claimed is the id in its row. FindReusedID returns name as a
 // [dedup.ID] if claimed is the MismatchID of name, and otherwise nil.
@@ -64,6 +67,9 @@ func FindReusedID(name string, claimed dedup.ID, fingerprint pgtype.Int8) *dedup
 }
 
 // HasAliases reports whether the claim involves further ids, and so needs more than one statement.
+// Besides a second and a former id, these are the id that earlier releases derive from the position in Kafka
+// (ByPosition), and the id under which a mismatch arrived (ReusedID). ReplaceAlias means that the message's own
+// id is on record as another message's alias.
 func (it *Item) HasAliases() bool {
 	return it.Alias != "" || it.FormerID != dedup.ID{} || it.ByPosition != nil || it.Plan.ReplaceAlias || it.ReusedID != nil
 }
@@ -94,6 +100,9 @@ func (tx *transaction) claimAliases(ctx context.Context, p *part) result.Result 
 	if !p.HasAliases() {
 		return result.Result{}
 	}
+
+	// While unreserved is set, the handler may not call a provider, because a record of the message's position
+	// in Kafka must commit first: see position.go. limit sets the deadline of the next round trips.
 	tx.unreserved = tx.unreserved || p.needsReservation()
 	tx.limit(tx.runner.cfg.LockTimeout + tx.runner.cfg.StatementTimeout)
 	if tx.isBatch() { // a batch keeps its own, short lock_timeout
@@ -116,6 +125,7 @@ func (r *Runner) writeAliases(ctx context.Context, tx pgx.Tx, it *Item, lockTime
 		r.rows.QueueKeepReused(b, *it.ReusedID, r.entry(it, handler.Superseded))
 	}
 	for _, a := range records {
+		// The second column exists only to restore lock_timeout, so the scan skips it.
 		b.Queue(r.sql("alias_claim"), r.consumer, a.id, it.Fingerprint, it.claimedName(), lockTimeout).
 			QueryRow(func(row pgx.Row) error { return row.Scan(&a.claimed, nil) })
 		r.claims.QueueSeen(b, r.consumer, a.id, &a.seen)
@@ -173,13 +183,16 @@ func either(first, second result.Result) result.Result {
 
 // findCalls rejects a message if the ledger has a call under its second id, but no message is on record
 // under that id. The handler would send that call again, with a new idempotency key.
+//
+// Callers pass the first of the message's records. If that is a replay's or a former id, the message has no
+// second id, and there is nothing to check. Shadow mode (IgnoresLinks) skips the check too.
 func (r *Runner) findCalls(ctx context.Context, db stored.DB, it *Item, a *aliasRecord) result.Result {
 	if a.replay || a.former || a.hasOwnRecord() || it.IgnoresLinks {
 		return result.Result{}
 	}
 	called, err := r.hasCalls(ctx, db, a.id)
 	if err != nil || !called {
-		return engineFailed(ctx, "read the calls of the message's alias", err)
+		return engineFailed(ctx, "read the calls of the message's alias", err) // zero if err is nil
 	}
 	return result.Result{Kind: result.Rejected, Err: fmt.Errorf("%w: a header links message %q to %q, which has a call on record but no outcome: "+
 		"check that call first, because a replay calls again with a new key", result.ErrAmbiguousID, it.Message.ID, a.name)}
@@ -206,7 +219,7 @@ func (r *Runner) findCall(ctx context.Context, db stored.DB, query string, id de
 func (it *Item) findCopy(records []*aliasRecord) result.Result {
 	for _, a := range records {
 		if a.former {
-			if a.hasOwnRecord() { // its dead letter decides
+			if a.hasOwnRecord() { // the record of its dead letter counts as if the claim had met it
 				return result.Result{Kind: result.Recorded, Outcome: a.seen.Outcome}
 			}
 			continue

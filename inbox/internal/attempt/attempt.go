@@ -42,10 +42,13 @@ func (r *Runner) run(ctx context.Context, items []*Item, results []result.Result
 		r.runBatch(items, results)
 	case it.CallersTx != nil:
 		results[0] = r.runIn(ctx, it.CallersTx, it)
-		results[0].Letter, results[0].Readied = nil, false // the caller may still roll back
-	case it.Plan.FollowUp != 0:
+		// The caller may still roll back. So the result reports neither a written dead letter, nor a stored
+		// message that has become ready.
+		results[0].Letter, results[0].Readied = nil, false
+	case it.Plan.FollowUp != 0: // an earlier attempt has left work, such as the dead letter of a mismatch
 		results[0] = r.followUp(context.WithoutCancel(ctx), it)
-	case it.Plan.Work == result.DeadLetter: // the end of ctx may be the cause of the failure
+	case it.Plan.Work == result.DeadLetter:
+		// The message may have failed because ctx has ended. Its dead letter must be written all the same.
 		results[0] = r.deadLetter(context.WithoutCancel(ctx), it)
 	case it.Plan.Work == result.Store:
 		results[0] = r.store(ctx, it)
@@ -81,7 +84,10 @@ func (tx *transaction) handle(ctx context.Context) (*part, result.Result) {
 
 // prepare does the work that precedes BEGIN. It checks whether an earlier handler has committed the claim
 // itself (sametx.go), and records the new id of a replay (newid.go). Then it runs Config.Prepare, unless
-// the handler would not run after it. A second pass (prepared.go) repeats none of this.
+// a read shows that the handler will not run, as for a duplicate.
+//
+// The attempt of a [handler.Prepared] has two transactions, called passes (prepared.go). The second pass
+// repeats none of this work.
 func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 	if p.secondPass {
 		return result.Result{}
@@ -98,6 +104,8 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 	}
 	msg := p.ownMessage()
 	cause := p.cause // a copy, because an abandoned Prepare may outlive the attempt
+
+	// Prepare runs before BEGIN, so its transaction is nil.
 	res := p.Hooks.Call(handler.WithCause(ctx, &cause), r.cfg.Prepare, nil, msg)
 	if !res.Stops() { // otherwise Prepare may still run and use cause
 		p.cause.Keep(cause.Kept())
@@ -110,6 +118,9 @@ func (tx *transaction) prepare(ctx context.Context, p *part) result.Result {
 // claim's round trip has brought the answers.
 func (*transaction) check(_ context.Context, p *part) result.Result {
 	res := p.checks.result(p.Item)
+	// A stored message must not run if another process or an operator has changed its row since the poller
+	// took it. The claim notices that in one of two ways: its DELETE of the row has matched nothing (lostRow),
+	// or its read has not found the row unchanged (gone).
 	lostRow := p.removesRowAtClaim() && !p.removed
 	if !res.Stops() && (lostRow || p.checks.gone) {
 		res.Kind = result.Gone
@@ -127,7 +138,8 @@ func (tx *transaction) workAll(ctx context.Context) (*part, result.Result) {
 	}
 	var p *part
 	var res result.Result
-	// An observer may call runtime.Goexit before the first handler has begun, so last needs a value now.
+	// batch.last is the latest call of user code, which gets the blame if the goroutine is lost. It needs a
+	// value before the first handler: the user's observer of events runs earlier, and may call runtime.Goexit.
 	tx.batch.last = userCall{&tx.parts[0], &handlerTx{txState: &txState{}}}
 	failure := tx.parts[0].Hooks.Guard(&tx.batch.watchdog, func(caller Caller) {
 		tx.batch.caller = caller

@@ -166,6 +166,7 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 	settings.QueryRow(func(row pgx.Row) error {
 		var common receipt // all claims of a batch share one transaction id and one time
 		var server durable.Server
+		// The three nil targets skip the results of the statement's calls of set_config.
 		err := row.Scan(server.Targets(&common.xid, &common.stamp, nil, nil, nil)...)
 		for i := range tx.parts {
 			tx.parts[i].receipt, tx.parts[i].server = common, server
@@ -199,7 +200,8 @@ func (tx *transaction) queueBatch(b *pgx.Batch) {
 		switch {
 		case p.Row == nil: // the message is not stored, so it has no row to remove
 		case p.Ordered: // the row keeps its key's place until the handlers have run
-			// If the handlers' settings must be swapped, afterHandler removes the rows one by one.
+			// A handler's settings, such as SET LOCAL ROLE, can make the removal fail. After such a failure,
+			// swapsSettings is set. afterHandler then removes the rows one by one, under the pool's settings.
 			p.leavesWithBatch = !r.swapsSettings.Load()
 		default:
 			unordered = append(unordered, p)
@@ -242,18 +244,18 @@ func (tx *transaction) leaveTogether(ctx context.Context) result.Result {
 	r, b := tx.runner, &pgx.Batch{}
 	r.rows.QueueLockAll(b, keys)
 	r.queueRemoval(b, parts)
-	stored.QueueWithIndexes(b, func() {
+	stored.QueueWithIndexes(b, func() { // keeps the planner from scanning the whole inbox for these statements
 		for _, p := range parts {
 			r.rows.QueueNext(b, p.Row.Key, &p.readied)
 		}
 	})
 	tx.limit(r.cfg.StatementTimeout)
-	defer tx.limit(0)
+	defer tx.limit(0) // removes the socket's deadline
 	if err := tx.SendBatch(context.WithoutCancel(ctx), b).Close(); err != nil || !parts[0].removed {
 		return result.Result{Kind: result.Undone, Err: err}
 	}
 	for _, p := range parts {
-		p.reach(&p.ctx, Leaving)
+		p.reach(&p.ctx, Leaving) // reports the event Leaving to the observer
 	}
 	return result.Result{}
 }

@@ -23,7 +23,8 @@ type claimForm struct {
 	checksLine bool
 }
 
-// removesRowAtClaim is false for an ordered row, which keeps its key's place until the handler has run.
+// removesRowAtClaim reports whether the message's inbox row is deleted together with the claim. If the
+// message must keep its place among those of its key (Ordered), the row stays until the handler has run.
 func (it *Item) removesRowAtClaim() bool { return it.Row != nil && !it.Ordered }
 
 // claimForms has the SQL of each form.

@@ -44,6 +44,8 @@ type collection struct {
 // it reads that row again for the next message, this message's writes must be there.
 func (tx *handlerTx) Collect(run *batchFunc, msg *handler.Message, cause *handler.Cause) (postponed bool) {
 	tx.update(func() {
+		// The field collections is nil outside a batch and in a savepoint. The field collection is set if this
+		// message has postponed work already.
 		postponed = tx.collections != nil && tx.collection == nil && !tx.used
 		if postponed {
 			tx.collection = tx.collectionOf(run)
@@ -67,14 +69,18 @@ func (tx *handlerTx) collectionOf(run *batchFunc) *collection {
 // If that is the message's own key, no other message of the batch has it, so these statements do not
 // make Collect refuse.
 //
-// A guard that admits its message sends one statement, which does not count for [TxUse].
+// The inbox warns of a handler that never uses its transaction (see [TxUse]), and a guard must not hide that
+// mistake. A guard that admits its message sends one statement, so guardIsNext exempts the next statement
+// from counting as the handler's.
 func (tx *handlerTx) ForKey(key []byte) pgx.Tx {
 	tx.update(func() { tx.guardIsNext = true })
 	if len(key) > 0 && bytes.Equal(key, tx.key) {
 		return &handlerTx{Tx: tx.Tx, txState: tx.txState, closed: tx.closed, forKey: true}
 	}
 	tx.update(func() {
-		if tx.hasPostponed(key) { // that message's older version would be written last
+		// An earlier message of the batch may have this key, and have postponed its work. That work would run
+		// after this message, and could overwrite a newer version of the entity with an older one.
+		if tx.hasPostponed(key) {
 			tx.mustRunAlone = errOvertakesKey
 		}
 	})
@@ -110,6 +116,7 @@ func (tx *transaction) runCollected(ctx context.Context, p *part) result.Result 
 	run := FailAfterContext(func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
 		return (*c.run)(ctx, tx, c.msgs, c.causes)
 	})
+	// As for a handler, sealing ends the function's use of the transaction as soon as the function returns.
 	return tx.call(ctx, p, sealing(run), &handlerTx{Tx: tx.Tx, txState: &c.state, collected: true})
 }
 

@@ -20,6 +20,7 @@ const reducedPayload = 1 << 20
 
 // deadLetter claims the message as dead and writes its dead letter.
 func (r *Runner) deadLetter(ctx context.Context, it *Item) result.Result {
+	// The handler of an earlier attempt may have committed the claim itself. Find that out before claiming again.
 	if res := r.checkEarlierClaim(ctx, it); res.Stops() {
 		return res
 	}
@@ -44,7 +45,8 @@ func (r *Runner) deadLetter(ctx context.Context, it *Item) result.Result {
 // keeps blocking the message's key. For any other message it removes that row.
 //
 // It reports false if the row has another owner, or if an operator has settled the replayed letter.
-// After a handler's own COMMIT a missing row is expected, because that COMMIT may have removed it.
+// The exception is a handler that has run COMMIT itself (Plan.ClaimCommitted). That COMMIT may have removed
+// the row, so a missing row then does not mean another owner.
 func (r *Runner) writeDead(ctx context.Context, tx pgx.Tx, it *Item, letter *dlq.Letter) (ours bool, err error) {
 	if it.Row != nil {
 		b := &pgx.Batch{}
@@ -73,7 +75,7 @@ func (r *Runner) writeDead(ctx context.Context, tx pgx.Tx, it *Item, letter *dlq
 	}
 
 	// Only an ordered message gets here. If it has no row yet, it gets a parked one.
-	it.reach(ctx, Parking)
+	it.reach(ctx, Parking) // tells the observer
 	if it.Row == nil {
 		_, err = r.put(ctx, tx, &stored.NewRow{Delay: r.delay(it), Claim: r.entry(it, handler.Dead), Message: it.Message, Ordered: true, LetterID: letter.ID})
 		return true, err

@@ -22,7 +22,7 @@ func (r *Runner) followUp(ctx context.Context, it *Item) (res result.Result) {
 		res, err = r.writeFollowUp(timed, tx, it)
 		return err
 	})
-	return either(result.Failure(ctx, result.EngineFailed, err), res)
+	return either(result.Failure(ctx, result.EngineFailed, err), res) // res applies only if err is nil
 }
 
 // writeFollowUp does the work that Plan.FollowUp names. [result.Work] describes each kind.
@@ -46,6 +46,7 @@ func (r *Runner) writeFollowUp(ctx context.Context, tx pgx.Tx, it *Item) (res re
 // recordMismatch writes the dead letter of a second payload. If that payload was replayed or
 // discarded, the message is a duplicate.
 func (r *Runner) recordMismatch(ctx context.Context, tx pgx.Tx, it *Item) (result.Result, error) {
+	// An earlier release knows some Kafka records only by their position. It must not run this one: see position.go.
 	if err := r.recordPositionOfMismatch(ctx, tx, it); err != nil {
 		return result.Result{}, err
 	}
@@ -63,13 +64,15 @@ func (r *Runner) recordMismatch(ctx context.Context, tx pgx.Tx, it *Item) (resul
 	return result.Result{Kind: result.Committed, Outcome: handler.Mismatch, Letter: letter}, r.addLetter(ctx, tx, it, letter)
 }
 
-// removeSettled removes the inbox_messages row of a message that has its outcome. A message that was
-// reopened meanwhile has a new row, which stays.
+// removeSettled removes the inbox_messages row of a message that has its outcome. The row stays if it has
+// changed since this process took it. For example, an operator may have replayed the message meanwhile.
 //
 // Only if the row was removed does it close the dead letter of a replay, and make the next row of an
 // ordered key ready. readied reports that there was such a next row.
 func (r *Runner) removeSettled(ctx context.Context, tx pgx.Tx, it *Item) (readied bool, err error) {
 	var removed bool
+	// rest is sent only if removal has removed the row. In both batches, QueueWithIndexes keeps the planner
+	// from scanning the whole inbox.
 	removal, rest := &pgx.Batch{}, &pgx.Batch{}
 	if it.Ordered {
 		r.rows.QueueLock(removal, it.Row.Key)
@@ -79,6 +82,7 @@ func (r *Runner) removeSettled(ctx context.Context, tx pgx.Tx, it *Item) (readie
 	switch {
 	case it.Replay == nil:
 	case it.Plan.FollowUp == result.RemoveSkipped:
+		// The letter becomes discarded if it is open or replaying. The empty argument is the operator's name.
 		r.rows.QueueDecision(rest, []int64{it.Replay.ID}, dlq.Discarded, "", dlq.Open, dlq.Replaying)
 	default:
 		r.letters.QueueResolve(rest, it.Replay.ID)

@@ -115,10 +115,15 @@ func (b *handlerBatch) watch(queries *pgx.Batch) *pgx.Batch {
 // Close implements [pgx.BatchResults].
 func (b *handlerBatch) Close() error {
 	err := b.BatchResults.Close()
+
+	// record remembers the error of a statement that was never executed, and only returns its argument. After a
+	// callback, err may be the callback's own error, which record would mistake for such a statement's.
 	if !b.calledBack {
 		_ = b.state.record(err)
 	}
-	// If the server has refused a statement of the batch, it commits nothing after that statement.
+
+	// A batch may contain a COMMIT or ROLLBACK, so its first Close checks whether the transaction is still open.
+	// An error with a SQLSTATE needs no check: the server commits nothing after a statement that it has refused.
 	if b.wasOpen && !b.closed && sqlstate.Of(err) == "" {
 		b.noteEscape()
 	}

@@ -21,7 +21,8 @@ type handlerTx struct {
 	pgx.Tx
 	*txState
 
-	// closed is an ended transaction. It refuses large objects after the handler has returned.
+	// closed is an unrelated transaction that has ended, and so refuses every statement. After the handler has
+	// returned, [handlerTx.LargeObjects] uses it instead of Tx, because that method cannot return an error.
 	closed pgx.Tx
 
 	// collections points to the batch's postponed work (see collect.go). It is nil outside a batch, and in a
@@ -63,6 +64,10 @@ func (tx *handlerTx) Begin(ctx context.Context) (pgx.Tx, error) {
 }
 
 // Exec implements [pgx.Tx]. It also watches for SQL that controls the transaction, such as SAVEPOINT.
+//
+// tx.unsent is the error of the first statement that has failed in the client, and it fails the attempt. A
+// handler may recover from such a failure by a rollback to an earlier savepoint. So SAVEPOINT copies unsent
+// to atSavepoint, and ROLLBACK TO copies it back.
 func (tx *handlerTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
 	ctx, err := tx.beginStatement(ctx)
 	if err != nil {
@@ -244,7 +249,7 @@ func (tx *savepointTx) restore() {
 			before := tx.causesBefore[i]
 			before.Trace = cause.Trace
 			before.Keep(cause.Kept())
-			before.End(cause.Outcome())
+			before.End(cause.Outcome()) // Keep and End only set the kept value and the outcome
 			*cause = before
 		}
 	}

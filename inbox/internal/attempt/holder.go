@@ -61,8 +61,13 @@ func (r *Runner) FindHolder(ctx context.Context, it *Item) (session string, err 
 // locksOf requests the locks that the engine takes for the message, in their order.
 func (r *Runner) locksOf(it *Item) *pgx.Batch {
 	b := &pgx.Batch{}
+
+	// A claim sets its own timeouts, for its lock and for an idle transaction, and they cannot be turned off.
+	// So each gets the time limit of the whole search.
 	limits := dedup.NewLimits(r.cfg.StatementTimeout, r.cfg.StatementTimeout)
 	r.serial.queue(b, it)
+
+	// A stored message, which has a Row, was claimed when it was stored. So its claim takes over that record.
 	r.claims.QueueClaim(b, []dedup.Entry{r.entry(it, handler.Processed)}, it.Row != nil, limits)
 	if it.Ordered {
 		r.rows.QueueLock(b, stored.KeyHash(it.Message.Key))

@@ -12,8 +12,9 @@ package attempt
 // key's previous message has committed before this claim begins. If another process adds a message to
 // a line during the wait, the check misses it, but a claim that did not wait would miss it too.
 
-// checksLine reports whether a message that runs alone needs the check. A batch checks every message
-// that has FollowsLine, and is undone if one has a line.
+// checksLine reports whether a message that runs alone needs the check. FollowsLine is set for the unordered
+// messages to which the rule above applies. A batch does not call checksLine: it checks the keys of all such
+// messages, and is undone if a message with one of those keys waits in a line.
 func (it *Item) checksLine() bool {
 	// A stored message is exempt if it has failed an attempt, or has a call to repeat. Its code has run
 	// before, so waiting for an earlier message of its key would come too late to keep their order.

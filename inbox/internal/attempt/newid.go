@@ -17,13 +17,14 @@ import (
 // NewID is the id that a dead letter's message would get today, if that is not the letter's id.
 // For example, a team sets Config.ID after a letter with reason bad_id.
 //
-// The replay still runs under the letter's id, because its row and its calls have that id.
-// A resent copy arrives under the new one, so the replay must own both.
+// The replay still runs under the letter's id, because the replay's row in the inbox and the message's calls
+// in the ledger have that id. A resent copy arrives under the new id, so the replay must own both ids.
 type NewID struct {
 	ID          dedup.ID
 	Fingerprint pgtype.Int8
 
-	// Shadow reports that the replay runs even if another message has the id.
+	// Shadow is inbox.Config.Shadow, which turns deduplication off. The replay then runs even if another
+	// message has the id.
 	Shadow bool
 }
 
@@ -40,16 +41,21 @@ func (r *Runner) claimNewID(ctx context.Context, it *Item) result.Result {
 		res = r.shareNewID(ctx, it, other)
 	}
 	if !res.Stops() && it.Fingerprint.Valid && it.Fingerprint != it.NewID.Fingerprint {
-		// A copy may have the letter's fingerprint, which was made before an edit or from Message.Stable.
+		// The letter's fingerprint differs from today's. Either an operator has edited the payload, or the
+		// fingerprint was made from Message.Stable, which a letter does not store. A resent copy may still
+		// have the letter's fingerprint, so that fingerprint needs a record too.
 		_, res = r.recordAsMismatch(ctx, it, it.Fingerprint)
 	}
 	return res
 }
 
 // shareNewID decides about a replay whose new id already has the record other. With the same content,
-// the replay is a duplicate. With other content, or an alias, it runs only if the operator knew of the
-// conflict: the letter's reason must be ambiguous_id or mismatch.
+// the replay is a duplicate. There is a conflict if the record has other content, or if it is an alias,
+// which only stands for the second id of another message. The replay then runs only if the operator knew
+// of the conflict: the letter's reason must be ambiguous_id or mismatch.
 func (r *Runner) shareNewID(ctx context.Context, it *Item, other dedup.Seen) result.Result {
+	// This result says Processed, whatever the outcome in the record is. The policy then removes the replay's
+	// row and resolves its letter, although the handler has not run.
 	duplicate := result.Result{Kind: result.Recorded, Outcome: handler.Processed}
 	// The record may have today's fingerprint or the letter's. An edit of the letter changes only today's.
 	differs := other.Differs(it.NewID.Fingerprint) && other.Differs(it.Fingerprint)
@@ -85,6 +91,8 @@ func (r *Runner) recordNewID(ctx context.Context, it *Item, id dedup.ID, fingerp
 		return nil
 	})
 	if isMismatch := id != it.NewID.ID; isMismatch {
+		// A copy of the mismatch arrives under the new id. If that id's record were purged first, the copy would
+		// run as a new message. So the retention of that record starts again.
 		r.rows.QueueKeepReused(b, it.NewID.ID, dedup.Entry{Fingerprint: fingerprint})
 	}
 	r.claims.QueueSeen(b, r.consumer, id, &other)

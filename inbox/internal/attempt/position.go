@@ -14,10 +14,10 @@ import (
 // This file keeps a Kafka record from taking effect twice during a rolling deploy or after a rollback.
 //
 // If a CloudEvent has its id only in a "ce-" header, this release claims it under that id. Earlier
-// releases, up to schema18, do not read the header, and claim the event under its position: its topic,
-// partition and offset. If one release handled the event and Kafka redelivered it to the other, the two
+// releases, up to the one named schema18, do not read the header, and claim the event under its position: its
+// topic, partition and offset. If one release handled the event and Kafka redelivered it to the other, the two
 // claims would not conflict. So this release also looks up the position in processed_messages, and
-// records it there.
+// records it there. The text of that record is one of the prefixes below, followed by the message's own id.
 
 const (
 	// positionVariant marks the record of a position whose message is claimed under its own id.
@@ -36,7 +36,8 @@ const (
 // needsReservation reports whether a call must wait for [Runner.reservePosition]. The record that commits
 // with the claim is too late for a call inside the handler: a crash would leave the call without it.
 func (it *Item) needsReservation() bool {
-	return it.ByPosition != nil && !it.reserved && !it.IgnoresLinks // shadow mode has overruled its links
+	// Shadow mode sets IgnoresLinks for a message that must run whatever is on record under its other ids.
+	return it.ByPosition != nil && !it.reserved && !it.IgnoresLinks
 }
 
 // reservePosition commits the record of the position that precedes a call.

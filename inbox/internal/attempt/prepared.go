@@ -18,6 +18,9 @@ import (
 // In the first pass, the claim and the middleware decide whether the message runs, and the handler asks
 // for its step. The engine rolls back, and runs the step without a connection. The second pass is an
 // ordinary transaction, which repeats the claim and all checks.
+//
+// A handler may also call the ledger itself, without a step. If that call must wait for a second pass, as in
+// a batch, the ledger asks for a [twopass.Reservation]: an empty step, which only makes the handler run again.
 
 // errShadowed is permanent. Otherwise all copies would wait in the inbox, and make
 // their calls as soon as shadow mode ends.
@@ -66,8 +69,10 @@ func (r *Runner) handleAlone(ctx context.Context, it *Item) result.Result {
 func (tx *transaction) handleAfter(ctx context.Context, first *part) result.Result {
 	p := &tx.parts[0]
 	p.followFirstPass(first)
-	// The first pass has not checked that an ordered message still has its inbox row, or whether an alias has
-	// calls. The preview does so before the step can call a provider.
+	// preview makes the checks of a claim without a transaction, before the step can call a provider. The first
+	// pass has omitted two of them: that an ordered message still has its inbox row, and that the ledger has no
+	// calls under a second id of the message (see alias.go). If settled is true, the message has its outcome
+	// already, so the step is skipped.
 	settled, res := tx.runner.preview(ctx, p.Item)
 	if !settled && !res.Stops() {
 		res = p.runStep(ctx, first)

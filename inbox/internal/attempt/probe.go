@@ -37,6 +37,9 @@ func (r *Runner) probePrimary(ctx context.Context, server *durable.Server) error
 	b.BeginTx(readCommitted)
 	r.rows.QueueServer(b, server)
 	b.Queue("savepoint probe")
+
+	// With false, this is a first claim, which takes over no existing row. The id is new, so the claim must
+	// insert a row. If it does not, a trigger, rule or policy drops the rows of processed_messages.
 	r.claims.QueueClaim(b, []dedup.Entry{{ConsumerID: r.consumer, MessageID: id, Outcome: handler.Processed}}, false, r.limits)
 	b.QueuedQueries[b.Len()-1].Exec(func(tag pgconn.CommandTag) error {
 		if tag.RowsAffected() == 0 {

@@ -32,6 +32,7 @@ func (r *Runner) ReadRecords(ctx context.Context, ids []pgtype.UUID) (Records, e
 		var i int
 		var outcome int16
 		seen := dedup.Seen{Found: true}
+		// Each row ends with columns that identify the server. Targets scans those into records.server.
 		_, err := pgx.ForEachRow(rows, records.server.Targets(&i, &outcome, &seen.Fingerprint, &seen.Variant), func() error {
 			seen.Outcome = handler.Outcome(outcome)
 			records.byIndex[i] = seen
@@ -52,7 +53,8 @@ func (r *Runner) ReadRecords(ctx context.Context, ids []pgtype.UUID) (Records, e
 // Duplicate returns the result that the item's claim would have, if the record with that index
 // proves the item a duplicate. In all other cases it returns the zero result, and the claim decides.
 func (rs *Records) Duplicate(index int, it *Item) result.Result {
-	// An item that is bound to one server trusts no record of another server, see unchecked.go.
+	// An item is bound if it may take effect only on one database server, it.OnlyOn, because after a failover
+	// another server may lack earlier commits (see unchecked.go). It then trusts no record of another server.
 	if rs.byIndex == nil || !rs.byIndex[index].Found || it.isBound() && !rs.server.Is(it.OnlyOn) {
 		return result.Result{}
 	}

@@ -32,7 +32,9 @@ var errRepeatedID = errors.New("no record proves this message a copy: " +
 // NoteRepeated records that the id is only the first of the differing values of a header.
 func (i *Identity) NoteRepeated(header string, values [][]byte) {
 	i.Variant = pgtype.Text{String: repeatedPrefix + header + " " + dedup.HashID(values...).String(), Valid: true}
-	i.FormerID = i.separateID() // the message's dead letter or replay can outlive the record of the shared id
+	// An earlier delivery of this message may have become a dead letter under its own id. That letter or its
+	// replay can outlive the record of the shared id. So FormerID makes the claim look under the own id too.
+	i.FormerID = i.separateID()
 }
 
 // separateID derives the message's own id from the shared id and the variant.

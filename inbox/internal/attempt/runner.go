@@ -3,7 +3,8 @@
 //
 // A message's record is its entry in processed_messages, which the claim writes. Its row is its entry in
 // inbox_messages, which only a stored message has. An [Item] is one message in an attempt, and a part is
-// the state of an item in one transaction. docs/reference/glossary.md has the other terms.
+// the state of an item in one transaction. The engine is Semel's own code in and below package inbox, as
+// opposed to user code. docs/reference/glossary.md has the other terms.
 package attempt
 
 import (
@@ -95,12 +96,13 @@ type Runner struct {
 	storeLimits dedup.Limits
 
 	// [Runner.ReadSettings] sets these fields before the first attempt.
-	poolSettings   []string
-	closedTx       pgx.Tx
-	mayChangeCalls bool
+	poolSettings   []string // the settings of a connection before a handler changes them
+	closedTx       pgx.Tx   // an ended transaction, which refuses every statement
+	mayChangeCalls bool     // whether the pool's role may write to the ledger of calls
 
-	// swapsSettings reports that a handler's settings may have broken a statement of the
-	// engine. See [transaction.afterHandler].
+	// swapsSettings is set once a handler's settings, such as SET LOCAL ROLE, may have made a statement of the
+	// engine fail. From then on, the statements that follow a handler run with poolSettings. See
+	// [transaction.afterHandler].
 	swapsSettings atomic.Bool
 
 	room      room      // room caches whether the inbox is full.
@@ -153,7 +155,8 @@ type Item struct {
 	// See line.go.
 	FollowsLine bool
 
-	// SentAt is the message's broker time. If it is set, it must not be before the last purge.
+	// SentAt is the message's time at the broker. If the message is so old that a purge may have deleted its
+	// record, the result is TooOld. Zero turns that check off.
 	SentAt time.Time
 
 	// OnlyOn, if set, is the server for which the message was read. Another server may lack
@@ -182,7 +185,8 @@ type Item struct {
 	// before the handler runs.
 	server durable.Server
 
-	// reserved reports that the record of the message's position has committed. See position.go.
+	// reserved reports that a record under the message's position in Kafka (topic, partition and offset) has
+	// committed. See position.go.
 	reserved bool
 
 	routing twopass.Routing
@@ -214,11 +218,13 @@ type Identity struct {
 	// Alias is a second id of the message, or empty. See alias.go.
 	Alias string
 
-	// IgnoresLinks makes the message run even if a header links it to a possible copy. Shadow mode sets it.
+	// IgnoresLinks makes the message run even if a record under one of its other ids, such as Alias, shows
+	// that it may be a copy. Shadow mode sets it.
 	IgnoresLinks bool
 
 	// FormerID, if set, is another id under which this very message may have become a dead letter. That
-	// happens in release schema7, and for a repeated header (see repeated.go).
+	// happens for a repeated header (see repeated.go), and in the earlier release schema7. Releases are named
+	// after their schema version.
 	FormerID dedup.ID
 
 	// ByPosition, if set, is the identity under which releases up to schema18 handle this very delivery.

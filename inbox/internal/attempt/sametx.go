@@ -19,8 +19,8 @@ import (
 // findHandlerCommit checks whether it has committed the claim itself.
 
 // markerSetting is the PostgreSQL setting that marks the claim's transaction. The claim turns it on
-// until that transaction ends or fails. The server reports every change, so reading this marker costs no
-// round trip.
+// until that transaction ends or fails. The setting is only a default for new transactions, so the running
+// one can still write. The server reports every change of it, so reading this marker costs no round trip.
 const markerSetting = "default_transaction_read_only"
 
 // receipt identifies one claim.
@@ -33,7 +33,8 @@ type receipt struct {
 }
 
 // receiptReader wraps the results of a transaction's first round trip. [dedup.ReadClaim] reads only the row
-// count of a claim. The wrapper also scans the claim's columns into its part: the receipt and the server.
+// count of a claim. The wrapper also scans the claim's columns: the receipt, and facts about the database
+// server. It stores them in the claim's [part], which is the state of one message in the transaction.
 type receiptReader struct {
 	pgx.BatchResults
 	parts []part // parts are those whose claims are not read yet.
@@ -59,7 +60,7 @@ func (r *receiptReader) Exec() (pgconn.CommandTag, error) {
 	if r.isSerial {
 		_, _ = r.BatchResults.Exec() // the next read returns the error again
 	}
-	if p.Plan.ReplaceAlias {
+	if p.Plan.ReplaceAlias { // a statement has removed the alias (second id) of another message
 		_, _ = r.BatchResults.Exec() // the next read returns the error again
 	}
 	rows, err := r.Query()
@@ -80,6 +81,7 @@ func (r *receiptReader) Exec() (pgconn.CommandTag, error) {
 
 // hasMarker reports whether the marker proves that the claim's transaction is still
 // open. False proves nothing: RESET ALL removes the marker, and a proxy may hide it.
+// The value "on" is a proof only if the setting was off before the claim (trustsMarker).
 func (tx *transaction) hasMarker() bool {
 	pg := tx.pg()
 	return tx.trustsMarker && !pg.IsClosed() && !pg.IsBusy() && pg.ParameterStatus(markerSetting) == "on"
@@ -100,7 +102,7 @@ func (tx *transaction) verify(ctx context.Context, p *part, state *txState) erro
 		return result.ErrTxEnded
 	case state.unsent != nil:
 		return fmt.Errorf("%w: a statement in it was not sent; %s: %w", result.ErrTxBroken, advice, state.unsent)
-	case state.mustRunAlone != nil:
+	case state.mustRunAlone != nil: // sharing the transaction may have changed the handler's result
 		return state.mustRunAlone
 	case tx.hasMarker():
 		return nil
@@ -132,7 +134,7 @@ func (tx *transaction) diagnose(p *part, state *txState, res result.Result) resu
 		tx.abandon()
 	}
 	switch {
-	case state.escaped:
+	case state.escaped: // a statement of the handler may have committed writes outside the engine's control
 		res = result.Result{Kind: result.Escaped, Err: fmt.Errorf("%w, which may then have committed on its own: a replay repeats those writes: %w", result.ErrTxEnded, res.Err)}
 	case inUse: // the connection must not be inspected
 	case tx.pg().IsClosed():
@@ -162,6 +164,7 @@ func (r *Runner) resolveClaim(ctx context.Context, it *Item, res result.Result) 
 }
 
 // checkEarlierClaim repeats the check of resolveClaim, if an earlier attempt could not complete it.
+// ClaimCommitted means that a check has already found the handler's commit.
 func (r *Runner) checkEarlierClaim(ctx context.Context, it *Item) result.Result {
 	if it.Plan.Claim == nil || it.Plan.ClaimCommitted {
 		return result.Result{}
@@ -180,7 +183,7 @@ func (r *Runner) findHandlerCommit(ctx context.Context, it *Item, claim *result.
 	defer cancel()
 	var committed bool
 	if err := r.cfg.Pool.QueryRow(timed, r.sql("claim_committed"), r.consumer, it.ID, claim.Stamp).Scan(&committed); err != nil || !committed {
-		return engineFailed(ctx, "read the claim of a failed attempt", err)
+		return engineFailed(ctx, "read the claim of a failed attempt", err) // the zero result if err is nil
 	}
 	return result.Result{
 		Kind: result.HandlerCommitted, Claim: claim,

@@ -39,10 +39,12 @@ func newSerialLock(cfg Config, sql string) *serialLock {
 	return &serialLock{sql: sql, number: int64(binary.BigEndian.Uint64(id[:8])), wait: cfg.HandlerTimeout + cfg.WatchdogGrace}
 }
 
-// guards reports whether the item's transaction takes the lock. A nil lock guards none.
+// guards reports whether the item's transaction takes the lock. Only a transaction that runs the handler
+// does, and not one that stores the message or writes its dead letter. A nil lock guards none.
 func (l *serialLock) guards(it *Item) bool { return l != nil && it.Plan.Work == result.Handle }
 
-// queue queues the lock, if it guards the item.
+// queue adds the statement that takes the lock to b, if the lock guards the item. Only a stored message has a
+// Row, so that argument chooses between the exclusive and the shared lock.
 func (l *serialLock) queue(b *pgx.Batch, it *Item) {
 	if l.guards(it) {
 		b.Queue(l.sql, l.number, it.Row != nil, strconv.FormatInt(l.wait.Milliseconds(), 10))

@@ -22,6 +22,8 @@ import (
 // Unconfirmed reports whether res depends on rows of another transaction that the standby may still lack.
 // [Runner.Confirm] would then wait.
 func (it *Item) Unconfirmed(res result.Result) bool {
+	// Recorded means that the attempt has found a record of the message. Gone means that another process or an
+	// operator has taken the message's row.
 	restsOnOthers := res.Kind == result.Recorded || res.Kind == result.Gone
 	return restsOnOthers && res.Server.Standby && it.CallersTx == nil // a caller's own COMMIT waits
 }
@@ -41,7 +43,10 @@ func (tx *transaction) sendCommit(ctx context.Context) error {
 	if !tx.parts[0].server.Standby {
 		return tx.Commit(ctx) // pgx's tracers see only this COMMIT
 	}
-	if tx.isBatch() { // the open cursor of a batch would make the COMMIT fail, see closeGuard
+
+	// A batch keeps a cursor open that makes any COMMIT fail, so that no handler can commit the batch early.
+	// closeGuard closes that cursor.
+	if tx.isBatch() {
 		if _, err := tx.Exec(ctx, closeGuard); err != nil {
 			return err
 		}

@@ -16,15 +16,17 @@ type stepTypes struct {
 	// asked has all of them. The engine keeps them out of batches, because each would roll its batch back.
 	asked *typeSet
 
-	// prepared has the types that have reached a [handler.Prepared]. Only their steps have a result that can
-	// stay unused, see [Runner.hadNoEffect].
+	// prepared has the types that have reached a [handler.Prepared], whose step calls a provider. If middleware
+	// afterwards skips that handler, the step's result stays unused. [Runner.hadNoEffect] looks for that case.
 	prepared *typeSet
 }
 
 func newStepTypes() stepTypes { return stepTypes{asked: newTypeSet(), prepared: newTypeSet()} }
 
 func (s stepTypes) add(messageType string, step twopass.Step) {
-	if step != (twopass.Reservation{}) { // a Reservation is an empty step
+	// A Reservation is a step that does no work, and only makes the engine run the handler again. So it has no
+	// result that could stay unused.
+	if step != (twopass.Reservation{}) {
 		s.prepared.add(messageType)
 	}
 	s.asked.add(messageType)

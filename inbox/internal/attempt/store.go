@@ -29,6 +29,8 @@ func (r *Runner) store(ctx context.Context, it *Item) result.Result {
 	if res := r.checkPlace(ctx, it); res.Stops() {
 		return res
 	}
+
+	// If the message is in the inbox already, only its row changes. either returns the failure, if there is one.
 	if it.Row != nil {
 		ctx = context.WithoutCancel(ctx)
 		if place := it.Plan.Place; place != nil {
@@ -37,8 +39,13 @@ func (r *Runner) store(ctx context.Context, it *Item) result.Result {
 		return either(engineFailed(ctx, "put message off", r.rows.PutOff(ctx, r.cfg.Pool, it.Row, r.delay(it))), storedAndReady())
 	}
 
-	// One statement claims and stores an unordered message that has no further ids and joins no line.
-	// That statement reads the record itself, so only the check of the message's age needs an earlier read.
+	// One statement can claim and store the message if it need not keep a place in its key, has no second id
+	// (alias.go), and joins no line.
+	//
+	// The record is read beforehand in two cases:
+	//   - ReadFirst is set, because a claim would wait for a handler that is running for a copy. The single
+	//     statement needs no such read, because it reads the record itself.
+	//   - SentAt is set, so the message's age must be checked.
 	atOnce := !it.Ordered && !it.HasAliases() && it.Plan.Place == nil
 	if it.ReadFirst && !atOnce || !it.SentAt.IsZero() {
 		if res := r.checkUnknown(ctx, it); res.Stops() {
@@ -117,8 +124,9 @@ func (tx *transaction) putAfterAliases(ctx context.Context, p *part) result.Resu
 	return result.Result{}
 }
 
-// checkPlace updates NeedsRepeat for a message that is about to join a line. A message with an
-// unfinished call passes the line's backlog, because the provider's idempotency key expires.
+// checkPlace updates NeedsRepeat for a message that is about to join a line. NeedsRepeat says that the
+// message has an unfinished call. Such a message goes ahead of the others in the line, because the call must
+// be repeated before the provider's idempotency key expires.
 //
 // Only the ledger knows the answer in two cases. If the message has run before, its latest error does
 // not show the calls of those runs. If it comes from another line, its call may have ended since.
@@ -129,6 +137,8 @@ func (r *Runner) checkPlace(ctx context.Context, it *Item) result.Result {
 		return result.Result{}
 	}
 	changesLine := it.Row != nil && it.Row.Line.Valid && it.Row.Line.String != place.Line
+	// A run that has crashed its process may have left no failed attempt. The message is then a Suspect, or is
+	// redelivered.
 	hasRun := it.Failures.Attempts > 0 || place.Suspect || it.Message.Origin.Redelivered
 	if !changesLine && (place.NeedsRepeat || !hasRun) {
 		return result.Result{}
@@ -250,9 +260,11 @@ func (r *Runner) checkRoom(ctx context.Context, it *Item) result.Result {
 	return result.Result{}
 }
 
-// notInserted explains why a claimed message got no row. Usually its key is full. In shadow mode there is
-// another cause: a mismatch is stored under its [MismatchID], and a waiting replay of the same mismatch may
-// have a row under that id. Such a replay has no record yet, so the claim has not noticed it.
+// notInserted explains why a claimed message got no row. Usually its key has MaxStoredPerKey rows already.
+//
+// With inbox.Config.Shadow, mismatches run too, and there is another cause. A mismatch is stored under its
+// [MismatchID], and a waiting replay of the same mismatch may have a row under that id. Such a replay has no
+// record yet, so the claim has not noticed it.
 func (r *Runner) notInserted(ctx context.Context, tx pgx.Tx, it *Item, row *stored.NewRow) result.Result {
 	if !r.cfg.Shadow || it.ReusedID == nil {
 		return keyFull(row)

@@ -15,8 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// StoreAll stores messages without aliases in one transaction. If the result is
-// Committed, outcomes[i] is Stored, Duplicate, or 0 for a mismatch or an ambiguous id.
+// StoreAll stores messages in one transaction. None of them may have an alias, which is a second id: see
+// [handler.Message.AliasID]. If the result is Committed, outcomes[i] is Stored, Duplicate, or 0. The outcome 0
+// stands for a mismatch, or for an ambiguous id, whose record may be another message's (see [checkRepeated]).
 // It is the fast path of Inbox.StoreAll, and writes nothing for a message with the outcome 0.
 func (r *Runner) StoreAll(ctx context.Context, items []*Item) (outcomes []handler.Outcome, res result.Result) {
 	rows := make([]*stored.NewRow, len(items))
@@ -26,7 +27,7 @@ func (r *Runner) StoreAll(ctx context.Context, items []*Item) (outcomes []handle
 			return nil, res
 		}
 	}
-	var refused *stored.NewRow
+	var refused *stored.NewRow // the first row with which its key would exceed MaxStoredPerKey
 	var server durable.Server
 	err := r.transact(ctx, &server, func(tx pgx.Tx) (err error) {
 		rows, outcomes, err = r.claimAll(ctx, tx, rows)
@@ -42,6 +43,8 @@ func (r *Runner) StoreAll(ctx context.Context, items []*Item) (outcomes []handle
 	if refused != nil {
 		return nil, keyFull(refused)
 	}
+
+	// Without an error, Failure returns the zero result, and either then chooses its second argument.
 	res = either(result.Failure(ctx, result.EngineFailed, err), storedAndReady())
 	res.Server = server
 	return outcomes, res

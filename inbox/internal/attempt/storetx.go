@@ -13,11 +13,16 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
-// runIn stores a message, or writes its dead letter or follow-up, in the caller's transaction. It runs
-// no handler, and changes no setting of tx.
+// Most steps in this file return the zero result if the next step may follow. Any other result ends the
+// attempt: see [result.Result.Stops]. [either] returns the first of two results that is not zero.
+
+// runIn stores a message, or writes its dead letter or follow-up, in the caller's transaction. A follow-up is
+// work that an earlier attempt has made necessary, such as recording a mismatch. runIn runs no handler, and
+// changes no setting of tx.
 //
-// Committed means that the work commits with tx. After Recorded, Alias, TooOld and Rejected, runIn has
-// changed no row. After any other result, the caller must roll tx back.
+// The result Committed means that the work commits with tx. After the following results, runIn has changed
+// no row: Recorded (the id is known), Alias (the id is on record as another message's second id), TooOld
+// and Rejected. After any other result, the caller must roll tx back.
 func (r *Runner) runIn(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
 	res := r.followPlanIn(ctx, tx, it)
 	if res.Kind != result.Recorded || !it.server.Standby {
@@ -28,8 +33,9 @@ func (r *Runner) runIn(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
 	return either(engineFailed(ctx, "make the commit wait for the standby", err), res)
 }
 
-// followPlanIn does the planned work in tx. The aliases of a message (see alias.go) can stop the attempt
-// after its claim is written. So such a message gets a savepoint, whose rollback undoes that claim.
+// followPlanIn does the planned work in tx. A message may have aliases: other ids under which it may be on
+// record (see alias.go). They are checked after the claim is written, and can then stop the attempt. So such
+// a message gets a savepoint, whose rollback undoes that claim.
 func (r *Runner) followPlanIn(ctx context.Context, tx pgx.Tx, it *Item) result.Result {
 	if it.Plan.FollowUp != 0 {
 		res, err := r.writeFollowUp(ctx, tx, it)
@@ -102,7 +108,7 @@ func (r *Runner) claimIn(ctx context.Context, tx pgx.Tx, it *Item, outcome handl
 		seen, res := r.readIn(ctx, tx, it)
 		return either(res, it.recorded(seen))
 	}
-	return r.writeAliases(ctx, tx, it, nil)
+	return r.writeAliases(ctx, tx, it, nil) // nil keeps the lock timeout of tx
 }
 
 // readIn reads the message's record. It sets it.server even if there is no record.

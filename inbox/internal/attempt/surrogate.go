@@ -37,7 +37,7 @@ func SiblingID(surrogate dedup.ID) dedup.ID {
 // message. The first can happen after a COMMIT without an answer. The id's row in processed_messages
 // looks the same in all three cases, so findLetter compares the dead letter.
 func (r *Runner) findLetter(ctx context.Context, tx pgx.Tx, it *Item) (result.Result, error) {
-	if letter := it.Plan.LetterInDoubt; letter != nil {
+	if letter := it.Plan.LetterInDoubt; letter != nil { // the letter that such a COMMIT may have written
 		var isWritten bool
 		row := tx.QueryRow(ctx, r.sql("has_letter"), letter.ID, r.consumer, it.ID, letter.FirstFailedAt, letter.LastFailedAt)
 		if err := row.Scan(&isWritten); err != nil {
@@ -60,6 +60,7 @@ func (r *Runner) countCopy(ctx context.Context, tx pgx.Tx, it *Item) (isCopy boo
 	msg := msgrow.AsReceived(it.Message)
 	if msg.Origin.Position != "" {
 		// A position belongs to one message, so the id alone proves a copy, even if the letter is gone.
+		// Again raises the letter's count. Its first result only says whether the letter still exists.
 		_, err := r.letters.Again(ctx, tx, r.consumer, it.ID)
 		return true, err
 	}

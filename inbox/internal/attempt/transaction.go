@@ -30,7 +30,8 @@ type transaction struct {
 	// socket belongs to conn. It carries the deadlines, and is safe to close beside a stuck handler.
 	socket net.Conn
 
-	// hasPermit reports that the transaction holds one of the runner's permits, see permits.go.
+	// hasPermit reports that the transaction holds one of the runner's permits, which limit how many handlers
+	// have a transaction at the same time. See permits.go.
 	hasPermit bool
 
 	// parts has one element for each item. For a single item it points to single, which
@@ -41,11 +42,13 @@ type transaction struct {
 	reader receiptReader // reader reads the results of the claim's round trip.
 	batch  batch         // batch matters only with several parts.
 
-	// trustsMarker reports that markerSetting was off before the claim. Only then does the value "on" prove
+	// The claim marks its transaction by turning on a PostgreSQL setting, markerSetting, until that transaction
+	// ends. trustsMarker reports that the setting was off before the claim. Only then does the value "on" prove
 	// that the claim's transaction is still open. See sametx.go.
 	trustsMarker bool
 
-	// unreserved reports that the position of a message must be reserved before a call. See position.go.
+	// unreserved reports that the handler must not call a provider yet. A record of the message's position in
+	// Kafka must commit first, so that a process of an earlier release does not repeat the call. See position.go.
 	unreserved bool
 }
 
@@ -195,7 +198,7 @@ func (tx *transaction) end(ctx context.Context) {
 // wakeRelays tells the relays of the events that the handlers have written.
 func (tx *transaction) wakeRelays() {
 	for i := range tx.parts {
-		tx.parts[i].txEnd.Reach()
+		tx.parts[i].txEnd.Reach() // runs the wake-up that txEnd has kept, if there is one
 	}
 }
 
@@ -230,6 +233,9 @@ func (tx *transaction) pg() *pgconn.PgConn { return tx.conn.Conn().PgConn() }
 
 // closeIfMisconfigured closes a connection whose session settings may have caused
 // err. A handler's SET without LOCAL would otherwise fail every later claim on it.
+//
+// Any error from the server counts, except for a lock timeout, a deadlock or a serialization failure.
+// Those come from a conflict with another transaction.
 func closeIfMisconfigured(ctx context.Context, conn *primary.Conn, err error) {
 	if code := sqlstate.Of(err); code != "" && code != sqlstate.LockTimeout && !sqlstate.IsCollision(err) {
 		_ = conn.Conn().Close(ctx) // the pool drops it in any case

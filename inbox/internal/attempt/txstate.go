@@ -23,11 +23,13 @@ var errBusy = errors.New("conn busy: close the rows of the previous query first,
 // txState records how a handler uses its transaction. A [handlerTx] and its savepoints write it, and
 // [transaction.verify] reads it after the handler has returned.
 type txState struct {
-	// causes has the [handler.Cause] of each message that the handler runs for. Only a postponed function
-	// (see collect.go) runs for several.
+	// causes has the [handler.Cause] of each message that the handler runs for. Usually there is one. But
+	// handler.Batch and handler.Queued postpone the work of several messages to one function at the end of
+	// the batch: see collect.go.
 	causes []*handler.Cause
 
-	// pass is the handler's context, through which it can ask for a step (see prepared.go). It has its own lock.
+	// pass is the handler's context. Through it, a handler.Prepared asks the engine to run its prepare step,
+	// such as a call to a provider, outside the transaction: see prepared.go. It has its own lock.
 	pass twopass.Pass
 
 	// batched reports that other handlers share the transaction, and inherited that an
@@ -64,8 +66,9 @@ type txState struct {
 	// handler ended with a commit, or a pgx batch ended the transaction.
 	escaped bool
 
-	// mustRunAlone is set if the handler might have had another effect outside its batch, and says why. The
-	// batch is then undone. Unlike unsent, it survives a rollback to a savepoint.
+	// mustRunAlone is set if sharing the transaction may have changed the handler's result, and says why. For
+	// example, a statement has failed at the batch's short lock_timeout. The batch is then undone. Unlike
+	// unsent, this error survives a rollback to a savepoint.
 	mustRunAlone error
 
 	// deadlocked reports that a statement was the victim of a deadlock. It too survives such a rollback.
@@ -75,9 +78,9 @@ type txState struct {
 	collection *collection
 }
 
-// sealing runs h as a pass (see prepared.go), and seals the transaction as soon as h returns. The
-// handler's context ends later. That would be too late to seal, because the cancellation interrupts a
-// statement that is still running, and the engine would not notice that statement.
+// sealing runs h with [txState.pass] as its context, and seals the transaction as soon as h returns.
+// Sealing must come before the handler's context ends. If a goroutine of the handler still runs a statement,
+// the end of the context interrupts it, and the engine would no longer see that the connection was in use.
 func sealing(h handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		view := tx.(*handlerTx)

@@ -25,11 +25,12 @@ func (it *Item) TxUse() TxUse { return it.txUse }
 // A handler needs no statement if its effect may be an external call, in a prepare step or through the
 // ledger. Nor does a handler.Queued that chose to queue nothing.
 func (p *part) judgeTxUse() TxUse {
+	// The prepare step is that of a handler.Prepared (secondPass), or Config.Prepare (prepared).
 	isPrepared := p.secondPass || p.prepared != nil
 	switch postponed := p.state.collection; {
 	case p.state.usedByHandler, postponed != nil && postponed.state.usedByHandler:
 		return TxUsed
-	case isPrepared, p.state.pass.Called(), p.state.pass.QueuedNothing():
+	case isPrepared, p.state.pass.Called(), p.state.pass.QueuedNothing(): // Called: the handler has used the ledger
 		return TxNotNeeded
 	}
 	return TxIgnored

@@ -112,7 +112,7 @@ func (m *Monitor) Add(ctx context.Context, s *Source) {
 	})
 }
 
-// Remove takes a source out of the monitor, and resumes it so that it can run again. The source's entries
+// Remove takes a source out of the monitor, and resumes it so that it can run again. The source's messages
 // must have left the dispatcher.
 func (m *Monitor) Remove(s *Source) {
 	m.membership.Lock()
@@ -121,19 +121,19 @@ func (m *Monitor) Remove(s *Source) {
 		m.sources = slices.DeleteFunc(m.sources, func(other *Source) bool { return other == s })
 		s.setPaused(false)
 	})
-	if len(m.sources) == 0 {
+	if len(m.sources) == 0 { // only Add and Remove change m.sources, so membership guards this read
 		m.stop()
 		m.running.Wait()
 	}
 }
 
-// WaitFor frees the slot of e, a message in the dispatcher. The message waits until the dependency behind b
-// is available, or until it is chosen to test that dependency. A nil b is the database. In that case, cause
-// is the error of a probe that began at probed.
+// WaitFor makes e, a running message in the dispatcher, give up its slot: its right to a worker. The message
+// waits until the dependency behind b is available, or until it is chosen to test that dependency. A nil b is
+// the database. In that case, cause is the error of a probe that began at probed.
 func (m *Monitor) WaitFor(e *lanes.Entry, b *breaker.Breaker, cause error, probed time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.isOver(b, probed) { // the message only queues for a slot again
+	if m.isOver(b, probed) { // Rest frees the slot, and Resume queues the message for the next one
 		m.cfg.Dispatcher.Rest(e)
 		m.cfg.Dispatcher.Resume(e)
 		return
@@ -142,7 +142,10 @@ func (m *Monitor) WaitFor(e *lanes.Entry, b *breaker.Breaker, cause error, probe
 }
 
 // Notice begins an outage of b's dependency, unless b is closed. It serves a message that waits in the inbox,
-// in the line of b, and so does not call [Monitor.WaitFor]. The caller must belong to a source.
+// in the line of b, and so does not call [Monitor.WaitFor].
+//
+// The caller must work for a source that is between [Monitor.Add] and [Monitor.Remove]. An outage needs a
+// goroutine, and the monitor runs goroutines only while it has sources.
 func (m *Monitor) Notice(b *breaker.Breaker) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -152,7 +155,7 @@ func (m *Monitor) Notice(b *breaker.Breaker) {
 }
 
 // Unavailable begins an outage of the database. Cause is the error of a probe that began at probed.
-// The caller must belong to a source.
+// As with [Monitor.Notice], the caller must work for a source of the monitor.
 func (m *Monitor) Unavailable(cause error, probed time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -53,6 +53,9 @@ func (m *Monitor) waitOut(ctx context.Context, o *outage, await func(context.Con
 	ended := m.cfg.Report(ctx, o.Outage)
 	var sources []*Source
 	m.change(func() { sources = slices.Clone(m.sources) }) // change also pauses the sources
+
+	// Tell each source that no message can run. A source that is shutting down then stops waiting for its
+	// messages, and gives them back.
 	if o.AffectsAll {
 		for _, s := range sources {
 			s.Blocked()
@@ -110,7 +113,8 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 		case <-ctx.Done():
 		case <-changed:
 		case left := <-trial:
-			// The message made no call. If it runs again, it must not do so in a busy loop.
+			// The trial has ended without a change of the breaker, so the message is taken to have made no call.
+			// If it runs again, it must not do so in a busy loop.
 			fruitless++
 			if left { // the message has left the dispatcher
 				fruitless = 0
@@ -129,6 +133,9 @@ func (m *Monitor) awaitDependency(ctx context.Context, o *outage) bool {
 // to RetrialDelay for a different message, and resumes the sources to get one.
 func (m *Monitor) nextTrial(ctx context.Context, o *outage, changed <-chan struct{}) <-chan bool {
 	retrial := time.After(m.cfg.RetrialDelay)
+
+	// again lets Try choose the message of the last trial once more. Of the dependencies, only a gate has
+	// AffectsAll set.
 	for again := !o.AffectsAll; ; {
 		trial, arrival := m.cfg.Dispatcher.Try(o.hold, again)
 		if trial != nil || !o.AffectsAll {

@@ -36,8 +36,10 @@ func (m *Monitor) reportPause() {
 	m.spawn(func(ctx context.Context) {
 		ended := m.cfg.ReportPause(ctx)
 		for _, source := range sources {
-			source.Blocked()
+			source.Blocked() // a source that is shutting down then stops waiting for its held messages
 		}
+
+		// The argument of ended says whether the pause was lifted.
 		select {
 		case <-p.lifted:
 			ended(true)

@@ -58,7 +58,8 @@ func (e *ClaimError) Unwrap() error { return e.Err }
 type Letter struct {
 	ID int64
 
-	// Claim is the record under which the message is replayed. Its Outcome is ignored.
+	// Claim is the message's record for processed_messages. A replay handles the message under the id in this
+	// record. Its Outcome is ignored.
 	Claim dedup.Entry
 
 	// ReusedID is set for a mismatch: a message with a known id and different content. It is the id under
@@ -173,8 +174,10 @@ func (s Store) Reopen(ctx context.Context, tx pgx.Tx, letter Letter, r Replay) e
 func (s Store) Discard(ctx context.Context, tx pgx.Tx, letters []Letter, d Discard) ([]Letter, error) {
 	claimed, err := s.claimAsSkipped(ctx, tx, letters, d.Limits)
 	if err == nil && len(claimed) < len(letters) {
-		// A replay resolves its letter together with its claim. If a letter is still undecided,
-		// its record belongs to another message, such as an alias. That record stays.
+		// Some ids are on record as handled. Usually a replay has handled the message, and has resolved its
+		// letter in the same transaction, so that letter is left out. If a letter is still undecided, the
+		// record belongs to another message, for example to one that has this id as its second id (see
+		// attempt/alias.go). Such a letter is discarded, and the record stays.
 		letters, err = s.claimedOrUndecided(ctx, tx, letters, claimed, d.From)
 	}
 	if err != nil {
@@ -184,6 +187,8 @@ func (s Store) Discard(ctx context.Context, tx pgx.Tx, letters []Letter, d Disca
 	s.queueKeepReused(b, letters)
 	s.queueKeyLocks(b, letters)
 	for _, l := range letters {
+		// Delete the message's row, and make the next message of its key ready. The NULL owner deletes the row
+		// even if a process has leased it. The nil arguments decline the statements' results.
 		rows := s.rowsOf(l)
 		rows.QueueRemove(b, l.Claim.MessageID, pgtype.UUID{}, nil)
 		rows.QueueNext(b, stored.KeyHash(l.Key), nil)
@@ -212,7 +217,8 @@ type Waiting struct {
 	Seq    int64
 	Errors []string
 
-	// ReusedID is set for a mismatch that shadow mode has stored. It is the id under which the message arrived.
+	// ReusedID is set for a mismatch that waits in the inbox, because inbox.Config.Shadow lets mismatches run.
+	// It is the id under which the message arrived.
 	ReusedID *dedup.ID
 }
 
@@ -221,7 +227,8 @@ type Waiting struct {
 // [pgx.ErrNoRows] if the message was handled or became a dead letter meanwhile.
 func (s Store) Remove(ctx context.Context, tx pgx.Tx, w Waiting, by string, limits dedup.Limits) (int64, error) {
 	// If the message is a timer, it first moves into the inbox. That locks the timer before the claim, in the
-	// same order as the other writers of timers.
+	// same order as the other writers of timers. w.Seq then receives the seq of the new row. For any other
+	// message the statement returns no row, and w.Seq stays.
 	err := pgscan.Each(ctx, tx, []any{&w.Seq}, func() {}, s.sql("admit"), w.Claim.ConsumerID, w.Claim.MessageID, w.Seq)
 	if err != nil {
 		return 0, err
@@ -257,7 +264,7 @@ func (s Store) claimAsSkipped(ctx context.Context, tx pgx.Tx, letters []Letter, 
 	b := &pgx.Batch{}
 	for _, l := range letters {
 		l.Claim.Outcome = handler.Skipped
-		s.claims.QueueClaim(b, []dedup.Entry{l.Claim}, true, limits)
+		s.claims.QueueClaim(b, []dedup.Entry{l.Claim}, true, limits) // true: take over a stored or dead record
 		b.QueuedQueries[b.Len()-1].Exec(func(tag pgconn.CommandTag) error {
 			if tag.RowsAffected() == 1 {
 				claimed = append(claimed, l)

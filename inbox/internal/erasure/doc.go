@@ -4,8 +4,8 @@
 // finished when no consumer, relay or operator still needs its content. It is free if it is finished and no
 // other transaction has locked it. An erasure blanks only free rows, and reports the others.
 //
-//   - person.go searches a value, both raw and as escapes.go decodes it.
-//   - word.go decides whether an occurrence names the person, and hit.go reads and quotes its neighbours.
+//   - person.go looks for the person in a stored value, both as it is and after escapes.go has decoded it.
+//   - word.go decides whether an occurrence names the person, and hit.go reads and quotes the text around it.
 //   - tables.go classifies every column that can hold text, and says when a row is finished.
 //   - statements.go builds the SQL from that list, and row.go judges a row that it returns.
 //   - erasure.go reads each table in pages, and blanks the matches in short transactions.

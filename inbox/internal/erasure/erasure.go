@@ -20,6 +20,9 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
+// This file searches the tables for one person's data, and blanks the rows that it finds: it removes their
+// content. It does so only for free rows, which are finished (no longer needed) and not locked. See doc.go.
+
 const (
 	// pageRows is the number of rows that one statement reads. Pages keep each snapshot short, because an old
 	// snapshot would slow the running consumers.
@@ -117,6 +120,8 @@ func (r *run) eraseAll(ctx context.Context) error {
 	}
 	began := time.Now()
 	for _, t := range r.tables {
+		// Running processes may still have activity with the person's data in memory. If they wrote it after
+		// this table was erased, the data would come back.
 		if r.Apply && t.awaitsActivity {
 			if err := r.awaitActivity(ctx, began); err != nil {
 				return err
@@ -178,7 +183,7 @@ func (r *run) eraseTable(ctx context.Context, t *statements) error {
 			rows, last = rows+1, found.key
 			r.unseen = slices.DeleteFunc(r.unseen, func(name string) bool { return name == found.owner })
 			r.tally.addSearched(&found)
-			if found.selected && found.hasContent {
+			if found.selected && found.hasContent { // the row is about the person, and blanking would change it
 				matches = append(matches, found.key)
 			}
 		})

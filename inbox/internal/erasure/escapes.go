@@ -34,6 +34,9 @@ type reading struct {
 
 // readings returns the usual reading of a value, its raw bytes, and the result of each layer of decoding.
 // It leaves out repetitions, so a value without escapes has only one.
+//
+// The usual reading takes \t, \n and \r for control characters. The layers leave them as they are, because
+// such a backslash may be part of the data. So CORP\tom%2Ebaker also has the reading CORP\tom.baker.
 func readings(value []byte) iter.Seq[reading] {
 	return func(yield func(reading) bool) {
 		usual := unescape(value)
@@ -135,7 +138,7 @@ func hexAfter(text []byte, mark byte, digits int) (rune, bool) {
 // splitsEscape reports whether the byte at i is probably part of an escape that begins before it.
 // For example, "\ted" in a quoted string is a tab and "ed", but elsewhere it may be a login.
 func (r reading) splitsEscape(i int) bool {
-	if r.isUsual {
+	if r.isUsual { // this reading has already resolved one layer of backslash and percent escapes
 		return false
 	}
 	for start := max(i-2, 0); start < i; start++ {

@@ -25,7 +25,9 @@ func hitIn(value []byte, from, to int) hit {
 func (h hit) withDecodedNeighbours() hit { return hit{decodeAll(h.before), h.text, decodeAll(h.after)} }
 
 // isInsideAWord reports whether h is plainly part of another word, as cus_1 is of cus_10.
-// In a binary format, a neighbouring letter or digit may be a tag or a length.
+// That requires a letter or digit directly before or after h. [separatesBySpace] accepts such a character,
+// if its script has spaces between words. The bytes on both sides must also be text, because in a binary
+// format a byte that looks like a letter or digit may be a tag or a length.
 func (h hit) isInsideAWord() bool {
 	before, after := bytes.ToValidUTF8(h.before, nil), bytes.ToValidUTF8(h.after, nil)
 	return (separatesBySpace(lastRune(before)) || separatesBySpace(firstRune(after))) && display.IsText(before) && display.IsText(after)

@@ -55,7 +55,7 @@ func newPerson(keys, texts []string) (*person, error) {
 		}
 		p.keyByHash[string(binary.BigEndian.AppendUint64(nil, uint64(keyhash.Of([]byte(key)))))] = key
 		for _, w := range spellings(key) {
-			w.isPlain = !isDistinctive(key)
+			w.isPlain = !isDistinctive(key) // a plain word inside a value is at most reported as similar
 			p.words = append(p.words, w)
 		}
 	}
@@ -152,6 +152,8 @@ func appendLower(dst, text []byte) []byte {
 		if 'A' <= c && c <= 'Z' {
 			dst[i] = c + 'a' - 'A'
 		} else if c >= utf8.RuneSelf {
+			// The loop also visits the later bytes of a letter. Those decode as a RuneError of size 1, whose
+			// encoding has 3 bytes, so they stay unchanged.
 			r, size := utf8.DecodeRune(dst[i:])
 			if lower := unicode.ToLower(unicode.ToUpper(r)); utf8.RuneLen(lower) == size { // Σ has two lower cases
 				utf8.EncodeRune(dst[i:], lower)

@@ -7,6 +7,10 @@ import (
 	"slices"
 )
 
+// A row is selected if it is about the person. The erasure blanks a selected row, which means that it removes
+// the row's content, but only if the row is free: no longer needed, and not locked. Otherwise the row is
+// unfinished. A weak match is one that is only similar or doubtful (see [strength]), and selects no row.
+
 const (
 	// maxExamples bounds the examples of one [Group].
 	maxExamples = 3
@@ -22,8 +26,9 @@ const (
 	// maxUnselected bounds [tally.unselected]. A further row is reported at once, even if it is blanked later.
 	maxUnselected = 10_000
 
-	// maxRemembered bounds the rows that are remembered, so that each counts once. Beyond it, only the counts
-	// of a preview and of unfinished rows can be too high, because a blank row does not match again.
+	// maxRemembered bounds [tally.counted], which makes each row count once. A further row can count again if
+	// the erasure meets it again. That happens only in a preview and for unfinished rows, because a row that
+	// was really blanked no longer matches.
 	maxRemembered = 100_000
 )
 
@@ -106,8 +111,7 @@ type tally struct {
 	Report
 	seed maphash.Seed
 
-	// counted has the hashes of the selected rows, which are those about the person. Each value says whether
-	// the row was free, and so could be blanked.
+	// counted has the hashes of the selected rows. Each value says whether the row was free.
 	counted map[uint64]bool
 
 	// unselected has rows with a weak match. A later table may still select them with their message.
@@ -116,7 +120,7 @@ type tally struct {
 
 func newTally() *tally { return &tally{seed: maphash.MakeSeed(), counted: map[uint64]bool{}} }
 
-// addSelected counts a row as blanked or as unfinished.
+// addSelected counts a row as blanked or as unfinished. It skips a row that it last counted in the same list.
 func (t *tally) addSelected(r *row) {
 	hash := maphash.String(t.seed, r.id())
 	if free, ok := t.counted[hash]; ok && free == r.free {

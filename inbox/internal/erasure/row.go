@@ -14,15 +14,17 @@ import (
 // An erasure reads rows in two ways: it scans a table in pages, and it looks rows up by their primary key or
 // their message. This file searches each row that either read returns, and keeps only a verdict.
 
-// row is the result of searching one row. Of its content, it holds only a quote.
+// row is the result of searching one row. Of the row's content, it holds only the quote of the best match:
+// the matching text with the words around it.
 type row struct {
 	table *statements
 	key   []string // key has the columns of the primary key, as text.
 	owner string   // owner is the row's consumer, aggregate type or API.
 	verdict
 
-	// Only a lookup reads the remaining fields. free reports that no consumer, relay or operator still needs
-	// the row's content, and that no other transaction has locked the row.
+	// Only a lookup reads the remaining fields. example identifies the row in the report for the operator. free
+	// reports that no consumer, relay or operator still needs the row's content, and that no other transaction
+	// has locked the row.
 	example string
 	message message
 	free    bool
@@ -31,7 +33,10 @@ type row struct {
 // message is a consumer's id and a message's id, as text. id is empty if the row belongs to no message.
 type message struct{ consumer, id string }
 
-// verdict says how a row relates to the person.
+// verdict says how a row relates to the person whose data is erased.
+//
+// A match has one of three strengths (word.go). A similar one is probably another word, and is only reported.
+// A doubtful one may be this person or another, so an operator must decide. Only a certain one selects a row.
 type verdict struct {
 	// selected reports that the row is about the person, and ownsMessage that its whole message is.
 	selected, ownsMessage bool
@@ -39,20 +44,21 @@ type verdict struct {
 	// excluded reports that only Config.Only keeps the row from being selected.
 	excluded bool
 
-	// hasContent reports that blanking would change the row.
+	// hasContent reports that the row has a value that an erasure would blank, that is, overwrite.
 	hasContent bool
 
 	// unsearched reports that a column is encoded, and could not be decoded.
 	unsearched bool
 
-	// needsText reports that the row's key is unknown, and that the erasure has only keys.
+	// needsText reports that the erasure may miss this row. It is a call for which an older release recorded no
+	// hash of the key, and the operator has given only keys. A text, such as a name, could still find the row.
 	needsText bool
 
 	// kept lists the columns that name the person, but that an erasure does not blank.
 	kept []string
 
-	// best is the strongest match of all columns. A column with the role label (see tables.go) selects no row,
-	// so only its matches of the strength similar count here.
+	// best is the strongest match of all columns. A column with the role label, such as an operator's name,
+	// must not select its row. So only its similar matches count here.
 	best match
 }
 
@@ -86,6 +92,7 @@ func (r *run) each(ctx context.Context, q pgscan.Querier, t *statements, sql str
 		found := current
 		found.key = slices.Clone(current.key)
 		found.verdict, err = r.judge(ctx, t.columns, values, keyIDs)
+		// A row of an owner outside Config.Only is never erased. Its verdict says only whether Only has spared it.
 		if len(r.Only) > 0 && found.owner != "" && !slices.Contains(r.Only, found.owner) {
 			found.verdict = verdict{excluded: found.best.strength >= doubtful && found.hasContent}
 		}
@@ -121,9 +128,10 @@ func (r *run) judge(ctx context.Context, columns []column, values, keyIDs [][]by
 		if c.role != label || m.strength == similar {
 			v.best = v.best.or(m)
 		}
-		if c.role >= identity {
+		if c.role >= identity { // a match in these roles selects the whole message, see [role]
 			ofMessage = ofMessage.or(m)
 		}
+		// A column without a blank value is never erased. One without a name only helps to select the row.
 		if m.strength >= doubtful && c.blank == "" && c.name != "" {
 			v.kept = append(v.kept, c.name)
 		}

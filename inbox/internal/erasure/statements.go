@@ -10,6 +10,8 @@ import (
 
 // statements is the SQL for one table. Primary keys are read and passed as text, one string for each column,
 // so that the same Go code serves all tables.
+//
+// A row's content is removed (blanked) only if the row is finished, and so no longer needed. See doc.go.
 type statements struct {
 	table
 
@@ -57,6 +59,8 @@ func newStatements(t table, schemaName, messageFinished string) *statements {
 	values := list(keyTexts) + ", " + orEmpty(t.owner) + ", " + t.values()
 
 	// A lookup also returns the row's state. Its subquery m names the row's message, which messageFinished tests.
+	// In a table without messages, m is NULL, or names the message of the dead letter that the row copies.
+	// OFFSET 0 keeps the planner from copying the subquery's expressions to each place that uses m.
 	finished, message := cmp.Or(t.finished, "true"), cmp.Or(t.copyOf, "NULL::int, NULL::uuid")
 	if t.message != "" {
 		finished, message = finished+" AND\n"+messageFinished, "t.consumer_id, "+t.message
@@ -73,6 +77,10 @@ func newStatements(t table, schemaName, messageFinished string) *statements {
 		return qualified("SELECT %s FROM semel.%s AS t WHERE %s ORDER BY %s LIMIT %d", values, t.name, where, list(keys), pageRows)
 	}
 	hasKey := fmt.Sprintf("(%s) IN (SELECT * FROM unnest(%s))", list(keys), list(arrays))
+
+	// byMessage also compares m with the column message_id, because the two can differ. For example, a row of
+	// processed_messages may be an alias, a further id of another message. t.follows is the condition of the
+	// index that finds rows by message.
 	return &statements{
 		table:     t,
 		firstPage: newPage("true"),

@@ -9,7 +9,8 @@ import (
 // each, the value that replaces it, and when a row is finished. doc.go defines these terms.
 
 // table tells an erasure how to search and blank one table. Most fields are fragments of SQL, in which t is
-// the row. [newStatements] builds the statements from them.
+// the row, and m has the consumer_id and message_id of the row's message. [newStatements] builds the
+// statements from them.
 type table struct {
 	name string
 
@@ -20,7 +21,8 @@ type table struct {
 	// owner is the name of the row's consumer, aggregate type or API, and example identifies the row to an operator.
 	owner, example string
 
-	// message is the id of the row's message. The row is unfinished as long as that message is unfinished.
+	// message is the id of the row's message. A row is finished when no consumer, relay or operator needs its
+	// content any more, and only then may it be blanked. The row is not finished before that message is.
 	message string
 
 	// copyOf is the consumer's id and the message's id of the dead letter that the row copies, or two NULLs.
@@ -176,7 +178,10 @@ func events() table {
 	header := func(name string) string {
 		return "semel.as_text(t.header_values[array_position(t.header_names, '" + name + "')])"
 	}
-	// The event of a dead-letter route copies the letter's payload, but lacks a key that Config.Key has derived.
+	// With the inbox's Config.DeadLetterRoute, a dead letter is also written as an event. That event copies the
+	// letter's payload, but lacks a key that Config.Key has derived. So the search follows the event's headers to
+	// the letter, and reads the key there. ifCopy yields NULL for other events. It does so for the copy of a
+	// mismatch too, because the id of a mismatch may be that of another person's message.
 	ifCopy := func(sql string) string {
 		return "CASE WHEN array_ndims(t.header_names) = 1 AND " + header("semel-reason") + " <> 'mismatch' THEN (" + sql + ") END"
 	}
@@ -215,8 +220,11 @@ func edits() table {
 	}
 }
 
-// records describes processed_messages. The text of a record can also mark it as an alias or a replay, and
-// that meaning must survive. So an alias keeps its prefix, and a replay's text stays: it has only a UUID.
+// records describes processed_messages. Usually message_text is the id as the producer wrote it. But two
+// kinds of record are recognised by that text, and an erasure must keep them recognisable:
+//
+//   - "alias of X" is the record of a second id of message X. It becomes "alias of (erased)".
+//   - "replay of U" stays as it is, because U is only a UUID.
 func records() table {
 	const (
 		// Both kinds of record have the outcome 2, superseded. See attempt/alias.go and attempt/newid.go.
@@ -271,8 +279,9 @@ func activityOfMessages() table {
 	}
 }
 
-// unknownKey replaces the key's hash for a call that holds a provider's answer but no key_hash. Releases
-// before schema29 did not record that hash.
+// unknownKey is the value that the search reads for a call that holds a provider's answer but no key_hash.
+// Releases before schema29 did not record that hash, so the person's keys cannot find such a call. The
+// report then advises the operator to search by text.
 const unknownKey = "?"
 
 func calls() table {
@@ -292,7 +301,9 @@ func calls() table {
 }
 
 func responses() table {
-	const empty = "chr(10)::bytea" // no headers and no body; every release answers NULL with status 500
+	// empty is a stored response without headers and body. NULL cannot serve as the blank value, because
+	// every release would then answer a repeated request with status 500.
+	const empty = "chr(10)::bytea"
 	return table{
 		name: "responses", primaryKey: []string{"idempotency_key text", "scope bytea", "api text"}, owner: "t.api",
 		columns: append(labels("api", "route"),

@@ -35,7 +35,7 @@ func (r *run) awaitActivity(ctx context.Context, began time.Time) error {
 			return nil
 		}
 		if r.Progress != nil {
-			r.Progress("", r.searched)
+			r.Progress("", r.searched) // the empty name of a table tells the caller that the erasure waits
 		}
 		pace.Sleep(activityPoll, ctx.Done())
 	}

@@ -80,7 +80,7 @@ func (m match) or(other match) match {
 		return m
 	}
 	if len(m.quote) > maxBytes {
-		other.quote = more
+		other.quote = more // the quotes are long enough, so one "..." stands for all further ones
 	}
 	if !strings.Contains(separator+m.quote+separator, separator+other.quote+separator) {
 		m.quote += separator + other.quote
@@ -113,6 +113,8 @@ func kindOf(text []byte) kind {
 	switch {
 	case isNumber(string(text)):
 		return otherText
+	// A random id is a UUID, or a long id with many runs and with a digit or an underscore. Letters alone, as in
+	// JeanPaulVanDerBerg, are not enough.
 	case uuidPattern.Match(text),
 		long != nil && bytes.ContainsAny(text, "0123456789_") && len(runPattern.FindAll(long[1], minRuns)) == minRuns:
 		return randomID
@@ -143,8 +145,8 @@ type word struct {
 	// mayBeRandom is set for a long id whose form does not prove that it is random.
 	mayBeRandom bool
 
-	// isPlain is set for a key that is an ordinary word or number, see [isDistinctive]. Its occurrences are only
-	// reported as similar.
+	// isPlain is set for a key that is an ordinary word or number, see [isDistinctive]. An occurrence that would
+	// be certain or doubtful is then only reported as similar, and a weaker one is ignored.
 	isPlain bool
 }
 
@@ -152,7 +154,9 @@ type word struct {
 // cases of a name. If a word has spaces, spellings also adds that word as a web form encodes it.
 func spellings(text string) (words []word) {
 	for r := range readings([]byte(strings.TrimSpace(text))) {
-		if !r.isUsual && !isLongEnough(string(r.text)) { // &quot; must not become a search for quotes
+		// The usual reading decodes one layer of the escapes of JSON and URLs. Another reading is skipped if it
+		// is too short: for example, the text &quot; must not become a search for quotation marks.
+		if !r.isUsual && !isLongEnough(string(r.text)) {
 			continue
 		}
 		w := word{text: r.text, lower: appendLower(nil, r.text), kind: kindOf(r.text), joiners: joiners}
@@ -190,7 +194,7 @@ func (w *word) upperCases() (words []word) {
 }
 
 // matchAt rates one occurrence of w, which begins at the index from of a reading. The caller has found it by
-// a comparison in lower case.
+// a comparison in lower case. A [hit] is such an occurrence with the bytes before and after it.
 func (w *word) matchAt(r reading, from int) match {
 	raw := hitIn(r.text, from, from+len(w.text))
 	if w.isExact && !bytes.Equal(raw.text, w.text) {
@@ -199,9 +203,11 @@ func (w *word) matchAt(r reading, from int) match {
 	h := raw.withDecodedNeighbours()
 	s := w.judge(h)
 	if r.isUsual && s < doubtful && w.judge(raw) >= doubtful {
-		s = doubtful // only a further decoding joins the hit to its neighbour, and that is a guess
+		// For example, the usual reading is cus_1%2D2, in which cus_1 stands alone. A second decoding gives the
+		// longer id cus_1-2. That decoding is only a guess, so an operator must decide.
+		s = doubtful
 	}
-	if r.splitsEscape(from) {
+	if r.splitsEscape(from) { // the hit may begin inside an escape, as "ted" does in "\ted"
 		s = min(s, doubtful)
 	}
 	switch {

@@ -2,10 +2,11 @@ package lanes
 
 // busy limits the running entries that need a database connection. An [Entry] is one message in flight, and
 // it runs while it has a slot, which stands for one worker. A running entry that needs no connection for a
-// while is "away", and does not count. The zero value sets no limit.
+// while, as during a call to a provider, is "away", and does not count. The zero value sets no limit.
 //
-// Further entries wait in the dispatcher, where a pause (see hold.go) or a shutdown can stop them. In the
-// connection pool's queue they would count as running, and start long after a pause has begun.
+// At the limit, further entries wait in the dispatcher, where a pause (see hold.go) or a shutdown can stop
+// them. Without the limit they would wait in the connection pool's queue. There they would count as running,
+// and could start long after a pause has begun.
 type busy struct{ limit, away int }
 
 // LimitBusy lets an entry get a slot only while fewer than n running entries need a connection. Call it

@@ -61,7 +61,8 @@ type Entry struct {
 	// waitsAt is the hold of scope Waiters at which the entry waits, if any.
 	waitsAt *Hold
 
-	// start is called when the entry gets its first slot. It is nil after Enter without an intake.
+	// start is called when the entry gets its first slot. It comes from the entry's intake or from
+	// [Dispatcher.Submit]. Any other entry has none, and its caller waits on [Entry.Granted] instead.
 	start func(*Entry)
 }
 
@@ -233,6 +234,9 @@ func (d *Dispatcher) Resume(e *Entry) {
 // Leave removes e, in any state. It also withdraws the unstarted entries of the same lane and intake that
 // match or are late, see [Dispatcher.Withdraw]. Both happen in one step, so that the next entry of the key
 // cannot start in between. match may be nil.
+//
+// An entry is late if the shutdown of its intake will not run it. The intake is frozen once that shutdown
+// has begun, see [Dispatcher.Freeze].
 func (d *Dispatcher) Leave(e *Entry, match func(*Entry) bool) (withdrawn []*Entry) {
 	d.mu.Lock()
 	defer d.unlock()

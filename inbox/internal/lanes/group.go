@@ -4,15 +4,17 @@ package lanes
 const maxPassedOver = 1000
 
 // group is a set of entries that share one slot, so that the engine can handle their messages as one batch.
-// The slot is free when the last member frees it.
+// An [Entry] is one message in flight, and a slot stands for one worker. The slot is free when the last
+// member frees it.
 type group struct {
 	members []*Entry
 	running int // running counts the members that still use the slot. Dispatcher.mu guards it.
 }
 
-// SetGroupSize lets up to n ready entries of one intake, or of [Dispatcher.Submit], share
-// their first slot. Only the first of them is passed to its start function. The dispatcher
-// never waits for more entries. The members of a group differ in key, because each leads its lane.
+// SetGroupSize lets up to n ready entries share a slot when they run for the first time. They must all come
+// from one source, that is from one [Intake], or all from [Dispatcher.Submit]. The dispatcher starts only the
+// first member, which finds the others with [Entry.Group]. The dispatcher never waits for more entries.
+// The members of a group differ in key, because only the first entry of a lane is ready.
 func (d *Dispatcher) SetGroupSize(n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -54,7 +56,7 @@ func (d *Dispatcher) eachMember(head *Entry, visit func(*Entry)) {
 		switch {
 		case e.Intake != head.Intake, e.started:
 			passed++
-		case !e.mayJoinGroup(), d.isHeld(e):
+		case !e.mayJoinGroup(), d.isHeld(e): // e cannot join, and later entries of its intake would overtake it
 			return
 		default:
 			members++
@@ -63,8 +65,8 @@ func (d *Dispatcher) eachMember(head *Entry, visit func(*Entry)) {
 	}
 }
 
-// mayJoinGroup reports whether e may share the slot that it waits for. That must be its
-// first slot, and a trial runs alone.
+// mayJoinGroup reports whether e may share the slot that it waits for. The engine must have allowed that
+// with [Entry.Shares]. The entry must not have run before, and it must not be a trial, which runs alone.
 func (e *Entry) mayJoinGroup() bool {
 	awaitsStart := e.start != nil && !e.started
 	return e.Shares && awaitsStart && e.trial == nil

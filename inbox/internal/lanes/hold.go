@@ -53,7 +53,7 @@ func (d *Dispatcher) Release(h *Hold) {
 func (d *Dispatcher) WaitAt(e *Entry, h *Hold) {
 	d.mu.Lock()
 	defer d.unlock()
-	if h.scope == Waiters {
+	if h.scope == Waiters { // a wider hold applies to all entries, so e need not name it
 		e.waitsAt = h
 	}
 	d.freeSlot(e, held)
@@ -89,7 +89,8 @@ func (h *Hold) concerns(e *Entry) bool {
 	return h.scope != Waiters
 }
 
-// isHeld reports whether a ready entry must not get a slot. An entry without an intake is never held.
+// isHeld reports whether a ready entry must not get a slot. An entry has no intake if a caller waits for it,
+// as in Inbox.Process. Such an entry is never held.
 func (d *Dispatcher) isHeld(e *Entry) bool {
 	if e.Intake == nil {
 		return false
@@ -99,7 +100,8 @@ func (d *Dispatcher) isHeld(e *Entry) bool {
 	return e.stopped() || onHold
 }
 
-// stopped reports whether a halt or a shutdown of its intake keeps e from running.
+// stopped reports whether e may not run, whatever the holds are. Either [Dispatcher.Halt] has stopped its
+// intake for good, or e is late: it has not started, and a shutdown withdraws it.
 func (e *Entry) stopped() bool { return e.Intake.halted || e.late() }
 
 // endTrial tells the caller of [Dispatcher.Try] that the trial of e is over, if e has one.

@@ -2,7 +2,8 @@ package lanes
 
 import "cmp"
 
-// Intake groups the entries of one source. They need no goroutine until they start.
+// Intake groups the entries of one source. An entry stands for one message in flight. It starts when it first
+// gets a slot, the right to run on a worker. Until then it waits in a list, and needs no goroutine.
 type Intake struct {
 	start func(*Entry)
 
@@ -53,8 +54,10 @@ func (d *Dispatcher) Withdraw(in *Intake, match func(*Entry) bool) (withdrawn []
 	return d.withdraw(in.unstarted.filter(func(e *Entry) bool { return e.late() || match(e) }), match)
 }
 
-// withdraw drops those of the unstarted entries that may leave now. A late entry must be the first of its
-// intake in its lane. An entry that matches must not be behind a first one that may still return.
+// withdraw drops those of the unstarted entries that may leave now, without overtaking an earlier message of
+// their key on the way back to the source. It compares each entry with first, the earliest entry of the same
+// intake and key. A late entry leaves only if it is first itself. An entry that matches leaves unless first
+// has yet to return by itself. match is nil if only late entries are to leave.
 func (d *Dispatcher) withdraw(unstarted []*Entry, match func(*Entry) bool) (withdrawn []*Entry) {
 	for _, e := range unstarted {
 		first := cmp.Or(d.firstOf(e.Intake, e.Key), e)

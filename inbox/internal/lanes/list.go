@@ -1,10 +1,10 @@
 package lanes
 
-// An entry can be in one list of each kind at the same time.
+// An [Entry], which is one message in flight, can be in one list of each kind at the same time.
 const (
-	byState  = iota // The list has the ready or the held entries.
+	byState  = iota // The list has the ready entries, or those that an outage, a pause or a shutdown holds.
 	byKey           // The list is a lane.
-	byIntake        // The list has the entries of an intake that never started.
+	byIntake        // The list has those entries of one source (an [Intake]) that have not started yet.
 	kinds           // kinds is their number.
 )
 

@@ -16,8 +16,9 @@ const (
 	// advanceLasts is how long a line counts as advancing after a message has left it.
 	advanceLasts = time.Second
 
-	// After a stored message has delayed the deliveries of its key, they get storingShare times that delay to be
-	// stored; see [Keys.Passed]. They get at most maxStoring, because a trial may have hung for much longer.
+	// New deliveries of a key wait in memory while a stored message of that key runs ahead of them, or "passes"
+	// them. Afterwards they get storingShare times that wait to be stored, before the next stored message may
+	// pass; see [Keys.Passed]. They get at most maxStoring, because a trial may have hung for much longer.
 	storingShare, maxStoring = 3, time.Second
 
 	// After a key has left its line, it does not count as healthy for the time catchUp.
@@ -29,7 +30,8 @@ const (
 // work of other processes. It may be incomplete or stale, because only a claim decides about the order.
 //
 // A line advances while messages leave it. A key is healthy if its messages are handled without a wait in a
-// line.
+// line. Deliveries that wait in memory can fill their source, which delays the healthy keys too. So [Window]
+// forbids such waits for a longer time if a healthy key is known.
 //
 // Keys are given as their stored hashes. It is safe for concurrent use.
 type Keys struct {
@@ -61,7 +63,8 @@ type key struct {
 	// first is the seq of the key's first row at the last read, or 0 before that read.
 	first int64
 
-	// isNewer reports that the key was noted during a read, which may therefore miss its row.
+	// isNewer reports that [Keys.Add] has noted the key again since the latest read began. That read may miss
+	// the new row, so it must not remove the key. A key that was unknown needs no flag: the read omits it.
 	isNewer bool
 
 	// isTaken reports that the poller of this process holds a row of the key.

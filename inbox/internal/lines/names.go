@@ -70,8 +70,9 @@ func namesOf(b ratelimit.Breaker) []string {
 func isLastName(name string) bool { return strings.HasSuffix(name, suffixes[len(suffixes)-1]) }
 
 // belongsToOther reports whether another breaker than b holds the line. An HTTP transport evicts closed
-// breakers and creates them again, so b may be the successor of the line's breaker. It inherits the line if
-// both are closed, and b was created or closed after the last message joined.
+// breakers and creates them again, so b may be the successor of the line's breaker. b counts as the successor,
+// and inherits the line, if two conditions hold. Both breakers are closed, because only a closed one is evicted
+// and a new one starts closed. And b was created, or last closed, after the old breaker held its last message.
 func (l *line) belongsToOther(b *breaker.Breaker) bool {
 	if l.breaker == nil || l.breaker == b {
 		return false

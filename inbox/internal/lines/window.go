@@ -12,7 +12,8 @@ const (
 	period = time.Second
 
 	// When a partition has stopped, its deliveries are stored and do not wait. That time is called a relief. It
-	// lasts longRelief if healthy keys are known. If none is known, storing may only slow the line down. But
+	// lets the source go on to the messages of healthy keys, which are the keys that wait for no line. The
+	// relief lasts longRelief if such keys are known. If none is known, storing may only slow the line down. But
 	// healthy keys could come later in the partition, so the relief begins at shortRelief and doubles with each
 	// stop.
 	longRelief, shortRelief = 20 * time.Second, time.Second
@@ -25,7 +26,8 @@ const (
 //
 // The engine does not know that limit: RabbitMQ counts messages, and Kafka the offsets and bytes of
 // each partition. So the window watches for the symptoms. A full source delivers nothing, or one
-// message for each that is acknowledged. A quiet source looks the same, but has little to store.
+// message for each that is acknowledged. A source with little traffic looks the same, and is taken for a full
+// one. That mistake is cheap, because such a source has only few deliveries to store.
 //
 // It is safe for concurrent use.
 type Window struct {

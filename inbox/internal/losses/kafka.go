@@ -10,8 +10,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// errUnproven is the cause of the alarm for a checkpoint that has no row in partition_offsets. A checkpoint,
-// or mark, is the copy in Kafka of an offset that the database has.
+// A checkpoint, or mark, is the copy in Kafka of an offset that the database has. errUnproven is the cause of
+// the alarm for a checkpoint that was written for another database, if this one has no row for the partition
+// in partition_offsets. The tracker then cannot tell whether the effects of the earlier records are here.
 var errUnproven = errors.New("its marks are of another database, and partition_offsets was not copied: " +
 	"check that no effect is missing, then restart the consumer")
 
@@ -142,6 +143,8 @@ func (k *Tracker) reportInterruption(ctx context.Context) {
 	}
 }
 
+// resume ends the report that intake is paused, if there is one. It does not start intake itself. recovered
+// is true if no loss waits for a decision any more, and false if the tracker only closes.
 func (k *Tracker) resume(recovered bool) {
 	if k.endInterruption != nil {
 		k.endInterruption(recovered)

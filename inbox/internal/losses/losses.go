@@ -48,8 +48,9 @@ type Watch struct {
 	witnesses *witness.Book // witnesses are the acknowledged messages whose records a check looks for.
 	logged    pace.Throttle // logged limits the warnings about failed checks.
 
-	// againAt is the time after which [Watch.Meet] checks again, because a span is open or the last check has
-	// failed. Otherwise it is nil. A process without Run or Work makes no periodic checks, and relies on this.
+	// againAt is the time of the next check while a span is open, or after a failed check. Otherwise it is nil.
+	// It serves a process that calls neither Inbox.Run nor Inbox.Work, and so makes no periodic checks. The
+	// first message after that time starts the check, through [Watch.Meet].
 	againAt atomic.Pointer[time.Time]
 
 	// checking is a lock: it has capacity 1, and a check holds it. Unlike with a mutex, a wait for it can be

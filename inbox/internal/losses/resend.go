@@ -20,7 +20,11 @@ import (
 
 // This file reports the lost commits of sources that cannot read acknowledged messages again, such as
 // RabbitMQ and webhooks. The sender must repeat those messages, so pausing the source would gain nothing.
-// Package witness explains how a loss is detected. Kafka's losses are in kafka.go.
+// Kafka's losses are in kafka.go.
+//
+// A witness is an acknowledged message that this process remembers. If a new database server lacks its record,
+// commits were lost: package witness has the details. A span is the period whose messages must then be sent
+// again. It stays open until an operator closes it.
 
 const (
 	// checkEvery is the time between two checks of the database.
@@ -38,6 +42,7 @@ func (w *Watch) Witness(of witness.Witness) { w.witnesses.Add(of) }
 
 // Run checks until ctx ends, and once more when drained is closed.
 func (w *Watch) Run(ctx context.Context, drained <-chan struct{}) {
+	// The channel checking is a lock. A send takes it, and a receive releases it.
 	w.checking <- struct{}{}
 	w.alarm.clear() // an alarm of an earlier run has ended with it
 	<-w.checking
@@ -98,7 +103,9 @@ func (w *Watch) check(ctx context.Context) error {
 	return err
 }
 
-// conclude raises or ends the alarm after a check, and sets the time at which [Watch.Meet] checks again.
+// conclude takes the result of a check. A failure raises the alarm that a loss could go unnoticed, and a success
+// ends that alarm. A check that failed after ctx had ended does neither. conclude also sets the time at which
+// [Watch.Meet] checks again.
 func (w *Watch) conclude(ctx context.Context, err error) {
 	if err == nil || ctx.Err() == nil {
 		w.alarm.set(&w.cfg, "", err)
@@ -140,7 +147,7 @@ func (w *Watch) search(ctx context.Context) error {
 		return err
 	}
 	// Other processes may have acknowledged later than this one, so the span ends now.
-	// Commands print whole seconds.
+	// It is widened to whole seconds, because the operator's commands print no fractions.
 	l := lostcommits.Loss{
 		ID: pgtype.UUID{Bytes: uuid.New(), Valid: true}, Consumer: w.cfg.Consumer,
 		Since: since.Truncate(time.Second), Until: time.Now().Truncate(time.Second).Add(time.Second),
@@ -148,7 +155,7 @@ func (w *Watch) search(ctx context.Context) error {
 	w.cfg.Logger.ErrorContext(ctx, "the database has lost commits of acknowledged messages: have this span sent again",
 		slog.Time("since", l.Since), slog.Time("until", l.Until))
 	w.open = append(w.open, l)
-	w.known.set(nil, slices.Clone(w.open))
+	w.known.set(nil, slices.Clone(w.open)) // nil: these losses belong to the watch, and to no Kafka source
 	return nil
 }
 

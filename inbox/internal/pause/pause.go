@@ -112,7 +112,8 @@ func (w *Watcher) HasBacklog() bool { return w.hasBacklog.Load() }
 // IsShown reports whether Inbox.Stats shows the pause: it is in force, and the last read is recent.
 func (w *Watcher) IsShown() bool { return w.inForce.Load() && w.wasReadWithin(showFor) }
 
-// Check returns [ErrPaused] if a caller must start no handler. The caller must hold no connection.
+// Check returns [ErrPaused] if a caller must start no handler. The caller must hold no connection,
+// because Check may wait for one of the same pool.
 func (w *Watcher) Check(ctx context.Context) error {
 	w.Refresh(ctx)
 	if w.inForce.Load() {
@@ -176,9 +177,10 @@ func (w *Watcher) refresh(ctx context.Context, maxAge, timeout time.Duration) (o
 	return false
 }
 
-// readWithin limits the wait for a connection and the read, each to timeout. With one limit,
-// a long queue at the pool would cut off the read, and pgx would close its connection. Hundreds
-// of consumers would replace the pool's connections all the time, and so keep the queue long.
+// readWithin gives one timeout to the wait for a connection, and a second one to the read. If both shared a
+// timeout, a long queue at the pool would leave too little time for the read. pgx closes a connection whose
+// query times out. So hundreds of consumers would replace the pool's connections all the time, and that would
+// keep the queue long.
 func (w *Watcher) readWithin(ctx context.Context, timeout time.Duration) error {
 	waiting, stopWaiting := context.WithTimeout(ctx, timeout)
 	defer stopWaiting()

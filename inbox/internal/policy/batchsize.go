@@ -52,9 +52,9 @@ func (t *Transaction) isSlowWith(messages int) bool {
 // BatchSize adapts the size of batches: it halves after a failure and grows slowly.
 //
 // Growth counts transactions, and not messages. With one more message in every ten transactions, the way
-// from n/2 back to n takes 5n of them, or fewer for a large n (see stepsToHurry). So a larger size is kept only
-// if failures are rarer. That is intended, because larger batches lose more by a failure, and save less by one
-// more message.
+// from n/2 back to n takes 5n of them, or fewer for a large n (see stepsToHurry). Any failure on that way
+// halves the size again. So the larger a size is, the rarer failures must be to reach it. That is intended,
+// because larger batches lose more by a failure, and save less by one more message.
 type BatchSize struct {
 	Size, Max int
 
@@ -121,7 +121,8 @@ func (b BatchSize) After(t Transaction) BatchSize {
 }
 
 // sizeAfterFailure usually halves the size. If the handlers ran out of time, each further halving
-// could waste a second of every worker. So the size drops to the number of handlers that fit.
+// could waste a second of every worker. So the size drops at once to the number of handlers that fit into
+// slowHandlers. For example, if 20 handlers took one second, 5 fit into 250 ms.
 // A proven size only halves, because one hanging handler or a pause of the machine may be the cause.
 func (b BatchSize) sizeAfterFailure(t *Transaction) int {
 	if b.proven || t.Handlers <= longestHandlers {

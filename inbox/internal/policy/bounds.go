@@ -19,6 +19,9 @@ import (
 // A rerun is the repeat after a collision: a deadlock or a serialization failure. A stall is the repeat
 // after an error that looks like an outage, although the probe finds the database available. A wait for
 // another process's call counts as a stall too.
+//
+// Many decisions depend on the [Caller] that has brought the message. The message of a [Source] waits until an
+// outage is over. A caller of Inbox.Process or Inbox.Store gets an error instead, through the action [GiveBack].
 const (
 	// MaxReruns is the number of collisions in a row that are free. One more is a failed attempt.
 	MaxReruns = 20
@@ -48,10 +51,12 @@ const (
 	// maxLimitWait is the sum of the waits that a provider's rate limit may ask of one message.
 	maxLimitWait = 5 * time.Minute
 
-	// othersDelay is the shortest delay for a message that is left to other processes.
+	// othersDelay is the shortest delay for a message of an unknown type. Such a message is left to other
+	// processes, which may have its handler. Jitter makes the delay up to twice as long.
 	othersDelay = 5 * time.Second
 
-	// replayTimeout is how long a replay is left to other processes. That gives it three attempts.
+	// replayTimeout is how long a replay is left to other processes. Two of those delays use it up, so
+	// the replay has three attempts.
 	replayTimeout = 2 * othersDelay
 
 	// roomDelay is the longest delay between two attempts to store in a full inbox.
@@ -93,8 +98,9 @@ type Relapses struct {
 // breaker opens later.
 func (r Relapses) Exceeded() bool { return r.count > maxRelapses }
 
-// countRelapse notes a failed call through b. It reports whether the failure uses an attempt
-// even if b is open now. Later trials are free, because the dependency may be unavailable by then.
+// countRelapse notes a failed call through b. It reports whether the failure uses an attempt even if b is
+// open now, which holds for each relapse beyond maxRelapses. If the message fails again before b has closed,
+// as in a trial, that is no relapse: the dependency may really be unavailable by then.
 func (d *decider) countRelapse(b *breaker.Breaker) (usesAttempt bool) {
 	r := &d.Relapses
 	relapsed := !r.lastFailure.IsZero() && d.s.Breakers[b].ClosedAt.After(r.lastFailure)
@@ -138,7 +144,8 @@ func (d *decider) repeat(cause error) Action {
 
 // timedOut decides about a timeout of user code. A COMMIT that waits for an unavailable standby
 // keeps its row locks, so the handlers behind it time out although their messages are healthy.
-// The bound is needed because slow handlers can fail the probe themselves, by exhausting the pool.
+// While the database is in doubt, a timeout therefore uses no attempt. But slow handlers can make the probe
+// fail themselves, by exhausting the pool, so only maxFreeTimeouts of a message's timeouts are free.
 func (d *decider) timedOut(cause error) Action {
 	if d.Stalls.freeTimeouts >= maxFreeTimeouts || !d.databaseInDoubt() {
 		return d.fail(cause)
@@ -168,7 +175,7 @@ func (d *decider) stall(cause error, minAge time.Duration) (Action, bool) {
 	// common cause, nor another session that holds its locks.
 	s.count = 0
 	switch {
-	case s.common && d.s.InterruptedByStall: // another message has begun this interruption
+	case s.common && d.s.InterruptedByStall: // intake has already paused for this fault
 	case s.common:
 		// Stalled messages may fill the source's limit of messages in flight. So each time intake
 		// pauses, one of them is stored, which makes room for a new message.
@@ -177,6 +184,7 @@ func (d *decider) stall(cause error, minAge time.Duration) (Action, bool) {
 			return d.store(0, cause), true
 		}
 	case d.s.Held == Unchecked && !d.s.Unidentified:
+		// Ask whether another session holds the message's locks. A message with no id yet needs no locks.
 		return Action{Kind: FindHolder}, true
 	case d.s.Held == Yes: // the session that holds the message decides its outcome
 	case !d.handling(): // the message cannot even be identified, stored or made a dead letter
@@ -202,7 +210,7 @@ func (d *decider) rerun(cause error) Action {
 		return d.fail(cause)
 	}
 	d.reruns = d.rerunsBefore + 1
-	if d.s.InCallersTx {
+	if d.s.InCallersTx { // a delay would keep the caller's transaction open
 		return Action{Kind: AttemptNow}
 	}
 	d.note = Rerun
@@ -289,8 +297,8 @@ func (d *decider) rateLimited(cause error) Action {
 	asked, _ := handler.RetryDelay(cause)
 	delay := max(asked, doubled(d.c.QuickDelay, d.c.QuickMaxDelay, d.limits-1))
 	if ratelimit.IsRefusal(cause) { // otherwise the request was held back, and never sent
-		// d.limits is not kept while a message waits in a line. Such a message's delay still doubles, because it
-		// is at least the sum of the earlier waits.
+		// The count d.limits is lost while a message waits in a line, but its row keeps RefusedFor, the sum of
+		// the earlier waits. Waiting at least that long keeps the delay doubling: 1, 1, 2, 4 and so on.
 		delay = max(delay, min(d.s.RefusedFor, d.c.QuickMaxDelay))
 		d.Stalls.limitWait += delay
 		if d.Stalls.limitWait > maxLimitWait {

@@ -20,12 +20,18 @@ import (
 // This file decides what follows an error of the handler, of the engine's statements, or of COMMIT. Each
 // has one function here, and one column in the error table of docs/contributing/design.md. bounds.go has
 // the repeats that use no attempt.
+//
+// The probe is the check whether the database accepts writes, and d.s.Available is its answer. d.repeat tries
+// again after an error that is not the message's fault, and d.rerun after a collision with another transaction.
+// d.handling reports whether the attempt was meant to run the handler, and not to store the message or write
+// its dead letter.
 
 func (d *decider) handlerFailed(err error) Action {
 	if d.r.Expired { // after its deadline, the handler's error is only a consequence
 		err = fmt.Errorf("%w after %s: %w", result.ErrHandlerTimeout, d.c.HandlerTimeout, err)
 	}
 	if _, ok := ratelimit.ExpiresIn(err); ok {
+		// The attempt has left a call unfinished, and that call's idempotency key will expire.
 		d.keyExpires = true
 	}
 
@@ -43,6 +49,8 @@ func (d *decider) handlerFailed(err error) Action {
 	case limited && !d.r.Expired && !d.s.Breakers[b].Open && d.handling():
 		return d.rateLimited(err)
 	case b != nil && (d.s.Breakers[b].wasOpenSince(d.r.Began) && !ownFault || refusedByBreaker):
+		// Either the breaker has been open at some time since the attempt began, so that the dependency's
+		// outage explains the error, or the breaker did not let the request through.
 		return d.waitForDependency(b, err)
 	case errors.Is(err, durable.ErrUnconfirmed), errors.Is(err, primary.ErrSilent):
 		// The standby or a server did not answer. That uses no attempt, even if the probe then succeeds.
@@ -83,6 +91,7 @@ func (d *decider) engineFailed(err error) Action {
 		return d.rerun(err)
 	// The database has refused the message's content. That counts only after a successful probe, because a
 	// server near transaction id wraparound refuses all writes with the same SQLSTATE class, 54.
+	// A message that has no id yet is excluded, because no dead letter can be written for it.
 	case sqlstate.IsRefusedContent(err) && d.s.Available == Yes && !d.s.Unidentified:
 		return d.permanent(err)
 	}
@@ -107,6 +116,8 @@ func (d *decider) permanent(err error) Action {
 	case d.Plan.Work == result.DeadLetter:
 		return d.reduceLetter(err)
 	case errors.Is(err, handler.ErrUnknownType) && d.mayLeaveToOthers():
+		// During a rolling deploy, another process may have a handler for this type. So the message waits in
+		// the inbox.
 		if d.s.Replay { // a bulk replay must see the failure
 			d.spend()
 		}
@@ -143,15 +154,16 @@ func (d *decider) fail(err error) Action {
 		return d.repeat(err)
 	}
 	d.spend()
-	rule, counted := d.charge(err)
+	rule, counted := d.charge(err) // the retry settings for this error, and the failures so far under each rule
 	left := rule.allowance(d.Failures, counted, d.s.Now)
 	if left.exhausted() {
 		return d.deadLetter(dlq.Exhausted, err)
 	}
 	d.note = AttemptFailed
 	asked, isAsked := handler.RetryDelay(err)
-	// A breaker needs several failures to detect an outage, so the quick attempts continue despite a
-	// long Retry-After. Once the breaker is open, it obeys Retry-After itself.
+	// The quick attempts are the first few, between which the message waits in memory. A long Retry-After
+	// usually ends them. But a breaker needs several failures to detect an outage, so they continue for an error
+	// that may open one. Once the breaker is open, it obeys Retry-After itself.
 	mayOpenBreaker := breaker.Of(err) != nil && handler.IsUnavailable(err)
 	tooLongForMemory := asked > d.c.QuickMaxDelay && !mayOpenBreaker
 	switch {
@@ -161,7 +173,7 @@ func (d *decider) fail(err error) Action {
 		if !isAsked || rule.defaultAttempts {
 			asked = max(asked, time.Duration(d.s.Random*float64(rule.ceiling(left.used))))
 		}
-		if d.s.KeepsPlace {
+		if d.s.KeepsPlace { // the message waits in memory for all its attempts, so that no later one overtakes it
 			return Action{Kind: RetryInPlace, After: asked, Err: err, AttemptsLeft: left.attemptsLeft}
 		}
 		a := d.store(asked, err)

@@ -18,6 +18,10 @@ func (d *decider) mayJoin(b *breaker.Breaker) bool {
 }
 
 // join stores the message in the line of b. The whole line waits for retryIn, and this message for delay.
+//
+// NeedsRepeat lets the message pass the line's backlog, so that its call is repeated before the idempotency
+// key expires. It is set if an attempt has left a call unfinished (keyExpires), or if a rate limit has refused
+// a request (limitWait). [result.Place] explains the other fields.
 func (d *decider) join(b *breaker.Breaker, retryIn, delay time.Duration, cause error) Action {
 	d.Plan.Place = &result.Place{
 		Line: d.s.Breakers[b].Line, Breaker: b, RetryIn: retryIn, Full: ratelimit.CapOf(cause),
@@ -57,7 +61,8 @@ func (d *decider) behindLine() Action {
 		return Action{Kind: GiveBack, Err: result.ErrDraining}
 	}
 
-	// The delivery may not join a line, so it waits in memory. WaitForRoom lets the key's stored messages pass.
+	// The delivery may not join a line, so it waits in memory. The action is WaitForRoom although the inbox need
+	// not be full, because that kind of wait lets the key's earlier messages in the line run meanwhile.
 	d.waits++
 	return Action{Kind: WaitForRoom, After: d.backoff(d.c.QuickDelay, d.c.QuickMaxDelay, d.waits)}
 }

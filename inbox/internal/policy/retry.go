@@ -41,6 +41,9 @@ func (c Config) retryRuleOf(own Retry) retryRule {
 	rule.MaxDelay = max(cmp.Or(own.MaxDelay, rule.MaxDelay), rule.Delay)
 	rule.MaxAge = cmp.Or(own.MaxAge, rule.MaxAge)
 	rule.defaultAttempts = rule.defaultAttempts && own.Attempts == 0
+
+	// Default is zero if the user has set the consumer's MaxDelay. A MaxDelay that the user has chosen, for the
+	// rule or for the consumer, is not raised to the default.
 	hasMaxDelay := own.MaxDelay != 0 || c.Default == Retry{}
 	if !hasMaxDelay && rule.Attempts >= c.Default.Attempts {
 		rule.MaxDelay, rule.defaultAttempts = max(rule.MaxDelay, min(c.Default.MaxDelay, rule.MaxAge)), true
@@ -57,6 +60,10 @@ func (d *decider) charge(err error) (rule retryRule, counted tallies) {
 		counted = parseTallies(d.Failures.Tallies).add(rule.Retry, d.s.Now.Sub(d.Failures.First))
 	}
 	d.Failures.Tallies = counted.String()
+
+	// If the error came through a breaker that opens later, the dependency was at fault, and the message gets
+	// this attempt back. FailedCalls remembers the attempt for that. But if the message has too often failed
+	// again after its breaker had closed (Relapses), the message is blamed, and its attempts stay counted.
 	if b := breaker.Of(err); b != nil && !d.Relapses.Exceeded() {
 		d.FailedCalls = append(slices.Clip(d.FailedCalls), FailedCall{b, d.s.Now, rule.Retry})
 	}

@@ -29,7 +29,9 @@ func (ts tallies) add(r Retry, age time.Duration) tallies {
 		return ts
 	}
 	if len(ts) == 0 {
-		age = 0 // earlier attempts without a tally may be of this rule
+		// The message may have failed before in a process without RetryOf, which keeps no tallies. Those
+		// failures may belong to this rule too, so the rule's time counts from the message's first failure.
+		age = 0
 	}
 
 	// To make room, the two oldest entries are merged. The merged entry has no Delay, so it matches no rule.

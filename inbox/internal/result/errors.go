@@ -30,7 +30,8 @@ var (
 	ErrCrashed     = errors.New("the message killed its process")
 )
 
-// ErrUnprepared is the error of [Unprepared], and of the messages whose batch it has undone.
+// ErrUnprepared is the error of a result of the kind [Unprepared]: the handler has asked for work that must
+// run outside the transaction. If that undoes a batch, the other messages of the batch get this error too.
 var ErrUnprepared = errors.New("a message must be prepared outside the transaction")
 
 // ErrMetLine is the error of all messages of a batch if one of their keys has a message in a line. Such
@@ -45,7 +46,9 @@ func (e *EventError) Unwrap() error { return e.Err }
 
 // RolledBack reports whether the error of a COMMIT proves that nothing was committed.
 func RolledBack(err error) bool {
-	if errors.Is(err, durable.ErrUnconfirmed) { // the error is that of a later commit
+	// The wait for the synchronous standby makes a commit of its own, see [durable.Barrier]. If that one fails,
+	// its SQLSTATE says nothing about the message's transaction.
+	if errors.Is(err, durable.ErrUnconfirmed) {
 		return false
 	}
 	refusedByServer := sqlstate.Of(err) != "" && !sqlstate.IsOutage(err)

@@ -3,7 +3,7 @@
 //
 // A message's record is its entry in processed_messages. Its row is its entry in inbox_messages, which only a
 // stored message has. An alias is a record under a message's second id, see attempt/alias.go. A surrogate id
-// replaces an unusable one, see attempt/surrogate.go.
+// replaces an unusable one, see attempt/surrogate.go. The engine is Semel's own code, as opposed to user code.
 package result
 
 import (
@@ -26,7 +26,7 @@ const (
 	Committed  Kind = iota + 1 // The transaction committed with Outcome.
 	Recorded                   // The id has a record already, with Outcome.
 	Alias                      // The record is another message's alias. Err is set if the message may be a copy.
-	Distinct                   // The message has no usable id, and is not known to be a copy of the one with its surrogate id.
+	Distinct                   // The message is not known to be a copy of the message that has taken its surrogate id.
 	Behind                     // An earlier message of the key is in the inbox.
 	BehindLine                 // An earlier message of the key waits in Line.
 	TooOld                     // The message's record may be purged.
@@ -103,7 +103,8 @@ type Claim struct {
 // Work is the purpose of an attempt.
 type Work int8
 
-// The first three claim the message. The others finish one that could not be claimed or run.
+// Handle, Store and DeadLetter claim the message. The other kinds of work finish a message that could not be
+// claimed or run.
 const (
 	Handle Work = iota
 	Store
@@ -174,15 +175,15 @@ type Place struct {
 	Full ratelimit.Cap
 
 	// Tried reports that the breaker did not hold the attempt back. NeedsRepeat reports that a call must
-	// be repeated before its idempotency key expires. With either, the message passes the line's backlog
-	// after its delay.
+	// be repeated before its idempotency key expires. With either, the message goes ahead of the others
+	// that wait in the line, once its delay is over.
 	Tried, NeedsRepeat bool
 
 	// RefusedFor is the sum of the waits that a rate limit has asked of the message.
 	RefusedFor time.Duration
 
-	// Suspect reports that the message may have crashed a process. A run that a breaker has cut short
-	// does not disprove that.
+	// Suspect reports that the message may have crashed a process. The message stays a suspect in the line,
+	// because a breaker may have ended its latest run before the handler reached the code that crashes.
 	Suspect bool
 }
 

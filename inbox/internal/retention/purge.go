@@ -40,6 +40,9 @@ func (k *Keeper) PurgeEvery(every, check time.Duration) {
 
 // PurgeOnce makes one purge of the records, the dead letters and the decisions, as far as the config asks for
 // each. It returns the number of rows that it has changed, even with an error.
+//
+// After each batch of a table's scan, progress gets the number of rows that this scan has changed, and the
+// fraction of the table that it has read. The purge of the decisions reports no progress.
 func (k *Keeper) PurgeOnce(ctx context.Context, progress func(int64, float64)) (purged int64, err error) {
 	if k.cfg.purgesRecords() {
 		purged, err = k.purgeRecords(ctx, progress)
@@ -94,7 +97,7 @@ func (k *Keeper) purgeRecords(ctx context.Context, progress func(int64, float64)
 // read again. A purge must wait, because those messages would otherwise count as too old.
 func (k *Keeper) hasOpenGap(ctx context.Context) (bool, error) {
 	open, err := lostcommits.NewStore(k.cfg.Schema).List(ctx, k.cfg.Pool, lostcommits.Filter{Consumer: k.cfg.Consumer})
-	if sqlstate.Is(err, sqlstate.Forbidden) {
+	if sqlstate.Is(err, sqlstate.Forbidden) { // the grant on losses is optional, and a role without it still purges
 		return false, nil
 	}
 	return slices.ContainsFunc(open, func(l lostcommits.Loss) bool { return l.Gap != nil }), err
@@ -139,7 +142,9 @@ func (k *Keeper) takePurgeRequests(ctx context.Context) (map[string]time.Duratio
 	var cutoff, now pgtype.Timestamptz
 	err := pgscan.Each(ctx, k.cfg.Pool, []any{&name, pgscan.Time(&cutoff), pgscan.Time(&now)}, func() {
 		age := now.Time.Sub(cutoff.Time)
-		// No retention is below the minimum, so a younger cutoff comes from another server's clock.
+
+		// The query also returns this consumer's own request, which scanRecords serves anyway. No retention is
+		// below the minimum, so a younger cutoff comes from another server's clock, and is ignored.
 		if name != k.cfg.Consumer && age >= dedup.MinRetention {
 			ages[name] = age
 		}

@@ -50,7 +50,8 @@ type Config struct {
 	Startup          *startup.Checks
 	Logger           *slog.Logger
 
-	// IsDefault reports that the user has not set Retention. Only then does a provider extend it.
+	// Retention is how long the record of a handled message is kept. IsDefault reports that the user has not
+	// set it. Only then does the providers' retention extend it.
 	Retention time.Duration
 	IsDefault bool
 
@@ -62,7 +63,8 @@ type Config struct {
 	// Settings returns the consumer's settings, which "semel doctor" checks. They are recorded with the retention.
 	Settings func() dedup.Settings
 
-	// HasBacklog reports whether messages of an operator's pause may still wait.
+	// HasBacklog reports whether messages that piled up during an operator's pause may still wait in the
+	// broker. No record is purged during that time.
 	HasBacklog func() bool
 }
 
@@ -114,6 +116,7 @@ func (k *Keeper) StoreAsked(ctx context.Context) error {
 	if k.isStored() {
 		return nil
 	}
+	// Repeat waits for concurrent callers, and then runs noteSettings once, unless isStored has become true.
 	err := k.cfg.Startup.Repeat(ctx, k.isStored, k.noteSettings)
 	if err != nil && !k.isStored() {
 		return fmt.Errorf("extend the retention of consumer %q: %w", k.cfg.Consumer, startup.MarkOutage(ctx, k.cfg.Startup.Explain(err)))
@@ -146,6 +149,9 @@ func (k *Keeper) noteSettings(ctx context.Context, db dedup.DB) error {
 	defer cancel()
 	k.noted.Store(false)
 	asked, settings := k.asked(), k.cfg.Settings()
+
+	// noted is the retention that this call has last recorded, and 0 before that. So the loop usually runs
+	// twice: the first round records the settings, and the second finds the retention unchanged.
 	var noted time.Duration
 	for {
 		current, err := k.agreeOnRetention(ctx, db, asked)

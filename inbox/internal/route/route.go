@@ -56,7 +56,10 @@ func (r Route) Write(ctx context.Context, tx pgx.Tx, received *handler.Message, 
 	original := *letter
 	original.Message = msgrow.AsReceived(letter.Message) // a key from Config.Key means nothing to other consumers
 	event := letterEvent(r.Name, &original, refused)
-	if len(original.Message.Key) > 0 { // other processes may have letters of this key: their commits decide the order
+
+	// Other processes may write dead letters of the same key at the same time. With the lock, their events are
+	// published in the order of their commits.
+	if len(original.Message.Key) > 0 {
 		if err := outbox.Lock(ctx, tx, event.AggregateType, event.AggregateID); err != nil {
 			return err
 		}

@@ -40,7 +40,7 @@ func (c *Checks) check(ctx context.Context) error {
 	if err := c.checkCodec(ctx); err != nil { // first, because a codec may need a connection of the pool
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*c.cfg.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, 3*c.cfg.Timeout) // Timeout is for one statement, and several follow
 	defer cancel()
 	conn, release, err := c.connect(ctx)
 	if err != nil {
@@ -65,13 +65,13 @@ func (c *Checks) check(ctx context.Context) error {
 	if err := c.checkSequences(ctx, conn); err != nil {
 		return err
 	}
-	if err := c.cfg.Route.Check(ctx, conn); err != nil {
+	if err := c.cfg.Route.Check(ctx, conn); err != nil { // tests that the events of dead letters can be written
 		return c.Explain(err)
 	}
 	if err := c.checkIsolation(ctx, conn); err != nil {
 		return err
 	}
-	return c.cfg.Join(ctx, conn)
+	return c.cfg.Join(ctx, conn) // the inbox registers its consumer, and reads its state from the database
 }
 
 // checkSession refuses a session that could lose commits, does not store UTF-8, or cannot write.
@@ -95,7 +95,8 @@ func (c *Checks) checkSession(ctx context.Context, conn *pgxpool.Conn) error {
 
 // checkPooler returns [pooler.ErrLoses] if the pool relies on prepared statements and loses them.
 func (c *Checks) checkPooler(ctx context.Context, first *pgxpool.Conn) error {
-	// A pool from pgxpool.New2 shows the mode only in its connections.
+	// Only the mode CacheStatement keeps named prepared statements. The mode is read from a connection, because
+	// the config of a pool that was created by pgxpool.New2 does not have it.
 	if first.Conn().Config().DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
 		return nil
 	}
@@ -104,16 +105,18 @@ func (c *Checks) checkPooler(ctx context.Context, first *pgxpool.Conn) error {
 	between, err := pooler.IsBetween(ctx, first.Conn())
 	c.pooled.Store(between)
 	if !between || c.cfg.Pool.Config().MaxConns < 2 { // one connection may always get the same session
-		return err
+		return err // nil, unless the query of IsBetween has failed
 	}
 	waiting, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	second, err := c.cfg.Pool.Acquire(waiting)
 	if err != nil {
-		return nil // the pool is busy; Explain names a later failure
+		// The pool is busy, so the test is skipped. If a statement fails later, Explain still names the pooler.
+		return nil
 	}
 	defer second.Release()
 	if err = pooler.Try(ctx, first.Conn(), second.Conn()); err != nil {
+		// A failed test leaves its prepared statements behind, so the pool must not reuse these connections.
 		_ = first.Conn().Close(ctx)
 		_ = second.Conn().Close(ctx)
 	}
@@ -168,6 +171,8 @@ func (c *Checks) readSequences(ctx context.Context, conn *pgxpool.Conn) ([]seque
 	defer tx.Rollback(ctx) //nolint:errcheck // after a failure the next check fails too
 	all, err := sequences.Read(ctx, tx, c.cfg.Schema, c.cfg.Timeout)
 	for i, s := range all {
+		// Drawn is NULL if the role may not read the sequence. Highest is 0 for an empty table, whose sequence
+		// cannot be behind.
 		if s.Table == sequences.Inbox && !s.Drawn.Valid && s.Highest > 0 {
 			all[i].Drawn, err = c.cfg.Rows.DrawSeq(ctx, tx)
 		}

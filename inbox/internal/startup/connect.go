@@ -17,8 +17,8 @@ const acquireTimeout = 500 * time.Millisecond
 // outsidePool limits the temporary connections of the start checks of all inboxes on one pool.
 // Hundreds may start at once, and the pool is then busy with their own checks.
 type outsidePool struct {
-	// permits has an element for each such connection. It has room for two, so that one locked
-	// schema does not hold up the others.
+	// permits has an element for each such connection. It has room for two: while the checks of one inbox
+	// wait for a locked table in its schema, the inboxes of other schemas can use the second connection.
 	permits chan struct{}
 }
 
@@ -29,7 +29,8 @@ func outsideOf(pool *pgxpool.Pool) *outsidePool {
 }
 
 // connect returns a connection for the checks. If the pool has none to spare, it opens a temporary one,
-// because callers of StoreTx may hold the whole pool while they wait for the checks.
+// because callers of StoreTx may hold the whole pool while they wait for the checks. After an error,
+// conn is nil, and release must not be called.
 func (c *Checks) connect(ctx context.Context) (conn *pgxpool.Conn, release func(), err error) {
 	permits := c.outside.permits
 	for {

@@ -25,7 +25,9 @@ func (t *Table) SetAttempts(ctx context.Context, db DB, r *Row, attempts int) er
 	return err
 }
 
-// Exists reports whether the row is still as it was taken. If [Row.MayBeLost], that includes its lease.
+// Exists reports whether the row is still in the inbox as the poller took it: for example, its message has not
+// become a dead letter meanwhile. If the lease may have ended ([Row.MayBeLost]), Exists also checks that no
+// other poller has taken the row.
 func (t *Table) Exists(ctx context.Context, db DB, r *Row) (bool, error) {
 	n, err := t.exec(ctx, db, t.sql("has_place"), r.ID, r.Seq, r.LetterID, r.replay, r.ownerToCheck(), r.Attempts)
 	return n > 0, err

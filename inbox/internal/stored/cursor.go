@@ -18,9 +18,10 @@ const (
 	pausePerEntry = 4 * time.Microsecond
 	longestPause  = time.Minute
 
-	// A handled row leaves a dead index entry at the end of its lease, which lies in the future. To avoid those
-	// entries, a poll from the floor looks only a short time ahead for the next due row: busyAhead if the last
-	// poll took rows, and otherwise idleAhead.
+	// While a row is leased, its due time is the end of that lease. So a row that is handled and deleted leaves a
+	// dead index entry at a time in the future. To avoid those entries, a poll that begins at the floor (see
+	// [cursor]) looks only a short time ahead for the next due row: busyAhead if the last poll took rows, and
+	// otherwise idleAhead.
 	busyAhead, idleAhead = 20 * time.Millisecond, time.Second
 )
 
@@ -84,7 +85,8 @@ type poll struct {
 
 func (p *poll) isFromStart() bool { return p.from.InfinityModifier == pgtype.NegativeInfinity }
 
-// begin returns the next poll. It reads from the start if the floor is unknown, or if such a read is due.
+// begin returns the next poll. It reads from the start if the floor is unknown, or if such a read is due. An
+// unknown floor is the zero time, whose Unix time is negative.
 func (c *cursor) begin(now time.Time) *poll {
 	if c.floor.Unix() <= 0 || !now.Before(c.restart) {
 		c.restart = now.Add(c.pause) // if this read times out, the next poll still has the floor

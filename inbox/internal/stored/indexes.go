@@ -30,14 +30,16 @@ func QueueWithIndexes(b *pgx.Batch, queue func()) {
 }
 
 // ClaimWithIndexes returns the SQL of a claim that also turns scans off, even if it claims nothing.
-// [Table.QueueRemoveClaimed] must follow it. Together they save the two statements of [QueueWithIndexes].
+// [Table.QueueRemoveClaimed] must follow it, and restores the setting. This pair does not need the two extra
+// statements that [QueueWithIndexes] sends.
 func ClaimWithIndexes(claim string) string {
 	const endOfWhere = "\nON CONFLICT"
 	return strings.Replace(claim, endOfWhere, "\n  AND "+scansOff+" IS NOT NULL"+endOfWhere, 1)
 }
 
-// QueueRemoveClaimed is [Table.QueueRemoveTaken] after a claim of [ClaimWithIndexes]. It restores
-// the setting only if it removes the row. Otherwise the caller must roll back.
+// QueueRemoveClaimed is [Table.QueueRemoveTaken] after a claim of [ClaimWithIndexes]. Its DELETE restores
+// enable_seqscan in a RETURNING clause, which runs only if a row is deleted. So if removed ends up false,
+// scans are still off, and the caller must roll back.
 func (t *Table) QueueRemoveClaimed(b *pgx.Batch, r *Row, removed *bool) {
 	setFound(b.Queue(t.removeClaimed, t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
 }
@@ -45,7 +47,8 @@ func (t *Table) QueueRemoveClaimed(b *pgx.Batch, r *Row, removed *bool) {
 // sendWithIndexes sends the statement that queue adds, in one round trip. It is for the poller's statements
 // that look up many rows. With a plan for a small table, each of those lookups would read the whole backlog.
 //
-// The settings last until the transaction ends, so db must not be a handler's transaction.
+// It turns off sequential scans, bitmap scans and JIT until the transaction ends, and does not restore them.
+// So db must not be a handler's transaction.
 func (t *Table) sendWithIndexes(ctx context.Context, db DB, queue func(*pgx.Batch)) error {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()

@@ -16,6 +16,8 @@ import (
 // This file keeps the order within a key. The key's rows are ordered by their seq. With ordered messages,
 // normally only the first row has a ready time, and the transaction that removes it makes the next one ready.
 // If that was missed, for example because an operator deleted a row, [Table.ResumeFirst] repairs the key.
+//
+// execWithIndexes and sendWithIndexes turn off sequential scans for their statements: see indexes.go.
 
 // Last is the seq of a message that is not stored: all stored ones come before it.
 const Last int64 = math.MaxInt64
@@ -121,7 +123,7 @@ func (t *Table) resumeInBatches(ctx context.Context, db DB, sql string) (total i
 }
 
 // noteReadied makes the next poll read from the start if a statement has readied rows. Their ready times may
-// lie before the floor of the [cursor].
+// lie before the time at which that poll would otherwise begin, the floor of the [cursor].
 func (t *Table) noteReadied(n int64) {
 	if n > 0 {
 		t.cursors.datedBack.Store(true)

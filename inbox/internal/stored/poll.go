@@ -15,7 +15,9 @@ import (
 // lockedTimerDelay is the wait for a due timer that a poll had to leave. Its key is usually locked only briefly.
 const lockedTimerDelay = 100 * time.Millisecond
 
-// cursors holds the positions of a consumer's polls. Only the goroutine that polls uses rows and timers.
+// cursors holds the positions of a consumer's polls. When reading an index from its start has become
+// expensive, a poll begins at the floor of its [cursor]: a due time before which no row is expected.
+// Only the goroutine that polls uses rows and timers.
 type cursors struct {
 	rows, timers cursor
 
@@ -71,7 +73,7 @@ func (t *Table) MoveDueTimers(ctx context.Context, db DB, n int, ordered bool) (
 	if err != nil || p.taken == n { // after n timers, more may be due at once
 		return 0, err
 	}
-	if p.left.Valid {
+	if p.left.Valid { // the poll had to leave a timer that is due
 		due = min(due, lockedTimerDelay)
 	}
 	return due, nil
@@ -83,6 +85,7 @@ func (t *Table) MoveDueTimers(ctx context.Context, db DB, n int, ordered bool) (
 // The idle check reads each index from its start, and moves no [cursor]. While such reads are expensive,
 // IsIdle returns false without asking the database. It must not overlap with a poll.
 func (t *Table) IsIdle(ctx context.Context, db DB, ahead time.Duration) (bool, error) {
+	// A cursor has a pause only if its last read from the start was expensive.
 	if t.cursors.rows.pause > 0 || t.cursors.timers.pause > 0 {
 		return false, nil
 	}

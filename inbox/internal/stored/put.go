@@ -24,7 +24,10 @@ type Delay struct {
 	Attempts int
 	Since    time.Time // Since is the time of the first failure.
 	Errors   []string
-	Tallies  string // Tallies is stored after Errors, as one more element.
+
+	// Tallies counts the failed attempts under each schedule of retries, if the inbox's Config.RetryOf is set.
+	// It is a text of package policy. It has no column, so it is stored after Errors, as one more element.
+	Tallies string
 }
 
 // failing returns the time since the first failure, or NULL if no attempt has failed.

@@ -42,7 +42,8 @@ type Table struct {
 	timeout  time.Duration
 	cursors  *cursors
 
-	// removeClaimed is the SQL of [Table.QueueRemoveClaimed].
+	// removeClaimed is the SQL of [Table.QueueRemoveClaimed]. Its RETURNING clause restores enable_seqscan,
+	// which the claim has turned off: see indexes.go.
 	removeClaimed string
 }
 
@@ -73,13 +74,15 @@ func (t *Table) Has(ctx context.Context, db DB, id dedup.ID) (bool, error) {
 	return n > 0, err
 }
 
-// HasPending reports whether a message of at least this age is ready, or leased for at most lease.
+// HasPending reports whether a flush must still wait: whether a message that was stored at least age ago is
+// ready or leased. A leased message counts only if its lease ends within the given time, lease.
 func (t *Table) HasPending(ctx context.Context, db DB, age, lease time.Duration) (bool, error) {
 	n, err := t.exec(ctx, db, t.sql("has_pending"), Interval(age), Interval(lease))
 	return n > 0, err
 }
 
-// DrawSeq returns the next seq. It inserts a row, so the caller must roll tx back.
+// DrawSeq returns the next seq, for a role that may not read the sequence. It gets the value by inserting a
+// row, so the caller must roll tx back.
 func (t *Table) DrawSeq(ctx context.Context, tx pgx.Tx) (seq pgtype.Int8, err error) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()

@@ -33,7 +33,9 @@ type DB interface {
 	SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults
 }
 
-// Book holds the witnesses of one consumer. It is safe for concurrent use.
+// Book holds the witnesses of one consumer. A witness is an acknowledged message that the process remembers,
+// together with the server that has its record. If another server answers later, as after a failover, a
+// missing record reveals lost commits. A Book is safe for concurrent use.
 type Book struct {
 	consumer int32
 	sql      sqlfiles.Set
@@ -67,6 +69,7 @@ func (b *Book) IsNew(server durable.Server) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	all := b.list.witnesses
+	// mixed means that the witnesses have several servers. Otherwise the first witness stands for all.
 	return len(all) > 0 && (b.list.mixed || !all[0].Server.Is(server))
 }
 
@@ -91,6 +94,7 @@ func (b *Book) Check(ctx context.Context, db DB) (since time.Time, lost bool, er
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	// The witnesses that have survived now belong to this server, and the lost ones are forgotten.
 	b.list.moveTo(server, witnesses[len(witnesses)-1].Ended, e)
 	return since, lost, nil
 }

@@ -26,8 +26,9 @@ type Witness struct {
 	// The record's transaction ran between Began and Ended.
 	Began, Ended time.Time
 
-	// Sent is the earliest time under which the sender may list the message, such as the time of its event. It
-	// also covers the witnesses before this one that [list.thin] has dropped.
+	// Sent is the earliest known time of the message, such as the time of its event. After a loss, it dates the
+	// span of messages that the sender must send again. When [list.thin] drops a witness, the next witness
+	// takes the earlier of their two times.
 	Sent time.Time
 }
 
@@ -67,11 +68,15 @@ func (l *list) add(w Witness) {
 func (l *list) thin() {
 	all := l.witnesses
 	now := all[len(all)-1].Ended
+
+	// proven is the latest beginning. A witness that ended before it is certainly not the last in the log.
 	proven := slices.MaxFunc(all, func(a, b Witness) int { return a.Began.Compare(b.Began) }).Began
 	kept := all[:1]
 	for i := 1; i < len(all); i++ {
 		w := all[i]
 		isClose := w.Ended.Sub(kept[len(kept)-1].Ended) < now.Sub(w.Ended)/density
+
+		// The last witness has the age 0, and so is never close. The index i+1 therefore stays in range.
 		if isClose && w.Ended.Before(proven) && w.Server.Is(all[i+1].Server) {
 			all[i+1].Sent = earlier(all[i+1].Sent, w.Sent)
 			continue

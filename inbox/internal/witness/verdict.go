@@ -11,7 +11,8 @@ import (
 // least twice that time.
 const clockSlack = dedup.MinRetention / 2
 
-// evidence holds the facts that a server has about the witnesses.
+// evidence holds the facts that a server has about the witnesses, which are acknowledged messages that this
+// process remembers. If the record of a witness is missing and was not purged, the server has lost commits.
 type evidence struct {
 	// records maps the id of each record that exists to its time.
 	records map[dedup.ID]time.Time
@@ -28,7 +29,8 @@ type verdict struct {
 	// missing is the first witness after that time whose record is gone, or nil.
 	missing *Witness
 
-	// sent is the earliest Sent of the witnesses after that time.
+	// sent is the earliest [Witness.Sent] of the witnesses after that time. That is the time of the message
+	// itself, such as that of its event, and so tells a sender from when to send again.
 	sent time.Time
 }
 
