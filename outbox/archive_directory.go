@@ -17,8 +17,8 @@ import (
 
 // DirectoryArchive is an [ArchiveStore] in a directory, for example
 // outbox.DirectoryArchive("/archive"). The directory must exist, so that an
-// unmounted disk does not start a new archive elsewhere. Therefore use a
-// directory on the disk, not its mount point. Subdirectories are created as
+// unmounted disk does not start a new archive elsewhere. A mount point exists
+// even without its disk, so use a directory below it. Subdirectories are created as
 // needed. Names and links cannot escape the directory. The file system must
 // support hard links.
 //

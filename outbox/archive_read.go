@@ -150,7 +150,8 @@ func orZero[T any](p *T) (v T) {
 //
 // Debezium would publish every restored event, including discarded ones. So Restore
 // returns an error while a permanent replication slot may read the outbox: see [Store.Slots].
-// While a relay runs, Restore accepts a slot unless a publication lists the outbox by name.
+// While a relay runs, Restore assumes that such a slot serves other tables. It then returns the error
+// only if a publication other than the relay's own lists the outbox by name.
 //
 // The next purge deletes restored events again, after archiving them if it has
 // an archive. To publish old events again, write new ones. Under the original
@@ -178,6 +179,8 @@ func (s Store) checkUnread(ctx context.Context, tx pgx.Tx) error {
 	if i < 0 {
 		return nil
 	}
+
+	// exposed is true if no relay runs, or if another program's publication lists the outbox by name.
 	q := s.queries()
 	exposed, err := pgscan.One(ctx, tx, pgx.RowTo[bool], q.sql("restore_exposed"), q.schema, commitlog.Publication(q.schema))
 	if err != nil || !exposed {

@@ -32,11 +32,12 @@
 // 3339). The content type defaults to application/json.
 //
 // The functions wake no relay and apply no codec. They run with the caller's privileges. "semel
-// migrate grants -writer legacy" prints those for a role named legacy, which then cannot read or
-// change events.
+// migrate grants -writer legacy" prints the privileges that a role named legacy needs for them.
+// With only those, the role cannot read or change events.
 //
-// Writing locks the aggregate. By default PostgreSQL has room for 6,400 locks in total
-// (max_locks_per_transaction times connections), so commit a large import in parts.
+// Unlike [Write], the SQL functions lock the aggregate of each event that they write. By default
+// PostgreSQL has room for 6,400 locks in total (max_locks_per_transaction times connections), so
+// commit a large import in parts.
 //
 // A repeated id violates the primary key. These arguments are refused with SQLSTATE 22023:
 //
@@ -50,7 +51,8 @@
 //   - If you need the answer now, make a call with a timeout.
 //   - If losing an event is acceptable, publish after the commit.
 //   - If you need an event store, use your own tables, because the outbox is purged.
-//   - If the only consumer shares the database, call its StoreTx.
+//   - If the only consumer shares the database, store the message in its inbox with
+//     inbox.Inbox.StoreTx.
 //   - To replicate whole tables, use change data capture.
 //   - If the change is in another database, there is no atomic way. The outbox must be in the
 //     database of the change.

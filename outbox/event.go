@@ -135,7 +135,7 @@ func (e *Event) inherit(by *handler.Cause) {
 	}
 	msg := by.Message
 	id := usableID(msg.ID)
-	if msg.ID == "" && by.MessageID != uuid.Nil {
+	if msg.ID == "" && by.MessageID != uuid.Nil { // use the id under which the inbox has claimed the message
 		id = uuid.UUID(by.MessageID).String()
 	}
 	e.CausationID = cmp.Or(e.CausationID, id)
@@ -154,7 +154,9 @@ func (e *Event) inheritTrace(received, ofAttempt handler.Headers) {
 		trace = own
 	}
 	if altered {
-		// The handler may have copied the received headers, including the unsafe parts.
+		// Trace has removed a part of the received trace context, such as an invalid traceparent or the end of a
+		// long tracestate. If the handler has copied the received headers into the event, that part would still
+		// be sent. So the copies are removed, and the loop below adds the valid trace context.
 		e.Headers = withoutReceivedTrace(e.Headers, received)
 	}
 	for _, h := range trace {

@@ -82,8 +82,9 @@ type MarkResult struct {
 //
 // It also returns an error for a lost or temporary slot, and while a relay runs.
 // The publication must include the outbox, and must not change after the start time.
-// MarkPublished detects such a change if an older event is still pending. It detects
-// an event written during the change only with track_commit_timestamp = on.
+// MarkPublished detects such a change if an event from before the change is still pending.
+// If the event was written while the change was not yet committed, it does so only with
+// track_commit_timestamp = on.
 //
 // After a restore, a failover or an upgrade, the reader's stored position may be
 // after the end of the WAL. The reader then skips events. MarkPublished returns an
@@ -155,8 +156,8 @@ func (m *slotMarking) run(ctx context.Context) error {
 }
 
 // pending lists the committed, pending events that were written between since and until. changes has the
-// ids of the transactions that last changed the publication. If an event is older than those, the slot
-// may never send it, so pending returns an error.
+// ids of the transactions that last changed the publication, separated by commas. If an event is older than
+// one of those, the slot may never send it, so pending returns an error. An empty changes turns that check off.
 func (m *slotMarking) pending(ctx context.Context, since, until pgtype.Timestamptz, changes string) (runs []seqRun, err error) {
 	rows, err := m.db.Query(ctx, m.q.sql("mark_slot_runs"), since, until, changes)
 	if err != nil {

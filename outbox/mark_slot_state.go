@@ -16,7 +16,9 @@ import (
 // publication were in place when those events were written. This file checks that, and waits for
 // the confirmation.
 
-// slotInspectEvery exceeds the 500 ms for which PostgreSQL 14 may return old statistics.
+// slotInspectEvery is the delay between two inspections of the slot. The slot's start time comes from the
+// server's statistics, which in PostgreSQL 14 may be 500 ms old. The delay is longer, so that the next
+// inspection sees a change.
 const slotInspectEvery = 600 * time.Millisecond
 
 // replaceSlot is the remedy for a slot that lacks events. A reader that ran meanwhile
@@ -79,7 +81,6 @@ func (m *slotMarking) inspect(ctx context.Context) (s slotState, err error) {
 	case s.publication == "":
 		return s, fmt.Errorf("publication %q does not exist, does not list the outbox, or omits some of its inserts", m.cfg.Publication)
 	case s.relayRuns:
-		// A relay's own slot also passes events that the relay has not published.
 		return s, errors.New("a relay is running and marks the events itself: stop it first")
 	case !s.start.Valid && !m.cfg.Trust:
 		return s, m.noStartError()

@@ -60,7 +60,8 @@ type Record struct {
 	CreatedAt time.Time
 
 	// PublishedAt, NextAttemptAt, QuarantinedAt, DiscardedAt and FirstFailedAt
-	// are zero if unset or infinite, as for a manually parked event.
+	// are zero if unset or infinite. For example, an operator may hold an event
+	// back by setting its next_attempt_at to 'infinity' in SQL.
 	PublishedAt, NextAttemptAt, QuarantinedAt, DiscardedAt, FirstFailedAt time.Time
 
 	// Attempts is the total number of failed attempts.

@@ -53,6 +53,9 @@ func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) 
 	case publisher == nil:
 		return nil, errors.New("make relay: publisher is nil")
 	}
+
+	// shortLease is the length of the lease while the database answers without delay. It depends on whether the
+	// user has set Lease, so it is computed before the defaults are applied.
 	shortLease := cfg.shortLease(publisher)
 	cfg = cfg.withDefaultsFor(publisher)
 	if err := cfg.validate(pool.Config().MaxConns); err != nil {
@@ -93,8 +96,9 @@ func (r *Relay) Wake() { r.inner.Wake() }
 //
 // A relay that is frozen or cut off beyond its [RelayConfig.Lease] loses its shards. When it returns,
 // its attempts in progress can still reach the broker, as copies behind later events. A compacted
-// topic then keeps such a copy. After a database outage, a relay with the default lease gives
-// the others 12 s to renew theirs.
+// topic then keeps such a copy. After a database outage, a relay whose lease was the default of 12 s waits
+// 12 s before it takes over an expired lease, so that the other relays can renew their leases first.
+// A relay whose lease was 60 s, or is set in its Config, takes over at once.
 //
 // # Partial outages
 //

@@ -78,15 +78,15 @@ func columns(rows []row) []any {
 	}
 }
 
-// arrays returns the three header columns. They are all NULL if there are no headers, and the payload is
-// not encoded. tags has one letter for each header, such as its AMQP type or msgrow.NoTag. It is NULL if
-// no header has a tag.
+// arrays returns the three header columns. An encoded payload adds one header, with the id of the codec's
+// key. If there is no header at all, the columns are NULL. tags has one letter for each header, such as its
+// AMQP type or msgrow.NoTag. It is NULL if no header has a tag.
 func (r *row) arrays() (names []string, values [][]byte, tags *string) {
 	if len(r.Headers) == 0 && !r.stored.Encoded {
 		return nil, nil, nil
 	}
 	n := len(r.Headers)
-	// For an encoded payload, Mark adds a header with the id of its key. The spare element is for that header.
+	// The spare element is for the header of an encoded payload, which Mark appends below.
 	names, values = make([]string, n, n+1), make([][]byte, n, n+1)
 	letters, tagged := make([]byte, n), false
 	for i, h := range r.Headers {

@@ -24,7 +24,7 @@ type Status struct {
 	Kinds []KindStatus
 
 	// AtLeast reports that the counts are lower bounds. Counting stops at a
-	// million pending events and a million blocking events.
+	// million pending events, and at a million that are waiting or quarantined.
 	AtLeast bool
 
 	// Relays lists the live relays in the order of their shards.
@@ -41,7 +41,8 @@ type Status struct {
 }
 
 // KindStatus counts the events of an aggregate type that are still to be
-// published.
+// published. [StatePending], [StateWaiting] and [StateQuarantined] explain the
+// three states.
 type KindStatus struct {
 	AggregateType                 string
 	Pending, Waiting, Quarantined int64

@@ -27,8 +27,9 @@ type SlotStatus struct {
 
 	// Lag is the age of the oldest pending event that the slot may not have
 	// confirmed, among the newest million. It is 0 without such an event, and
-	// negative if the role may not read the outbox. PostgreSQL tracks this in steps
-	// of about 15 seconds, and a long writing transaction increases the estimate.
+	// negative if the role may not read the outbox. Lag is an estimate: PostgreSQL notes
+	// only about every 15 seconds which transactions a slot has passed, and a long
+	// writing transaction increases the estimate.
 	Lag time.Duration
 
 	// HeldBytes is the amount of WAL that the server keeps for the slot.
@@ -45,7 +46,9 @@ type SlotStatus struct {
 // PostgreSQL does not record the publication that a slot reads. So if any
 // publication includes the outbox, Slots lists all logical slots of the database.
 // It omits only slots that are named after a publication without the outbox.
-// The publication of a relay that follows the log counts only for that relay's slots.
+//
+// There is one exception. The relays that read PostgreSQL's write-ahead log share a publication of
+// their own. If no other publication includes the outbox, Slots lists only the slots of those relays.
 func (s Store) Slots(ctx context.Context, q Querier) ([]SlotStatus, error) {
 	slots, err := s.slots(ctx, q)
 	if err != nil {

@@ -5,10 +5,11 @@ import "sync/atomic"
 // confirmable finds the position in PostgreSQL's log that a [session] may confirm to the server. The server
 // may then remove the WAL before that position.
 //
-// If synchronous_standby_names changes to "*", the server counts the relay as a synchronous standby
-// at once, and uses its last confirmation. A commit that waits for a standby could then succeed
-// although no real standby has it. So the relay must never confirm such a commit, which is already
-// in the log while its transaction is still open.
+// With a synchronous standby, PostgreSQL first writes a commit to the log, and then waits until the standby
+// confirms that position. During the wait, the transaction still counts as open. If
+// synchronous_standby_names changes to "*", the server counts the relay as a synchronous standby at once,
+// and uses its last confirmation. The waiting commit could then succeed although no real standby has it.
+// So the relay must never confirm the position of a commit that still waits.
 //
 // The session therefore notes which transactions were open when it received a position, and
 // confirms that position only after they have ended. An open transaction retains its WAL anyway.
@@ -26,6 +27,8 @@ type confirmable struct {
 // advance takes the result of a probe, and a position that was received before that probe. If the
 // candidate is safe now, it may be confirmed, and received becomes the next candidate.
 func (s *confirmable) advance(received uint64, now probeResult) {
+	// A commit before the candidate may still wait if the server has synchronous standbys, and a transaction
+	// that began before the candidate's probe is still open.
 	mayWait := now.standbys != "" && now.oldestXID < s.nextXID
 	if mayWait {
 		return

@@ -21,14 +21,14 @@
 //
 // The server needs wal_level = logical, and the role needs the attribute
 // REPLICATION. The engine creates a publication of the outbox's inserts. If the
-// role may not do that, the log of the relay has the statements and the roles for them.
+// role may not do that, the relay logs the necessary statements, and which roles can run them.
 //
 // Each relay uses one more connection and a temporary slot, which ends with that
 // connection. A relay takes no slot unless two slots and two WAL senders remain
 // free for standbys and backups. It takes none while synchronous_standby_names
-// contains "*", because the server would count the relay as a standby. That
-// setting can change at any moment, so a relay never confirms a commit that still
-// waits for a standby.
+// contains "*", because the server would count the relay as a standby. If the "*"
+// appears later, the server at once takes the relay's last confirmation for that of
+// a standby. So a relay never confirms a commit that still waits for a real standby.
 //
 // If a requirement is missing, the relay logs it, polls, and tries again.
 //

@@ -40,9 +40,9 @@ func (s *session) receive(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// confirm tells the server that it may remove the WAL before the confirmable position. The events
-// need not be published yet, because the table keeps them. confirm also sets the socket's read
-// deadline to next, when the next confirmation is due.
+// confirm tells the server that it may remove the WAL before a position that the session has received.
+// [confirmable] chooses that position. The events before it need not be published yet, because the table
+// keeps them. confirm also sets the socket's read deadline to next, when the next confirmation is due.
 func (s *session) confirm(ctx context.Context, next time.Time) error {
 	socket := s.conn.Conn()
 	if err := errors.Join(socket.SetReadDeadline(next), socket.SetWriteDeadline(next.Add(s.Timeout))); err != nil {

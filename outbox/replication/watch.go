@@ -16,8 +16,9 @@ const (
 	// lags if it has not reached the position of the previous probe.
 	probeEvery = 250 * time.Millisecond
 
-	// maxLag is how long a session may lag before it ends. The next slot starts at the end of the
-	// log, so a slow or silent connection retains no more WAL.
+	// maxLag is how long a session may lag before it ends. Its temporary slot ends with it, and the next
+	// session creates a new slot at the end of the log. So a slow or silent connection cannot make the server
+	// retain WAL without limit.
 	maxLag = time.Minute
 )
 
@@ -77,7 +78,7 @@ func (s *session) watch(ctx context.Context, revision string) error {
 		case !reached && time.Since(current) > maxLag:
 			return errLag
 		case !reached:
-			s.Feed.Suspend() // each call also wakes the reader
+			s.Feed.Suspend() // each call also wakes the relay
 		}
 		lagging = !reached
 		if reached {
@@ -91,7 +92,7 @@ func (s *session) watch(ctx context.Context, revision string) error {
 			return errOtherServer
 		case now.revision != revision:
 			return errPublicationChanged
-		case strings.Contains(now.standbys, "*"):
+		case strings.Contains(now.standbys, "*"): // the server would count this session as a synchronous standby
 			return errAnyStandby
 		default:
 			goal = uint64(now.flushed)

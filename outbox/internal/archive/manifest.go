@@ -102,7 +102,7 @@ func readManifest(name string, data []byte) (*Manifest, error) {
 }
 
 // check compares an object with the manifest. object is its name, data its compressed bytes, and sum
-// the hash of its uncompressed lines.
+// the hash of its uncompressed lines. lines is never empty, because [readLines] rejects an empty object.
 func (m *Manifest) check(object string, data []byte, lines []Line, sum [sha256.Size]byte) error {
 	wrong := func(line int, format string, args ...any) error {
 		return &Error{Object: object, Line: line, Err: fmt.Errorf(format, args...)}

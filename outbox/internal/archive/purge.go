@@ -11,10 +11,12 @@ import (
 	"github.com/semel-go/semel/internal/postgres/heapwalk"
 )
 
-// archiving is one call of [Table.Purge], whose parameter [Purge] explains the settings. It scans the
-// outbox for old events. Whenever it has collected enough, it writes them to an object, which is a file
-// of the archive, and deletes their rows. A batch in the database records the progress of each object,
-// see [archiveBatch].
+// archiving is one call of [Table.Purge]. It scans the outbox for old events. Whenever it has collected
+// enough, it writes them to an object, which is a file of the archive, and deletes their rows. The type
+// [Purge] explains the settings.
+//
+// A batch is a row in the database that records the progress of one object, see [archiveBatch]. It is
+// begun empty, is then filled with the ids of its events, and stays open until their rows are deleted.
 type archiving struct {
 	Table
 	heap      heapwalk.Tables
@@ -148,7 +150,7 @@ func (a *archiving) resume(ctx context.Context) (deleted int64, err error) {
 	if err != nil || b == nil || b.ids == nil {
 		return 0, err
 	}
-	c, err := a.copyRows(ctx, a.db, b.ids, infinity())
+	c, err := a.copyRows(ctx, a.db, b.ids, infinity()) // no cutoff, because the batch has chosen its events already
 	if err != nil {
 		return 0, err
 	}
@@ -156,7 +158,8 @@ func (a *archiving) resume(ctx context.Context) (deleted int64, err error) {
 }
 
 // storeAndDelete writes and verifies the object of a batch, then deletes its rows. c is a fresh copy of
-// those rows. If the batch was given up, storeAndDelete deletes nothing.
+// those rows. If the rows have changed between the filling of the batch and the writing of its object, the
+// batch is given up, and storeAndDelete deletes nothing.
 func (a *archiving) storeAndDelete(ctx context.Context, b *archiveBatch, c *archiveCopy) (deleted int64, err error) {
 	stored, err := a.writeAndVerify(ctx, b, c)
 	if err != nil || stored == nil {

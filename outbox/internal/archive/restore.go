@@ -12,8 +12,9 @@ import (
 // restoredAtOnce is the number of rows sent in one batch.
 const restoredAtOnce = 500
 
-// Restore inserts the events of an archived file, the object, into the outbox. It skips an event that
-// the outbox has already. If that event differs from its line, the error wraps [ErrRestoreConflict].
+// Restore inserts the events of an archived file into the outbox. object is the file's name, and each of
+// its lines holds one event. Restore skips an event that the outbox has already. If the outbox's row differs
+// from the archived line, the error wraps [ErrRestoreConflict].
 func (s Table) Restore(ctx context.Context, tx pgx.Tx, object string, lines []Line) (restored, skipped int, err error) {
 	for len(lines) > 0 {
 		part := lines[:min(restoredAtOnce, len(lines))]
@@ -56,7 +57,7 @@ func (s Table) compare(ctx context.Context, tx pgx.Tx, lines []Line) error {
 	for i, l := range lines {
 		ids[i] = pgtype.UUID{Bytes: l.Row.ID, Valid: true}
 	}
-	c, err := s.copyRows(ctx, tx, ids, infinity())
+	c, err := s.copyRows(ctx, tx, ids, infinity()) // without a cutoff, so that recent events are encoded too
 	if err != nil {
 		return err
 	}

@@ -12,9 +12,9 @@ import (
 )
 
 // writeAndVerify writes the two files of a batch: the object with the events, and its manifest. It
-// reads them back, and returns the verified lines. b is the database's record of the batch, and c is
-// a fresh copy of its rows. writeAndVerify returns nil if the batch was abandoned because its rows
-// changed before they were archived.
+// reads them back, and returns the verified lines of the object, one for each event. b is the database's
+// record of the batch, and c is a fresh copy of its rows. writeAndVerify returns no lines and no error if
+// this purge or another has abandoned the batch, because its rows changed before they were archived.
 //
 // It is idempotent: after a crash, or next to another purge, it writes only the
 // missing files, with the same contents.
@@ -48,6 +48,7 @@ func (a *archiving) writeAndVerify(ctx context.Context, b *archiveBatch, c *arch
 	if err := a.syncObjects(ctx, b, object); err != nil {
 		return nil, err
 	}
+	// ours is false if another purge has abandoned the batch meanwhile.
 	if ours, err := a.markVerified(ctx, b); err != nil || !ours {
 		return nil, err
 	}

@@ -61,7 +61,7 @@ type History struct {
 	// streak of first turns out to be an outage. Both are 0 before the first failure.
 	first, last             int64
 	firstStreak, lastStreak *streak
-	symptom                 int // symptom is the kind of those failures, see [Failure].
+	symptom                 int // symptom is the kind of those failures, such as one HTTP status, or 0 if unknown.
 
 	failures int       // failures counts all failures, whatever their cause.
 	passes   int       // passes counts how often another event was confirmed between two failures.
@@ -79,7 +79,8 @@ type History struct {
 func (h *History) IsSuspect() bool { return h != nil && h.suspect }
 
 // NeedsOwnBatch reports whether the event may have made a whole batch fail, for example by causing a
-// timeout. It must then be sent alone. Any failure with a symptom counts as such. h may be nil.
+// timeout. It must then be sent alone. The result is true if the event's last failure has a known symptom.
+// Blameless failures do not count. h may be nil.
 func (h *History) NeedsOwnBatch() bool { return h != nil && h.symptom != 0 }
 
 // Due returns the earliest retry of a suspect. It is zero if the suspect may be retried at once.
@@ -111,7 +112,8 @@ func (j *Judge) InOutage() bool { return j.doubts[0] > j.confirmed }
 // Otherwise the attempt would only test whether the broker is available.
 func (j *Judge) WorthRetrying(h *History) bool {
 	if h.part != nil {
-		// The event waits for a part of the broker. It is retried unless the whole broker may be down.
+		// The event waits for a part of the broker. It is retried unless the whole broker may be down, which
+		// the judge assumes after maxBlameless blameless failures without a confirmation.
 		return j.blameless < maxBlameless
 	}
 	return h.blamed > 0 || j.passed(h)

@@ -26,6 +26,9 @@ type partialOutage struct{ isOver bool }
 
 // decideBlameless returns [Grace] if other events still succeed, so that only this event's
 // aggregate waits. Otherwise it returns [Doubt], which slows down the whole type.
+//
+// Attempts are numbered in order, with tickets. h.last is the ticket of the event's latest failure, and
+// j.confirmed is the highest ticket that the broker has confirmed.
 func (j *Judge) decideBlameless(h *History, f Failure, retries Retries, now time.Time) Verdict {
 	isNew := h.last == 0 // The event has not failed before.
 
@@ -45,6 +48,9 @@ func (j *Judge) decideBlameless(h *History, f Failure, retries Retries, now time
 	if j.part == nil {
 		j.part = &partialOutage{}
 	}
+
+	// The flag suspect only says that the failure has spent no attempt. blamed counts the failures in a row
+	// that the event has caused, and this failure ends that series.
 	h.suspect, h.blamed, h.part = true, 0, j.part
 	h.waits++
 	h.due = now.Add(jitter.Draw(retries.Delay, min(retries.MaxDelay, maxPartDelay), h.waits))

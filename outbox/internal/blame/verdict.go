@@ -16,8 +16,9 @@ const (
 	maxPermanents = 10
 
 	// maxFailures limits how many events in a row spend their first attempt. Further failures count as an
-	// outage. Otherwise they would block more and more aggregates, until the relay stops their type at its
-	// limit MaxBlocked. The relay still retries the blocked aggregates, and so notices a recovery.
+	// outage. Otherwise they would block more and more aggregates, until their type reaches
+	// RelayConfig.MaxBlocked and the relay sends none of its new events. During the outage the relay still
+	// retries the blocked aggregates, and so notices a recovery.
 	maxFailures = 100
 
 	// An event may fail as "unavailable" while other events succeed. It seems to be at fault, but a
@@ -81,7 +82,9 @@ func (j *Judge) Decide(h *History, f Failure, retries Retries, now time.Time) Ve
 	blamed := j.fail(h, f.Ticket, f.Symptom)
 	outage := j.possibleOutage(f, blamed)
 	if outage != nil && !blamed {
-		j.doubt(h, h.first == h.last) // The two tickets are equal unless the event has failed as before.
+		// The second argument says whether the failure is new, because only a new one is evidence of an outage.
+		// j.fail has set both tickets to this attempt, unless the failure repeats the event's earlier symptom.
+		j.doubt(h, h.first == h.last)
 		if asked, ok := handler.RetryDelay(f.Err); ok {
 			h.due = now.Add(min(asked, maxGrace))
 		}
@@ -89,6 +92,7 @@ func (j *Judge) Decide(h *History, f Failure, retries Retries, now time.Time) Ve
 	}
 
 	// The event seems to be at fault. If its error looks like an outage, it first gets a time of grace.
+	// That time counts towards the event's age, so it may use only a part of MaxAge.
 	h.blamed++
 	if h.blamed == 1 {
 		h.blamedAt = now

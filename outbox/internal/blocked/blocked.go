@@ -11,7 +11,7 @@
 // When a block ends, the reader must return to the events that waited behind it, and that is safe
 // only between two reads. So only [Set.TakeReleased] and [Set.Merge] end blocks: the reader calls
 // them at that point, and moves back to the heads that they return. [Set.Forget] needs no such
-// care, because a lease's new owner reads it from the start.
+// care, because the new owner of a lease reads that lease's events from the start.
 package blocked
 
 import (
@@ -100,7 +100,8 @@ func (s *Set) HistoryOf(e Event) *blame.History {
 	return nil
 }
 
-// HasSpentAttempt reports whether the event's row already records a failure.
+// HasSpentAttempt reports whether the event's row already records a failure. That holds for each retried
+// event, unless its block is transient. If the block has ended during the retry, the result is true too.
 func (s *Set) HasSpentAttempt(e Event) bool {
 	b := s.blocks[e.Aggregate]
 	return e.Retry && (b == nil || !b.transient)
@@ -159,7 +160,8 @@ func (s *Set) Release(e Event) {
 }
 
 // ReleaseDeleted is [Set.Release] for a head that the table no longer has as pending.
-// It leaves a stored block to [Set.Merge], and reports whether it released a block.
+// It releases only a transient block, and reports whether it did. A stored block needs no release:
+// [Set.Merge] ends it when the next load from the table lacks its row.
 func (s *Set) ReleaseDeleted(e Event) bool {
 	b := s.headedBy(e)
 	if b == nil || !b.transient {
@@ -185,5 +187,5 @@ func (s *Set) TakeReleased() (ended []Event) {
 // Forget drops the blocks of leases that have changed their owner.
 func (s *Set) Forget(leases lease.Set) {
 	maps.DeleteFunc(s.blocks, func(_ Aggregate, b *block) bool { return leases.Has(b.head.Lease) })
-	s.noteIncomplete(leases, nil)
+	s.noteIncomplete(leases, nil) // No type counts as incompletely loaded in these leases any more.
 }

@@ -6,12 +6,14 @@ import (
 	"github.com/semel-go/semel/outbox/internal/lease"
 )
 
-// Limits bounds the memory of a [Set]. The relay must know every blocked aggregate, or it would
-// publish events out of order. So when a type has too many stored blocks, the type stops: the
-// reader takes none of its new events until there are fewer.
+// Limits bounds the memory of a [Set], which has a block for each aggregate whose events wait behind a
+// failed one. The relay cannot forget a block, or it would publish events out of order. So when an aggregate
+// type (kind in the code) has too many stored blocks, the type stops: the relay takes none of its new events
+// until there are fewer.
 type Limits struct {
 	// Stored and Suspects limit the two kinds of blocks of one aggregate type. A stored block is recorded
-	// in the row of its failed event. A suspect, whose failure may be an outage, blocks only in memory.
+	// in the row of its failed event. A suspect is an event whose failure may be an outage. Its block
+	// exists only in memory, and is called transient.
 	Stored, Suspects int
 
 	// AllTypes limits each of these two kinds over all types.
@@ -59,8 +61,8 @@ func (s *Set) RoomForRows(leases lease.Set) int {
 func (s *Set) Stops(kind string) bool { return s.stopped[kind] }
 
 // Recount stops each type whose stored blocks are too many, or were not all loaded. It resumes the
-// other types, and returns the changes. The reader calls it between two reads, and then reads a
-// resumed type from its start.
+// other types, and returns the changes. The relay's reader calls it between two reads. When a type resumes,
+// the reader returns to the start of the outbox, because it has passed over that type's events.
 func (s *Set) Recount() (stopped, resumed []string) {
 	var stored tally
 	s.suspects = tally{}

@@ -18,7 +18,8 @@ type Rows struct {
 	Leases      lease.Set
 	ByAggregate map[Aggregate]Row
 
-	// Incomplete has the aggregate types with more blocks than were read. They stop, see [Set.Recount].
+	// Incomplete has the aggregate types with more blocks than were read. The relay stops reading the events
+	// of such a type: see [Set.Recount].
 	Incomplete map[string]bool
 }
 
@@ -29,8 +30,11 @@ type Rows struct {
 func (s *Set) Merge(rows Rows, inMemory func(seq int64) bool) (ended []Event) {
 	s.noteIncomplete(rows.Leases, rows.Incomplete)
 
-	// Drop the stored blocks that rows lacks. If the rows of a type are incomplete, the table may still
-	// have such a block, so it does not count as ended. That type stops instead.
+	// Drop the blocks that rows lacks, with two exceptions. A transient block, whose failure may be an outage,
+	// never has a row. And if the relay is still processing a head, its row may not be written yet.
+	//
+	// If the rows of a type are incomplete, the table may still have a dropped block, so that block does not
+	// count as ended. The whole type stops instead.
 	for a, b := range s.blocks {
 		_, found := rows.ByAggregate[a]
 		gone := !found && rows.Leases.Has(b.head.Lease)

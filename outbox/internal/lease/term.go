@@ -55,7 +55,8 @@ func (t *Term) Answered(now time.Time) {
 	t.answered = now
 }
 
-// Renewed records a heartbeat that has renewed the leases for length.
+// Renewed records a heartbeat that has renewed the leases for length. This renewal makes up for all earlier
+// late heartbeats. But if its own answer is late, Answered notes that, and the next renewal is a long one.
 func (t *Term) Renewed(length time.Duration, began, now time.Time) {
 	t.wasLate = false
 	t.Answered(now)

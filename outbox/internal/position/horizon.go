@@ -18,9 +18,13 @@ const NoRewind = math.MaxInt64
 // immediately and must not be published first. So the reader tracks the transactions that may hold
 // a passed seq, and rewinds when one ends.
 //
-// The reader ignores seqs assigned after the last [Horizon.Move], because they may follow an event of
-// an untracked transaction. It may also call Move before it accepts a read, because that read may
-// contain a transaction's second event without the first.
+// [Horizon.Move] updates the list of those transactions. A transaction that begins to write after the last
+// Move is not on the list, and the reader could pass its event unnoticed. So the reader ignores all seqs
+// that were assigned after the last Move.
+//
+// A transaction on the list may also commit just before a read. If it wrote the seqs 5 and 9, and the
+// reader continues after 7, the read finds 9 without 5. So whenever [Horizon.Straddles] reports that risk,
+// the reader calls Move again before it accepts the read.
 type Horizon struct {
 	last int64
 
@@ -52,7 +56,9 @@ func (h *Horizon) Move(last int64, writers []string) (rewindTo int64) {
 	for _, w := range writers {
 		from, known := h.writers[w]
 		switch {
-		case strings.HasPrefix(w, "-1/"): // A prepared transaction had another id before, so it may hold any seq.
+		case strings.HasPrefix(w, "-1/"):
+			// Such an id belongs to a prepared transaction (PREPARE TRANSACTION). It wrote its events
+			// under another id, so the map does not tell when it began, and it may hold any seq.
 			from = 0
 		case !known: // It began to write after the last Move.
 			from = h.last

@@ -81,8 +81,11 @@ func (p *Position) Begin(leases lease.Set) (backlog bool) {
 	}
 
 	// A newly detached type starts no later than the shared cursor, because it may have unread events
-	// before the skipped one. That happens after a rewind, if another statement reads their range of
-	// shards, or if the skipped event came from PostgreSQL's log.
+	// before the skipped one. That happens in three cases:
+	//   - The shared cursor was moved back.
+	//   - The relay reads each range of its shards with a separate statement, and the earlier events are
+	//     in another range than the skipped one.
+	//   - The skipped event came from PostgreSQL's log, and not from a read of the table.
 	for _, d := range p.detached {
 		if !d.anchored {
 			d.next, d.anchored = min(d.next, p.shared+1), true

@@ -33,9 +33,10 @@ type announcement struct {
 // readLog enqueues the events that the log has announced, and returns the delay
 // before the next poll.
 //
-// The reader loads each event's row, so it publishes only visible and pending events. It asks for
-// the events of an unseen commit again in every load. So a load that finds an event also finds the
-// earlier, unread events of the same aggregate.
+// The reader loads each event's row, so it publishes only visible and pending events. Every load asks again
+// for the events of the unseen commits, which keeps an aggregate in order. Suppose that one load misses
+// event 1, and the next finds event 2 of the same aggregate. Event 1 was committed earlier, so it is visible
+// by then, and that load finds it too.
 func (r *reader) readLog(ctx context.Context, p *plan) (delay time.Duration, err error) {
 	f := r.follower
 	if !f.following { // The reader has left the log during this poll.
@@ -49,6 +50,7 @@ func (r *reader) readLog(ctx context.Context, p *plan) (delay time.Duration, err
 		if err != nil {
 			return 0, err
 		}
+		// The zero Cursor names the reading position that the aggregate types share.
 		found.taken, _, err = r.enqueue(ctx, loaded, position.Cursor{}, p.grants)
 		if err != nil {
 			return 0, err

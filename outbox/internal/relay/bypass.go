@@ -63,14 +63,15 @@ func (b *bypass) postpone(until time.Time) {
 func (r *reader) planBypass(p *plan, stream *stream, now time.Time) {
 	s, b := r.state, &stream.bypass
 
-	// A detached type has events in the table that the reader has skipped.
+	// A detached type has events in the table that the reader has skipped. isFull says that the reader cannot
+	// fetch them, because the queue has too little room.
 	isFull := s.position.Detached(stream.kind) && !s.streams.isHalfEmpty(stream)
 	switch {
 	case !isFull, b.notBefore.IsZero(): // The wait of bypassAfter begins, or begins again.
 		b.postpone(now.Add(bypassAfter))
-	case b.from == nil && now.Before(b.notBefore):
+	case b.from == nil && now.Before(b.notBefore): // The queue is full, but it is too early for a bypass.
 		p.wakeAt(b.notBefore, now)
-	default:
+	default: // The bypass begins or widens, unless trimQueue refuses. A trimmed queue has room again.
 		isFull = !r.trimQueue(stream, now)
 	}
 	if b.from == nil {
@@ -78,6 +79,8 @@ func (r *reader) planBypass(p *plan, stream *stream, now time.Time) {
 	}
 
 	// A bypass is in progress. It ends once its scan is over and a bypassed aggregate needs more events.
+	// The scan is over when the reader has caught up with the skipped events, or cannot go on because the
+	// queue stays full or the stream backs off.
 	p.wakeAt(now.Add(bypassPoll), now)
 	isScanning := s.position.Detached(stream.kind) && !isFull && !stream.backsOff(now)
 	if b.took == 0 && !isScanning {

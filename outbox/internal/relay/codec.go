@@ -31,7 +31,8 @@ func (e *event) decode(ctx context.Context, codec handler.Codec) error {
 		return &undecodedError{err}
 	}
 
-	// e.plain and e.encoded hold the encoded payload, which is no longer needed.
+	// So far e.msg points to e.plain, the message as it was read. Both e.plain and e.encoded refer to the
+	// encoded payload. They are cleared to free its memory, and e.msg gets a copy with the decoded payload.
 	msg := *e.msg
 	msg.Payload = payload
 	e.msg, e.encoded, e.plain = &msg, msgrow.Payload{}, handler.Message{}

@@ -121,7 +121,7 @@ func (r *reader) readTable(ctx context.Context, p *plan) (delay time.Duration, e
 		if err != nil || got.torn {
 			// The read does not count, so the cursor must not move past its start.
 			r.advance(c, p, progress{last: c.after, more: true, torn: got.torn})
-			r.torn = err == nil
+			r.torn = err == nil // Without an error the read was torn, which [reader.refreshHorizon] must know.
 			return 0, err
 		}
 		r.advance(c, p, got)
@@ -129,7 +129,8 @@ func (r *reader) readTable(ctx context.Context, p *plan) (delay time.Duration, e
 		found.more = found.more || got.more
 	}
 
-	// If the table has no more events, a reader with an engine may now switch to PostgreSQL's log.
+	// A relay may be set up to find new events in PostgreSQL's log (see [follower]). If the table has no more
+	// events, its reader may now switch from polling to the log.
 	return r.follower.join(found, r.nextPollDelay(p, found)), nil
 }
 
@@ -163,6 +164,7 @@ func (r *reader) advance(c *cursor, p *plan, got progress) {
 	case now.Sub(r.publishedAt) > busyFor: // The scan takes no time away from publishing.
 		c.pace.due = now
 	default:
+		// The shared cursor looks for other aggregate types behind the backlog, see [cursorPace.skipDelay].
 		onlyType := !c.name.Own && len(s.streams.byKind) == 1
 		c.pace.due = now.Add(c.pace.skipDelay(onlyType, r.cfg.Poll))
 	}
@@ -241,7 +243,7 @@ func (r *reader) scanSpan(ctx context.Context, c *cursor, span lease.Span, p *pl
 	if found.truncated { // The next read gets the events that did not fit.
 		got.last, got.more = found.lastSeq(), true
 	}
-	got.taken, _, err = r.enqueue(ctx, found, c.name, p.grants)
+	got.taken, _, err = r.enqueue(ctx, found, c.name, p.grants) // got.heldBack keeps the count of pickFree.
 	return got, err
 }
 

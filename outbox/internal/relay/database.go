@@ -69,6 +69,7 @@ func (d database) write(ctx context.Context, b *pgx.Batch) error {
 
 // read runs a batch, and returns the server that answered. It returns an error if that server is
 // read-only, or is not the one on which the run began. The caller must then ignore the results.
+// Before a run, d.server is nil, and read makes neither check.
 func (d database) read(ctx context.Context, b *pgx.Batch) (seen durable.Server, err error) {
 	err = d.use(ctx, func(conn *pgx.Conn) error {
 		seen, err = d.readOn(ctx, conn, b)
@@ -114,7 +115,7 @@ func (d database) use(ctx context.Context, f func(*pgx.Conn) error) error {
 		return err
 	}
 	defer conn.Release()
-	err = conn.Explain(f(conn.Conn()))
+	err = conn.Explain(f(conn.Conn())) // Explain adds primary.ErrSilent if the server has stopped answering.
 	if errors.Is(err, errReadOnly) || sqlstate.Is(err, sqlstate.ReadOnly) {
 		_ = conn.Conn().Close(ctx) // The pool then replaces it.
 	}

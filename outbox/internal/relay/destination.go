@@ -91,9 +91,10 @@ func (w *deadLetterCheck) observe(e *event) {
 		return
 	}
 	place := w.own.Place(e.msg)
-	// The ordinary events may come from another outbox, so that this relay never sees one. It
-	// therefore also warns if the publisher ignores the letter's aggregate type, and sends the
-	// letter to its only place, or to that of the event type.
+	// A place is a topic, exchange, queue or endpoint. sharesPlace notices the mistake only if this relay sees
+	// ordinary events too, but those may come from another outbox. So there is a second check. A letter that
+	// goes to the place with the name of its aggregate type is taken to be routed correctly. Any other letter
+	// causes the warning if the publisher has only one place, or if the place has the name of the event's type.
 	ignoresRoute := s.isLetter && place != s.kind && (w.own.OnePlace || place == e.msg.Type)
 	shared := w.sharesPlace(s, place)
 	if ignoresRoute || shared {

@@ -17,11 +17,12 @@ type event struct {
 	aggregate blocked.Aggregate
 	size      int // size is that of its payload and headers as they are stored.
 
-	// The reader sets these fields.
+	// The reader sets these fields. The epoch of a lease rises each time a relay acquires it, so a former owner
+	// can record no result.
 	grant lease.Grant // grant is the lease of the event's shard, with the epoch that it had at the read.
 	retry bool        // retry is set if the event blocks its aggregate, and was loaded for another attempt.
 
-	// The sender uses these fields.
+	// The sender uses these fields. The blame.Judge decides whether the event or an outage has caused a failure.
 	msg     *handler.Message // msg is the message for the publisher.
 	plain   handler.Message  // plain is the message as it was read. msg points to it until a payload is decoded.
 	encoded msgrow.Payload   // encoded is a payload that the codec must still decode. Otherwise it is zero.

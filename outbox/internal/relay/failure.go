@@ -38,7 +38,8 @@ type outcome struct {
 	brokerUnavailable bool  // brokerUnavailable is set if claimsOutage is true for any such failure.
 }
 
-// noteOutage records a failure that may be an outage. [sender.slowDown] acts on it.
+// noteOutage records a failure that may be an outage. It also counts the failure in stream.searched: after
+// searchStep such failures in a row, [sender.slowDown] makes even a searching stream back off.
 func (o *outcome) noteOutage(err error) {
 	o.outage = err
 	o.stream.searched++
@@ -46,7 +47,8 @@ func (o *outcome) noteOutage(err error) {
 }
 
 // fail handles a failed event. Afterwards either its aggregate is blocked, or the reader
-// returns to the event. Both keep the later events of the aggregate back.
+// returns to the event. Both keep the later events of the aggregate back. [state.skip] does the latter:
+// it drops the event from memory, so that the reader reads it again.
 func (s *sender) fail(o *outcome, e *event, err error) {
 	switch {
 	case o.failed[e.aggregate] || errors.Is(err, errHeldBack):
@@ -55,7 +57,8 @@ func (s *sender) fail(o *outcome, e *event, err error) {
 		o.noteOutage(err)
 		s.state.skip(e)
 		if len(o.stream.queue) == 0 {
-			// The reader would bring the event back at once. With this count, the stream backs off instead.
+			// No other event is queued, so the reader would bring this one back at once. Raising the count of
+			// failures to its limit makes the stream back off instead.
 			o.stream.searched = searchStep
 		}
 	default:
@@ -98,7 +101,8 @@ func (s *sender) blockAggregate(o *outcome, e *event, err error) {
 			// There are too many suspects, so the stream backs off, and the reader then reads the event again.
 			o.outage, o.stream.searching = err, false
 		case !o.stream.judge.WorthRetrying(history):
-			// The whole broker may be down, so the next attempt is a single trial after a delay.
+			// The event waits for a part of the broker, but so many attempts have failed that the whole broker
+			// may be down. So the next attempt is a single trial after a delay.
 			o.stream.nextTrial = time.Now().Add(o.stream.backoff.NextBackOff())
 		}
 	case blame.Spend:

@@ -80,12 +80,14 @@ func (t *table) load(ctx context.Context, ids []pgtype.UUID) (found page, err er
 	return found, err
 }
 
-// loadAnnounced returns the ready events among those that PostgreSQL's log has announced, see
+// loadAnnounced returns the ready events among those that logical replication has announced, see
 // announced.go. seen tells which commits were visible. That snapshot is taken first, so the load has
 // seen every commit that the snapshot includes.
 func (t *table) loadAnnounced(ctx context.Context, ids []*pgtype.UUID) (found page, seen snapshot, err error) {
 	var last int64
 	b := &pgx.Batch{}
+
+	// The last two columns only set planner options for the next statement, so Scan skips them.
 	b.Queue(t.sql("snapshot")).QueryRow(func(row pgx.Row) error { return row.Scan(&seen.next, &seen.open, &last, nil, nil) })
 	b.Queue(t.sql("announced"), ids).Query(t.collectInto(&found))
 	found.server, err = t.query(ctx, b)

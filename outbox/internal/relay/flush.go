@@ -42,7 +42,9 @@ func (r *Relay) Flush(ctx context.Context) error {
 	}
 }
 
-// newestPending returns the highest seq up to last that a relay may publish now, or 0.
+// newestPending returns the highest seq up to last that a relay may publish now, or 0. It ignores the events
+// that wait behind a failed event of their aggregate. A quarantined event blocks them too, unless
+// [Config.Continue] is set.
 func (r *Relay) newestPending(ctx context.Context, last int64) (seq int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.env.cfg.StatementTimeout)
 	defer cancel()

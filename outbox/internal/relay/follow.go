@@ -96,9 +96,10 @@ func (f *follower) leave() {
 	f.setFollowing(false)
 }
 
-// awaitWriters takes step 2, without blocking. The horizon lists the transactions that were writing at
-// movedAt, and that list counts only if it is newer than step 1. The reader calls awaitWriters between
-// the refresh of the horizon and the read.
+// awaitWriters takes step 2, without blocking. horizon has the reader's list of the open transactions that
+// write to the outbox, and movedAt is when the reader last refreshed that list. A list from before step 1 is
+// ignored, because it may lack a transaction that has begun since. The reader calls awaitWriters after the
+// refresh, and before it reads the table.
 func (f *follower) awaitWriters(horizon *position.Horizon, movedAt time.Time) {
 	if !f.hasEngine() || !movedAt.After(f.restarted) {
 		return

@@ -15,14 +15,19 @@ import (
 // [Config.Poll].
 func (r *reader) isStillIdle(ctx context.Context) (bool, error) {
 	leasesChanged := r.noteLeases()
+
+	// A reader that can follow PostgreSQL's log (hasEngine, see follow.go) does not use this shortcut.
 	if leasesChanged || !r.pollInterval.atRest || r.follower.hasEngine() || r.remembersEvents() {
 		return false, nil
 	}
-	if r.rangeLimit.isLimited() { // The check reads the index from its start, which is too slow now.
+
+	// The reader limits its reads to short ranges after one has timed out on dead index entries (see
+	// [rangeLimit]). The check reads the index from its start, so it would be too slow as well.
+	if r.rangeLimit.isLimited() {
 		return false, nil
 	}
 
-	var last int64      // last is the sequence's last number. The horizon has its value from the last poll.
+	var last int64      // last is the sequence's last number. r.horizon.Last is that number at the last poll.
 	var unfinished bool // unfinished is set if an event is ready, or blocks its aggregate.
 	b := &pgx.Batch{}
 	b.Queue(r.sql("idle_check")).QueryRow(func(row pgx.Row) error { return row.Scan(&last, &unfinished) })

@@ -152,7 +152,7 @@ func (k *keeper) members(ctx context.Context, conn *pgx.Conn) (members [][16]byt
 	if err := pgscan.Each(ctx, conn, []any{&id}, func() { members = append(members, id) }, k.sql("members")); err != nil {
 		return nil, fmt.Errorf("look for other relays: %w", err)
 	}
-	k.term.Answered(time.Now())
+	k.term.Answered(time.Now()) // if heartbeats are answered late, the term asks for longer leases
 	return members, nil
 }
 
@@ -161,7 +161,7 @@ func (k *keeper) renew(ctx context.Context, conn *pgx.Conn) (members [][16]byte,
 	began := time.Now()
 	length := k.term.Length(began)
 	var ids []int16
-	var epochs []int64
+	var epochs []int64 // an epoch identifies one period of ownership of a lease
 	if err := conn.QueryRow(ctx, k.sql("renew"), k.owner, k.cfg.Name, length, k.cfg.Lease).Scan(&ids, &epochs, &members); err != nil {
 		return nil, fmt.Errorf("renew leases: %w", err)
 	}
@@ -212,7 +212,8 @@ func (k *keeper) release(ctx context.Context, share lease.Set) error {
 		return nil
 	}
 
-	// The leases stay idle, because the reader admits no event of a leaving lease.
+	// LeaveOutside has marked these leases as leaving, and the reader takes no event of such a lease. So they
+	// still have no events in memory, although the mutex is no longer held.
 	if err := k.db.exec(ctx, k.sql("release"), k.owner, idle.Leases().FirstShards(), idle.Epochs()); err != nil {
 		return fmt.Errorf("release leases: %w", err)
 	}
@@ -238,6 +239,8 @@ func (k *keeper) acquire(ctx context.Context, share lease.Set) error {
 	began, length := time.Now(), k.term.Current()
 	var acquired lease.Grants
 	var g lease.Grant
+
+	// After a database outage, an expired lease may belong to a live relay: see [lease.Term.MayTakeExpired].
 	err := k.db.each(ctx, []any{&g.Lease, &g.Epoch}, func() { acquired.Add(g) },
 		k.sql("acquire"), k.owner, length, wanted.FirstShards(), k.term.MayTakeExpired(began))
 	if err != nil {

@@ -45,7 +45,7 @@ func listenConnsOf(pool *pgxpool.Pool) *listenConns {
 type subscriber struct {
 	channel string     // channel is the notification channel of the relay's schema.
 	written signal     // written wakes the relay's reader.
-	hinted  signal     // hinted does the same for a hint, which is less urgent, see hint.go.
+	hinted  signal     // hinted wakes it less urgently, when another process reports a write (hint.go).
 	broken  chan error // broken has capacity 1, for the first failure of the connection.
 }
 
@@ -62,7 +62,10 @@ func (ls *listenConns) join(ctx context.Context, run *env, sub *subscriber) *lis
 		db: run.db, timeout: run.cfg.StatementTimeout, stop: stop, stopped: make(chan struct{}), unsupported: make(chan struct{}),
 		subscribers: make(map[string][]*subscriber),
 	}
-	l.db.pool = run.db.pool.Whole() // The listenConn must not wait for the statements of one schema.
+
+	// A relay's pool may be limited to its schema's share of the connections. The listenConn serves all
+	// schemas, so it uses the pool without that limit.
+	l.db.pool = run.db.pool.Whole()
 	l.add(sub)
 	ls.open = append(ls.open, l)
 	go l.run(ctx)
@@ -208,7 +211,7 @@ func (l *listenConn) checkNotifications(ctx context.Context, conn *pgx.Conn) err
 	for {
 		got, err := conn.WaitForNotification(waiting)
 		switch {
-		case err == nil && got == nil: // The pool's own OnNotification has taken it.
+		case err == nil && got == nil: // The user's pool has an OnNotification hook, which takes all notifications.
 			return errNoNotifications
 		case err == nil && got.Payload == word:
 			return nil
@@ -240,7 +243,7 @@ func (l *listenConn) listenUntilChange(ctx context.Context, conn *pgx.Conn, list
 	for {
 		got, err := conn.WaitForNotification(waiting) // An interruption leaves the connection open.
 		switch {
-		case err == nil && l.wake(got.Channel, got.Payload):
+		case err == nil && l.wake(got.Channel, got.Payload): // checkNotifications has ruled out a nil got.
 		case err == nil || waiting.Err() != nil && !conn.IsClosed():
 			return nil // a channel has lost its last subscriber, or one has joined: update the channels
 		default:

@@ -25,6 +25,7 @@ func (s *sender) slowDown(o *outcome) {
 	if o.outage == nil || o.confirmed > 0 && stream.searching {
 		return
 	}
+	// An unavailable encryption key slows the stream down too, but it is not reported as the broker's outage.
 	if !lacksKey(o.outage) {
 		s.reportOutage(stream, o.outage)
 	}

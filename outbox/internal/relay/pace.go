@@ -5,6 +5,9 @@ import "time"
 // Frequent reads shorten the delay of events, but load the database. This file balances the two:
 // pollInterval chooses the time between the reader's polls. A poll reads from one or more cursors, which
 // are positions in the table (see cursor.go). cursorPace chooses the size and the time of those reads.
+//
+// A read skips the events that the relay must hold back for now. So while a cursor crosses a backlog of such
+// events, its reads load the database but supply nothing to publish.
 
 const (
 	// quickPoll is the delay after a poll that found events. Each empty poll doubles the delay, up
@@ -55,7 +58,7 @@ func (r *pollInterval) reset() { r.delay, r.atRest = 0, false }
 // cursorPace sizes and times a cursor's next read, based on its last one.
 type cursorPace struct {
 	fit    int           // fit is how many events fit into maxRead bytes. It is 0 while events are small.
-	sparse bool          // sparse is set if most events had to wait. The next read then omits payloads.
+	sparse bool          // sparse is set if the read skipped most events. The next read then omits payloads.
 	took   time.Duration // took is the duration of the read.
 	due    time.Time     // due is the time of the next read, if the last one only skipped events.
 }

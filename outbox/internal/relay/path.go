@@ -66,8 +66,8 @@ func (r *reader) poll(ctx context.Context) (delay time.Duration, err error) {
 }
 
 // enqueue is step 2: the events that were read from the position c enter the queues of their types.
-// grants has the leases that the relay could read when it planned the poll. enqueue counts the events
-// that entered, and those that must wait.
+// A grant is one period in which this relay owns a lease, and grants has those that the relay had when it
+// planned the poll. enqueue counts the events that entered, and those that must wait.
 func (r *reader) enqueue(ctx context.Context, found page, c position.Cursor, grants *lease.Grants) (taken, heldBack int, err error) {
 	if err := r.table.awaitStandby(ctx, found); err != nil {
 		return 0, 0, err
@@ -77,13 +77,13 @@ func (r *reader) enqueue(ctx context.Context, found page, c position.Cursor, gra
 	defer s.mu.Unlock()
 	now := time.Now()
 	for _, e := range found.events {
-		e.grant = grants.Of(e.grant.Lease)
+		e.grant = grants.Of(e.grant.Lease) // so far, e.grant has named only the lease, and not the period
 		switch {
 		case !s.leases.MayAdmit(e.grant, now):
 			// The lease has expired or is being given up, so the event is dropped. In case the lease
 			// becomes usable again, the reader returns to the start of the table.
 			s.passOverLease()
-		case s.offer(c, e.ref(), now):
+		case s.offer(c, e.ref(), now): // The queue has room, and no earlier event holds this one back.
 			s.admit(e)
 			taken++
 		case !s.memory.has(e.seq): // An event in memory was taken by an earlier read, and does not wait.

@@ -18,8 +18,8 @@ type plan struct {
 	backlog  bool            // backlog is set if the table has events that the log will not announce.
 	maxDelay time.Duration   // maxDelay is the longest time that the reader may wait after this poll.
 
-	// rewindTo is the seq after which a writer may have committed events during this poll. No
-	// cursor may advance past it.
+	// A writer can commit an event with a lower seq than the reader has already seen. If that may have happened
+	// during this poll, rewindTo is the seq after which such events may lie. No cursor may advance past it.
 	rewindTo int64
 }
 
@@ -33,6 +33,8 @@ func (p *plan) wakeAt(t, now time.Time) {
 // plan decides the work of a poll. No read is in progress now, so plan also makes the moves of
 // cursors that would be unsafe during one. An example is a sweep: the periodic return to seq 0,
 // which finds the rows that an operator has made pending again.
+//
+// fromLog is set if the reader currently gets new events from the log, and not from the table.
 func (r *reader) plan(fromLog bool) *plan {
 	s := r.state
 	s.mu.Lock()
@@ -44,14 +46,21 @@ func (r *reader) plan(fromLog bool) *plan {
 	r.planRetries(p, now)
 	for _, stream := range s.streams.byKind {
 		p.wakeAt(stream.backoffUntil, now)
-		if !r.sender.ordered { // Only a publisher that keeps no order needs a bypass, see bypass.go.
+
+		// A publisher that keeps no order gets one event of each aggregate at a time, so a few aggregates can
+		// fill the queue. A bypass lets the reader skip their events for a while, see bypass.go.
+		if !r.sender.ordered {
 			r.planBypass(p, stream, now)
 		}
 	}
 
-	if !fromLog && !s.streams.anyDown() { // All types would wait while a sweep crosses the backlog of an outage.
+	// No sweep begins while a type has an outage. It would have to cross all of that type's unpublished events,
+	// and the other types would wait meanwhile.
+	if !fromLog && !s.streams.anyDown() {
 		s.position.SweepIfDue(now)
 	}
+
+	// Begin prepares the cursors, and reports whether the reader must return to events that it has passed.
 	p.backlog = s.position.Begin(p.grants.Leases())
 	p.full = s.isFull()
 	s.readerFull = p.full

@@ -17,8 +17,9 @@ import (
 // of the event's shard, under the same epoch as when it read the event. See package lease.
 
 // recordConfirmed marks the confirmed events among the results as published, normally in one
-// statement. One locked or rejected row fails that whole statement. Its events then go to
-// [recorder.markAfterRefusal], so that this row does not delay the others.
+// statement. One locked or rejected row fails that whole statement, which is called a refusal. The events
+// of the statement then go to [recorder.markAfterRefusal], so that this row does not delay the others. An
+// event of an earlier refusal goes there directly, because it could fail the common statement again.
 func (r *recorder) recordConfirmed(ctx context.Context, results []result) error {
 	together := make([]*event, 0, len(results))
 	var refusedBefore []*event

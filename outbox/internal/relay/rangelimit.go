@@ -61,7 +61,8 @@ func (r *rangeLimit) adapt(c *cursor, got progress, err error) (progress, error)
 		r.seqs = max(min(r.seqs, c.upTo-c.after)/8, minRange)
 		return progress{last: c.after, more: true}, nil
 	case !r.isLimited(), err != nil, got.torn, got.more:
-		// There is no limit, or the read has not reached the end of its range.
+		// There is no limit, or the read has not covered its range: it has failed, it was discarded because it
+		// may have missed events (torn), or it has stopped before the end (more).
 		return got, err
 	}
 

@@ -34,12 +34,13 @@ type reader struct {
 	horizon   position.Horizon
 	horizonAt time.Time // horizonAt is when the horizon was last moved.
 	behind    bool      // behind is set if the cursor that all types share has not reached the horizon.
-	torn      bool      // torn is set if the last poll must be repeated, see [reader.mayAccept].
+	torn      bool      // torn is set if the last read was dropped and must be repeated, see [reader.mayAccept].
 
 	// polledLeases are the leases that the relay had at the start of its last poll.
 	polledLeases lease.Set
 
-	// publishedAt is when a poll last found a batch of finished events.
+	// publishedAt is when a poll last found that the relay had finished a whole batch of events. If that is
+	// recent, [reader.advance] treats the relay as busy.
 	publishedAt time.Time
 }
 
@@ -149,8 +150,11 @@ func (r *reader) wakeDelay() time.Duration {
 }
 
 // nextPollDelay returns the delay after a poll that has read the table or the log. If more events follow,
-// the next poll starts at once. The exception is a poll that has only skipped the backlog of a type that
-// has fallen behind: the reader then waits, at most until the time that [reader.advance] has set.
+// the next poll starts at once.
+//
+// There is one exception. An aggregate type that has fallen behind is "detached": it has a cursor of its own,
+// and the shared cursor skips its rows. If a poll has then taken no event, the reader waits, to leave time for
+// publishing. It waits at most until the time that [reader.advance] has set for a cursor's next read.
 func (r *reader) nextPollDelay(p *plan, found progress) time.Duration {
 	s := r.state
 	s.mu.Lock()

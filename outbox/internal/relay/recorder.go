@@ -92,7 +92,8 @@ func (r *recorder) isUrgent() bool {
 
 // toRetry returns the results that the recorder must write again after an error. If the database
 // has refused a row (see refused.go), and the relay is giving up that row's lease, toRetry drops the result.
-// Retrying it would delay the handover, so the next owner publishes the event again.
+// A retry would delay the handover of the lease. The row stays pending, so the next owner publishes the
+// event again.
 func (r *recorder) toRetry(results []result, cause error) (unrecorded []result) {
 	if cause == nil {
 		return nil
@@ -105,7 +106,7 @@ func (r *recorder) toRetry(results []result, cause error) (unrecorded []result) 
 		e := res.event
 		leaseEnds := s.stopped || !s.leases.Keeps(e.grant.Lease)
 		switch {
-		case e.recorded:
+		case e.recorded: // The error concerns other results, and this one needs no further write.
 		case refused && leaseEnds:
 			r.counters.stale.Add(1)
 			s.finish(e)
@@ -176,7 +177,7 @@ func (r *recorder) writeFailure(ctx context.Context, res result) (row failedRow,
 	defer s.mu.Unlock()
 	s.finish(e)
 	switch {
-	case !found, row.quarantined && r.cfg.Continue:
+	case !found, row.quarantined && r.cfg.Continue: // With Continue, a quarantined event blocks nothing.
 		s.blocked.Release(e.ref())
 	case row.quarantined:
 		s.blocked.Quarantine(e.ref(), row.leaseAttempts)

@@ -36,8 +36,8 @@ type Relay struct {
 	// reportSetup logs a missing Citus set-up only once, although Ready and reopen repeat the check.
 	reportSetup sync.Once
 
-	// EndAttempts cancels the context attempts, and with it all present and future attempts to publish.
-	// A semel.Service calls it during its shutdown.
+	// attempts is a context that bounds all attempts to publish. EndAttempts cancels it, which ends the
+	// present attempts and all future ones. A semel.Service calls EndAttempts during its shutdown.
 	attempts    context.Context //nolint:containedctx // It is a signal for all runs.
 	EndAttempts context.CancelFunc
 }
@@ -93,7 +93,10 @@ func (r *Relay) Run(ctx context.Context) error {
 		return fmt.Errorf("start relay: %w", err)
 	}
 	self := r.newMember()
-	defer self.activity.Attend(nil)() // This records the relay's start now, and its shutdown on return.
+
+	// Attend records the relay's start now, and the function that it returns records the shutdown. Its
+	// argument is a consumer's source, which a relay does not have.
+	defer self.activity.Attend(nil)()
 	for outbox != nil {
 		r.newRun(outbox, self).publish(ctx, r.attempts)
 		outbox = r.reopen(ctx)

@@ -28,7 +28,7 @@ const (
 )
 
 // reloader finds the blocked aggregates in the table. A row blocks its aggregate while it waits for
-// a retry, or is in quarantine without [Config.Continue].
+// a retry. It also does so in quarantine, unless [Config.Continue] lets the later events pass.
 //
 // When the relay gains a lease, the reloader loads its blocks before the reader takes any of its
 // events. Otherwise an event could overtake one that failed under the previous owner. It also loads
@@ -105,6 +105,8 @@ func (r *reloader) readRows(ctx context.Context, span lease.Span, grants *lease.
 		case known && further[a.Kind] < maxBlockRows:
 			further[a.Kind]++
 		case known, found.Incomplete[a.Kind], blocks[a.Kind] >= r.cfg.MaxBlocked, len(found.ByAggregate) >= room:
+			// The type has too many further rows or too many blocks, or the room for all types is used up.
+			// Incomplete tells package blocked that the table may have blocks that this load lacks.
 			found.Incomplete[a.Kind] = true
 		default:
 			found.ByAggregate[a] = last.block(grants)

@@ -11,7 +11,11 @@ type result struct {
 	event *event
 	err   error         // err is nil if the broker has confirmed the event.
 	delay time.Duration // delay is the time until the next attempt.
-	age   time.Duration // age is how long the event was at fault before this first recorded failure, or 0.
+
+	// Failures that look like an outage spend no attempt at first, so the row does not record them. age is how
+	// long the event has been blamed for such failures, and counts towards [Config.MaxAge]. It is 0 if the row
+	// already records a failure.
+	age time.Duration
 }
 
 // delaysOthers reports whether later events of the aggregate wait for this result. They do if the event

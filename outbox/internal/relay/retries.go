@@ -43,8 +43,9 @@ func (r *reader) planRetries(p *plan, now time.Time) {
 
 // limitRetries returns a random subset of the heads. Retries often hang until their timeout.
 // Without a limit they would occupy the memory, the queues and the publisher, and new events would
-// wait. So retries get half of maxBytes. Each type may have one batch of them, or half of the
-// concurrent attempts of a publisher that keeps no order. The caller holds state.mu.
+// wait. So retries get half of maxBytes, and each aggregate type may have one batch of them in memory. If the
+// publisher keeps no order, a type's limit is instead half of the events that it may have in flight. The
+// caller holds state.mu.
 func (r *reader) limitRetries(heads []blocked.Event) []blocked.Event {
 	inMemory, size := make(map[string]int), 0
 	for _, e := range r.state.memory.bySeq {
@@ -137,10 +138,13 @@ func (r *reader) readRetries(ctx context.Context, p *plan) error {
 	now := time.Now()
 	for _, e := range found.events {
 		delete(missing, e.id)
+
+		// A grant is one period in which this relay owns a lease. The event gets the grant that the relay had
+		// when it planned this poll.
 		e.grant, e.retry = p.grants.Of(e.grant.Lease), true
 		switch {
 		case !s.leases.MayAdmit(e.grant, now): // The event's lease has expired, or is being given up.
-			s.passOverLease()
+			s.passOverLease() // The event is dropped, so the reader starts over at seq 0.
 		case s.blocked.IsHead(e.ref()) && !s.memory.has(e.seq) && !s.stopped:
 			s.admit(e)
 		}

@@ -59,8 +59,10 @@ func (f *eventRow) scan(rows pgx.Rows) error {
 	return rows.Scan(f.targets[:]...)
 }
 
-// event builds the event of the scanned row. text has the raw bytes of the row's columns. The event's
-// grant names only its lease so far. The reader adds the epoch under which the relay owns that lease.
+// event builds the event of the scanned row. text has the raw bytes of the row's columns.
+//
+// The event's grant is left incomplete: it names only the lease that covers the event's shard. The reader
+// later adds the epoch, the number that tells this relay's period of owning that lease from other periods.
 func (f *eventRow) event(text [][]byte, interner interner) *event {
 	e := &event{seq: f.seq, id: f.id, grant: lease.Grant{Lease: lease.Of(f.shard)}, size: len(f.payload)}
 	for _, value := range f.values {
@@ -90,7 +92,7 @@ func (f *eventRow) event(text [][]byte, interner interner) *event {
 	if f.attempts > 0 {
 		e.plain.Headers = append(e.plain.Headers, handler.Header{Name: HeaderAttempt, Value: []byte(strconv.Itoa(f.attempts + 1))})
 	}
-	e.msg = &e.plain
+	e.msg = &e.plain // The publisher gets msg. If the payload must be decoded, the sender replaces msg.
 	return e
 }
 

@@ -13,10 +13,13 @@ import (
 // maxBytes limits the size of the events in memory. The reader waits above it.
 const maxBytes = 64 << 20
 
-// state is shared by the keeper, the reader, the sender and the recorder. One mutex guards its
-// parts, because the order of events depends on changing them together. For example, when the
-// sender drops an unpublished event, the reader's position must go back to it in the same step.
-// Otherwise the reader could take a later event of that aggregate first.
+// state is shared by the four components of a relay. The keeper acquires and renews the leases. The reader
+// reads events from the table in the order of seq, their number from the outbox's sequence. The sender
+// publishes them, and the recorder writes the results to the table.
+//
+// One mutex guards the parts of state, because the order of events depends on changing them together. For
+// example, when the sender drops an unpublished event, the reader's position must go back to it in the same
+// step. Otherwise the reader could take a later event of that aggregate first.
 //
 // The methods of state make such combined changes. Their caller holds mu.
 type state struct {
@@ -56,8 +59,8 @@ func (s *state) gain(grants *lease.Grants, deadline time.Time) {
 	s.wakeReader.send()
 }
 
-// giveUp removes leases. The database rejects the results of their events in memory,
-// because the next owner has a higher epoch.
+// giveUp removes leases. Their events may still be in memory. But the epoch of a lease rises with each
+// new owner, and the database rejects a result that is written under an older epoch.
 func (s *state) giveUp(leases lease.Set) {
 	if leases == 0 {
 		return
@@ -89,6 +92,7 @@ func (s *state) offer(c position.Cursor, e blocked.Event, now time.Time) bool {
 	}
 	// After the sequence was lowered, another event may have this seq. It must leave memory first.
 	room := known == nil && len(stream.queue) < s.streams.capacity && !stream.backsOff(now)
+	// If the event must wait, Offer also notes its seq, so that the reader returns to it.
 	return s.position.Offer(c, e.Aggregate.Kind, e.Seq, room)
 }
 

@@ -9,8 +9,9 @@ import (
 
 // stoppedTypes tells operators about stopped aggregate types, in the log and as a pause in the activity
 // tables. An aggregate is blocked while it waits behind a failed event, and the relay keeps each such
-// aggregate in memory. So when a type has MaxBlocked of them, it stops: the reader takes no new events
-// of that type until the number has fallen. Only the reader uses stoppedTypes.
+// aggregate in memory. So when a type has MaxBlocked of them, that type stops. The relay's reader,
+// which polls the outbox, then takes no new events of the type until the number has fallen. Only the reader
+// uses stoppedTypes.
 type stoppedTypes struct {
 	*env
 	activity *activity.Recorder
@@ -29,7 +30,8 @@ func (st *stoppedTypes) update(s *state) {
 		st.ends[kind] = st.activity.Pause(activity.MaxBlocked, kind, cause)
 	}
 	for _, kind := range resumed {
-		s.position.Revisit(kind, 1) // The reader has ignored this type, so it returns to the start of the table.
+		// The reader has passed over the events of this type, so it reads them again from sequence number 1.
+		s.position.Revisit(kind, 1)
 		st.ends[kind]()
 		delete(st.ends, kind)
 	}

@@ -41,9 +41,9 @@ type stream struct {
 	backoff      *backoff.ExponentialBackOff
 	backoffUntil time.Time
 
-	// After a failure that may be an outage, the failed event is a suspect, and the stream
-	// searches: it tries other aggregates. Their results tell the judge whether the event or the
-	// broker is at fault.
+	// judge decides whether an event or the broker is at fault for a failure. While that is unclear, the
+	// failed event is a suspect, and the stream searches: it tries other aggregates, whose results give
+	// the judge its evidence.
 	judge     blame.Judge
 	searching bool
 	searched  int       // searched counts the suspects' failures since the last backoff or confirmation.
@@ -167,8 +167,9 @@ func (ss *streams) running() (n int) {
 	return n
 }
 
-// anyDown reports whether the broker is down for any type: its breaker is not closed, and it does
-// not search. A type without a recent backoff does not count, because it has no events to try.
+// anyDown reports whether the broker is down for any type, which means that the type's breaker is not
+// closed. A type that still searches does not count, because only some of its events may be at fault. Nor
+// does a type without a recent backoff, because it has no events to try.
 func (ss *streams) anyDown() bool {
 	const triedWithin = time.Minute
 	for _, s := range ss.byKind {

@@ -69,7 +69,7 @@ func openTable(ctx context.Context, env *env) (*table, error) {
 		return nil, fmt.Errorf("the outbox table was replaced and uses the sequence %[1]s, but relays read %[2]s: "+
 			"run ALTER SEQUENCE %[2]s RENAME TO outbox_seq_before_%[3]d; ALTER SEQUENCE %[1]s RENAME TO outbox_seq_seq", found.otherSequence, own, id.oid)
 	}
-	t.env, t.identity = env.on(id.server), id
+	t.env, t.identity = env.on(id.server), id // From now on, t.db.read fails if another server answers.
 	return t, t.checkSequence(ctx)
 }
 
@@ -156,6 +156,7 @@ func (t *table) sendAndIdentify(ctx context.Context, b *pgx.Batch) (id identity,
 }
 
 // compare returns errTableChanged if id has another table or sequence than the start of the run.
+// It need not compare the server, because [database.read] has done that.
 func (t *table) compare(id identity) error {
 	switch {
 	case id.oid != t.identity.oid:
