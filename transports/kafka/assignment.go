@@ -182,6 +182,8 @@ func (a *assignment) startAt(committed int64, ownerState string) (suspected bool
 		return false
 	}
 	a.tracker.next, a.proof.offset, a.ownerState = committed, committed, ownerState
+
+	// Only a Semel source writes these two states. Any other commit comes from an operator or another client.
 	a.proof.resumes = ownerState == ownerRunning || ownerState == ownerDrained
 	if ownerState != ownerRunning {
 		return false
@@ -229,7 +231,7 @@ func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) 
 		// If records before the first one are missing, the commit stays before that gap. The next owner must
 		// see the same gap until the database has recorded it.
 		if expected != unknown && expected < first {
-			a.proof.committable.offset = kgo.EpochOffset{Epoch: -1, Offset: expected}
+			a.proof.committable.offset = kgo.EpochOffset{Epoch: -1, Offset: expected} // -1: the epoch is unknown
 		}
 	}
 	if expected == unknown { // the group has no commit, so the first record is the start
@@ -237,15 +239,15 @@ func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) 
 		a.member.proofs.proveSoon()
 	}
 	a.topicID = id
-	a.proof.landmarks.offer(f.Records[0])
-	a.suspects.logEnds(f.HighWatermark)
+	a.proof.landmarks.offer(f.Records[0]) // its hash may later reveal a recreated topic: see landmark.go
+	a.suspects.logEnds(f.HighWatermark)   // a crashed owner cannot have had records beyond the log's end
 	for i, r := range f.Records {
 		if foreign != nil && foreign[i] {
 			a.tracker.skip(r, i == len(f.Records)-1)
 			continue
 		}
 		e := a.tracker.take(r)
-		e.delivered = a.suspects.covers(r.Offset)
+		e.delivered = a.suspects.covers(r.Offset) // a suspect goes to the sink as a redelivery
 		if r.Attrs.IsControl() {
 			a.tracker.settle(e) // lets the commit pass the end of a transaction
 			continue
@@ -328,6 +330,8 @@ func (a *assignment) position(all bool) (point commitPoint, ok bool) {
 	case !ok && a.pinned: // No record was fetched, so the next owner must suspect none.
 		point, ok = commitPoint{offset: kgo.EpochOffset{Epoch: -1, Offset: a.tracker.next}, owner: ownerDrained}, true
 	case a.ended && a.inFlight == 0 && a.suspects.over(point.offset.Offset):
+		// This is a clean handover. If suspects of an earlier crash lay ahead, the state would stay
+		// ownerRunning, so that the next owner suspects them too.
 		point.owner = ownerDrained
 	}
 	changed := point.owner != a.ownerState || point.passed.records > a.tracker.committed.records

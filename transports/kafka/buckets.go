@@ -84,7 +84,7 @@ func (f *filter) findForeign(records []*kgo.Record, id topicID) (foreign []bool,
 	owned := f.buckets.owned()
 	f.foreign = f.foreign[:0]
 	for _, r := range records {
-		bucket := owned.First // a transaction marker counts as owned, because the assignment skips it itself
+		bucket := owned.First // a transaction marker has no bucket; it counts as owned, but is never delivered
 		if !r.Attrs.IsControl() {
 			bucket, err = f.bucketOf(r, id)
 		}
@@ -108,7 +108,7 @@ func (f *filter) bucketOf(r *kgo.Record, id topicID) (bucket int, err error) {
 			err = fmt.Errorf("Buckets.Of panicked with a value of type %T\n%s", value, debug.Stack())
 		}
 	}()
-	fill(&f.message, r, id, false)
+	fill(&f.message, r, id, false) // false is the value of Origin.Redelivered
 	bucket = f.buckets.Of(&f.message)
 	if bucket < 0 || bucket >= f.buckets.Count {
 		return 0, fmt.Errorf("Buckets.Of returned %d, but must return a bucket from 0 to %d for every record", bucket, f.buckets.Count-1)

@@ -35,7 +35,7 @@ const (
 // The commits of the source's own group have no room for a checkpoint. Older versions recognize a
 // running owner only by its exact metadata, and take any addition for another consumer's name.
 //
-// Only the prover's goroutine uses checkpoints.
+// Only one goroutine uses checkpoints: that of the [prover], which writes the rows of partition_offsets.
 type checkpoints struct {
 	client *kgo.Client
 	report *report
@@ -108,6 +108,8 @@ func (cs *checkpoints) parse(metadata, topicID string) mark {
 	case ofDatabase == cs.identity:
 		return mark{own: c}
 	case lostcommits.SameConsumer(ofDatabase, cs.identity) && c.Offset > c.First:
+		// The checkpoint is of another database. It counts only if its row has advanced there, because otherwise
+		// it covers no record that the present database could lack.
 		return mark{foreign: c.Offset}
 	}
 	return mark{}

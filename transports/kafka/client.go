@@ -14,7 +14,7 @@ const (
 	connectTimeout = 10 * time.Second
 
 	// requestTimeout is the time that the client adds to a request's own timeout. It also bounds the
-	// requests for checkpoints (checkpoints.go) and landmarks (landmark.go).
+	// requests for checkpoints (checkpoints.go), and those that detect a recreated topic (landmark.go).
 	requestTimeout = 10 * time.Second
 
 	// fetchBytes limits one fetch from one broker.
@@ -38,7 +38,9 @@ func newClient(ctx context.Context, m *member, opts []kgo.Opt) (*kgo.Client, err
 		kgo.ConsumerGroup(m.source.config.Group),
 		kgo.ConsumeTopics(),
 		kgo.DisableAutoCommit(),
-		kgo.KeepControlRecords(), // otherwise commits stop before the end of a transaction
+		// A producer's transaction ends with a control record, which has an offset. The source must see that
+		// record, or the group's committed offset would stop before it.
+		kgo.KeepControlRecords(),
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, p map[string][]int32) { m.assigned(ctx, p) }),
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, p map[string][]int32) { m.revoked(p) }),
 		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, p map[string][]int32) { m.lost(p) }),

@@ -16,8 +16,8 @@ import (
 
 const (
 	commitInterval = 500 * time.Millisecond
-	// commitTimeout is long because a commit that timed out may still reach the
-	// broker after a later one.
+	// commitTimeout is long, so that commits rarely time out. A commit that has timed out may still reach the
+	// broker after a later one, and would then move the offset back.
 	commitTimeout = time.Minute
 	// recommitDelay is how long an unanswered commit may still arrive and move
 	// the offset back. After this delay all offsets are committed again.
@@ -25,8 +25,9 @@ const (
 )
 
 // committer commits settled offsets to Kafka, periodically and on demand. An offset is settled when
-// the sink has finished all earlier records. If the sink also keeps offsets in its database, they must
-// be written there first: see prover.go. The committer uses one goroutine, so commits stay in order.
+// the sink, usually an inbox, has finished all earlier records. If the sink also keeps offsets in its
+// database, they must be written there first: see prover.go. The committer uses one goroutine, so commits
+// stay in order.
 type committer struct {
 	member *member
 

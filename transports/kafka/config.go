@@ -43,7 +43,8 @@ type SourceConfig struct {
 
 	// AutoRecover makes the source read lost messages again as soon as it notices that the
 	// inbox's database has lost commits. Their events and calls are then made again. One
-	// process with this setting decides for its whole group. It does not decide on a topic with a new id.
+	// process with this setting decides for its whole group. But if a topic has a new id, and the source
+	// cannot tell whether it was recreated, an operator must still decide.
 	//
 	// By default the source pauses until an operator runs semel recover.
 	AutoRecover bool

@@ -8,13 +8,15 @@ import (
 )
 
 // This file finds the records that Kafka has deleted before they were fetched. The prover (prover.go)
-// stores each partition's offset in the sink's database. It reports deleted records in the transaction
-// that moves the stored offset past them, and so before the commit to Kafka passes them.
+// stores each partition's offset in the consumer's database. It reports deleted records in the transaction
+// that moves the stored offset past them, and so before the commit to Kafka passes them. If the consumer
+// stores no offsets, the prover is off, and this file notes nothing.
 
 // deletions holds the deleted offsets of a partition that are not reported yet, in order.
 type deletions []lostcommits.Range
 
-// add appends a range, or extends the last one if both begin at the same offset.
+// add appends a range, or extends the last one if both begin at the same offset. That happens if Kafka goes on
+// deleting while the source fetches nothing: for example, one check finds 100 to 200, and the next 100 to 300.
 func (d *deletions) add(from, to int64) {
 	if last := len(*d) - 1; last >= 0 && (*d)[last].From == from {
 		(*d)[last].To = to

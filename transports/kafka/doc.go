@@ -13,19 +13,21 @@
 //
 // # Guarantees of the source
 //
+// A record is settled when the inbox has committed its outcome.
 // For each partition, the source commits the lowest unsettled offset. If all
 // fetched records are settled, it commits the highest offset plus one. A commit
 // therefore never passes an unsettled record, and offset gaps from compaction
 // or transactions cause no delay.
 //
-// The source commits every half second, at the end of an assignment, and when
-// half a window is ready to commit. It sends one commit at a time, and a lower
-// offset only to read lost commits again.
-//
 // The window (SourceConfig.WindowRecords and WindowBytes) limits the records
 // that are fetched but not committed. It can overshoot by one fetch. The
 // partitions of a source share the window evenly. If a partition's share is
 // full, fetching stops until half of it is free.
+//
+// The source commits every half second, at the end of an assignment, and when
+// half a window is ready to commit. It sends one commit at a time. It commits a
+// lower offset only to read a partition again: after lost commits, in a log that ends
+// before the committed offset, or in a recreated topic. The sections below describe these cases.
 //
 // # Not guaranteed
 //
@@ -36,8 +38,9 @@
 // counts the loss (SourceStats.RecordsLost). If the inbox keeps its offsets, as
 // described under Lost commits, semel check also reports their place until an
 // operator runs semel recover -accept. The count is an upper bound, because an
-// offset may hold no message, or one of another database. Records that the group
-// skips by a move or by its start position are not reported.
+// offset may hold no message, or a message for another database (see [Buckets]). The source
+// does not report records that are skipped because the group's offsets were moved, or
+// because they lie before its start position.
 //
 // After an unclean leader election or in a recreated topic, the log may end
 // before the committed offset. To skip nothing, the source then reads the
@@ -56,16 +59,19 @@
 // to the deleted topic, and reads the new one from its start. But a topic can also get a new id and keep its
 // records, so the source first compares one record. If it cannot, the group pauses for semel recover.
 //
-// The source keeps a commit without a source's metadata, such as an operator's, and one that was
-// mirrored from another cluster. If the former topic's cluster is not on record, the source keeps the
-// commit too, and logs an error.
+// In these cases, the source compares no record, and continues at the committed offset:
+//
+//   - The commit lacks the metadata that a source writes, as an operator's commit does.
+//   - The commit was mirrored from another cluster.
+//   - The database does not know the former topic's cluster. The source then logs an error.
 //
 // A copy of a topic looks recreated if it keeps the cluster's id and the commits' metadata, but not
 // the records' times and offsets. Its records without an id would take effect again, so set the group's offsets with Kafka's tools.
 //
-// That check needs topic ids and the table partition_offsets, but not the second group that Lost
-// commits describes. Without them, as in shadow mode or without an inbox, the source skips the new
-// records before that offset. To prevent this, stop the group before you delete its topic.
+// The check for a deleted topic's commit needs topic ids and the table partition_offsets. It does not
+// need the second group that Lost commits describes. If the source cannot make the check, as in shadow
+// mode or without an inbox, it skips the new topic's records before the committed offset. To prevent
+// this, stop the group before you delete its topic.
 //
 // The source does not report the unread records of a deleted topic.
 //
@@ -190,9 +196,9 @@
 //
 // # Azure Event Hubs
 //
-// Event Hubs throttles offset commits at 4 a second for a partition, or 2 by one report. A busy
-// source makes 4, half of them to its second group, and no setting lowers that. It makes more if half of
-// its window fills within 500 ms, so raise WindowRecords and WindowBytes then. We have not run
+// Event Hubs throttles offset commits at 4 a second for a partition; one report says that the limit is 2.
+// A busy source makes 4, half of them to its second group, and no setting lowers that. It makes more if
+// half of its window fills within 500 ms, so raise WindowRecords and WindowBytes then. We have not run
 // Semel on Event Hubs.
 //
 // # Timestamps

@@ -33,7 +33,7 @@ func (k *knownTopics) add(topic string) (isNew bool) {
 }
 
 // warnOfHistory warns if a new group starts at old records. The poll loop calls it after the first
-// fetch of a partition without a commit.
+// fetch of a partition without a commit, and only if that fetch has records.
 func (m *member) warnOfHistory(ctx context.Context, p partition, f *kgo.FetchPartition) {
 	first := f.Records[0]
 	isOld := hasPlausibleTime(first) && time.Since(first.Timestamp) > historyAge

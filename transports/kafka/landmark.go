@@ -19,7 +19,8 @@ import (
 // table partition_offsets keeps the hash of a recent record, its landmark. A recreated topic has
 // another record at that offset.
 
-// landmarks chooses the landmarks of an assignment. It hashes at most one record for each write of the row.
+// landmarks chooses the landmarks of an assignment, which is one period in which this process owns a
+// partition. It hashes at most one record for each write of the row.
 type landmarks struct {
 	// passed is the landmark that the row gets. next is the candidate to replace it: a fetched record, which
 	// becomes passed once the partition's settled offset is beyond it. A zero Hash means none.
@@ -33,7 +34,8 @@ func (l *landmarks) offer(r *kgo.Record) {
 	}
 }
 
-// before returns the latest landmark before offset, or the zero value.
+// before returns the landmark to store with offset, or the zero value. It also changes l: if the candidate
+// lies before offset, it becomes that landmark, and offer can then take a new candidate.
 func (l *landmarks) before(offset int64) lostcommits.Landmark {
 	if l.next.Hash != 0 && l.next.Offset < offset {
 		l.passed, l.next = l.next, lostcommits.Landmark{}
@@ -63,7 +65,9 @@ func examine(ctx context.Context, client *kgo.Client, p partition, committed int
 		return compareRecord(ctx, client, p, former)
 	case end[p] < committed: // the former log has reached the committed offset, and this one has not
 		return lostcommits.OtherLog, nil
-	case first[p] >= v.Offset: // no record before the stored offset is left, so continuing skips none
+	case first[p] >= v.Offset:
+		// The log has no record before the stored offset. Even if the topic was recreated, continuing at that
+		// offset skips nothing, so the log may count as the same.
 		return lostcommits.SameLog, nil
 	case former.Hash == 0:
 		return compareAge(ctx, client, p, first[p], v)

@@ -16,6 +16,9 @@ import (
 // fetches it (poll.go), and the assignment of its partition delivers it (assignment.go). Once the sink
 // has settled the record, the prover writes its offset to the database (prover.go). The committer then
 // commits that offset to Kafka (commit.go).
+//
+// The sink is the receiver of the deliveries, usually an inbox. It settles a record once that record may be
+// acknowledged. An assignment is one period in which this member owns a partition.
 
 // shutdownTimeout bounds the last write of offsets to the database, the last commit and leaving the
 // group, each separately. An unavailable broker or database must not block shutdown.
@@ -149,7 +152,7 @@ func (m *member) run(ctx context.Context) {
 	m.mu.Unlock()
 	m.deliverLoops.Wait()
 	m.inFlight.Wait()
-	m.polls.without(func() {
+	m.polls.without(func() { // no poll or restart can replace an assignment while this function runs
 		for _, a := range m.all() {
 			a.end() // the last commit can then tell the next owner that no record is in flight
 		}

@@ -57,8 +57,9 @@ func fill(m *handler.Message, r *kgo.Record, id topicID, redelivered bool) {
 	m.ReadHeaders()
 }
 
-// position returns a record's Origin.Position. It formats the topic id as
-// Kafka's tools do.
+// position returns a record's Origin.Position, which names its topic id, partition and offset. It formats the
+// topic id as Kafka's tools do. If the broker sends no topic ids, id is zero and the record has no position,
+// because a recreated topic would use the same offsets again.
 func position(id topicID, partition int32, offset int64) string {
 	if id == (topicID{}) {
 		return ""

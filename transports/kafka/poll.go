@@ -8,12 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// pollRecords is the most records of one poll. The source checks the window only after it has queued a
-// fetch, so this also limits how far it can exceed [SourceConfig.WindowRecords].
+// pollRecords is the most records of one poll. [SourceConfig.WindowRecords] limits the records that the source
+// holds, but the source checks that limit only after it has queued a fetch. So pollRecords also bounds the
+// excess.
 const pollRecords = 1000
 
-// poll passes fetched records to the assignments until ctx ends. A blocked sink
-// does not delay it.
+// poll passes fetched records to the assignments until ctx ends. An [assignment] is one period in which this
+// member of the group owns a partition. It queues the records, and its own goroutine delivers them to the
+// sink, which is usually an inbox. So a blocked sink does not delay poll.
 func (m *member) poll(ctx context.Context) {
 	defer m.polls.close()
 	for ctx.Err() == nil {
@@ -45,6 +47,8 @@ func (m *member) routeFetch(ctx context.Context, topic *kgo.FetchTopic, f *kgo.F
 	if a == nil {
 		return // partition lost: the new owner fetches these records
 	}
+
+	// If several databases share the topic, foreign marks the records that belong to the others.
 	foreign, err := m.filter.findForeign(f.Records, topic.TopicID)
 	if err != nil {
 		m.fail(err)
@@ -54,6 +58,9 @@ func (m *member) routeFetch(ctx context.Context, topic *kgo.FetchTopic, f *kgo.F
 		// fetch nor a later one of the same poll may move the offset past it.
 		return
 	}
+
+	// expected is the offset at which the fetch should have begun. lost counts the records from there on that
+	// Kafka has deleted. ok is false if the fetch begins before expected, which means that the log was rewound.
 	expected, lost, ok := a.enqueue(f, topic.TopicID, foreign)
 	if !ok {
 		m.source.health.rewound()
@@ -67,7 +74,7 @@ func (m *member) routeFetch(ctx context.Context, topic *kgo.FetchTopic, f *kgo.F
 		}
 		_, lost, _ = a.enqueue(f, topic.TopicID, foreign)
 	}
-	if expected == unknown {
+	if expected == unknown { // the first fetch of a partition without a commit, which may begin at very old records
 		m.warnOfHistory(ctx, p, f)
 	}
 	if lost > 0 {

@@ -33,7 +33,7 @@ type startRule struct {
 	// Relative is added to the offset that At names.
 	Relative int64
 
-	// Lookback is set for a kgo.LookbackOffset.
+	// Lookback is set for a kgo.LookbackOffset, which starts some time before the partition's newest record.
 	Lookback string
 
 	// byTime is set for an offset that was made by AfterMilli.
@@ -114,8 +114,10 @@ func (m *member) pinStarts(ctx context.Context, offsets map[string]map[int32]kgo
 	}
 	for p, b := range bounds {
 		offset, ok := m.startRule.position(b)
+		// A partition that was created during this Run has only new records, so it is read from its first one.
+		// The exception is a start at a fixed time, which applies to such a partition too.
 		if m.wasAdded(p) && !m.startRule.byTime {
-			offset, ok = b.first, true // The partition is newer than this Run, so no record may be skipped.
+			offset, ok = b.first, true
 		}
 		if a := m.assignment(p); a != nil && ok {
 			a.pin(offset)
@@ -123,7 +125,7 @@ func (m *member) pinStarts(ctx context.Context, offsets map[string]map[int32]kgo
 		}
 	}
 	m.commits.commitSoon()
-	m.proofs.proveSoon()
+	m.proofs.proveSoon() // the prover writes offsets to the sink's database, to notice lost commits: see prover.go
 	return offsets, nil
 }
 

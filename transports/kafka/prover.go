@@ -14,7 +14,8 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// This file notices commits that the sink's database has lost (ADR 20).
+// This file notices commits that the sink's database has lost (ADR 20). The terms sink, settled and
+// assignment are defined in member.go.
 //
 // The prover writes each settled offset to the partition's row in the table partition_offsets. That
 // write "proves" the offset: if the row survives a failover, so do the effects of all earlier records.
@@ -305,7 +306,8 @@ func (a *assignment) progress() (p lostcommits.Progress, position commitPoint, o
 	}
 	// In a recreated topic, the group's commit may belong to the former topic. Records of other databases
 	// (see [Buckets]) settle without a delivery, but must not advance the row until the source has
-	// replaced that commit.
+	// replaced that commit. So the row advances only once a verdict has allowed deliveries, and the last
+	// commit has an owner state: the note in its metadata that says whether the owner is still running.
 	hasBegun := a.proof.admits() && a.ownerState != ""
 	if settled, moved := a.tracker.position(); moved && hasBegun {
 		p.Offset, position = settled.offset.Offset, settled
@@ -323,8 +325,9 @@ func (a *assignment) loaded(topicID string, found mark) {
 	if topicID == "" {
 		return
 	}
-	// The topic may have been recreated since the assignment got its offsets. So the id under which it got
-	// them comes first, and the checkpoint of a topic with another id does not count.
+	// The argument topicID is the topic's present id. If the topic was recreated a moment ago, the
+	// assignment's offsets belong to the former id. So the id of its latest fetch, or else that of the
+	// assignment that it has replaced, takes precedence. A checkpoint under another id does not count.
 	a.proof.topicID = cmp.Or(a.topicID.String(), a.proof.inheritedID, topicID)
 	if a.proof.topicID != topicID {
 		found = mark{}

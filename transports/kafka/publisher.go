@@ -174,7 +174,7 @@ func (p *Publisher) publish(ctx context.Context, msgs []*handler.Message, topics
 	}
 	for i, err := range c.errs {
 		if err != nil && handler.IsBrokerDown(err) {
-			p.leaders.doubt(topics[i])
+			p.leaders.doubt(topics[i]) // later calls then check which partitions of this topic lack a leader
 		}
 	}
 	return c.errs
@@ -287,7 +287,9 @@ func (c *publishing) round(ctx context.Context, indexes []int, mode lockMode) (r
 		}
 		c.errs[i] = errUnanswered
 		sent++
-		risky = !c.limits.admit(r)
+		risky = !c.limits.admit(r) // admit reports whether the record is certainly small enough
+		// If earlier calls have left unanswered records of this key, this record now follows them. Their retries
+		// must then be written again, so that they come last.
 		c.lateAnswers.ForgetKey(c.msgs[i], r.Topic)
 		c.client.Produce(ctx, r, func(r *kgo.Record, err error) { answers <- answer{i, r, err} })
 	}
@@ -427,8 +429,11 @@ func publishError(msg *handler.Message, err error) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return err
 	}
+	// A refusal is a broker's answer that the client does not retry. Unless it is about the client itself, this
+	// record may have caused it, and the same holds for CorruptMessage. So these errors are not marked as
+	// BrokerDown, with which a relay would retry the event without limit.
 	if isRefusal(err) && !isClientError(err) || errors.Is(err, kerr.CorruptMessage) {
-		return handler.Unavailable(err) // the record may be the cause
+		return handler.Unavailable(err)
 	}
 	// A partition without a leader is an outage, even while other partitions
 	// work.

@@ -42,17 +42,20 @@ func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kms
 				if a == nil || p.ErrorCode != 0 || p.Offset < 0 { // -1: nothing is committed
 					continue
 				}
-				m.source.known.add(topic.Topic)
+				m.source.known.add(topic.Topic) // a topic with a commit needs no warning of old records (history.go)
 				ownerState := ""
 				if p.Metadata != nil {
 					ownerState, _ = kafkaowner.Parse(*p.Metadata)
 				}
-				if a.startAt(p.Offset, ownerState) {
+				if a.startAt(p.Offset, ownerState) { // true if the previous owner may have crashed
 					suspected++
 				}
 			}
 		}
 	}
+
+	// A new assignment delivers only after it was checked for commits that the database has lost (prover.go).
+	// Ask for that check now, so that the assignment does not wait for the regular one.
 	m.proofs.proveSoon()
 	if suspected > 0 {
 		m.report.logger.InfoContext(ctx, "previous owner did not drain partitions; marking records as redelivered",
@@ -66,7 +69,7 @@ func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kms
 func (m *member) revoked(partitions map[string][]int32) {
 	m.logRebalance("revoked", partitions)
 	var ended []*assignment
-	m.polls.without(func() {
+	m.polls.without(func() { // runs between two polls, because a poll can replace an assignment
 		ended = m.assignmentsOf(partitions)
 		for _, a := range ended {
 			a.end() // it stays in m.assignments for the commit below

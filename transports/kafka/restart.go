@@ -6,10 +6,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// After a failover or a restore, the sink's database may lack the effects of records that were already
-// handled (see prover.go). This file reads such a partition again without a rebalance. It interrupts
-// the partition's assignment, waits for the deliveries in flight, and starts a new assignment at an
-// earlier offset.
+// After a failover or a restore, the consumer's database may lack the effects of records that were already
+// handled. The prover (prover.go) notices that, by writing each partition's offset to the database in
+// rounds. It keeps its state for a partition in the field proof.
+//
+// This file reads such a partition again without a rebalance. It interrupts the partition's assignment,
+// which is one period in which this member of the group owns the partition. It then waits for the deliveries
+// in flight, and starts a new assignment at an earlier offset.
 
 // interrupt ends the assignment, so that a new one can read the partition again from
 // a.proof.offset. The member keeps the partition. The caller holds mu.
@@ -56,6 +59,8 @@ func (m *member) restartInterrupted(ctx context.Context) {
 	if due, _ := m.dueRestarts(); len(due) == 0 {
 		return
 	}
+
+	// without runs the function between two polls of the Kafka client.
 	m.polls.without(func() {
 		due, offsets := m.dueRestarts() // a poll or a rebalance may have ended some meanwhile
 		if len(due) == 0 || ctx.Err() != nil {
@@ -81,7 +86,10 @@ func (a *assignment) continueFrom(old *assignment) {
 	defer a.mu.Unlock()
 	a.tracker.next, a.proof.offset, a.proof.known = offset, offset, known
 	a.proof.inheritedID = topicID
-	if hasSuspects { // records that a crashed owner may have been handling: see suspect.go
+
+	// Suspects are the records that an earlier owner may have been handling when it crashed: see suspect.go.
+	// If some of them are at offset or after it, the new assignment must treat its first records as suspects too.
+	if hasSuspects {
 		a.suspects = suspect(a.member.maxSuspects())
 	} else {
 		a.pinned = true // lets the offset be committed before any record is fetched

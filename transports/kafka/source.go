@@ -77,6 +77,8 @@ func NewSource(config SourceConfig, opts ...kgo.Opt) *Source {
 		config.Buckets = new(*config.Buckets)
 		config.Group = config.Buckets.owned().Group(config.Group)
 	}
+	// Nil Buckets give the zero range. The declaration also keeps the error of an invalid config, because an
+	// inbox reads the range before Run can report that error.
 	return &Source{
 		declared:      buckets.Declare(config.Buckets.owned(), config.validate()),
 		config:        config,
@@ -98,7 +100,7 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 	if err := s.config.validate(); err != nil {
 		return fmt.Errorf("consume from Kafka: %w", err)
 	}
-	control.WarnIfHidden(ctx, s)
+	control.WarnIfHidden(ctx, s) // a user's wrapper around s may hide methods such as Pause from the inbox
 	err := s.run(ctx, sink)
 	if err != nil {
 		return fmt.Errorf("consume topics %q as group %q: %w", s.config.Topics, s.config.Group, err)
@@ -141,8 +143,8 @@ func (s *Source) Pause() {
 	}
 }
 
-// Resume ends a [Source.Pause]. A partition with a full window is fetched only
-// when the window has room.
+// Resume ends a [Source.Pause]. A partition that has used up its share of
+// [SourceConfig.WindowRecords] or WindowBytes is fetched only when that share has room again.
 func (s *Source) Resume() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

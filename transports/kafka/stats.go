@@ -6,6 +6,9 @@ import (
 )
 
 // SourceStats holds the state and counters of a [Source].
+//
+// A partition's window limits its records that are fetched but not committed. A partition awaits a restart
+// when the source is about to read it again, for example after a failover of the database.
 type SourceStats struct {
 	Partitions  int  // assigned to this member
 	Held        int  // of these, not fetched because their window is full or they await a restart
@@ -15,7 +18,7 @@ type SourceStats struct {
 	Uncommitted int  // settled records that are ready to commit
 
 	RecordsLost    int64 // deleted by the topic's retention before they were fetched
-	Rewinds        int64 // times a log ended before the expected offset, or that offset was of a deleted topic
+	Rewinds        int64 // times a partition was read from its start, because its log was rewound or its topic recreated
 	CommitFailures int64 // refused or unanswered commits; all were retried
 
 	LastError   error // most recent error, even if resolved

@@ -13,10 +13,12 @@ import (
 // Owner states. A partition's owner, the process that reads it, stores one in the metadata of each commit.
 //
 // Only ownerRunning makes records suspect. Missing or unknown metadata is no
-// evidence of a crash. If such metadata made records suspect, the inbox would run a whole window of them
-// serially whenever a group migrates to Semel or a tool sets its offsets. So a crash that left such metadata
-// goes unnoticed. The next crash is detected, because the new owner commits ownerRunning before its first
-// delivery.
+// evidence of a crash: a group also has it after it migrates to Semel, or after a tool sets its offsets. If
+// such metadata made records suspect, the inbox would then run a whole window of them serially. The window
+// limits the records that are fetched but not committed.
+//
+// So a crash that left such metadata goes unnoticed. The next crash is detected, because the new owner commits
+// ownerRunning before its first delivery.
 const (
 	// ownerRunning means that records from the offset on may be in flight.
 	ownerRunning = kafkaowner.Running

@@ -26,8 +26,9 @@ type topicLocks struct {
 	byTopic sync.Map
 }
 
-// lock locks topics in sorted order, which rules out deadlocks. If ctx ends it
-// returns early, and the caller must not send.
+// lock locks topics in sorted order, which rules out deadlocks. If ctx ends, it stops waiting and
+// returns without the remaining locks. So the caller must check ctx before it sends. unlock releases only
+// the locks that were acquired.
 func (l *topicLocks) lock(ctx context.Context, topics []string, mode lockMode) (unlock func()) {
 	topics = slices.Clone(topics)
 	slices.Sort(topics)

@@ -4,7 +4,8 @@ import "github.com/twmb/franz-go/pkg/kgo"
 
 // tracker computes how far one partition is settled, which means that the sink has committed the
 // records' outcomes. The position is the lowest unsettled offset, whether its record is queued or in
-// flight. If all records are settled, it is the highest offset plus one.
+// flight. If all records are settled, it is the highest offset plus one. The window is the records that
+// are fetched but not committed. The source stops fetching a partition whose window is full.
 //
 // It does not assume consecutive offsets, because compaction and transactions
 // leave gaps. It is not safe for concurrent use.
@@ -90,7 +91,7 @@ func (t *tracker) take(r *kgo.Record) *entry {
 // The last record of a fetch gets an entry, which moves the position. The first record of a leader epoch
 // gets one too: after a commit with an earlier epoch, the client would report a truncated log.
 func (t *tracker) skip(r *kgo.Record, isLast bool) {
-	if isLast || t.taken.records == 0 || r.LeaderEpoch != t.takenEpoch {
+	if isLast || t.taken.records == 0 || r.LeaderEpoch != t.takenEpoch { // takenEpoch is not set before the first entry
 		t.settle(t.take(r))
 		return
 	}

@@ -89,7 +89,7 @@ func (m *member) checkTopics(ctx context.Context) (down error) {
 		case isFatal:
 			m.fail(fmt.Errorf("%w: %s", down, todo))
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
-			m.countPartitions(ctx, name, 0)
+			m.countPartitions(ctx, name, 0) // if the topic is missing at the start, all its partitions count as added
 			m.report.problem("a topic does not exist; waiting for it", down, "create the topic, or correct SourceConfig.Topics")
 		default:
 			m.report.problem("a topic is not available; waiting for it", down, "check the brokers' health")

@@ -8,8 +8,9 @@
 // # Guarantees
 //
 // Sources on one queue compete for its messages, and waiting sources take
-// turns. A message leaves the queue when it is settled. If it is returned or
-// its source is aborted, it is requeued at its original position.
+// turns. A message leaves the queue when it is settled, that is, when the consumer
+// acknowledges it. If the consumer returns it instead, or [Source.Abort] simulates
+// a crash, it is requeued at its original position.
 //
 // A queue is not durable: unsettled messages are lost when the process ends. It
 // is also unbounded: a publisher that is faster than the consumers can exhaust

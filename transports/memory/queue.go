@@ -24,8 +24,8 @@ var errNoMessage = errors.New("message is nil")
 type Queue struct {
 	name string
 
-	// prefix starts every position. It is unique, so queues with the same name
-	// never share positions.
+	// prefix starts the Origin.Position of every message. It is unique, so queues
+	// with the same name never share positions.
 	prefix string
 
 	// mu guards the fields below and those of every source's run.
@@ -44,7 +44,7 @@ type Queue struct {
 	published int64
 
 	// unsettled counts the messages that are ready or in flight. A message is settled, and leaves the queue,
-	// when the sink has committed its outcome.
+	// when the consumer has committed its outcome.
 	unsettled int
 
 	// changed is closed at the next change. It is nil while no goroutine waits.
@@ -139,7 +139,8 @@ func (q *Queue) Wait(ctx context.Context) error {
 }
 
 // next returns the index in q.ready of the next message for s. It returns -1 if
-// there is none, if s is paused, or if a source that has waited longer can take a message. Callers hold q.mu.
+// there is none, if s is paused, or if a source that has waited longer can take a message. s must be in
+// q.waiters. Callers hold q.mu.
 func (q *Queue) next(s *Source) int {
 	for _, other := range q.waiters {
 		if other.paused {

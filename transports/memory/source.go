@@ -201,7 +201,7 @@ func (r *run) delivery(e *entry) *handler.Delivery {
 	d.Settled = func() {
 		r.end(d, func(e *entry) {
 			r.queue.unsettled--
-			r.queue.releaseKey(e, false)
+			r.queue.releaseKey(e, false) // false: the message was not returned to the queue
 		})
 	}
 	d.Returned = func(error) {

@@ -66,7 +66,7 @@ func newInspection(conn *connection, queue string) *inspection {
 // invalidValue returns a value that is invalid for argument. The text appears in the broker's log, where it
 // tells an operator the origin of the error.
 func invalidValue(argument string) any {
-	if argument == argDeadLetterExchange {
+	if argument == argDeadLetterExchange { // a text would be valid here, as the name of an exchange
 		return int32(1)
 	}
 	return "semel asks"
@@ -126,6 +126,8 @@ func (i *inspection) declare(args amqp.Table) (argument string, value any, err e
 		_, err := ch.QueueDeclare(i.queue, i.durable, i.autoDelete, false, false, args)
 		return err
 	})
+	// The broker closes the channel when it refuses a declaration. Otherwise there is no refusal to read, and
+	// the temporary channel must be closed here.
 	if err == nil || !ch.IsClosed() {
 		return "", nil, errors.Join(err, ch.do("close the channel", ch.Close))
 	}

@@ -98,9 +98,10 @@ type SourceConfig struct {
 
 	// StoreAfter is the x-delivery-count from which the inbox stores a message in
 	// its table and acknowledges it, so that the broker cannot drop it. A negative
-	// value turns that off. Defaults to 10. If the queue was declared with a limit
-	// below 20, it defaults to half of that, at least 3, and at most the limit. Set
-	// it if a policy lowers the limit: the source cannot see policies.
+	// value turns that off. Defaults to 10. If the queue was declared with a delivery
+	// limit below 20, the default is half of that limit, but at least 3 and never more
+	// than the limit. Set StoreAfter if a policy lowers the limit: the source cannot
+	// see policies.
 	StoreAfter int
 
 	// --- Connection and logging ---

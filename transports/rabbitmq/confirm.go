@@ -253,7 +253,7 @@ func (w *window) finish(s *sentMessage) {
 		s.result <- fmt.Errorf("%w (the broker says %s): add the binding or correct the routing key; "+
 			"if the event needs no subscriber, bind its key to a classic queue with x-max-length 0, which discards it", ErrUnroutable, s.returned)
 	case s.confirm.Acked():
-		w.safeSize = max(w.safeSize, len(s.message.Body))
+		w.safeSize = max(w.safeSize, len(s.message.Body)) // payloads up to this size need not be sent alone
 		s.result <- nil
 	case w.ch.IsClosed(): // the library nacks all pending messages when the channel closes
 		<-w.ch.lost

@@ -15,9 +15,9 @@
 //
 // The source acknowledges a delivery on its original channel, within
 // milliseconds after its outcome is committed. One frame acknowledges several
-// deliveries if all earlier ones are answered. It never covers an unsettled
-// delivery. When the channel or connection ends, the broker redelivers
-// unacknowledged messages.
+// deliveries if each earlier one has a committed outcome or was returned to the queue.
+// It never acknowledges a delivery whose outcome is not committed. When the channel or
+// connection ends, the broker redelivers unacknowledged messages.
 //
 // A publish succeeds when the broker confirms the message and does not return
 // it. A message to a missing exchange does not affect other messages. The
@@ -52,8 +52,8 @@
 //
 // A frozen node accepts connections and never answers. A connection leaves it after 1.5 times the
 // heartbeat, so after 15 s by default. A publisher that waits for a confirm leaves it after
-// RequestTimeout. The other nodes may keep its consumer and that consumer's messages until they
-// declare it down. That takes RabbitMQ's net_ticktime, by default about a minute.
+// RequestTimeout. Until the other nodes declare the frozen node down, they may keep a consumer that was
+// connected to it, and that consumer's messages. That takes RabbitMQ's net_ticktime, by default about a minute.
 //
 // # Properties and headers
 //
@@ -74,9 +74,9 @@
 //   - If A is not recorded, or is recorded with other content, the message runs.
 //   - If A is recorded with the same content, or a fingerprint is unknown, the message becomes a
 //     dead letter ambiguous_id.
-//   - It also does if A has made a call, but has no outcome yet. Check that call first, because a
-//     replay calls again under a new key. The consumer finds the call only if the ledger is in its
-//     schema, and it may read it.
+//   - The message also becomes such a dead letter if the ledger has a call under A, but A has no outcome
+//     yet. Check that call first, because a replay calls again under a new key. The consumer finds the
+//     call only if the ledger is in the consumer's schema, and the consumer's role may read the ledger.
 //
 // When the message runs, the consumer records A as an alias of B. A process that identifies messages
 // by the header then recognises a redelivery. An alias takes up to two records, with the outcome
@@ -85,8 +85,8 @@
 //   - If its content differs from that of B, it runs, and its record replaces the alias.
 //   - If its content is that of B, or a fingerprint is unknown, it becomes a dead letter
 //     ambiguous_id.
-//   - If a third message is already recorded under A, it becomes a mismatch. If it has the content
-//     of B, its replay is a duplicate.
+//   - If a third message is already recorded under A, the late message becomes a mismatch. If the late
+//     message has the content of B, its replay is a duplicate.
 //
 // The inbox's Store methods follow the same rules. dedup.Claim always replaces an alias.
 //
@@ -97,12 +97,13 @@
 //
 // The client library cannot read a table or array of more than 8,192 elements, or
 // more than 32 levels of them. Such a message closes the connection, and the source
-// logs that as an error. It then takes one message at a time, until one arrives that
-// is no redelivery. So a quorum queue delivers the others, and drops or dead-letters only
-// that message at its delivery limit. It blocks a classic queue until an operator removes it.
+// logs that as an error. The source then lowers its prefetch to 1, until a message arrives that
+// is no redelivery. Each further reconnect then returns only the unreadable message. So a quorum
+// queue drops or dead-letters only that message at its delivery limit, and delivers the others.
+// On a classic queue, the message blocks the queue until an operator removes it.
 //
-// A source that keeps order also keeps its prefetch. Each reconnect then counts against
-// the delivery limit of all prefetched messages.
+// A source that keeps order does not lower its prefetch, because that would reorder the returned
+// messages. Each reconnect then counts against the delivery limit of all prefetched messages.
 //
 // # Delivery limits and streams
 //
@@ -178,14 +179,15 @@
 //
 // A source that is the only reader of its queue keeps the order through pauses and graceful
 // restarts, although KeepsOrder returns an error. A second reader ends that, also during a rolling
-// deploy, and so can a lost connection. On a quorum queue the delivery limit comes first, so the
-// order can also change in these cases:
+// deploy, and so can a lost connection. On a quorum queue, the source would rather change the order
+// than let a message reach its delivery limit. There the order can also change in these cases:
 //
 //   - The broker is RabbitMQ 4.3 or later. It counts a closed channel against the limit, so the
 //     source returns its messages with nacks.
 //   - HoldTime is negative.
 //   - A message arrives in an empty queue just as a pause or a shutdown begins.
-//   - At that moment the broker refuses to count the queue, or takes over 2 s to deliver.
+//   - As a pause or a shutdown begins, the broker refuses to report the queue's length, or takes over
+//     2 s to deliver the messages that are on their way.
 //
 // # Queues that drop messages
 //

@@ -70,6 +70,8 @@ func refused(err error) bool {
 	if errors.Is(err, errShared) || errors.Is(err, ErrStream) {
 		return true
 	}
+	// The client library also makes up errors with AMQP codes, and leaves Server false in them. They are not
+	// the broker's answer, so only one of them counts as a refusal: see assumedRefusal.
 	var e *amqp.Error
 	if !errors.As(err, &e) || (!e.Server && !assumedRefusal(err)) {
 		return false
@@ -95,6 +97,7 @@ func refused(err error) bool {
 
 // assumedRefusal reports whether the client library inferred a refusal from a
 // socket that closed long after the password was sent. A slow network can cause this too.
+// It need not check the time: if the socket closed quickly, the error is already replaced by errHandshakeCut.
 func assumedRefusal(err error) bool { return errors.Is(err, amqp.ErrCredentials) }
 
 // hasCode reports whether the broker answered with code.

@@ -65,11 +65,13 @@ func (w *window) refuse(exchange string, err error) error {
 
 // refuses reports whether the channel error err means that exchange is deleted,
 // internal, or not writable for the user. Only the error text identifies the
-// exchange. A forbidden routing key does not count.
+// exchange. A forbidden routing key ("access to topic") does not count, because the exchange may
+// still accept other keys.
 func refuses(err error, exchange string) bool {
 	if exchange == "" {
 		exchange = "amq.default" // as the broker calls it
 	}
+	// [refused] is the more general test: it holds for any error by which the broker rejects the configuration.
 	var e *amqp.Error
 	return refused(err) && errors.As(err, &e) &&
 		strings.Contains(e.Reason, "exchange '"+exchange+"' in vhost '") && !strings.Contains(e.Reason, "access to topic '")

@@ -48,14 +48,16 @@ func (c *connection) endedAtUnreadableFrame() bool {
 	if !c.amqp.IsClosed() {
 		return false
 	}
-	<-c.lost
-	// The library gives network errors the same code, and keeps only the text of the cause.
+	<-c.lost // c.err is complete only after this channel is closed
+
+	// The library reports both an unreadable frame and a network error with the code FrameError. Only the
+	// text of the cause tells them apart.
 	e, ok := errors.AsType[*amqp.Error](c.err)
 	return ok && !e.Server && (e.Reason == amqp.ErrSyntax.Error() || e.Reason == amqp.ErrFrameTooLarge.Error())
 }
 
-// maxHeaderSize returns how many bytes of headers surely fit into a frame. It is negative
-// if frames have no limit.
+// maxHeaderSize returns how many bytes of headers surely fit into a frame, beside the message's other
+// properties. If frames have no limit, FrameSize is 0, and so the result is negative.
 func (c *connection) maxHeaderSize() int { return c.amqp.Config.FrameSize - otherProperties }
 
 // warnOfLargeHeaders logs a delivery that other clients may be unable to read, at most

@@ -16,7 +16,8 @@ import (
 //
 // A table cannot hold a name twice. An array of two or more plain values is
 // therefore read as a repeated header, and a repeated header is sent as an
-// array. Other arrays, and tables, are JSON text.
+// array. Other arrays, and tables, are JSON text. If JSON would lose the AMQP type
+// of a value inside them, a further header records those types: see nestedtypes.go.
 func tableHeaders(table amqp.Table) handler.Headers {
 	if len(table) == 0 {
 		return nil

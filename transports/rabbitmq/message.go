@@ -34,9 +34,10 @@ func message(d *amqp.Delivery, queue string) *handler.Message {
 	}
 	msg.ReadHeaders()
 
-	// ReadHeaders prefers the header message-id. But a producer may have copied its headers from another
-	// message, so the properties win if the ids differ. The header's id becomes the alias: see "Two ids" in
-	// the package comment.
+	// ReadHeaders prefers the header message-id to the property. If the two ids differ, the producer may have
+	// copied its headers from another message, so the id and the time of the properties win. The header's id
+	// is kept as a second id: see "Two ids" in the package comment. The header's time is kept if it is in the
+	// same second as the property, which has only whole seconds.
 	if d.MessageId != "" && msg.ID != d.MessageId {
 		msg.ID, msg.AliasID = d.MessageId, msg.ID
 		if producers.PlausibleTime(d.Timestamp) && d.Timestamp.Unix() != msg.OccurredAt.Unix() {

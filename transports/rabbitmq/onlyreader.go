@@ -39,8 +39,12 @@ func (c *consumer) resumesOnNewChannel(resp *responder) bool {
 }
 
 // returnsByClosing reports whether the source returns its messages by closing the channel, instead of
-// with nacks. From RabbitMQ 4.3, a closed channel counts against the delivery limit and a nack does
-// not. The source uses nacks there, because a dropped message is worse than a changed order.
+// with nacks. That applies to a quorum queue, if the source may keep its prefetched messages during a
+// pause (cancelsToHold).
+//
+// From RabbitMQ 4.3, a closed channel counts against the delivery limit and a nack does not. The source uses
+// nacks there, because a dropped message is worse than a changed order. The test for 3.0 rules out a broker
+// that is not RabbitMQ, or whose version is unknown.
 func (c *consumer) returnsByClosing(conn *connection) bool {
 	return c.cancelsToHold() && conn.isAtLeast(3, 0) && !conn.isAtLeast(4, 3)
 }

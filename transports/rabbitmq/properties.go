@@ -36,7 +36,9 @@ func withProperties(headers handler.Headers, d *amqp.Delivery) handler.Headers {
 
 // takeProperty returns the value for the AMQP property that the header name stands for. If the header has
 // one value, it also stays in the table. If it has two different values, the first moves to the property and
-// only the second stays, which reverses [withProperties].
+// only the second stays, which reverses [withProperties]. In any other case the table keeps all values, and
+// the property gets the first. [property] returns "" for a value that is too long for a property, and such a
+// value stays in the table too.
 func takeProperty(table amqp.Table, name string) string {
 	text, _ := table[name].(string)
 	if values, ok := table[name].([]any); ok && len(values) > 1 {

@@ -98,8 +98,10 @@ func NewPublisher(config PublisherConfig) *Publisher {
 	}
 }
 
-// describe returns the publisher's destination for a relay. config must have its defaults filled in. The
-// place of a message is its exchange. For the default exchange it is the routing key, which names the queue.
+// describe returns the publisher's destination for a relay. config must have its defaults filled in.
+//
+// Place tells the relay where a message goes, and is unrelated to [outgoing.place]. It returns the exchange.
+// For the default exchange it returns the routing key, which names the queue.
 func describe(config PublisherConfig) described {
 	var addresses []string
 	for _, n := range config.link().nodes {
@@ -170,7 +172,7 @@ func (p *Publisher) unconfirmed(ctx context.Context) error {
 // resumeEarlier handles the retry of a message that was unconfirmed when an earlier call ended. It waits for
 // that confirm. It reports whether out has its result, and so must not be sent.
 func (p *Publisher) resumeEarlier(ctx context.Context, msg *handler.Message, out *outgoing) bool {
-	earlier := p.lateAnswers.Find(msg, out.place())
+	earlier := p.lateAnswers.Find(msg, out.place()) // nil unless msg is such a retry; the next two calls accept nil
 	earlier.Await(ctx)
 	switch {
 	case p.lateAnswers.TakeConfirmation(earlier):
@@ -235,7 +237,9 @@ func (p *Publisher) offer(ctx context.Context, out *outgoing) (err error) {
 		}
 	}
 	if out.isTrial {
-		p.silent.set(out, true) // the trial was not sent, so another message may take its place
+		// The trial was not sent. Its route stays silent (its confirms are overdue), and another message may
+		// become the trial.
+		p.silent.set(out, true)
 	}
 	return err
 }

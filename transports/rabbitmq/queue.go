@@ -50,6 +50,8 @@ func (c *consumer) examine(ctx context.Context, conn *connection) error {
 	if err := c.warnOfLimits(ctx, conn); err != nil {
 		return err
 	}
+
+	// warnOfLimits has also recorded the type, if it could read the queue's arguments.
 	inspectionFailed := c.queue.inspected && c.queue.kind == ""
 	if inspectionFailed && !c.queue.typeChecked {
 		c.queue.typeChecked = true
@@ -67,6 +69,8 @@ const argConsumerPriority = "x-priority"
 // consumerArguments returns the arguments with which the source subscribes. They set the consumer priority
 // to its default, which only has the effect that the broker refuses the consumer on a stream.
 // [consumer.examine] alone is not enough: a stream can replace the queue afterwards, as during a pause.
+// Only RabbitMQ 3.10 or later gets the argument. Another broker might refuse it for any queue, and the
+// source could then not start.
 func (q queueInfo) consumerArguments(conn *connection) amqp.Table {
 	isPluginType := q.kind != "" && q.kind != typeClassic && q.kind != typeQuorum // it may refuse the argument too
 	if isPluginType || !conn.isAtLeast(3, 10) {
@@ -87,15 +91,19 @@ func (i *inspection) kind() string {
 	if kind, ok := i.found[argQueueType].(string); ok {
 		return kind
 	}
-	if _, compared := i.found[argDeliveryLimit]; compared { // the broker compares this argument only for quorum queues
+
+	// The inspection learns an argument only if the broker compares it with that of a new declaration.
+	// The broker compares the delivery limit only for quorum queues.
+	if _, compared := i.found[argDeliveryLimit]; compared {
 		return typeQuorum
 	}
 	return typeClassic
 }
 
 // detectType returns the type of a queue, or "" if it cannot be determined. It
-// needs only the read permission. It requests a consumer that every type
-// refuses: a stream needs a prefetch, and the others accept no offset.
+// needs only the read permission. It requests a consumer with a stream offset and without a prefetch count,
+// and reads the type from the refusal. A stream refuses because it needs a prefetch count, and the other
+// types refuse the offset.
 func detectType(conn *connection, queue string) string {
 	if !conn.isAtLeast(3, 10) {
 		return "" // another broker might accept the consumer

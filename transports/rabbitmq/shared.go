@@ -54,7 +54,7 @@ func (c *consumer) refuseShared(ctx context.Context, conn *connection, registere
 	switch {
 	case conn.amqp.IsClosed():
 		return fmt.Errorf("check that the queue has a single consumer: %v", err) //nolint:errorlint // must not be classified as a refusal
-	case errors.Is(err, errNoQueue):
+	case errors.Is(err, errNoQueue): // the queue was deleted meanwhile, which also cancels a registered consumer
 		return registered
 	case err != nil:
 		c.trustConfig(ctx, conn, err)

@@ -14,8 +14,8 @@ import (
 )
 
 // This file keeps one queue that confirms nothing, such as a quorum queue without a majority, from
-// blocking the publisher. One message to that queue can block a new channel, and some hundreds make
-// the broker stop reading the connection.
+// blocking the publisher. Reconnecting alone does not help: a single message to that queue can block the new
+// channel too, and some hundreds make the broker stop reading the connection.
 //
 // A route is an exchange with a routing key. When the publisher closes a connection because confirms
 // are overdue, it marks the routes of the unconfirmed messages as silent. A silent route gets one
@@ -42,7 +42,8 @@ var errSilentRoute = handler.BrokerDown(fmt.Errorf("%w: a queue of this route co
 type silentRoutes struct {
 	mu sync.Mutex // guards the fields below
 
-	// trials has an entry for each silent route: the start of its trial, or zero while it has none.
+	// trials has an entry for each silent route: the start of its trial, or zero while it has none. The key is
+	// the route as text, from [outgoing.place].
 	trials map[string]time.Time
 
 	// changed is closed at the next change. It may be nil.
@@ -112,7 +113,7 @@ func (w *window) noteSilentRoutes() {
 // startTrial sends a trial on a channel of its own. A goroutine awaits its result, at most until the connection ends.
 func (w *window) startTrial(out *outgoing) {
 	if err := w.checkHeaders(out); err != nil {
-		w.silent.set(out, true)
+		w.silent.set(out, true) // the trial ends unsent, so the route stays silent
 		out.result <- err
 		return
 	}
@@ -123,6 +124,8 @@ func (w *window) startTrial(out *outgoing) {
 		err := runTrial(w.ch.conn, out)
 		isAnswered := err == nil || errors.Is(err, ErrUnroutable) || causedByMessage(err)
 		w.silent.set(out, !isAnswered)
+
+		// A success stays a success, because Unavailable returns nil for nil.
 		if !errors.Is(err, ErrUnroutable) && !errors.Is(err, ErrNotConfirmed) {
 			err = handler.Unavailable(err) // if the message is the cause, its retry on the shared channel shows that
 		}
@@ -141,6 +144,8 @@ func runTrial(conn *connection, out *outgoing) error {
 	if err := ch.do("enable confirms", func() error { return ch.Confirm(false) }); err != nil {
 		return err
 	}
+
+	// The flag mandatory is true, so the broker returns a message that reaches no queue.
 	confirm, err := ch.PublishWithDeferredConfirm(out.exchange, out.key, true, false, out.message)
 	if err != nil {
 		return fmt.Errorf("send a message: %w", err)

@@ -77,6 +77,8 @@ func unwrapEventBridge(msg *handler.Message) envelope {
 	addHeaders(msg, "eventbridge-account", e.Account)
 	addHeaders(msg, "eventbridge-region", e.Region)
 	addHeaders(msg, "eventbridge-resource", e.Resources...)
+
+	// Unlike addHeaders, addField tags the header, which keeps it out of ids, fingerprints and forwarded messages.
 	var replay string
 	_ = json.Unmarshal(e.ReplayName, &replay)
 	addField(msg, "eventbridge-replay-name", replay)

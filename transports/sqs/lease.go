@@ -221,7 +221,7 @@ func (l *lease) renew(ctx context.Context) (failed error) {
 		return l.run.source.queue.hide(ctx, handles, timeout)
 	}
 	for m, err := range l.request(ctx, hide, func(m *receipt) bool { return !m.lost }) {
-		if classify(err) == invalid {
+		if classify(err) == invalid { // SQS will never accept this receipt handle again
 			l.lose(ctx, m, err)
 		} else {
 			failed = cmp.Or(failed, err)
@@ -267,7 +267,7 @@ func (l *lease) drop(ctx context.Context, results map[*receipt]error) (failed er
 			continue
 		}
 		l.held = slices.DeleteFunc(l.held, func(other *receipt) bool { return other == m })
-		l.run.room.Release(1)
+		l.run.room.Release(1) // the message no longer counts against SourceConfig.Prefetch
 	}
 	return failed
 }

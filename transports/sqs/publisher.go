@@ -116,12 +116,15 @@ func (p *Publisher) prepare(msg *handler.Message) *outgoing {
 	if err == nil {
 		m.entry, m.size, err = encode(msg, isFIFO(m.queueURL))
 	}
+
+	// In a standard queue, the group orders nothing, and lets SQS share the deliveries fairly among tenants.
+	// In a FIFO queue, the group is the message's key.
 	if p.config.TenantOf != nil && !isFIFO(m.queueURL) {
 		if tenant := p.config.TenantOf(msg); tenant != "" {
 			m.entry.MessageGroupId = new(groupID([]byte(tenant), ""))
 		}
 	}
-	m.err = handler.Permanent(err)
+	m.err = handler.Permanent(err) // nil if err is nil
 	return m
 }
 

@@ -15,7 +15,8 @@ import (
 // hidden for that timeout.
 const longVisibility = 5 * time.Minute
 
-// run is one call of [Source.Run]. It receives messages, and gives those of each receive to a [lease].
+// run is one call of [Source.Run]. It receives messages, and gives those of each receive to a [lease], which
+// delivers them and keeps them hidden in the queue until each is deleted or released.
 type run struct {
 	source *Source
 	sink   handler.Sink
@@ -33,7 +34,8 @@ type run struct {
 	// helping and leasing count the goroutines of help and of the leases.
 	helping, leasing sync.WaitGroup
 
-	// failed holds the receives that must be repeated under their id: see attempt.go.
+	// failed holds the receives whose answer may have been lost. Each has an id, and a repeat under that id
+	// gets the same messages from SQS: see attempt.go.
 	failed unansweredReceives
 
 	// pollsEnded is closed after the run's last receive.
@@ -54,8 +56,10 @@ func (r *run) poll(ctx context.Context) error {
 	defer tries.reset()
 	started := false
 	for {
+		// pause only reads: its result is nil unless the source is paused. A paused source makes no receive
+		// whose success could end the report of an outage, so that report ends here.
 		if r.source.pause() != nil {
-			tries.reset() // a paused source would not notice the end of an outage
+			tries.reset()
 		}
 		err := r.readSettings(ctx)
 		if err == nil {
@@ -94,9 +98,9 @@ func (r *run) receive(ctx context.Context) (full bool, err error) {
 		return false, err
 	}
 	if !r.source.awaitResume(ctx) {
-		return false, ctx.Err()
+		return false, ctx.Err() // the run is ending, so no later receive needs the room
 	}
-	asked := r.failed.next(r.settings.visibility)
+	asked := r.failed.next(r.settings.visibility) // a failed receive to repeat, or else a new one
 	received, err := r.source.queue.receive(ctx, asked.id, r.batch, r.source.config.WaitTime, r.settings.visibility)
 	// A failed receive is repeated under the same id, unless SQS may have refused that id.
 	if err != nil && classify(err) != invalid {

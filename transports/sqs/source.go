@@ -65,8 +65,9 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 		return fmt.Errorf("consume from SQS: %w", s.configErr)
 	}
 
-	// The run makes one concurrent receive for every two batches of Prefetch. poll is one of them, and
-	// helpers are the others.
+	// One receive returns at most maxBatch messages. The run may have one receive in progress for every
+	// 2*maxBatch messages of Prefetch, and always at least one. poll makes one of them, and the semaphore
+	// helpers limits the others. With a Prefetch of 100, that gives poll and 4 helpers.
 	r := &run{
 		source:     s,
 		sink:       sink,

@@ -10,9 +10,9 @@ import (
 // The filter may hide one copy, and one more for every messagesPerCopy messages. That is its allowance.
 const messagesPerCopy = 10
 
-// copyFilter hides a broker's own copies from the rules; see [Features.Duplicates]. A copy is a
-// delivery of a message that is in flight or settled. A faulty source causes copies too, but of
-// most messages. So the filter hides only a few, and the rules see the rest.
+// copyFilter hides a broker's own copies from the rules, which are the subtests of this suite; see
+// [Features.Duplicates]. A copy is a further delivery of a message that is in flight or settled. A faulty
+// source causes copies too, but of most messages. So the filter hides only a few, and the rules see the rest.
 //
 // All members of a group share one filter. Its zero value is ready, and it is safe for concurrent use.
 type copyFilter struct {

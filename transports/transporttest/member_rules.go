@@ -51,7 +51,9 @@ func checkMembersShare(t *testing.T, b *bundle) {
 func checkMemberDies(t *testing.T, b *bundle) {
 	crashing := b.join(t, SinkConfig{}) // it settles nothing, so the survivor must get all its messages
 	var survivor *member
-	if b.features.LimitedInFlight { // the first member may use up the limit of the whole group
+	if b.features.LimitedInFlight {
+		// The broker limits the unsettled messages of the whole group. The crashing member may use up that
+		// limit, and the survivor would then get nothing. So the test does not wait until both have a message.
 		b.publish(t, numbered(3)...)
 		crashing.hold(t, 3)
 		survivor = b.join(t, SinkConfig{Settle: true})
@@ -83,7 +85,7 @@ func checkRevokedIsSignalled(t *testing.T, b *bundle) {
 	case <-time.After(b.features.Deadline):
 		require.Fail(t, "Revoked was not closed", "within %s", b.features.Deadline)
 	}
-	d.Returned(errRetry)
+	d.Returned(errRetry) // a sink gives a revoked delivery back to its source
 
 	// After a revocation the first Run may continue or return, so either member may get the message again.
 	other := b.join(t, SinkConfig{})

@@ -72,6 +72,7 @@ func checkReturnedKeepsOrder(t *testing.T, b *bundle) {
 	}
 	returnScrambled(earlier)
 
+	// Only the first message was settled. The returned ones must arrive again, before the new ones.
 	m.requireSequence(t, sequenceIDs(2, 2*sequenceLength))
 	m.stop(t)
 }

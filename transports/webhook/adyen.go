@@ -43,9 +43,9 @@ const (
 // A copy gets status 200 and the body "[accepted]", as the first request does. The same id with
 // other signed content, such as another amount, is a mismatch.
 //
-// Adyen joins the signed fields with colons, so only one of them may contain any: pspReference in a
-// REPORT_AVAILABLE, and otherwise merchantReference. A colon in another signed field gets status
-// 401, because the signature could then belong to another item.
+// Adyen joins the fields with colons, and signs the result. The fields "a:b" and "c" would thus have the
+// same signature as "a" and "b:c". So only one signed field may contain colons: pspReference in a
+// REPORT_AVAILABLE, and otherwise merchantReference. A colon in another signed field gets status 401.
 //
 // After a rotation, keep the old key for a while, because Adyen needs time to spread the new one.
 // The preset checks no basic authentication. If you turn that on, check it in your proxy or an HTTP
@@ -68,6 +68,7 @@ func Adyen(secrets ...string) Preset {
 // adyen verifies and signs the items of standard webhooks.
 type adyen struct{ keys []key }
 
+// verify implements [Provider.Verify]. Adyen signs no time, so the returned time is always zero.
 func (s adyen) verify(_ context.Context, r *Request) (time.Time, error) {
 	items, _, err := readAdyenItems(r.Body)
 	if err != nil {
@@ -121,11 +122,11 @@ func withMember[T any](object []byte, name string, value T) (_ json.RawMessage, 
 	return json.Marshal(members)
 }
 
-// adyenEvents implements [Provider.Events]. An unreadable body gives one zero Event, which becomes a dead letter.
+// adyenEvents implements [Provider.Events].
 func adyenEvents(r *Request) (events []Event) {
 	items, live, err := readAdyenItems(r.Body)
 	if err != nil {
-		return []Event{{}} // an event without an ID becomes a dead letter, which keeps the body
+		return []Event{{}} // not reached: verify has parsed the same body, and refuses an unreadable one
 	}
 	for _, item := range items {
 		events = append(events, Event{
@@ -143,18 +144,18 @@ func adyenEvents(r *Request) (events []Event) {
 //
 // Signed: every byte of the body, but no time.
 //
-// The message: type and time are type and timestamp or createdAt. For a
+// The message: its type is the member type, and its time is the member timestamp or createdAt. For a
 // transfer, the id is type, data.id and data.sequenceNumber, which is also the version.
 // For a token, it is type and eventId. Other webhooks have no id, so it is a hash of the body.
+//
 // The key is data.id, or else the id of the entity. That is an account holder, balance account,
 // sweep, payment instrument, card order, token, payment, merchant, mandate, payout schedule or
 // boarded terminal. For a balance, it is the balance account and the currency, as in "BA1/EUR".
+// For a card order, the key is cardOrderItemId, and for a token storedPaymentMethodId. For changed
+// bank details of a payment it is pspReference, and for a merchant merchantId. A webhook that names none
+// of these entities has no key, so it has no order unless [Config.Key] is set.
 //
 // Compared between copies: the member data, or all of the body if the id is its hash.
-//
-// For a card order, the key is cardOrderItemId, and for a token storedPaymentMethodId. For changed
-// bank details of a payment it is pspReference, and for a merchant merchantId. Other webhooks have
-// no key, so they have no order unless [Config.Key] is set.
 //
 // Open point: it is not known whether the body of a copy is identical. If not, a webhook whose id
 // is a hash runs twice. Let its handler store a state, which is safe to repeat.

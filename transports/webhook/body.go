@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// read returns the raw body and pending, or else the reason to reject the request. room is the request's
-// share of the [memory] that bounds all bodies together.
+// read returns the raw body. Its second result is [pending] if the request may continue, and otherwise the
+// reason to reject it. room is the request's share of the [memory] that bounds all bodies together.
 func (h *Handler) read(ctx context.Context, w http.ResponseWriter, r *http.Request, room *room) ([]byte, disposition) {
 	// Set the deadline first: net/http drains the body even of a rejected request,
 	// and would wait for a slow sender. The server clears the deadline after the
@@ -28,6 +28,7 @@ func (h *Handler) read(ctx context.Context, w http.ResponseWriter, r *http.Reque
 		return nil, tooLarge
 	case errors.Is(err, errNoRoom), errors.Is(err, os.ErrDeadlineExceeded) && room.whole > 0:
 		// If room.whole is set, the request has queued for memory, so a timeout is not blamed on the sender.
+		// The event's id and type, which notStored would log, are not known yet.
 		return nil, h.notStored(ctx, "", "", fmt.Errorf("read the body: %w", errNoRoom))
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, slow
@@ -46,7 +47,7 @@ func (h *Handler) readWithin(ctx context.Context, w http.ResponseWriter, r *http
 	if r.ContentLength > 0 {
 		whole = r.ContentLength + 1
 	}
-	body := make([]byte, 0, min(whole, freeBytes))
+	body := make([]byte, 0, min(whole, freeBytes)) // this small first buffer needs no reservation
 	for {
 		n, err := from.Read(body[len(body):cap(body)])
 		body = body[:len(body)+n]

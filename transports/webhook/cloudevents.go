@@ -33,6 +33,8 @@ func (e *event) readCloudEvent(h http.Header) {
 	if !complete || structured {
 		return
 	}
+
+	// The id of a CloudEvent is unique only within its source, so the message's id has both.
 	e.id, e.kind = source+" "+id, cmp.Or(e.kind, kind)
 	if e.occurred.IsZero() {
 		e.occurred = producers.ParseTime(attribute("time"))
@@ -80,6 +82,9 @@ func (h *Handler) unwrap(c callback) callback {
 	for _, attribute := range m.Headers {
 		if name, ok := strings.CutPrefix(attribute.Name, "ce_"); ok {
 			c.header.Set("Ce-"+name, percentEncoded(string(attribute.Value)))
+
+			// The attributes also become headers of the message. Left out are the version of the format, and the
+			// three attributes for which a message has fields.
 			if !slices.Contains([]string{"specversion", "id", "type", "time"}, name) {
 				c.attributes = append(c.attributes, attribute)
 			}

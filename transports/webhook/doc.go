@@ -8,6 +8,8 @@
 //	...
 //	http.Handle("POST /webhooks/stripe", hook)
 //
+// A [Preset], such as [Stripe], describes one provider's signature and message format.
+//
 // Providers send duplicates, send out of order, and time out after seconds. The
 // handler therefore responds as soon as the message is stored, usually within
 // milliseconds. A worker (inbox.Inbox.Work or inbox.Inbox.Run) then handles the
@@ -44,8 +46,9 @@
 // one, in order. The response has status 200 only if all are settled. After a
 // 503, the events that were already stored are duplicates.
 //
-// An event without an id becomes a dead letter, and the others still run. With Strict or ViaInbox,
-// that letter blocks the later events of its key. A dead letter needs a transaction of its own.
+// An event without an id becomes a dead letter, and the others still run. If the inbox has the ordering
+// inbox.Strict or inbox.ViaInbox, that letter blocks the later events of its key. A dead letter needs a
+// transaction of its own.
 // Keep the inbox's MaxStoredPerKey above the number of events in a request, or that request may
 // never fit.
 //
@@ -140,8 +143,8 @@
 // aggregates. If the endpoint confirms one, the events that keep failing spend
 // attempts and end in quarantine. Their Retry-After then delays only themselves.
 //
-// If the receiver changes its secret, only the first four rejected events go to
-// quarantine. After five rejections in a row, the publisher logs the problem
+// If the receiver rejects every event with 401 or 403, as after a change of its secret, only the first
+// four of those events go to quarantine. After five rejections in a row, the publisher logs the problem
 // and sends one trial request every 30 seconds. The other events wait.
 // A 403 may concern only one account, so a relay first tries each other aggregate once.
 //

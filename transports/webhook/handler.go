@@ -111,7 +111,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// Messages are stored even if the provider disconnects. Its retry is then a duplicate.
 	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(r.Context()), h.cfg.Timeout, errLate)
 	defer cancel()
-	room := room{memory: h.memory}
+	room := room{memory: h.memory} // the part of h.memory that this request's body reserves
 	defer room.release()
 
 	// The steps are read, verify and receive. end stays pending until one of them ends the request.
@@ -216,9 +216,9 @@ func (h *Handler) callbacks(r *http.Request, body []byte) []callback {
 	return all
 }
 
-// ignores reports whether [Config.Types] excludes e. A ping is wanted only if
-// Types lists it. Any other event without a readable type is stored for an
-// operator.
+// ignores reports whether [Config.Types] excludes e. A ping, with which a provider such as GitHub tests
+// the endpoint, is wanted only if Types lists it. Any other event is wanted if Types is empty. An event
+// without a readable type is never excluded, so that an operator can see it.
 func (h *Handler) ignores(e event) bool {
 	if slices.Contains(h.cfg.Types, e.kind) {
 		return false
@@ -268,7 +268,7 @@ func (h *Handler) count(ctx context.Context, id, kind string, outcome handler.Ou
 		return fmt.Errorf("store message: invalid outcome %s", outcome)
 	}
 	h.logSettled(ctx, id, kind, outcome, time.Since(began))
-	h.counts[settled+disposition(outcome)].Add(1)
+	h.counts[settled+disposition(outcome)].Add(1) // the counters of the outcomes follow that of settled
 	return nil
 }
 

@@ -15,7 +15,8 @@ const (
 	// for the endpoint to count as unavailable. One message that always fails
 	// never reaches it, so that message spends its attempts while the others
 	// continue. A message that crashes the endpoint also fails concurrent
-	// requests. That resembles an outage and takes longer to isolate.
+	// requests. Those failures look like an outage, so it takes longer to find
+	// out which message is at fault.
 	outageThreshold = 3
 
 	// maxPause caps a Retry-After that applies to all messages, so that the
@@ -23,7 +24,8 @@ const (
 	maxPause = 5 * time.Minute
 
 	// maxRefusals is the number of refusals in a row that count as the faults of their messages. A refusal is
-	// a 401 or a 403. After more of them, the secret is probably wrong, and the publisher is locked out.
+	// a 401 or a 403. After more of them, the secret is probably wrong. The publisher is then "locked out":
+	// it holds messages back, and sends only trial requests for them.
 	maxRefusals = 4
 
 	// lockedOutFor is the time between two trial requests while the publisher is locked out.
@@ -62,8 +64,9 @@ type health struct {
 	refusals  int
 	nextTrial time.Time
 
-	// forbidden holds the ids of the messages that have got a 403. Only they must wait for nextTrial. It is
-	// nil after a 401, and all messages must then wait.
+	// forbidden decides which messages must wait for nextTrial. If the latest refusal was a 403, it holds the
+	// ids of the messages that have got a 403, and only they wait. If it was a 401, forbidden is nil, and all
+	// messages wait. Without a refusal it is nil too, but then nextTrial is zero.
 	forbidden map[string]bool
 }
 
@@ -110,6 +113,8 @@ func (h *health) failed(id string, asked time.Duration, now time.Time) (unavaila
 		h.ids[id] = true
 	}
 	unavailable = len(h.ids) >= outageThreshold
+
+	// isOwnLimit also records the Retry-After, so it must run even while the endpoint is available.
 	if asked > 0 && !h.isOwnLimit(id) && unavailable {
 		if until := now.Add(min(asked, maxPause)); until.After(h.pausedUntil) {
 			h.pausedUntil = until

@@ -45,8 +45,8 @@ type refusalLimiters struct {
 }
 
 type refusalCause struct {
-	end   disposition
-	check string // the text of a [checkError], or ""
+	end   disposition // how the request ended, which is the reason for the refusal
+	check string      // the text of a [checkError], or ""
 }
 
 func (l *refusalLimiters) of(cause refusalCause) *logLimiter {
@@ -107,7 +107,7 @@ func truncate(text string) string { return text[:min(len(text), 255)] }
 // logIgnored warns once about each type that [Config.Types] drops. After a rollback to an older release of
 // the application, Types may lack a type that the consumer needs.
 func (h *Handler) logIgnored(ctx context.Context, e event) {
-	if e.ping {
+	if e.ping { // GitHub's ping is ignored by default, so dropping it is no sign of a mistake
 		return
 	}
 	if kind, isFirst := h.ignoredTypes.First(e.kind); isFirst {

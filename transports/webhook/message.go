@@ -10,15 +10,16 @@ import (
 )
 
 const (
-	// maxHeaderValue bounds each stored header, because headers are unsigned.
+	// maxHeaderValue bounds each stored header. Headers are unsigned, so an attacker who replays a request
+	// can make them as long as the server allows.
 	maxHeaderValue = 1 << 10
 
 	// maxContentType is the longest content type that other transports can carry.
 	maxContentType = 255
 )
 
-// message converts one event of a verified request to a message. signed is the time that the provider has
-// signed, or zero.
+// message converts c, one event of a verified request with its headers and payload, to a message. signed is
+// the time that the provider has signed, or zero.
 func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 	header, body, e := c.header, c.body, c.event
 	msg := &handler.Message{
@@ -33,7 +34,8 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 		Origin:     handler.Origin{Transport: "webhook", Topic: h.cfg.Endpoint, Time: signed.UTC()},
 	}
 	// A provider may change parts of the body when it resends, so copies are compared by Stable.
-	// If that stays nil, the whole body is compared.
+	// If that stays nil, the whole body is compared. The scheme's stable only removes the changing parts, so a
+	// result of the same length is the whole body.
 	if c.stable != nil {
 		msg.Stable = c.stable
 	} else if part := h.scheme.stable(body); len(part) != len(body) {
@@ -58,10 +60,13 @@ func (h *Handler) message(c callback, signed time.Time) *handler.Message {
 
 	if h.cfg.Key != nil {
 		msg.Key = h.cfg.Key(msg)
-	} else if e.keyLacksAccount {
+	} else if e.keyLacksAccount { // the preset Stripe has read an event that needs StripeConnect
 		h.warnedOfAccount.Do(h.logKeyLacksAccount)
 	}
-	if c.envelope != nil { // c is an unwrapped CloudEvent, and an inbox may need the form in which it arrived
+
+	// If c was unwrapped from a CloudEvent, the message also carries the form in which it arrived. An inbox that
+	// takes no id from the event, because inbox.Config.ID is set, handles that form instead.
+	if c.envelope != nil {
 		msg.Envelope = h.message(*c.envelope, signed)
 	}
 	return msg

@@ -35,7 +35,7 @@ func Mollie(secrets ...string) Preset {
 	s := mollie{keys}
 	p := Custom(Provider{Name: "mollie", Signature: mollieHeader, Verify: s.verify, Events: mollieEvents, Sign: s.sign})
 	p.traits.retention = longRetention
-	return p.failing(err)
+	return p.failing(err) // keeps err, if there is one, for NewHandler and Sign to report
 }
 
 // mollie verifies and signs next-gen webhooks.
@@ -85,7 +85,7 @@ func mollieEvents(r *Request) []Event {
 // Signed: nothing. The token is never stored or logged, but a proxy may log the URL.
 //
 // The message: the key is the posted id, such as "tr_7UhSN1zuXS", and the type is its prefix
-// "tr". The key is safe in the path of a URL; any other id makes a dead letter.
+// "tr". An id of another form makes a dead letter, so the key is safe in the path of a URL.
 // The message's id is random, and it has no time.
 //
 // [Preset.Sign] adds the first token to the URL.
@@ -139,7 +139,7 @@ func (s mollieClassic) sign(r *Request, _ time.Time) error {
 var mollieID = regexp.MustCompile(`^([a-z]{2,16})_[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
 // mollieClassicEvents implements [Provider.Events]. The event's id has a random part, because a retry looks the
-// same as a call for a new change. An invalid object id gives a zero Event, which becomes a dead letter.
+// same as a call for a new change.
 func mollieClassicEvents(r *Request) []Event {
 	form, _ := url.ParseQuery(string(r.Body)) // another malformed field does not matter
 	id := form.Get("id")

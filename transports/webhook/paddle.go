@@ -6,13 +6,14 @@ import (
 )
 
 // Paddle is the preset of Paddle Billing. A secret is the whole secret key of a
-// notification destination.
+// notification destination. [Preset] explains the labels of the next paragraphs.
 //
 // Signed: the time, and every byte of the body.
 //
 // The message: id, type, key and time are event_id, event_type, data.id and occurred_at.
 //
-// Compared between copies: everything but notification_id, because one event can have several notifications.
+// Compared between copies: everything but notification_id, because one event can have several
+// notifications.
 //
 // Paddle waits 5 seconds for an answer, so [Config.Timeout] defaults to 3 seconds.
 // It allows replays for 90 days, so a consumer with the default retention keeps its

@@ -92,6 +92,7 @@ func PayPal(cfg PayPalConfig, webhookIDs ...string) Preset {
 		Verify: s.verify, Events: payPalEvents, Sign: s.sign,
 	})
 	p.traits.retention = longRetention
+	// Webhook ids get the general checks of secrets, such as that at least one is given, and no further check.
 	if err := checkSecrets(webhookIDs, func(string) error { return nil }); err != nil {
 		p.err = fmt.Errorf("webhook ids: %w", err)
 	}

@@ -104,7 +104,8 @@ type scheme interface {
 }
 
 // event holds the facts that a preset has read about one notification. They become fields of the message,
-// where kind is the Type.
+// where kind is the Type. variant names the shape of the payload, such as Stripe's API version: see
+// [handler.Message.Variant].
 type event struct {
 	id, kind string
 	key      string
@@ -112,7 +113,7 @@ type event struct {
 	version  int64
 	occurred time.Time
 
-	// versionZero is set if the body states version 0.
+	// versionZero is set if the body states version 0. Without it, a version of 0 means that there is none.
 	versionZero bool
 
 	// keyLacksAccount is set if [Stripe] has read an event that needs [StripeConnect].
@@ -121,8 +122,8 @@ type event struct {
 	// test is set for an event of the provider's test mode.
 	test bool
 
-	// ping is set for an event that the handler ignores unless [Config.Types]
-	// lists its type.
+	// ping is set for an event that only tests the endpoint, such as GitHub's ping. The [Handler] ignores
+	// it unless [Config.Types] lists its type.
 	ping bool
 }
 
@@ -137,7 +138,7 @@ func (p Preset) Fingerprint(msg *handler.Message) []byte {
 	if p.scheme == nil {
 		return wholePayload(msg.Payload)
 	}
-	if p.hooks.events != nil && msg.Stable != nil {
+	if p.hooks.events != nil && msg.Stable != nil { // [Provider.Events] has chosen the part, in [Event.Stable]
 		return msg.Stable
 	}
 	return p.scheme.stable(msg.Payload)

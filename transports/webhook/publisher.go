@@ -69,6 +69,7 @@ func NewPublisher(url, secret string, cfg PublisherConfig) (*Publisher, error) {
 			Name:           func(*http.Request) string { return to.redacted },
 			// The breaker never opens. health tracks the failures by
 			// message, so that one failing event cannot block the rest.
+			// With negative Refusals, refused credentials do not open it either.
 			Breaker: breaker.Config{Failures: math.MaxUint32, Refusals: -1},
 			Logger:  cfg.Logger,
 		}),
@@ -88,7 +89,7 @@ func describe(to address) described {
 func (p *Publisher) AtOnce() int { return p.cfg.Concurrency }
 
 // AttemptTimeout implements [handler.SlowPublisher]. It returns 1.25 times
-// RequestTimeout.
+// RequestTimeout, so a whole RequestTimeout fits into the 90% of an attempt that a request may use.
 func (p *Publisher) AttemptTimeout() time.Duration { return p.cfg.RequestTimeout * 5 / 4 }
 
 // CloseIdleConnections closes idle connections, if the Transport supports it.

@@ -14,7 +14,8 @@ func (h *Handler) report(ctx context.Context, w control.Webhook) {
 	control.NoteWebhook(ctx, h.storer, w)
 }
 
-// reportRefusal counts, logs and reports a request that does not get status 200.
+// reportRefusal counts, logs and reports a request that does not get status 200. The argument end is the
+// reason. check is a text for the log that says why the verification has failed, or "".
 func (h *Handler) reportRefusal(ctx context.Context, end disposition, check string) {
 	h.counts[end].Add(1)
 	if end != failed && end != late { // notStored has logged these with their errors

@@ -75,7 +75,7 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 		p.health.answered()
 		return nil
 	}
-	if errors.Is(err, breaker.ErrBudget) {
+	if errors.Is(err, breaker.ErrBudget) { // httpbreaker did not send the request: its budget for retries is spent
 		return handler.BrokerDown(err)
 	}
 
@@ -96,6 +96,9 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 	if hasStatus && handler.IsPermanent(err) && isRefusal(statusErr.StatusCode) {
 		return p.refusal(msg.ID, statusErr)
 	}
+
+	// A permanent failure, such as status 400, does not count against the endpoint. Nor does an error that
+	// is neither a status nor a lost request.
 	if handler.IsPermanent(err) || !hasStatus {
 		p.health.answered()
 		return err

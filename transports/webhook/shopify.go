@@ -39,6 +39,7 @@ func Shopify(secrets ...string) Preset {
 		Name: "shopify", Secrets: secrets, Header: "X-Shopify-Hmac-Sha256", Encoding: Base64,
 		Events: shopifyEvents, ContentTypes: []string{"application/json"},
 	})
+	// The message keeps these headers of the request.
 	p.traits.headers = []string{"x-shopify-shop-domain", "x-shopify-event-id", "x-shopify-api-version"}
 	p.traits.timeout = 3 * time.Second
 	p.traits.maxBody = largeMaxBody

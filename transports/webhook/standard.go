@@ -31,6 +31,8 @@ const (
 // whpk_ and 32 bytes in base64. [Preset.Sign] also accepts a private key
 // (whsk_). [NewHandler] rejects it, because a receiver must not hold it.
 //
+// [Preset] explains the labels of the next paragraphs.
+//
 // Signed: the id, the time, and every byte of the body.
 //
 // The message: the id is webhook-id, which is the same in each retry. Type,

@@ -31,7 +31,9 @@ const stripeHeader = "Stripe-Signature"
 // Compared between copies: everything but pending_webhooks, which counts the endpoints that have not
 // answered yet. See [Preset.Fingerprint]. During an API version upgrade, Stripe sends
 // each event in two shapes. The first to arrive is handled, and the copy with another
-// api_version is a duplicate ([handler.Message.Variant]).
+// api_version is a duplicate ([handler.Message.Variant]), whatever its content. The contents are
+// compared as usual if both events have the same api_version, if one of the two versions is unknown,
+// or if you set a custom fingerprint.
 //
 // Stripe retries an event for 3 days and allows manual resends for 30 days. A
 // consumer with the default retention therefore keeps its records for 32 days.
@@ -44,9 +46,6 @@ const stripeHeader = "Stripe-Signature"
 // only for types that occur once in the life of an object.
 //
 // Events delivered through EventBridge or Event Grid have no signature.
-//
-// A copy is still compared by its content if both events have the same api_version, if one of the two
-// versions is unknown, or if you set a custom fingerprint.
 //
 // Open point: during a migration to thin events, one change has two ids, so both events run. The
 // handler must link them by the fetched event's snapshot_event.
