@@ -1,5 +1,5 @@
 // Package control gives semel.Service and webhook handlers the controls of inboxes and
-// relays that users do not need. It also carries facts from a source to the engine in a context.
+// relays that users do not need. It also carries facts from a source to its inbox in a context.
 // Another context tells the outbox when the transaction of a handler ends.
 package control
 
@@ -31,9 +31,9 @@ type Inbox struct {
 	// not answer.
 	CheckSource func(ctx context.Context, src handler.Source) error
 
-	// Consume is the inbox's Run, but leaves the stored messages to a separate call of Work. Inside Run,
-	// their reader would stop with the source, and no other could start until its slowest handler has
-	// ended.
+	// Consume is the inbox's Run, but leaves the stored messages to a separate call of Work. A service
+	// needs that, because it still handles stored messages during a shutdown. The poller inside Run would stop
+	// with the source, and no other poller could start until the first one's slowest handler had ended.
 	Consume func(ctx context.Context, src handler.Source) error
 
 	// Flush waits until the messages that were stored before the call have left the inbox.
@@ -59,7 +59,8 @@ type Inbox struct {
 	// change the slice.
 	Gates []*breaker.Breaker
 
-	// APIs are those of the inbox's service, or nil. Set it before the inbox is used.
+	// APIs gives the metrics the request counts of the service's APIs with idempotency keys. It may be nil.
+	// Set it before the inbox is used.
 	APIs *APIs
 
 	// ReadPauseEvery sets how long the inbox relies on a read of the operator's pause. It is for
@@ -87,7 +88,7 @@ type Relay struct {
 	// EndAttempts cancels all attempts to publish, now and in the future.
 	EndAttempts func()
 
-	// APIs are those of the relay's service, or nil. Set it before the relay is used.
+	// APIs is like [Inbox.APIs]. Set it before the relay is used.
 	APIs *APIs
 }
 

@@ -8,8 +8,10 @@ import (
 
 // Consumer lets a source ask and inform the inbox that runs it. It travels in the
 // context of the source's Run, so it passes the wrappers that users write.
-// It also has the optional interfaces of the inbox's sink, the value to which a source
-// delivers its messages; see [SinkAs]. The functions below describe its methods.
+// The functions of the same names below describe its methods.
+//
+// The value behind a Consumer also implements the optional interfaces of the inbox's sink, to which a source
+// delivers its messages. [SinkAs] finds them by a type assertion.
 type Consumer interface {
 	AlarmUnordered(subject string, cause error) (end func())
 	WarnIfHidden(ctx context.Context, src handler.Source)

@@ -24,7 +24,8 @@ const (
 	headerReceivedKey = "semel-received-key"
 	headerDerivedKey  = "semel-derived-key"
 
-	// headerSQSMessageID holds SQS's MessageId, which only the redeliveries of a message share.
+	// headerSQSMessageID holds SQS's MessageId. It stays the same when SQS redelivers a message, but a
+	// message that its producer sends again gets a new one.
 	headerSQSMessageID = "sqs-message-id"
 )
 
@@ -105,7 +106,7 @@ func WithoutAdded(headers handler.Headers) (kept handler.Headers) {
 }
 
 // IsOfDelivery reports whether h was added for one delivery only. A redelivery of the message may lack
-// such a header, or have another value in it.
+// such a header, or have another value in it. That is assumed for each added header but SQS's MessageId.
 func IsOfDelivery(h handler.Header) bool { return isAdded(h) && h.Name != headerSQSMessageID }
 
 // isAddedByInbox reports whether h comes from [WithKey] or [WithTrace], and not from a source.

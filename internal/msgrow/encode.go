@@ -38,7 +38,7 @@ func Columns() []string {
 func (a *Alterations) Values(m *handler.Message, payload Payload) []any {
 	o := &m.Origin
 	text, raw := idValues(m.ID)
-	names, values, tags := payload.Mark(a.headers(m.Headers))
+	names, values, tags := payload.Mark(a.headers(m.Headers)) // an encoded payload adds its key id as a header
 	hasPosition := o.Position != "" || o.Partition != 0 || o.Offset != 0
 	columns := []any{
 		text, raw, a.text("message_type", m.Type), m.Key,

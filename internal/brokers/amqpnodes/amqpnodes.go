@@ -115,7 +115,9 @@ func checkList(nodes []string) error {
 		if err != nil || !listedHost.MatchString(u.Host) {
 			return errUnclear
 		}
-		// An @ after the host shows that the hosts are pieces of a password with a slash.
+		// An @ after the host shows that a password was mistaken for a list. For example, the password "1,b/x"
+		// makes amqp://user:1,b/x@a look like the hosts "user:1" and "b" with the path "/x@a". A comma at the
+		// end of a node is refused too: it may be a stray separator, which would become part of the path.
 		afterHost := u.EscapedPath() + u.RawQuery + u.EscapedFragment()
 		first = cmp.Or(first, u)
 		switch {

@@ -10,14 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Running is a state in the metadata of a commit. A partition's owner is the process that reads it. The
-// owner commits this state until it has finished its work on that partition.
+// Running is the state of a partition's owner, the process that reads the partition. The owner writes this
+// state into the metadata of its commits until it has finished its work on that partition.
 const Running = "semel running"
 
 const namePrefix = Running + " consumer="
 
-// Format returns the metadata of a commit. Only a running owner is named, so a
-// consumer that has left the group causes no warning.
+// Format returns the metadata of a commit. It adds the consumer's name only to the state [Running]. A source
+// warns if it finds another consumer's name in its group, and a consumer that has left the group must not
+// cause that warning.
 func Format(state, consumer string) string {
 	if state != Running || consumer == "" {
 		return state

@@ -99,9 +99,12 @@ func (u *Unconfirmed) Find(msg *handler.Message, place string) *Sent {
 	return u.byKey[retry.key][retry]
 }
 
-// ForgetKey forgets the messages with the key of msg, which the caller is about to send. msg may be older
-// than those messages. Their retries must then be sent again after msg, or a compacted topic would keep
-// msg as the latest state.
+// ForgetKey forgets the remembered messages that have the key of msg. The caller is about to send msg, which
+// may be older than those messages.
+//
+// For example, version 2 of a key is unanswered, and the caller now sends version 1 again. The retry of
+// version 2 must then really be sent, and not just take the late confirmation. Otherwise a compacted topic
+// would keep version 1 as the latest state.
 func (u *Unconfirmed) ForgetKey(msg *handler.Message, place string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -31,7 +31,8 @@ func (s Store) ResolveCall(ctx context.Context, db inbox.DB, ref calls.Ref, r ca
 		}
 		d.LetterID = call.LetterID
 		// Resolve has locked the row. If the attempts differ from those that the operator saw, a new
-		// request was sent since, and the operator has not checked its outcome at the provider.
+		// request was sent since, and the operator has not checked its outcome at the provider. The result
+		// false then makes decide roll back the change of Resolve, and return ErrUnchanged.
 		return seen == nil || seen.Attempts == int64(call.Attempts), nil
 	})
 	if err != nil {

@@ -55,8 +55,8 @@ func (s Store) DecideLoss(ctx context.Context, db inbox.DB, l lostcommits.Loss, 
 		if err != nil {
 			return false, fmt.Errorf("lock a loss of consumer %.64q: %w", l.Consumer, err)
 		}
-		if locked.RowsAffected() == 0 {
-			return false, nil
+		if locked.RowsAffected() == 0 { // the loss is gone, or no longer has the decision that the operator saw
+			return false, nil // makes decide return ErrUnchanged
 		}
 		return s.losses.Decide(ctx, tx, l.ID, answer, by)
 	})

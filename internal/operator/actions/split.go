@@ -128,7 +128,10 @@ func (s Store) split(ctx context.Context, own, clone *half, kafka Groups, req Sp
 	if err != nil {
 		return plan, err
 	}
-	isFirstTry := own.owned == clone.owned // otherwise Kafka has the copies, and a half may have used them
+	// If the ranges differ, an earlier try has narrowed one half. That try has also copied the Kafka groups, and
+	// the narrowed half may have used its copy since, so a repeat must not copy them again.
+	isFirstTry := own.owned == clone.owned
+
 	// late is a half that still owns the whole range, and lacking is the range that it must get. A half
 	// that has committed keeps its former offsets, so atSplit is the state at the time of the split.
 	late, other, lacking := own, clone, req.Keep
@@ -136,6 +139,10 @@ func (s Store) split(ctx context.Context, own, clone *half, kafka Groups, req Sp
 		late, other, lacking = clone, own, plan.Rest
 	}
 	offsets, atSplit := late.offsetsOf(plan.Whole), other.offsetsOf(plan.Whole)
+
+	// On the first try the halves must be equal. A different lastSeen shows that some consumer has run in one of
+	// them since the cloning. On a repeat, the late half may be behind if it was restored from a backup: its
+	// consumer then finds the lost commits by the checkpoints. But it must not be ahead.
 	isEqual := slices.Equal(offsets, atSplit) && own.lastSeen.Equal(clone.lastSeen)
 	if isFirstTry && !isEqual {
 		return plan, errors.New("the clone differs from the database, for example because a consumer has run since: stop all consumers, and clone again")
@@ -192,6 +199,7 @@ func planSplit(own, clone *half, keep buckets.Range) (plan SplitPlan, err error)
 		}
 		plan.Whole = clone.owned
 	}
+	// A consumer that was never split may have the zero range, which here stands for all keep.Count buckets.
 	whole := plan.Whole.Of(keep.Count)
 	if keep.Count != whole.Count || keep.First != whole.First || keep.Last >= whole.Last {
 		return plan, fmt.Errorf("the range to keep is %s: it must be the beginning of %s, and leave a bucket for the clone", keep, whole)
@@ -200,6 +208,8 @@ func planSplit(own, clone *half, keep buckets.Range) (plan SplitPlan, err error)
 	if clone.owned != plan.Whole && clone.owned != plan.Rest {
 		return plan, fmt.Errorf("the clone owns %s, and the database %s: it is no clone of this database", clone.owned, own.owned)
 	}
+	// The name of a Kafka group is the configured name plus a suffix for its range, as in "orders.0-7of16".
+	// Configured removes that suffix.
 	for _, o := range own.offsetsOf(plan.Whole) {
 		group, _ := plan.Whole.Configured(o.Group)
 		plan.Groups = append(plan.Groups, group)
@@ -281,6 +291,7 @@ func (s Store) narrow(ctx context.Context, h *half, plan SplitPlan, to buckets.R
 		return nil
 	}
 	id := dedup.ConsumerID(req.Consumer)
+	// With an empty name, Group returns only the suffix that the range adds to the names of its groups.
 	_, err := h.tx.Exec(ctx, s.sql("split_narrow"), id, to.First, to.Last, to.Count, plan.Groups, plan.Whole.Group(""), to.Group(""))
 	if err == nil {
 		detail := fmt.Sprintf("buckets %s, of %s", to, plan.Whole.Of(to.Count))

@@ -58,6 +58,6 @@ func (s Store) onTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, act
 		case tag.RowsAffected() == 0:
 			return ErrUnchanged
 		}
-		return act(nested{tx})
+		return act(nested{tx}) // a transaction that act begins becomes a savepoint of tx
 	})
 }

@@ -21,11 +21,15 @@ type Command struct {
 	Consumer  string
 	Retention time.Duration
 
-	// SourcesFor is "group" or "queue" if that check of a broker needs the consumers' groups and queues from
-	// [ReadSources]. A failed read is reported under this name. If it is empty, the sources are not read.
+	// SourcesFor names a later check of a broker, "group" or "queue", that needs the consumers' sources: the
+	// Kafka groups and the queues that they have recorded. If it is set, [ForCommand] reads those sources, and
+	// reports a failed read as a finding of that check.
 	SourcesFor string
 
-	// These run the checks that open further connections. All are required.
+	// The command supplies the checks that open further connections. All are required.
+	//   - Buckets checks that each bucket of a topic belongs to exactly one database.
+	//   - CallKeys checks that different calls to providers do not share an idempotency key.
+	//   - Concerns returns the problems that semel check would report, such as open dead letters.
 	Buckets, CallKeys, Concerns func() []Finding
 }
 

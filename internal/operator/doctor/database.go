@@ -23,7 +23,10 @@ type DB interface {
 func QueryFailed(check, object string, err error) Finding {
 	if sqlstate.Is(err, sqlstate.Forbidden) {
 		f := CheckFailed(check, object, err, "connect as a role with the operator privileges from semel migrate grants")
-		f.Failed = false // the role is not required to have this privilege
+
+		// Failed would make semel doctor exit with an error. The role is not required to have this privilege,
+		// so the finding only says that the check has not run.
+		f.Failed = false
 		return f
 	}
 	return CheckFailed(check, object, err, "check that the database is reachable")

@@ -14,9 +14,10 @@
 // It also reports a problem if a * matches a client that is no standby, such as Debezium. If the setting
 // names such a client, or the role may not see the clients' state, the result is "not checked".
 //
-// If the setting is empty and the connection string expects a failover, the result is "not checked"
-// too. If an asynchronous standby is connected in that case, the result is a [Warning]. It is not a
-// [Problem], because that standby may be only a read replica.
+// A connection string with several hosts or with target_session_attrs shows that its user expects a
+// failover. If the setting is then empty, the result is "not checked" too: a managed service may replicate
+// the disk instead, which no query can detect. If an asynchronous standby is connected in that case, the
+// result is a [Warning]. It is not a [Problem], because that standby may be only a read replica.
 //
 // A connection string with several hosts gets a warning if it lacks a parameter that a failover needs, or
 // has a timeout above 5 s.

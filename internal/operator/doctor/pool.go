@@ -99,7 +99,10 @@ func (c Consumer) workersFit() Finding {
 	f.Found = fmt.Sprintf("%d workers%s share a pool of %d connections", workers, whose, size)
 	f.Why = "writes of dead letters, retries and leases, and any relay on this pool, must wait for a handler to release a connection"
 	f.Do = fmt.Sprintf("set pool_max_conns=%d in the pool's connection string, or fewer Config.Workers", workers+engineConns)
-	if c.Settings.Workers > transactionsOf(c.Settings) && len(others) > 0 { // its spare workers would fill a larger pool too
+
+	// A consumer with more workers than connections would use the connections that a larger pool adds. The
+	// consumers that share the pool would still lack some, so the advice is a separate pool.
+	if c.Settings.Workers > transactionsOf(c.Settings) && len(others) > 0 {
 		f.Found = fmt.Sprintf("the workers%s may ask for %d of %d connections", whose, workers, size)
 		f.Do = "give this consumer a pool of its own"
 	}
@@ -109,5 +112,6 @@ func (c Consumer) workersFit() Finding {
 	return f
 }
 
-// transactionsOf returns how many connections a consumer's handlers may hold. Further workers take turns.
+// transactionsOf returns how many connections a consumer's handlers may hold at once. If the consumer has more
+// workers than that, they take turns on those connections.
 func transactionsOf(s dedup.Settings) int { return min(s.Workers, max(s.PoolSize-engineConns, 1)) }

@@ -21,7 +21,7 @@ func Purges(ctx context.Context, db DB, schemaName string, consumers []Consumer)
 	var findings []Finding
 	for _, c := range consumers {
 		if c.Retention == 0 {
-			continue // Settings reports this consumer
+			continue // the retention is unknown, which the check Settings reports
 		}
 		f := Finding{Check: purgeCheck, Consumer: c.Name, Level: OK, Found: "purging is off: ids are kept forever"}
 		if c.Retention < 0 {

@@ -13,8 +13,8 @@ import (
 
 const relaysCheck = "relays"
 
-// Relays reports live relays that publish to different destinations. Otherwise it returns
-// no finding, because the destination of a relay may be unknown.
+// Relays reports live relays that publish to different destinations. If it finds none, it returns no
+// finding, not even an OK: the destination of a relay may be unknown, so it cannot confirm that all agree.
 func Relays(ctx context.Context, db DB, schemaName string) []Finding {
 	type relay struct {
 		name string

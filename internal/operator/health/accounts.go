@@ -22,7 +22,8 @@ const (
 	// listedOutages is the highest number of outages that [story.Store.Pauses] returns.
 	listedOutages = 1000
 
-	// maxNamedLines is the number of lines that a sentence names.
+	// maxNamedLines is the number of lines that a text for operators lists by name. It only counts the rest,
+	// as in `"a", "b", "c" and 2 more`.
 	maxNamedLines = 3
 
 	// maxBehind is the number at which [Waiter.Behind] stops counting.
@@ -91,7 +92,7 @@ func (c *Consumer) splitLines() (down, rest Lines) {
 	return down, rest
 }
 
-// Named returns the lines that a sentence has room for.
+// Named returns the first lines, which a text for operators lists by name.
 func (ls *Lines) Named() []Line { return ls.List[:min(len(ls.List), maxNamedLines)] }
 
 // Unnamed counts the lines that [Lines.Named] leaves out.

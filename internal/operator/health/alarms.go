@@ -97,9 +97,7 @@ func (s *State) stands(a *Alarm) bool {
 }
 
 // isSilence reports whether the consumer has had only this condition, and no success, for long enough to
-// need a person. A routine reason is one that a healthy consumer may meet all day, such as a skipped type.
-// A lull in the wanted messages then looks like a fault, so a routine reason needs more evidence than a
-// rare one. doc.go has the rules, under "Messages without an effect".
+// need a person. doc.go has the rules, under "Messages without an effect".
 func (s *State) isSilence(a *Alarm) bool {
 	if !a.BeganAt.After(a.SucceededAt) || !s.hasLasted(a.BeganAt, failingAfter) {
 		return false
@@ -107,9 +105,16 @@ func (s *State) isSilence(a *Alarm) bool {
 	neverWorked := a.SucceededAt.IsZero()
 	persists := a.SeenAt.Sub(a.BeganAt) >= silentSpan
 	knownFor := a.BeganAt.Sub(a.FirstAt) // 0 if this is the condition's first streak
+
+	// A routine reason is one that a healthy consumer may meet all day, such as a skipped type. Any other reason
+	// needs only a few occurrences, if the consumer has never worked or if they keep coming. A single burst is
+	// enough too, if it is large and the reason has not occurred before.
 	if !a.Routine {
 		return a.Count >= silentFew && (neverWorked || persists) || a.Count >= silentMany && knownFor == 0
 	}
+
+	// With a routine reason, a lull in the wanted messages looks like a fault. So a consumer that has worked
+	// before is reported only if the reason is new, or if its successes had lasted for long without a lull.
 	wasSteady := a.SucceededAt.Sub(a.SteadySince) >= steadyAfter
 	return a.Count >= silentMany && (neverWorked || persists && (knownFor < newFor || wasSteady))
 }

@@ -132,7 +132,8 @@ type Concern struct {
 	Unread *Unread
 }
 
-// IsLoss reports whether effects of acknowledged messages are missing, and a person must act.
+// IsLoss reports whether effects of acknowledged messages are missing, and a person must act. A consumer that
+// has paused because its Kafka topic has a new id also has the kind [LostCommits], but has lost no commit.
 func (c *Concern) IsLoss() bool {
 	return c.Kind == LostCommits && !c.IsTopicInDoubt() || c.Kind == Resend
 }

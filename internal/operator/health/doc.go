@@ -19,8 +19,9 @@
 //   - stalled: at once, when the database answers but Semel's own statements keep failing.
 //   - too_old: at once, when many messages in a row are older than the retention.
 //   - unordered: at once, when a source has evidence that it does not keep the order. Also when Strict has
-//     processed 20 messages and none had a key. If earlier ones had keys, the rules for a routine reason of
-//     no_effect apply too. One message with a key ends it, and so does an hour without a keyless one.
+//     processed 20 messages and none had a key. If earlier ones had keys, the rules for a routine reason
+//     apply too: see "Messages without an effect" below. One message with a key ends the concern, and so does
+//     an hour without a keyless one.
 //   - shared_breaker: at once, when messages wait for the breaker that accounts share beyond MaxBreakers.
 //   - no_relay: when an event has waited for 30 seconds.
 //   - stopped: 2 minutes after the last sign of Run or Work.
@@ -98,9 +99,12 @@
 // ends untyped only 2 minutes after its last message. All three also end after an hour without such a message.
 //
 // A success stays on record for 7 days by default. If the consumer has one, the messages must also keep
-// arriving for 2 minutes. As an exception, a burst of 10 is enough if its reason is new, and is not routine.
-// With a success on record, a routine reason counts only if it is new, or if it ends an hour of successes
-// without an idle minute.
+// arriving for 2 minutes. As an exception, a burst of 10 is enough if its reason is not routine, and has not
+// occurred before.
+//
+// If a success is on record, a routine reason may only show a lull in the wanted messages. So it counts only
+// in two cases. Either the reason is new: it first occurred less than a minute before this series of messages
+// without a success began. Or the consumer had successes for an hour, without an idle minute, before they stopped.
 //
 // So a routine reason can go unreported. For example, scanners already send unsigned requests, and
 // a proxy then starts to remove the signature. Only the log and the count of refusals show that.

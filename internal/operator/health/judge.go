@@ -75,14 +75,16 @@ const (
 	stormPerMinute = 60
 	stormShare     = 5
 
-	// A streak without a success needs silentFew or silentMany messages: see [State.isSilence].
+	// An [Alarm] counts the messages that meet one condition, such as a skipped type. If no message has
+	// succeeded since they began, silentFew or silentMany of them need a person: [State.isSilence] says which.
 	// If the messages span silentSpan, they count as a lasting condition, and not as a single burst.
 	silentFew  = 3
 	silentMany = 10
 	silentSpan = 2 * time.Minute
 
-	// The reason of an [Alarm] still counts as new if it has occurred beside successes for less than newFor. A
-	// change does not reach all partitions and replicas at the same moment, so some successes may follow it.
+	// [State.isSilence] uses these two for a condition that a healthy consumer may meet all day. The condition
+	// still counts as new if it has occurred beside successes for less than newFor. A faulty change, such as a
+	// deploy, does not reach all partitions and replicas at the same moment, so some successes may follow it.
 	// Successes count as steady if they have lasted for steadyAfter.
 	newFor      = time.Minute
 	steadyAfter = time.Hour
@@ -184,7 +186,10 @@ func (j *judge) leftovers(c *Consumer) {
 	dead := c.Dead
 	if c.UnknownCalls.N > 0 {
 		j.add(NeedsPerson, j.unknownCalls(c))
-		dead -= c.DeadOfCalls // the decision on a call replays its letter
+
+		// The dead letters that wait for these calls need no concern of their own, because an operator's
+		// decision on a call also replays its letter.
+		dead -= c.DeadOfCalls
 	}
 	if dead > 0 {
 		j.add(NeedsPerson, j.deadLetters(c, dead))
@@ -313,6 +318,8 @@ func outageStart(outages []story.Pause, open *story.Pause) time.Time {
 func (j *judge) failures(c *Consumer) {
 	f := c.Failures
 	repeats := j.hasLasted(f.RepeatedSince, failingAfter)
+
+	// A message with only one failed attempt is left out, because usually its handler has just asked for a delay.
 	failed := f.Messages.N - f.Once
 	isWidespread := j.hasLasted(f.Since, failingAfter) && f.Attempts >= failingAttempts &&
 		failed*failingShare >= failed+c.handledSince(f.Since)
@@ -330,6 +337,8 @@ func (j *judge) failures(c *Consumer) {
 	case !streak.IsZero(), (repeats || isWidespread) && !c.hasRecovered():
 		j.add(NeedsPerson, failing(c, f.Since))
 	case j.hasLasted(f.PostponedSince, failingAfter) && !j.hadOutageWithin(c, failingAfter):
+		// A postponed message has an error, but has used no attempt. It waits for a dependency, or for a
+		// process that knows its type. Here no outage explains that wait.
 		j.add(NeedsPerson, failing(c, f.PostponedSince))
 	case stop != nil:
 		j.add(Recovering, standstill(c, stop))
@@ -425,7 +434,7 @@ func (j *judge) lag(c *Consumer) {
 	var settled int64
 	for _, m := range slices.Backward(c.Minutes) {
 		settled += m.Handled + m.Duplicates + m.Dead
-		if m.InBroker < 0 || !j.hasLasted(m.At, lagAfter) {
+		if m.InBroker < 0 || !j.hasLasted(m.At, lagAfter) { // InBroker is -1 if that minute has no count
 			continue
 		}
 		isComparable := !now.Unknown && !j.hasLasted(m.At, lagAfter+currentFor) && m.At.After(c.resumedAt())
@@ -459,7 +468,8 @@ func (s *State) Backlog(c *Consumer) Count {
 	case !s.Knows(PartMessages) || c.IsDown():
 		return Count{Unknown: true}
 	case !c.Running && (!c.OnDemand || c.Sample.HasBroker), !s.Knows(PartActivity):
-		// The consumer may have a broker, but no process is known to count it.
+		// The consumer may have a broker, but no process is known to count it. OnDemand means that a process
+		// uses the inbox without Run or Work. Such a consumer is taken to have no broker, unless one was counted.
 		return atLeast(stored)
 	case c.Sample.HasBroker && s.hasLasted(c.Sample.At, currentFor), c.lacksBroker():
 		// The count of the broker is out of date, or the consumer cannot read from its broker.
@@ -541,6 +551,7 @@ func (j *judge) events(o *Outbox) {
 		j.add(NeedsPerson, quarantine(o))
 	}
 	if o.Failing.Count.N > 0 {
+		// Since is the earliest first failure of these events. Oldest is when the oldest of them was written.
 		lasts := j.hasLasted(o.Failing.Since, failingAfter) || j.hasLasted(o.Failing.Oldest, lateAfter)
 		j.add(personIf(lasts), failingEvents(o))
 	}
@@ -550,7 +561,7 @@ func (j *judge) events(o *Outbox) {
 		j.add(NeedsPerson, stoppedEvents(stopped))
 	}
 	oldest, outage := earliest(o.Pending.Oldest, o.Failing.Oldest), o.Outage()
-	isLate := j.hasLasted(o.Free.Oldest, lateAfter)
+	isLate := j.hasLasted(o.Free.Oldest, lateAfter) // a free event waits behind no failing or quarantined one
 	hasNoRelay := o.Relays == 0 && j.Knows(PartEvents)
 	switch {
 	case o.Unpublished().N == 0:

@@ -28,7 +28,7 @@ type Line struct {
 
 	Messages Count
 
-	// Since is the start of the longest wait. It advances while the line moves.
+	// Since is the start of the longest wait. It gets later as the oldest messages leave the line.
 	Since time.Time
 
 	// Growth is set by [State.CompareLines].
@@ -82,7 +82,8 @@ func (r *reading) readLines(ctx context.Context, c *Consumer) error {
 	var since pgtype.Timestamptz
 	targets := []any{&l.Breaker, &l.Messages.N, &l.Messages.AtLeast, pgscan.Time(&since), &c.Lines.HasMore}
 	// The planner cannot see the statement's row limits. It overrates the cost, and would spend time on
-	// JIT compilation.
+	// JIT compilation. The other two settings make it prefer index scans, which can stop at those limits.
+	// The statement's last two parameters are those limits: the number of messages, and the number of lines.
 	options := pgx.TxOptions{BeginQuery: "BEGIN READ ONLY; SET LOCAL jit = off; SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off"}
 	return pgx.BeginTxFunc(ctx, r.db, options, func(tx pgx.Tx) error {
 		return pgscan.Each(ctx, tx, targets, func() {
@@ -92,9 +93,9 @@ func (r *reading) readLines(ctx context.Context, c *Consumer) error {
 	})
 }
 
-// lines adds the concern [Held] for the messages that wait in lines. It needs a person if the longest wait
-// has lasted for [heldAfter]. After a pause of the whole consumer that time starts again, because no line
-// moves during a pause.
+// lines reports the messages that wait in lines to operators, as a [Concern] of the kind [Held]. That concern
+// needs a person if the longest wait has lasted for [heldAfter]. After a pause of the whole consumer that time
+// starts again, because no line moves during a pause.
 func (j *judge) lines(c *Consumer) {
 	all := c.Lines.List
 	if len(all) == 0 {
@@ -102,7 +103,10 @@ func (j *judge) lines(c *Consumer) {
 	}
 	lasts := j.hasLasted(latest(all[0].Since, c.resumedAt()), heldAfter)
 	rest := c.Lines
-	if !lasts && c.Lines.Of(c.Outage()) != nil { // the outage's own concern names the lines with an open breaker
+
+	// If the consumer's outage has a line, the concern of that outage already names the lines with an open
+	// breaker. So they are left out here, unless the wait has lasted long enough to need a person.
+	if !lasts && c.Lines.Of(c.Outage()) != nil {
 		_, rest = c.splitLines()
 	}
 	if len(rest.List) > 0 {

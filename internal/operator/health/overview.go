@@ -55,11 +55,11 @@ func Summarize(s *State) *Overview {
 // It may contain the name of a dependency. If several descriptions apply, the first case below wins.
 func (c *Summary) Condition() string {
 	switch {
-	case c.IsRetired() && c.Handled.N == 0:
+	case c.IsRetired() && c.Handled.N == 0: // an operator has retired it, and it has not run since
 		return "retired"
 	case c.IsDown():
 		return "does not run"
-	case c.Stopped():
+	case c.Stopped(): // it is not known to be down, but no worker is recorded
 		return "may not run"
 	case len(c.Losses) == 1 && c.Losses[0].State == lostcommits.TopicInDoubt:
 		return "paused: a topic has a new id"
@@ -69,7 +69,7 @@ func (c *Summary) Condition() string {
 		return "has lost commits"
 	case c.Operator.Paused():
 		return "paused by an operator"
-	case c.Rejected() && c.WaitsAsAWhole():
+	case c.Rejected() && c.WaitsAsAWhole(): // "as a whole": the outage may hold up more than one line
 		return "paused: credentials rejected"
 	case c.has(Stalled), c.has(TooOld):
 		return "paused"
@@ -97,7 +97,10 @@ func (c *Summary) Condition() string {
 	return "does not report"
 }
 
-// Stopped reports whether the consumer's stored messages have no worker.
+// Stopped reports whether the consumer's stored messages have no worker. That is so if the consumer is down:
+// it ran before, is not retired, and does not run now. Otherwise it is not enough that the activity shows no
+// worker (hasNoWorker). The consumer must also be retired, or have ready messages that have waited too long,
+// which is the concern NoWorker.
 func (c *Summary) Stopped() bool {
 	return c.IsDown() || c.hasNoWorker && (c.IsRetired() || c.has(NoWorker))
 }

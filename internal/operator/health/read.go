@@ -185,6 +185,9 @@ func (r *reading) readConsumers(ctx context.Context) error {
 	return nil
 }
 
+// readLosses reads the open losses of both kinds: commits that a failover or a restore has removed, and records
+// that Kafka has deleted unread. The filter's field Deleted adds the second kind. That kind pauses no consumer,
+// and does not count as undecided.
 func (r *reading) readLosses(ctx context.Context) error {
 	open, err := r.losses.List(ctx, r.db, lostcommits.Filter{Deleted: true})
 	if err != nil {
@@ -213,7 +216,7 @@ func (r *reading) readActivity(ctx context.Context) error {
 		return fmt.Errorf("find the processes of consumers: %w", err)
 	}
 	since := r.state.At.Add(-history)
-	outages, err := r.stories.Pauses(ctx, r.db, since)
+	outages, err := r.stories.Pauses(ctx, r.db, since) // package story calls an outage a pause
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ import (
 //
 // A backlog can be huge, so counts stop at a limit. Such a count is a lower bound, and its part of the
 // state is marked as truncated. The receiver, a [reading], is one call of [Store.Read]. For each kind of
-// work, Read runs the count method and then the method below it.
+// work, Read runs the count method and then the method below it, such as countCalls and then checkCalls.
 
 func (r *reading) countCalls(ctx context.Context) error {
 	var name string
@@ -87,6 +87,8 @@ func (r *reading) readCauses(ctx context.Context) (err error) {
 // the state has these counts even if readOutboxStatus then fails on a locked table of the relays.
 func (r *reading) countEvents(ctx context.Context) error {
 	o := &r.state.Outbox
+
+	// The free events are those pending ones that wait behind no failing or quarantined event.
 	byState := map[string]*Events{"pending": &o.Pending, "free": &o.Free, "waiting": &o.Failing, "quarantined": &o.Quarantined}
 	var state string
 	var e Events
@@ -108,8 +110,9 @@ func (r *reading) countEvents(ctx context.Context) error {
 }
 
 // readOutboxStatus adds the relays, and replaces the counts of countEvents with the totals of
-// [outbox.Store.Status]. Status has a higher default limit. Operators also see its counts by aggregate
-// type beside the totals, so the two must agree.
+// [outbox.Store.Status]. Status counts up to r.limit, whereas countEvents stops at maxExamined, which is
+// lower by default. Operators see the totals beside Status's counts for each aggregate type, so both must come
+// from the same read.
 func (r *reading) readOutboxStatus(ctx context.Context) error {
 	status, err := r.outbox.Status(ctx, r.db)
 	if err != nil {

@@ -26,13 +26,14 @@ type State struct {
 
 	Outbox Outbox
 
-	// Vacuum is read with [PartActivity], whose rows can show the age of a database snapshot.
+	// Vacuum says how far the server's vacuum is behind. It belongs to [PartActivity], because its query
+	// uses the rows of activity to estimate how long a session has held its snapshot.
 	Vacuum Vacuum
 
 	// Unread lists the parts whose fields are incomplete.
 	Unread []Unread
 
-	// Truncated lists the parts in which counting stopped at the limit.
+	// Truncated lists the parts in which counting stopped at a limit, so that their counts are lower bounds.
 	Truncated []Part
 
 	// OutagesCut is set if there may be more open outages than were read.
@@ -100,11 +101,11 @@ func (s *State) Count(part Part, n int64) Count {
 
 // Consumer is the state of one consumer, over all its processes.
 type Consumer struct {
-	// Name is "consumer" and the id if the consumer is not registered.
+	// Name is the consumer's name. If none is registered, it is made from the id, such as "consumer 42".
 	Name string
 
-	// Running is set if a process is in Run or Work. RanUntil is the last sign of life of
-	// such a process, or zero.
+	// Running is set if a process is in [inbox.Inbox.Run] or [inbox.Inbox.Work]. RanUntil is the last sign
+	// of life of such a process, or zero.
 	Running  bool
 	RanUntil time.Time
 
@@ -218,8 +219,8 @@ type Failures struct {
 	// has been in trouble longest, preferring those that Once does not count.
 	Message, Error string
 
-	// Panics counts up to 100 messages whose handler has panicked, with no success since their first
-	// failure. PanicError is the error of one of them.
+	// Panics counts up to 100 messages whose handler has panicked. A message counts only if the consumer
+	// has had no success since that message first failed. PanicError is the error of one of them.
 	Panics     int64
 	PanicError string
 }

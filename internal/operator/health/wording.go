@@ -107,6 +107,8 @@ func (s *State) rejected(c *Consumer, p *story.Pause) Concern {
 	found := s.heldUp(Rejected, c, p.BeganAt)
 	found.Summary, found.Error = fmt.Sprintf("%s rejects the credentials of %s", dependency(p), c.quoted()), p.Error
 	found.Action = "give the consumer valid credentials; the waiting messages then continue"
+	// If messages wait in the line of this dependency, the concern counts only the messages in the lines whose
+	// breaker is open. Those lines are the first result of splitLines.
 	if c.Lines.Of(p) != nil {
 		found.Lines, _ = c.splitLines()
 		found.Count = found.Lines.Messages()
@@ -189,7 +191,7 @@ func failing(c *Consumer, since time.Time) Concern {
 		Summary: "messages of " + c.quoted() + " keep failing",
 		Action:  "read the errors in semel inbox list; fix the cause or roll the deploy back, then use semel inbox run-now",
 	}
-	if found.Count.N == 0 { // no failed message is stored, as during quick attempts
+	if found.Count.N == 0 { // no failed message is stored, for example while the first retries run in memory
 		found.Count, found.Action = Count{Unknown: true}, "fix the cause or roll the deploy back; the consumer's log has all errors"
 	}
 	return found
@@ -318,6 +320,8 @@ func noBroker(o *Outbox, p *story.Pause, since time.Time) Concern {
 	return found
 }
 
+// lateEvents counts only the free events: those that have not failed, and wait behind no failing or
+// quarantined event.
 func lateEvents(o *Outbox) Concern {
 	found := ofEvents(LateEvents, o.Free.Count, o.Free.Oldest)
 	found.Summary = "a relay runs, but it is late with " + found.Count.of("event")

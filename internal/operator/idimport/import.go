@@ -186,7 +186,8 @@ func (im *importer) record(ctx context.Context, tx pgx.Tx, ids []string, report 
 	if err != nil || written == int64(len(missing)) {
 		return err
 	}
-	// Either a consumer was faster, or a trigger dropped rows. Count again.
+	// Some rows were not written. Either a consumer has recorded those ids meanwhile, or a trigger has dropped
+	// the rows. So count again: if records are still missing, a trigger has dropped them.
 	*report = before
 	missing, _, err = im.classify(ctx, tx, ids, report)
 	if len(missing) > 0 {
@@ -198,7 +199,8 @@ func (im *importer) record(ctx context.Context, tx pgx.Tx, ids []string, report 
 	return err
 }
 
-// classify counts ids in report, and returns the columns of the missing records.
+// classify counts ids in report. For the ids without a record, it returns the values to insert: missing has
+// their UUIDs, and texts has the original id where the UUID is only a hash of it.
 func (im *importer) classify(ctx context.Context, tx pgx.Tx, ids []string, report *Report) (missing []pgtype.UUID, texts []pgtype.Text, err error) {
 	stored := make([]pgtype.UUID, len(ids))
 	for i, id := range ids {

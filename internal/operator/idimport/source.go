@@ -31,7 +31,8 @@ func (im *importer) copyIDs(ctx context.Context, out *gob.Encoder) (total int64,
 		copies int64 // the rows of the table that have this id
 	)
 	add := func() error {
-		if strings.TrimSpace(id.String) != "" { // a blank id must stay unusable
+		// A blank id gets no prefix. With a prefix, it would pass the check in count as a usable id.
+		if strings.TrimSpace(id.String) != "" {
 			id.String = im.Prefix + id.String
 		}
 		if !im.report.count(id, copies) {

@@ -91,7 +91,7 @@ func (f *Form) Wrap(next http.Handler) http.Handler {
 func (f *Form) userOf(r *http.Request, all users) (user, bool) {
 	for _, cookie := range r.CookiesNamed(sessionCookie) {
 		u, ok := f.sessions.find(cookie.Value)
-		if ok && all[u.name].hash == u.hash {
+		if ok && all[u.name].hash == u.hash { // the user still exists, with the password of the sign-in
 			return all[u.name], true
 		}
 	}
@@ -100,7 +100,7 @@ func (f *Form) userOf(r *http.Request, all users) (user, bool) {
 
 // invite shows the form in place of the requested page.
 func (f *Form) invite(w http.ResponseWriter, r *http.Request) {
-	if f.public.AddSlash(w, r) {
+	if f.public.AddSlash(w, r) { // it has redirected a request for the console's path without the last slash
 		return
 	}
 	if r.Method == http.MethodPost {
@@ -190,6 +190,7 @@ func (f *Form) setCookie(w http.ResponseWriter, r *http.Request, name, value str
 func (f *Form) throttleOf(r *http.Request, u user) *throttle {
 	mark := browserMark(u)
 	for _, cookie := range r.CookiesNamed(browserCookie) {
+		// An unknown user has an empty hash, so a stranger could compute that user's mark.
 		if hmac.Equal([]byte(cookie.Value), []byte(mark)) && u.hash != "" {
 			return f.knownBrowsers
 		}

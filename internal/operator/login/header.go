@@ -33,6 +33,7 @@ type Header struct {
 	// Actors are the users who may act. All others only view.
 	Actors []string
 
+	// Public is the console's address in the browser. Its host is accepted in requests from loopback.
 	Public web.Address
 	Logger *slog.Logger
 

@@ -77,7 +77,8 @@ type fields struct {
 	// Next is the page to open after the sign-in.
 	Next string
 
-	// Address is the public address, if a session works only there.
+	// Address is the console's public URL if that uses HTTPS, and otherwise empty. The form links to it,
+	// because the session's cookie then does not work over plain HTTP.
 	Address string
 }
 

@@ -63,7 +63,8 @@ func (s *sessions) start(u user) string {
 	return token
 }
 
-// find returns the user of a running session, with the hash and the role from the time of the sign-in.
+// find returns the user of a running session, with the password hash and the role that the user had at the
+// sign-in.
 func (s *sessions) find(token string) (user, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -137,8 +137,9 @@ func kindOf(hash string) string {
 // compareFunc is the type of [bcrypt.CompareHashAndPassword].
 type compareFunc func(hash, password []byte) error
 
-// check reports whether the password is that of the named user. Every failure
-// takes the work of the most expensive hash, so its duration does not reveal whether the name exists.
+// check reports whether the password is that of the named user. It refuses an empty password, even if the
+// file has the hash of one. Every failure takes the work of the most expensive hash, so its duration does not
+// reveal whether the name exists.
 func (all users) check(name, password string, compare compareFunc) bool {
 	highest := bcrypt.MinCost
 	for _, u := range all {
@@ -151,8 +152,8 @@ func (all users) check(name, password string, compare compareFunc) bool {
 	if compare([]byte(u.hash), []byte(password)) == nil && known && password != "" {
 		return true
 	}
-	// Each step of bcrypt's cost doubles the work, and so does each round of this loop. So the total equals one
-	// check at the highest cost.
+	// The loop pads the work to that of one check at the highest cost. Each step of bcrypt's cost doubles the
+	// work. For example, after a check at cost 10, decoys at the costs 10 and 11 make the total that of cost 12.
 	for cost := u.cost; cost < highest; cost++ {
 		_ = compare([]byte(decoy(cost)), []byte(password))
 	}

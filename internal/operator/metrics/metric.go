@@ -1,8 +1,9 @@
 // Package metrics defines and reads the metrics that the command and the modules
 // telemetry/prometheus and telemetry/otel have in common. It imports neither vendor.
 //
-// A program may update the library without those modules. So the names that
-// telemetry/internal/figures repeats must stay compatible, with their methods and fields.
+// Those modules use this package through the aliases in telemetry/internal/figures. A program may update
+// the library and keep an older version of such a module, which must still compile. So each name that has
+// an alias there must stay compatible, with its methods and fields.
 package metrics
 
 // Metric is an index into [Catalogue].

@@ -19,7 +19,7 @@ type view struct {
 }
 
 // A table is a part of the state, with the method that adds its series. Its name is the value of the label
-// "table", which is released and must not change.
+// "table". These names are part of the released metrics, so they must not change.
 type table struct {
 	name string
 	part health.Part
@@ -85,14 +85,14 @@ func (v view) addMessages() {
 		v.add(StoredMessages, float64(stored.Ready), name, string(inbox.StateReady))
 		v.add(StoredMessages, float64(stored.Taken), name, string(inbox.StateTaken))
 		v.add(StoredMessages, float64(stored.Delayed), name, string(inbox.StateDelayed))
-		// The label "blocked" is released, and covers two states: behind an earlier message of the key,
-		// and parked as a dead letter.
+		// The label "blocked" is part of the released metrics. It covers two states: behind an earlier message
+		// of the key, and parked as a dead letter.
 		v.addCount(StoredMessages, health.Count{N: stored.Behind + stored.Parked, AtLeast: c.StoredAtLeast}, name, "blocked")
 		// Timers have their own metric, because users read the sum of StoredMessages as the backlog.
 		v.add(ScheduledTimers, float64(stored.Scheduled), name)
 		v.add(ReadyAge, stored.OldestReady.Seconds(), name)
 		// No index finds the oldest message that waits behind its key. If all messages wait so, the age is
-		// unknown.
+		// unknown. StoredAge is then left out, and BacklogTruncated shows that the table's series are incomplete.
 		if stored.Behind > 0 && stored.Behind == stored.Total() {
 			v.add(BacklogTruncated, 1, messagesTable)
 			continue

@@ -134,6 +134,8 @@ func (s Store) survey(ctx context.Context, tx pgx.Tx, f Filter, survey *Survey) 
 		if f.Timeout > 0 {
 			timeout = max(time.Until(deadline), time.Millisecond)
 		}
+		// configure gives the next statement the time that is left. It returns the start of tx, so At is the
+		// same in each round.
 		survey.At, err = s.configure(ctx, tx, timeout)
 		if err != nil {
 			return err
@@ -155,6 +157,7 @@ func size(c *inbox.ConsumerStatus) int64 { return max(c.Delayed+c.Taken, c.Ready
 // addGroups adds the groups of one consumer to the survey. It examines one message more than the share, to
 // learn whether the share was enough.
 func (s Store) addGroups(ctx context.Context, tx pgx.Tx, survey *Survey, c *inbox.ConsumerStatus, search string, share int64) error {
+	// completed inserts the fragments of SQL that this query shares with [Store.RunNow].
 	groups, err := pgscan.All(ctx, tx, decodeGroup, s.completed(s.sql("groups")), c.ConsumerID, SearchPattern(search), share+1, MaxListed)
 	if err != nil {
 		return err

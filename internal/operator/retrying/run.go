@@ -23,8 +23,8 @@ type Selection struct {
 	// Search is that of the survey's [Filter].
 	Search string
 
-	// At is the time of the survey. Messages that fail later are not selected, so that
-	// a repeated decision does not use up their attempts.
+	// At is the time of the survey. A message that has failed after that time is not selected. Otherwise, if
+	// the operator sent the decision twice, a message that failed again in between would spend a second attempt.
 	At time.Time
 }
 
@@ -68,9 +68,11 @@ func (s Store) RunNow(ctx context.Context, db inbox.DB, sel Selection, by string
 func (s Store) step(ctx context.Context, db inbox.DB, sel Selection, by string, after pgtype.UUID) (last pgtype.UUID, r Result, err error) {
 	var chosen int64
 	err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+		// configure makes the planner use indexes. The timeout 0 keeps the session's statement timeout.
 		if _, err := s.configure(ctx, tx, 0); err != nil {
 			return err
 		}
+		// completed inserts the SQL fragments that this statement shares with the survey.
 		return pgscan.Into(ctx, tx, []any{&last, &chosen, &r.Ready}, s.completed(s.sql("run_now")),
 			sel.ConsumerID, SearchPattern(sel.Search), after, stepSize, sel.Group, sel.At, by)
 	})

@@ -72,8 +72,9 @@ func Commit(ctx context.Context, conn *pgconn.PgConn) error {
 
 // abandon closes a connection whose COMMIT has no answer.
 //
-// A backend that waits for the standby does not notice a closed socket, and would stay. pgx cancels
-// the backend only when a statement that pgx has sent fails, so abandon makes a ping fail.
+// A backend that waits for the standby does not notice a closed socket, and would stay until it is cancelled.
+// pgx sends that cancel request only when one of its own statements fails, and [Commit] has bypassed pgx.
+// So abandon sends a ping through pgx, and makes it fail with an expired deadline.
 func abandon(ctx context.Context, conn *pgconn.PgConn, cause error) error {
 	if !conn.IsClosed() {
 		ctx = context.WithoutCancel(ctx)

@@ -1,7 +1,6 @@
 // Package heapwalk deletes old rows of a large table in short transactions. It
-// walks the table block by block: no index is needed, nothing is read twice,
-// and no lock is held for long. It also defines which records of messages a
-// purge may delete.
+// walks the table once, block by block, so it needs no index and holds no lock
+// for long. It also defines which records of messages a purge may delete.
 package heapwalk
 
 import (

@@ -38,8 +38,9 @@ type Tables struct {
 	Partitions int64
 }
 
-// Walk is [Walk] with a check at the start and before each step. It returns an
-// error if a table is not a plain table, or is replaced meanwhile.
+// Walk runs step over the given number of a table's blocks, as the function [Walk] does. It also checks the
+// tables at the start and before each step, and returns an error if one is not a plain table, or has been
+// replaced meanwhile.
 func (t Tables) Walk(ctx context.Context, blocks int64, batch int, step Step, progress Progress) (deleted int64, err error) {
 	oids := make(map[string]int64)
 	if err := t.check(ctx, oids); err != nil {

@@ -18,5 +18,6 @@ func Stamp(src []byte) (at time.Time, n int64, err error) {
 	return at, n, err
 }
 
-// BytesFromText passes a bytea that has arrived as text to its target.
+// BytesFromText decodes a bytea that the server has sent in text format, and passes the bytes to target.
+// A scan target of another package calls it from its method ScanText, so that it accepts both formats.
 func BytesFromText(target pgtype.BytesScanner, text pgtype.Text) error { return scanText(target, text) }

@@ -43,8 +43,9 @@ func Failover(config *pgxpool.Config) (connectTimeout time.Duration, choosesServ
 	}
 	text, options := config.ConnString(), config.New2Options.Connection
 	if !strings.HasPrefix(text, "postgres") {
-		// The text has the form key=value. This parser does not know hostaddr, and refuses more ports than
-		// hosts. A single port overrides the list, and does not affect the results.
+		// The text has the form key=value. The parser below does not count the entries of hostaddr as hosts. So
+		// it would refuse "hostaddr=a,b port=1,2" for having more ports than hosts. An appended port replaces
+		// that list, and neither result depends on the port.
 		text += " port=5432"
 	}
 	parsed, err := pgconn.ParseConfigWithOptions(text, pgconn.ParseConfigOptions{GetSSLPassword: options.GetSSLPassword})
@@ -55,7 +56,7 @@ func Failover(config *pgxpool.Config) (connectTimeout time.Duration, choosesServ
 }
 
 // Pin changes config so that it connects only to one TCP address, whether that server is a primary or
-// not. The changed config serves for one attempt.
+// not. Use the changed config for only one attempt to connect, because a second attempt may always fail.
 // A pool from New2 still checks target_session_attrs: see [FailedAfterLogin].
 func Pin(config *pgxpool.Config, address string) {
 	lookup := func(context.Context, string) ([]string, error) { return []string{address}, nil }

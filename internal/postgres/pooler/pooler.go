@@ -26,10 +26,12 @@ func IsBetween(ctx context.Context, conn *pgx.Conn) (bool, error) {
 	return err == nil && pid != conn.PgConn().PID(), err
 }
 
-// Try tests whether a pooler keeps prepared statements. It prepares one name on both connections,
-// while second occupies the server session that first may have used. If the pooler does not track
-// statements, the name then exists already or is missing: see [Lost]. After an error the caller must
-// close both connections.
+// Try tests whether a pooler keeps prepared statements. It prepares a name on first, prepares the same name
+// in an open transaction on second, and then runs the statement on first.
+//
+// A pooler that does not track statements can fail in two ways, which [Lost] recognises. If second gets the
+// server session that first has used, the name exists already. If first gets a new session for its run, the
+// name is missing. After an error the caller must close both connections.
 func Try(ctx context.Context, first, second *pgx.Conn) error {
 	const sql = `SELECT 1`
 	name := "semel_check_" + rand.Text()

@@ -81,8 +81,9 @@ func (p *Pool) overdue() (addresses []string) {
 	return addresses
 }
 
-// pingIdle tests all idle connections at once. pgx would ping them one after another, and each one
-// that fails would keep its place in the pool while pgx closes it.
+// pingIdle tests all idle connections at once, because they may lead to a silent server too. Otherwise pgx
+// would ping them one after another while a caller waits for a connection, and each one that fails would keep
+// its place in the pool while pgx closes it.
 func (p *Pool) pingIdle() {
 	ctx, cancel := context.WithTimeout(context.Background(), p.silentAfter())
 	defer cancel()
@@ -128,8 +129,8 @@ func (p *Pool) markSilent(address string) (sockets []net.Conn) {
 }
 
 // isSilent reports whether a new connection to address times out. A server that refuses the connection
-// is not silent. Nor is one that completes the login, because a busy pooler accepts logins but queues
-// each query.
+// is not silent. Nor does a timeout after the login count, in the query that checks target_session_attrs.
+// A pooler that is only busy causes such a timeout, because it accepts logins but queues each query.
 func (p *Pool) isSilent(address string) bool {
 	config := p.Config()
 	poolconfig.Pin(config, address)

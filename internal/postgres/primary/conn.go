@@ -27,13 +27,15 @@ type Conn struct {
 	// silent reports that the server accepted no new connection while this one was held.
 	silent atomic.Bool
 
-	// share is set if the connection counts against the limit of its schema (see share.go). Receiving from
-	// place frees its slot there, and since is when the connection was acquired.
+	// If several schemas use one pool, each may hold only a share of its connections (see share.go). share is
+	// set if this connection counts against such a limit. It then has one element in the channel place, which
+	// leaveShare gives back. since is when the connection was acquired, because a slow use shrinks the share.
 	share *share
 	place <-chan struct{}
 	since time.Time
 
-	// temporary is set while the holder has the spare connection of [Pool.ForLeases].
+	// temporary is set if this is the one connection outside the pool, which [Pool.ForLeases] uses to renew
+	// leases while the pool is busy.
 	temporary *perpool.Temporary
 }
 

@@ -28,7 +28,8 @@ func (p *Pool) ForLeases() *Pool {
 }
 
 // acquireForLeases returns a connection of the pool or the spare one, whichever comes first.
-// It keeps its place in the pool's queue, because the server may be full, or a locked schema may hold the spare.
+// While it asks for the spare, it keeps waiting for the pool too, because the spare may never come. The server
+// may refuse a further connection, or the spare may be in use by a renewal that waits for a locked schema.
 func (p *Pool) acquireForLeases(ctx context.Context) (*Conn, error) {
 	ctx, stopWaiting := context.WithCancel(ctx)
 	defer stopWaiting()
@@ -80,7 +81,7 @@ func (s *spare) acquire(ctx context.Context) *Conn {
 	if s.isPoolStuck() {
 		return nil
 	}
-	s.temporary.Enter()
+	s.temporary.Enter() // the connection stays open until each Enter has had its Leave
 	conn, err := s.temporary.Acquire(ctx)
 	if err != nil {
 		s.temporary.Leave()

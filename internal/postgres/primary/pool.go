@@ -46,7 +46,8 @@ type Pool struct {
 	// [Pool.ShareOf].
 	share func() *share
 
-	// forLeases is set in the result of [Pool.ForLeases].
+	// forLeases is set in the result of [Pool.ForLeases]. Such a Pool renews leases, which must not wait for
+	// a busy pool, so it may use the spare connection.
 	forLeases bool
 }
 
@@ -134,14 +135,15 @@ func (p *Pool) acquireWatched(ctx context.Context) (*Conn, error) {
 	case isConnectTimeout(err):
 		return nil, fmt.Errorf("%w: %w", ErrSilent, err)
 	case err != nil:
-		return nil, pending.Explain(err)
+		return nil, pending.Explain(err) // adds ErrSilent if the server was found silent meanwhile
 	}
 	c := &Conn{acquired: conn, pool: p}
 	p.watch(c, conn.Conn().PgConn().Conn())
 	return c, nil
 }
 
-// Exec is [pgxpool.Pool.Exec], and ends with [Conn.ReleaseAfter].
+// Exec is [pgxpool.Pool.Exec]. If the statement fails because the server is read-only, Exec closes the
+// connection, so that the next one may reach the new primary.
 func (p *Pool) Exec(ctx context.Context, sql string, args ...any) (tag pgconn.CommandTag, err error) {
 	c, err := p.Acquire(ctx)
 	if err != nil {
@@ -186,7 +188,7 @@ type rowFunc func(targets ...any) error
 func (f rowFunc) Scan(targets ...any) error { return f(targets...) }
 
 // SendBatch is [pgxpool.Pool.SendBatch]. The batch must end any transaction that it begins.
-// On a watched, limited or [Pool.ForLeases] pool, it ends with [Conn.ReleaseAfter].
+// On a watched, limited or [Pool.ForLeases] pool, it closes a read-only connection as [Pool.Exec] does.
 func (p *Pool) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
 	if !p.watches() && !p.IsLimited() && !p.forLeases {
 		return p.Pool.SendBatch(ctx, b)

@@ -51,7 +51,8 @@ func columns() []column {
 		{table: "dead_letter_jobs", name: "id"},
 		{table: "decisions", name: "id"},
 		{table: "activity_messages", name: "id", rows: sample},
-		// As for the relay, only pending events count: an operator may restart this sequence.
+		// An operator may restart this sequence, and the old events then keep their higher values. That harms
+		// the order only while such an event is pending. So only pending events are compared, as in the relay.
 		{table: "outbox", name: "seq", orders: true, rows: "WHERE published_at IS NULL AND next_attempt_at IS NULL AND quarantined_at IS NULL AND discarded_at IS NULL"},
 	}
 }

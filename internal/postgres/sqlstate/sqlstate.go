@@ -59,7 +59,9 @@ func IsRefusedContent(err error) bool { return Is(err, "22", "54") }
 // IsRefusedRow reports a data exception, a violated constraint or an error raised by a trigger.
 func IsRefusedRow(err error) bool { return Is(err, "22", "23", "P0") }
 
-// IsOutage reports an error that can mean that the database is unavailable.
+// IsOutage reports an error that can mean that the database is unavailable. It excludes one code of the
+// class "insufficient resources": 53400 says that a statement has exceeded a configured limit, such as
+// temp_file_limit, while the server works.
 func IsOutage(err error) bool {
 	const (
 		connection, resources, system          = "08", "53", "58"

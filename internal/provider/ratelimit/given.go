@@ -8,9 +8,11 @@ import (
 
 // The type of a request's error tells the inbox that the message must wait for a breaker or a rate limit.
 // A client that formats the error with %v loses that type. So each attempt remembers the errors that its
-// requests were given, and the inbox finds the original by its text.
+// requests were given, and the inbox finds the original by its text. They are kept in the [Sender], which is
+// the context of the message.
 
-// maxGiven bounds the errors that an attempt remembers, because a client may repeat a held request in a loop.
+// maxGiven bounds the errors that an attempt remembers. If a breaker or a rate limit holds a request back, a
+// client may repeat that request in a loop.
 const maxGiven = 16
 
 // givenErrors holds the errors that the requests of one attempt have got. It is safe for concurrent use.

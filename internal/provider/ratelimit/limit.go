@@ -4,9 +4,9 @@ import "context"
 
 // Limit is the rate limit of one breaker. Package httpbreaker implements it. It is safe for concurrent use.
 type Limit interface {
-	// Wait returns nil if requests may be sent. Otherwise it sleeps for a short time, unless the
-	// message can wait without a worker, in a line (see line.go). If the limit still lasts,
-	// the error wraps [ErrHeld].
+	// Wait returns nil if requests may be sent. During a limit, it first sleeps for a short time, and returns
+	// an error that wraps [ErrHeld] if the limit still lasts. If the message can wait in a line (see
+	// line.go), where it occupies no worker, Wait returns that error at once.
 	Wait(ctx context.Context) error
 
 	// Lasts reports whether the limit holds requests back now.
@@ -20,14 +20,14 @@ type Limit interface {
 }
 
 // Call is one run of a user's function by the ledger (package dedup/calls), which implements it. The
-// transport of package httpbreaker asks it before each request, and tells it about the limits that its
-// requests meet. It must be safe for concurrent use.
+// transport of package httpbreaker calls Admit before each request of that function, and Refused if a
+// request meets a rate limit. A Call must be safe for concurrent use.
 type Call interface {
 	// Refused reports that the host has asked for a wait.
 	Refused(limit Limit)
 
-	// Admit waits for the request's slot and for the end of the limit, in place of [Await]. After an error,
-	// the request must not be sent.
+	// Admit waits for the end of the limit and for s, the request's place under the breaker's cap on concurrent
+	// requests. It is called instead of [Await]. After an error, the request must not be sent.
 	Admit(ctx context.Context, s Slot, limit Limit) error
 
 	// RefusalNeedsOperator reports whether an operator must resolve the call after a 429 to its latest

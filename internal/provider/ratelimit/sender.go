@@ -20,8 +20,9 @@ type Sender struct {
 	// message may join no line, or is running because its turn in a line has come.
 	Lines interface{ Has(Breaker) bool }
 
-	// HeldElsewhere returns the time at which another process's breaker for the same dependency made the
-	// message wait. If the message now fails here too, that confirms the outage, and b may open at once.
+	// HeldElsewhere lets b, a breaker of this process, learn of an outage from another process. It returns the
+	// time at which that process's breaker for the same dependency made the message wait. If the message now
+	// fails here too, that confirms the outage, and b may open at once.
 	// The result is zero if the failure cannot confirm an outage. The function may be nil, and must be
 	// safe for concurrent use.
 	HeldElsewhere func(b Breaker, failure error) (since time.Time)
@@ -53,8 +54,9 @@ func (s *Sender) BeginAttempt() {
 }
 
 // NoteRequest records a request outside the ledger (package dedup/calls), and reports whether it is the
-// attempt's first. Only such requests count, because another run of the message would repeat them. It
-// would skip a completed call of the ledger.
+// attempt's first. If a limit holds the first request back, the attempt can end, and the message can run
+// again later. At a later request, a new run would send the earlier requests again. Calls of the ledger are
+// not counted, because a new run skips those that have completed.
 func (s *Sender) NoteRequest() (isFirst bool) { return s.requests.Add(1) == 1 }
 
 // NoteUnsent undoes [Sender.NoteRequest] for a request that a limit has kept from being sent.

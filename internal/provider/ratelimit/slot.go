@@ -13,10 +13,21 @@ type Patience int8
 
 // The kinds of patience.
 const (
-	NoWait    Patience = iota // The request fails at once. Its message can wait without a worker: see line.go.
-	ShortWait                 // It waits for a quarter of its time, because a timeout after sending has an unknown outcome.
-	FullWait                  // The request waits until its context ends, ahead of those with ShortWait.
-	MustSend                  // An earlier request may have had an effect. This one goes ahead of all, and exceeds the cap after half of its time.
+	// NoWait fails the request at once. Its message can then wait in the inbox, where it occupies no worker:
+	// see line.go.
+	NoWait Patience = iota
+
+	// ShortWait waits for a quarter of the request's time. The rest is kept for the provider's answer, because
+	// a request that times out after it was sent has an unknown outcome.
+	ShortWait
+
+	// FullWait waits until the request's context ends, ahead of the requests with ShortWait.
+	FullWait
+
+	// MustSend is for a later request of a call. An earlier request may have had an effect, so a failure
+	// would leave the call's outcome unknown. The request therefore waits ahead of all others, and after half
+	// of its time it gets a slot even if that exceeds the cap.
+	MustSend
 )
 
 // Slot is the place of one request under its breaker's cap on concurrent requests.

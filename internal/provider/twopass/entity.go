@@ -4,9 +4,11 @@ import "context"
 
 type entityKey struct{}
 
-// WithEntityCheck returns a context under which the version guard of package dedup reports to check. That
-// guard skips a message if it has seen a newer version of the same entity, such as an order. The inbox
-// uses check to warn if the entity is an SQS group, which different keys may share.
+// WithEntityCheck returns a context under which the version guard of package dedup passes each message's
+// entity, such as an order, to check. The guard skips a message if it has seen a newer version of that entity.
+//
+// The inbox uses check to warn if the guard takes an SQS message group for the entity. One group may hold the
+// messages of many orders, and a high version of one order would then make the guard skip those of the others.
 func WithEntityCheck(ctx context.Context, check func(entity []byte)) context.Context {
 	return context.WithValue(ctx, entityKey{}, check)
 }

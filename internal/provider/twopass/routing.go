@@ -8,12 +8,14 @@ type Routing struct {
 	// ToSkip is set if the type's own route is handler.Skip.
 	ToSkip bool
 
-	// ToFallback is set if Type has no route. A middleware may have set that type.
+	// ToFallback is set if the Mux has no route for Type. Type is the message's type as the Mux saw it, which
+	// differs from the type as received if a middleware has changed it.
 	ToFallback bool
 	Type       string
 }
 
-// NoteRouting records the choice of a Mux. Outside an inbox it does nothing.
+// NoteRouting records the choice of a Mux in the [Pass] of ctx, which is the current run of the handler.
+// Outside an inbox it does nothing.
 func NoteRouting(ctx context.Context, r Routing) {
 	if p := Running(ctx); p != nil {
 		p.mu.Lock()

@@ -49,7 +49,8 @@ type Pass struct {
 	// Finished is the step that has run before a second pass. It is nil in a first pass.
 	Finished Step
 
-	// PostponesCalls reports that a call must wait for another pass. See [Pass.BeforeCall].
+	// PostponesCalls reports that the handler must leave its calls to providers to a later pass, for example
+	// because its message is in a batch. See call.go.
 	PostponesCalls bool
 
 	// MissingLease is the duration of the full lease if the stored message has only a short one, and
@@ -112,7 +113,8 @@ func Ask(ctx context.Context, step Step) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// A Reservation does no work, so step may replace it: see call.go.
+	// A message may have only one step. A Reservation (call.go) does not count: it is an empty step that only
+	// makes the engine run the handler again, so step may replace it.
 	hasOwnStep := p.request.Step != nil && p.request.Step != Reservation{}
 	if hasOwnStep || p.Finished != nil {
 		p.request, p.conflict = Request{}, errTwice

@@ -21,8 +21,10 @@ const (
 	DiskFull  = "disk_full" // a write has met a full disk, although the database seems available
 	Unordered = "unordered" // the consumer's ordering lacks keys, or its source does not keep the order
 
-	// This release never notes HeldInMemory. Package health still reads it from older processes.
-	HeldInMemory  = "held_in_memory" // a process of schema 28 holds a message in memory, for lack of a setting
+	// HeldInMemory means that a process of schema 28 holds a message in memory, for lack of a setting. This
+	// release never notes it, but package health still reads it from such older processes.
+	HeldInMemory = "held_in_memory"
+
 	Unscheduled   = "unscheduled"    // the timer of a schedule cannot be checked or set
 	SharedBreaker = "shared_breaker" // a message waits in memory for the breaker of all names beyond MaxBreakers
 	Standstill    = "standstill"     // all deliveries of a serial consumer wait behind one message
@@ -59,7 +61,8 @@ type Condition struct {
 	// Type, if set, gives each type of message a streak of its own.
 	Type string
 
-	// Routine is set if a healthy consumer may meet the reason all day. It must follow from Reason.
+	// Routine is set if a healthy consumer may meet the reason all day. Conditions with the same Reason must
+	// agree on it, because their row in the table keeps the first value.
 	Routine bool
 }
 
@@ -77,7 +80,8 @@ func (c Condition) maxGap() time.Duration {
 }
 
 // streak holds the unwritten occurrences of a condition. FirstAt is the time of the first, and SeenAt
-// that of the last. BeganAt and Count start again at the first occurrence after a success.
+// that of the last. BeganAt and Count start again at the first occurrence after a success. FirstAt does
+// not, because the write uses it to measure the gap since the last occurrence in the table.
 type streak struct {
 	FirstAt time.Time `json:"first_at"`
 	BeganAt time.Time `json:"began_at"`

@@ -17,8 +17,9 @@ const (
 	// demandInterval is how often a write checks whether the pool needs its connection back.
 	demandInterval = 100 * time.Millisecond
 
-	// writesAtOnce limits the writes of all recorders on one pool. It is above 1, so that the
-	// locked tables of one schema, with a consumer and a relay, do not delay the other schemas.
+	// writesAtOnce limits the writes of all recorders on one pool. A [Recorder] writes the activity of a
+	// consumer or a relay. If the tables of one schema are locked, the writes of its consumer and of its relay
+	// both wait. The third write is then still free for the other schemas.
 	writesAtOnce = 3
 )
 

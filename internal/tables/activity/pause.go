@@ -117,9 +117,9 @@ func (r *Recorder) Pause(cause, dependency string, err error) (end func()) {
 	}
 }
 
-// PausedBy returns the sorted causes of the pauses that stop the intake, also with [Config.Off]. It
-// reports [Gate], the outage of a dependency that all messages need, as [Dependency]. It omits
-// [Operator], which the inbox reports itself.
+// PausedBy returns the sorted causes of the pauses that stop the intake. It reads only memory, so it works
+// even if [Config.Off] has turned the writes off. It reports [Gate], the outage of a dependency that all
+// messages need, as [Dependency]. It omits [Operator], which the inbox reports itself.
 func (r *Recorder) PausedBy() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -137,7 +137,7 @@ func (r *Recorder) PausedBy() []string {
 }
 
 // BrokerFailed begins or continues the pause with the cause [Broker] for a relay's aggregate type. A
-// consumer passes ownBroker in place of a type.
+// consumer has no aggregate types, so the pause of its source gets the fixed name ownBroker instead.
 func (r *Recorder) BrokerFailed(aggregateType string, cause error) {
 	text := errorText(cause)
 	r.mu.Lock()

@@ -42,8 +42,8 @@ type Config struct {
 	// ID is the id of the process. It defaults to a random one.
 	ID uuid.UUID
 
-	// Destination is a relay's relayhint.Destination as JSON, or empty. It is recorded in the
-	// column in_broker, where a consumer describes its side of the broker.
+	// Destination says where a relay publishes, as the JSON of a relayhint.Destination, or is empty. It is
+	// recorded in the column in_broker, which a consumer uses to describe its source instead.
 	Destination string
 
 	// Retention is how long this recorder's rows are kept.
@@ -79,7 +79,8 @@ type Recorder struct {
 	// startedAt is the time of the first use.
 	startedAt time.Time
 
-	// runs holds the calls of [Recorder.Attend] that have not left. hasRun is set if there ever was one.
+	// runs holds the runs of the consumer or relay that are in progress. Each has announced itself with
+	// [Recorder.Attend]. hasRun is set if there ever was such a run.
 	runs   map[*run]bool
 	hasRun bool
 
@@ -89,8 +90,8 @@ type Recorder struct {
 	// failures counts the scheduled writes that have failed in a row.
 	failures int
 
-	// unreported is a failure that the next message must log: see
-	// [Recorder.writeScheduled].
+	// unreported is the error of a write that failed while no run was in progress. The next call of
+	// [Recorder.record] logs it. [Recorder.writeScheduled] says why it is not logged at once.
 	unreported error
 }
 
@@ -124,9 +125,11 @@ func (r *Recorder) Settled(ctx context.Context, s Subject, outcome handler.Outco
 			c.Duplicates++
 		}
 		if outcome == handler.Processed {
-			r.alarms.note(now, Condition{Kind: NoEffect}, "") // without a Reason this is a success: see alarm.go
+			// The alarm NoEffect counts the messages in a row that had no effect. A Condition without a Reason
+			// stands for the opposite, a success, which restarts that count (see alarm.go).
+			r.alarms.note(now, Condition{Kind: NoEffect}, "")
 		}
-		if r.cfg.Outcomes && outcome != handler.Dead {
+		if r.cfg.Outcomes && outcome != handler.Dead { // [Recorder.Died] records a dead letter
 			r.addStep(now, c, s, outcome.String(), "")
 		}
 	})

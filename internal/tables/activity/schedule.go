@@ -58,7 +58,8 @@ func (r *Recorder) Attend(source handler.Source) (leave func()) {
 	return func() { r.leave(this) }
 }
 
-// leave ends a run. After the last run, it ends all pauses and standing alarms, and makes the last write.
+// leave ends a run. After the last run, it ends all pauses and makes the last write. It also ends the
+// standing alarms, which would otherwise last until their callers end them: see [Recorder.Alarm].
 func (r *Recorder) leave(this *run) {
 	r.mu.Lock()
 	delete(r.runs, this)
@@ -146,7 +147,7 @@ func (r *Recorder) writeScheduled(ctx context.Context, w *scheduledWrite) {
 	r.next = nil
 	unwritten := err != nil || r.alarms.unwritten || len(r.buffer.Counts)+len(r.pauses.open)+len(r.pauses.ended) > 0
 	switch {
-	case r.isFilling():
+	case r.isFilling(): // the buffer is already so large that it should not wait for the interval
 		r.schedule(0)
 	case len(r.runs) > 0, unwritten && r.failures < maxFailures:
 		r.schedule(r.interval)

@@ -52,8 +52,8 @@ type report struct {
 	alarms    []alarm
 	number    int64
 	startedAt time.Time
-	onDemand  bool // the recorder has never had a run, so it writes nothing while it is idle
-	stopped   bool // the last run has left
+	onDemand  bool // no consumer or relay has ever run (see [Recorder.Attend]), so an idle recorder writes nothing
+	stopped   bool // a consumer or relay has run, and all its runs have ended
 	refusals  int  // the failed transactions of this report: see maxRefusals
 }
 
@@ -192,7 +192,7 @@ func skewOf(clock int64, asked, answered time.Time) int64 {
 // purge deletes up to limit expired rows from each table of a consumer's or a relay's activity.
 func (w *writer) purge(ctx context.Context, conn *pgx.Conn, limit int) error {
 	own := w.sql("purge_outbox")
-	if w.cfg.Consumer.Valid {
+	if w.cfg.Consumer.Valid { // a relay's recorder has NULL as its consumer
 		own = w.sql("purge_consumers")
 	}
 	return w.transact(ctx, conn, func(tx pgx.Tx) error {

@@ -74,7 +74,7 @@ func (r Range) Group(configured string) string {
 
 // Configured reverses [Range.Group]. It returns false for the group of another range.
 func (r Range) Configured(group string) (configured string, ok bool) {
-	return strings.CutSuffix(group, r.Group(""))
+	return strings.CutSuffix(group, r.Group("")) // for an empty name, Group returns only the suffix of r
 }
 
 // Overlaps reports whether a message may belong to both ranges. The zero range has all messages. Ranges

@@ -82,6 +82,8 @@ func (s Store) Admit(ctx context.Context, db dedup.DB, consumer string, configur
 func (s Store) storeFirst(ctx context.Context, db dedup.DB, consumer string, r Range) (Range, error) {
 	err := s.consumers.Register(ctx, db, consumer) // a restore may have removed the name
 	if err == nil {
+		// r.Group("") is the suffix of the Kafka groups that read this range, such as ".0-3of8". Stored offsets of
+		// those groups do not count as earlier work, because they concern only these buckets.
 		_, err = db.Exec(ctx, s.sql("first"), consumer, r.First, r.Last, r.Count, r.Group(""))
 	}
 	if err != nil {

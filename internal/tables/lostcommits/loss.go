@@ -31,8 +31,9 @@ type Loss struct {
 	// its discovery.
 	Deleted bool
 
-	// NewTopicID is set if no commit is lost, but the topic may have been recreated. The gap is then
-	// either unread, or was handled under the former id. Since and Until are the time of its discovery.
+	// NewTopicID is set if no commit is lost, but the topic has another [Partition.TopicID] than before. If the
+	// topic was recreated, the gap is unread. Otherwise the consumer has handled the gap's records under the
+	// former TopicID. Since and Until are the time of the discovery.
 	NewTopicID bool
 
 	// The lost commits were made after Since and before Until. Both are bounds, so the
@@ -93,7 +94,7 @@ func (l Loss) IsOpen() bool {
 	if l.Gap == nil || l.Deleted {
 		return l.Decision == Undecided
 	}
-	return l.Gap.Reached < l.Gap.To
+	return l.Gap.Reached < l.Gap.To // Accept closes the loss by moving the offset to the end of the gap.
 }
 
 // Pauses reports whether l keeps the consumers of its Kafka group paused.

@@ -123,6 +123,8 @@ func (o *Offsets) sync(ctx context.Context, conn *primary.Conn, partitions []Pro
 	if err := o.readRows(ctx, conn, &s); err != nil {
 		return nil, nil, err
 	}
+	// If the consumer was moved here from another database, its checkpoints still name that database. inherit
+	// applies them to the rows that the move has copied.
 	partitions = s.inherit(partitions)
 	if err := o.noteLosses(ctx, conn, &s, partitions); err != nil {
 		return nil, nil, err
@@ -131,6 +133,7 @@ func (o *Offsets) sync(ctx context.Context, conn *primary.Conn, partitions []Pro
 		return nil, nil, err
 	}
 
+	// A row is written only if its partition may continue, and has an offset that the row may lack (IsNew).
 	verdicts := make([]Verdict, len(partitions))
 	var writes rowColumns
 	for i, p := range partitions {
@@ -225,8 +228,9 @@ func (o *Offsets) noteDeleted(ctx context.Context, db DB, s *state, p Progress) 
 	return passed, nil
 }
 
-// autoRecover decides the group's lost commits with [GoBack] in place of an operator, if
-// [Group.AutoRecover] is set. A new topic id still needs an operator.
+// autoRecover acts in place of an operator if [Group.AutoRecover] is set, and a loss has paused the group. It
+// decides the loss with [GoBack], so the consumers read the gap again. A loss with [Loss.NewTopicID] still
+// needs an operator, because its gap may have been handled under the topic's former id.
 func (o *Offsets) autoRecover(ctx context.Context, db DB, s *state) error {
 	if !o.Group.AutoRecover || !s.isPaused() {
 		return nil

@@ -18,11 +18,13 @@ type Evidence int8
 
 // The results. The zero value means that the log was not examined.
 const (
-	// SameLog means that the log has the landmark, or no record before the former row's offset.
+	// SameLog means that the log has the landmark. It is also the result if the log has no record before the
+	// former row's offset, because continuing at that offset then skips nothing.
 	SameLog Evidence = iota + 1
 
-	// OtherLog means that the log has another record in its place, or ends before the commit.
-	// Without a landmark, it can also mean that the log began long after the former row was written.
+	// OtherLog means that the log has another record at the landmark's offset, or ends before the commit.
+	// Without a landmark, it can also mean that the log's oldest record is much newer than the former row,
+	// although by its offset the group had passed that record when the row was written.
 	OtherLog
 
 	// NoEvidence means that no landmark is known, or that its offset has no record any more.
@@ -40,10 +42,13 @@ func (s *state) hasNewTopicID(p Progress) bool {
 // its name, and returns that topic's row. Older brokers take commits by name, so a late one
 // can land on a recreated topic.
 //
-// A source writes each offset to its topic's row before it commits it. So a commit may be misplaced
-// if only the former topic's row covers it. A mirror in another cluster looks the same, but its
-// commits are valid, and reading it again could repeat effects. That cannot be undone. So
-// [state.hasNewTopicID] doubts a commit only if the former row is known to be of the same cluster.
+// A Semel source writes each offset to its topic's row before it commits the offset to Kafka. Suppose that
+// such a source has committed 500, that the row of the current topic id has never advanced from 0, and that
+// the former row ranges from 0 to 600. Then the commit was probably meant for the former topic.
+//
+// A mirror of the topic in another cluster looks the same. But its commits are valid, and reading it again
+// could repeat effects, which cannot be undone. So [state.hasNewTopicID] doubts a commit only if the former
+// row is known to be of the same cluster.
 func (s *state) resumesFormerTopic(p Progress) (former row, ok bool) {
 	own := s.rows[p.Partition]
 	hasAdvanced := own.Offset > own.First

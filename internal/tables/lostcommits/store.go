@@ -26,7 +26,7 @@ type DB interface {
 // Store reads and writes the losses of one schema. It is safe for concurrent use.
 //
 // A role may lack the grants on these tables. The store's errors then have SQLSTATE 42501, and a
-// consumer must continue without them.
+// consumer must continue without these tables.
 type Store struct {
 	sql       sqlfiles.Set
 	consumers dedup.Store

@@ -17,7 +17,8 @@ const (
 	// Paused is a gap that awaits the decision whether to read it again. Its consumers take no messages.
 	Paused State = "paused"
 
-	// TopicInDoubt is Paused for a topic with a new id; see [Loss.NewTopicID].
+	// TopicInDoubt is like Paused, but no commit is lost. The topic has a new id, so it may have been recreated:
+	// see [Loss.NewTopicID].
 	TopicInDoubt State = "new_topic_id"
 
 	// GoingBack is a gap that its consumers have not finished reading again.

@@ -24,8 +24,9 @@ type Tracker interface {
 	// Identity is [Offsets.Identity].
 	Identity(ctx context.Context) (string, error)
 
-	// Sync is [Offsets.Sync]. The sink reports the losses, and its failures. If the role has
-	// lacked its privileges since the start, every verdict is [Unwatched].
+	// Sync is [Offsets.Sync]. The sink also tells operators of any loss, and of a failure of Sync itself.
+	// If the database role has lacked the privileges for this check since the start of the run, Sync does not
+	// fail. Every verdict is then [Unwatched], and the source continues without the check.
 	Sync(ctx context.Context, partitions []Progress) ([]Verdict, error)
 
 	// ReportCheckpoints tells operators why Kafka keeps no checkpoints, the copies of the database's

@@ -13,6 +13,10 @@ import (
 //
 // An owner is unchecked until its first verdict [Continue]. docs/contributing/design.md has a table of
 // the cases, under "Lost commits".
+//
+// A second question arises if a topic has a new id: was it recreated, or has it kept its records? The row of
+// the previous id is the former row. It names one record, the [Landmark]. The owner looks for that record in
+// Kafka's log, and reports the result as [Evidence]. recreated.go has the details.
 
 // Checkpoint is the content that a partition's row once had. The zero value proves nothing.
 type Checkpoint struct {
@@ -36,7 +40,7 @@ type Progress struct {
 	// Evidence answers the verdict [Examine].
 	Evidence Evidence
 
-	// Landmark, if set, replaces that of the row. recreated.go explains landmarks and evidence.
+	// Landmark, if set, replaces that of the row.
 	Landmark Landmark
 
 	// Known is the latest checkpoint of the row. Its offset is at most Offset.
@@ -155,10 +159,12 @@ func (s *state) judge(p Progress) Verdict {
 	former, ofFormerTopic := s.resumesFormerTopic(p)
 	hasNewID := s.hasNewTopicID(p)
 	switch {
-	// The owner must examine Kafka's log first. It does so even during a pause, so that one decision of an
-	// operator covers all partitions.
+	// Evidence 0 means that the owner has not examined Kafka's log yet, and it must do that first. It does so
+	// even during a pause, so that one decision of an operator covers all partitions.
 	case hasNewID && p.Evidence == 0:
 		return Verdict{Step: Examine, Checkpoint: former.Checkpoint, Landmark: former.landmark, WrittenAt: former.writtenAt}
+	// An owner that already delivers must stop if its group waits for a decision on a loss, if its own row has
+	// gone back, or if another database server answers.
 	case p.isChecked() && (s.isPaused() || s.hasLost(p) || !p.Server.Is(s.server)):
 		return Verdict{Step: Restart, Checkpoint: p.Known} // the effects of records after the checkpoint may be lost
 	case s.isPaused():
@@ -197,7 +203,7 @@ func (s *state) unnotedLoss(p Progress) (l Loss, r row, ok bool) {
 	case s.hasLost(p) && !s.hasNoted(p):
 		r = s.rowOf(p)
 		return Loss{Gap: &Gap{Partition: p.Partition, From: r.Offset, To: p.Known.Offset}}, r, true
-	case p.Evidence == NoEvidence && s.hasNewTopicID(p):
+	case p.Evidence == NoEvidence && s.hasNewTopicID(p): // the log was examined in vain, so an operator must decide
 		r = row{Checkpoint: s.rows[p.Partition].Checkpoint, writtenAt: s.now} // offset 0 without a row
 		return Loss{Gap: &Gap{Partition: p.Partition, From: r.Offset, To: p.Offset}, NewTopicID: true}, r, true
 	}

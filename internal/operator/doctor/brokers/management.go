@@ -128,6 +128,8 @@ func (m *Management) queue(ctx context.Context, vhost, name string) (Queue, erro
 		return Queue{}, errors.New("the response lacks the effective policy: it appears a few seconds after the queue is declared, and only if statistics are enabled")
 	}
 	policy := *a.Policy
+
+	// A negative DeliveryLimit means that the queue has no limit.
 	q := Queue{Name: a.Name, Type: a.Type, TTL: forever, DeliveryLimit: -1, Ready: a.Ready, Consumers: a.Consumers}
 	_, byArgument := a.Arguments["x-dead-letter-exchange"]
 	_, byPolicy := policy["dead-letter-exchange"]
@@ -245,6 +247,7 @@ func (n managementNode) get(ctx context.Context, path string, into any) error {
 	switch response.StatusCode {
 	case http.StatusOK:
 	case http.StatusNotFound:
+		// RabbitMQ's 404 has a JSON body with the field error. Any other 404 does not show that the queue is missing.
 		var refusal struct {
 			Error string `json:"error"`
 		}

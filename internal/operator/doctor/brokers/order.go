@@ -63,6 +63,8 @@ func (q Queue) strictOrder() doctor.Finding {
 	case oneAtATime:
 		return doctor.Finding{Level: doctor.OK, Found: "the queue has one active consumer at a time, as Strict needs"}
 	case q.Type == "classic" && !q.Shared && q.Consumers <= 1:
+		// The source may be exclusive, although the broker does not list its consumer at the moment. That needs
+		// a classic queue, with no ordinary consumer (Shared) and no second consumer.
 		return doctor.Finding{
 			Level: doctor.NotChecked,
 			Found: "the ordering is Strict, and the queue has no x-single-active-consumer",

@@ -99,7 +99,7 @@ func Queues(ctx context.Context, broker Broker, vhost string, names []string, co
 		for _, c := range consumers {
 			findings = append(findings, q.compare(c))
 			findings = append(findings, q.order(c)...)
-			if q.Consumers > 0 {
+			if q.Consumers > 0 { // without a subscription, a backlog does not show that a consumer is too slow
 				findings = append(findings, c.AdviseOnBacklog(q.Ready, "queue "+name)...)
 			}
 		}

@@ -51,7 +51,7 @@ func Topics(ctx context.Context, kafka Kafka, topics []string, consumers []docto
 type topic struct {
 	name string
 
-	// retention is retention.ms. It may be forever.
+	// retention is retention.ms. It may be [forever], which is negative.
 	retention time.Duration
 
 	// bytes is retention.bytes, the limit of each partition. A negative value
@@ -59,7 +59,7 @@ type topic struct {
 	bytes int64
 
 	// segment is segment.ms. Kafka deletes a segment only when its newest record
-	// expires.
+	// expires. This field may be forever too.
 	segment time.Duration
 
 	// compacts is set if the cleanup policy compacts and never deletes.
@@ -121,6 +121,7 @@ func ofMilliseconds(n int64) time.Duration {
 
 // compare checks that the consumer keeps ids for longer than the topic keeps records.
 func (t topic) compare(c doctor.Consumer) doctor.Finding {
+	// h.unlimited is the finding's level if the topic keeps records forever.
 	h := history{
 		check: topicCheck, name: t.name,
 		holds: t.retention, what: "the topic keeps records", lower: "lower retention.ms of the topic",
