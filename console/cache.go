@@ -14,7 +14,7 @@ type cache[T any] struct {
 	// start is [background.start]. A read runs there, so it continues when a request stops waiting for it.
 	start func(work func(ctx context.Context)) bool
 
-	// maxAge is how long a value needs no new read.
+	// maxAge is how long a value needs no new read. Tests set it to 0, and then every call of get reads.
 	maxAge time.Duration
 
 	mu      sync.Mutex // guards the fields below

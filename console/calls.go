@@ -87,7 +87,8 @@ func (h *Handler) decideCall(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	// "seen" has the attempts that the operator's page showed. If they differ now, nothing changes.
+	// "seen" is the call's number of attempts as the operator's page showed it. If that number is missing or
+	// differs now, nothing changes, and overtaken tells the operator that the page was out of date.
 	attempts, err := strconv.ParseInt(r.value("seen"), 10, 64)
 	if err != nil {
 		return h.overtaken(ctx, callsOf(ref), "calls")

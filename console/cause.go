@@ -140,6 +140,9 @@ func (h *Handler) readCauses(ctx context.Context, s *snapshot, groups []dlq.Grou
 	if err != nil {
 		return nil, err
 	}
+
+	// Only the newest jobs are searched for a successful replay. The filter takes one group at most, so
+	// several causes share the newest jobs of all groups.
 	recent := repair.JobFilter{Limit: maxJobs}
 	if len(ids) == 1 {
 		recent.Group = ids[0]
@@ -169,7 +172,8 @@ func (c *cause) MayRepeat() bool {
 
 // successfulTry returns the newest replay of the cause, if that replay succeeded and no message has died
 // since. It returns nil for a [dlq.Reason] whose letters each need their own decision, because one success
-// then says nothing about the rest.
+// then says nothing about the rest. It also returns nil while a dependency rejects the consumer's credentials.
+// If it returns a replay, the pages advise the operator to replay the rest.
 func (c *cause) successfulTry(jobs []jobState) *jobState {
 	i := slices.IndexFunc(jobs, func(j jobState) bool { return j.Action == repair.Replay && j.Filter.Group == c.ID })
 	needsOwnDecisions := c.MayRepeat() || c.Reason == dlq.CallUnknown || c.Reason == dlq.Removed
@@ -177,6 +181,8 @@ func (c *cause) successfulTry(jobs []jobState) *jobState {
 		return nil
 	}
 	j := &jobs[i]
+
+	// Succeeded also counts superseded and skipped messages. Only a handled one shows that the cause is fixed.
 	succeeded := j.Handled > 0 && j.Succeeded() == j.Total
 	if succeeded && c.Last.Before(j.CreatedAt) {
 		return j

@@ -88,7 +88,7 @@ func (h *Handler) causePage(ctx context.Context, r *request) error {
 		r.Refresh = 2 * refreshQuickly
 	}
 	if len(groups.List) > 0 {
-		h.fitCharts(ctx, r.frame, groups.List[0].First)
+		h.fitCharts(ctx, r.frame, groups.List[0].First) // fits the charts' time range to the start of the cause
 	}
 	causes, err := h.readCauses(ctx, r.Snapshot, groups.List)
 	if err != nil {
@@ -138,6 +138,7 @@ func (h *Handler) addFacts(ctx context.Context, v *causeView) (err error) {
 			v.OtherTypes = append(v.OtherTypes, t.Type)
 		}
 	}
+	// choices sorts and shortens each list, and drops repeated and empty values. No value is preselected here.
 	v.Owners, v.OtherTypes = choices(v.Owners, ""), choices(v.OtherTypes, "")
 	v.Letters, err = h.letters.List(ctx, h.pool, dlq.Filter{Group: c.ID, OldestFirst: true, Limit: maxSamples})
 	if err != nil {

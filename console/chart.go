@@ -138,7 +138,7 @@ func (s *series) Bars() string {
 // before it, so that a step which is still filling does not look like a recovery.
 func (s *series) Unfinished() string {
 	last := len(s.values) - 1
-	if last < 0 {
+	if last < 0 { // nothing was added; otherwise the series has all steps of its axis, which are at least 15
 		return ""
 	}
 	return s.bar(last, height(slices.Max(s.values[last-1:]), s.Peak()))

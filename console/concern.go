@@ -58,7 +58,9 @@ func (r *row) isEffectOfDeaths() bool {
 // rowOf returns the row for one [cause], a group of similar dead letters.
 func rowOf(c *cause) *row {
 	since := c.Began
-	if c.StillRejected() && c.predatesRejection(c.Began) { // its first letters come from an earlier rejection
+	// A rejection is an outage in which a dependency refuses the consumer's credentials. If the first letters
+	// come from an earlier rejection, the row shows the start of the current one.
+	if c.StillRejected() && c.predatesRejection(c.Began) {
 		since = c.State.Outage().BeganAt
 	}
 	return &row{
@@ -70,7 +72,8 @@ func rowOf(c *cause) *row {
 	}
 }
 
-// addRows sorts the concerns into the sections of the overview.
+// addRows sorts the concerns into the sections of the overview, which [snapshot] describes. The kind GoingBack
+// means that a consumer reads lost messages again. An operator's pause also stops that reading.
 func (s *snapshot) addRows(concerns []health.Concern) {
 	var rows []*row
 	for _, c := range concerns {
@@ -142,7 +145,8 @@ func bySubject(rows []*row) []*row {
 	return gathered
 }
 
-// rowsWhere returns the matching rows in the order of the overview, without the unreadable parts.
+// rowsWhere returns the matching rows in the order of the overview. It omits the section Unknown, whose
+// rows say that a part of the database could not be read.
 func (s *snapshot) rowsWhere(matches func(*row) bool) []*row {
 	return slices.DeleteFunc(slices.Concat(s.Mine, s.Paused, s.Held, s.Recovering), func(r *row) bool { return !matches(r) })
 }

@@ -178,6 +178,9 @@ func (h *Handler) addCauses(ctx context.Context, v *deadList) (err error) {
 			return err
 		}
 	}
+
+	// Choose a time range for the charts that suits the start of the first cause. Each range has its own
+	// snapshot, so this may replace v.Snapshot, and must come before the causes are read.
 	if len(groups.List) > 0 {
 		h.fitCharts(ctx, v.frame, groups.List[0].First)
 	}

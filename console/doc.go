@@ -29,13 +29,13 @@
 // In a large inbox it continues in the background. If the console restarts meanwhile, press it again.
 //
 // The page Waiting examines the 10,000 delayed messages that are due first, and as many ready ones.
-// Beyond that it says "at least", and a rare cause may be missing. "Run now" still reaches the whole
-// group, and reads all stored messages of the consumer for that.
+// Beyond that it says "at least", and a rare cause may be missing. "Run now" still reaches all
+// messages with the chosen cause. To find them, it reads all stored messages of the consumer.
 //
 // A search in errors finds a literal text in upper or lower case, also in the stack of a panic.
 // "Run now" then acts only on the matches, and matching dead letters are listed one by one. A search
-// gives up after 5 seconds. An operator can then continue a search in dead letters. For waiting messages,
-// the command "semel inbox groups -search" has no such limit.
+// gives up after 5 seconds. For dead letters, a link then continues the search with the older ones. For
+// waiting messages, use the command "semel inbox groups -search", which has no such limit.
 //
 // A JSON payload is shown indented, up to 64 KB and 32 levels. The editor and the download have its
 // original bytes. The charts cover 15 minutes, an hour, 6 hours, 24 hours or 7 days of the recorded activity.

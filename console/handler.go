@@ -162,7 +162,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if original, err := url.ParseRequestURI(r.RequestURI); err == nil && segment == "" && !strings.HasSuffix(original.Path, "/") {
-		// The prefix lacks its slash, so relative addresses would leave it.
+		// The console is mounted under a prefix, and the request asks for /semel instead of /semel/. A browser
+		// would resolve the page's relative links against /, outside the console. So redirect it to the slash.
 		path := original.EscapedPath()
 		web.Redirect(w, "./"+path[strings.LastIndexByte(path, '/')+1:]+"/")
 		return
@@ -200,6 +201,7 @@ func (h *Handler) serve(r *request, segment string) error {
 	rightMethod := r.http.Method == method || r.http.Method == http.MethodHead && method == http.MethodGet
 	switch {
 	case serve == nil && h.public.AddSlash(r.w, r.http):
+		// The path was that of PublicURL without its last slash, and AddSlash has answered with a redirect.
 		return nil
 	case serve == nil:
 		return &problem{Status: http.StatusNotFound, Title: "There is no such page", Text: "Check the address."}
@@ -213,7 +215,7 @@ func (h *Handler) serve(r *request, segment string) error {
 		return err
 	}
 	if method == http.MethodGet && r.http.URL.Query().Has(rangeParameter) {
-		return h.chooseRange(r, segment)
+		return h.chooseRange(r, segment) // stores the time range of the charts in a cookie, and redirects
 	}
 	if method == http.MethodGet {
 		ctx, cancel := context.WithTimeout(r.http.Context(), readTimeout)
@@ -235,7 +237,7 @@ func (h *Handler) serve(r *request, segment string) error {
 	if err := h.pool.QueryRow(ctx, `SELECT `+durable.Columns).Scan(server.Targets()...); err != nil {
 		return err
 	}
-	r.changed = func() error { return h.confirm(ctx, server) }
+	r.changed = func() error { return h.confirm(ctx, server) } // request.done calls this at the end of an action
 	return serve(ctx, r)
 }
 

@@ -43,13 +43,14 @@ func (j jobState) InProgress() bool {
 	return j.State == repair.Running || j.State == repair.Done && j.Pending() > 0
 }
 
-// Orphaned reports whether the job is stored as running, but its process seems to have died.
+// Orphaned reports whether the job is stored as running, but its process seems to have died. DrivenAt is
+// when a process last worked on the job. It is zero in a new job, so the job's age is checked too.
 func (j jobState) Orphaned() bool {
 	return j.State == repair.Running && j.Now.Sub(j.DrivenAt) > orphanedAfter && j.Now.Sub(j.CreatedAt) > orphanedAfter
 }
 
-// Version changes with each stop of the job. A form sends it back, so that an
-// out-of-date page cannot undo a later stop.
+// Version changes with each stop of the job. The button "Continue" sends it back. If the job was stopped
+// again after the page was shown, the versions differ, and [Handler.continueJob] leaves the job stopped.
 func (j jobState) Version() string { return strconv.FormatInt(j.EndedAt.UnixMicro(), 10) }
 
 // Remaining estimates the time until the last letter starts, or is 0.
@@ -92,6 +93,9 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 	if v.Job.InProgress() || job.State == repair.Stopped && v.Job.Pending() > 0 {
 		r.Refresh = refreshQuickly
 	}
+
+	// If the job was started for one cause, the page also shows that cause. readCauses needs the snapshot, the
+	// state that all pages share, which is nil until the console has read the database once.
 	if f := (dlq.Filter{Group: job.Filter.Group}); f.Group != "" && r.Snapshot != nil {
 		groups, err := h.letters.Groups(ctx, h.pool, f)
 		if err != nil {
@@ -107,7 +111,7 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 			if err != nil {
 				return err
 			}
-			v.Cause.Count = v.Rest.Count
+			v.Cause.Count = v.Rest.Count // the two counts come from different reads, and the page must show only one
 		}
 	}
 	return r.show("job", v)

@@ -55,7 +55,7 @@ func jobConfig(r *request, n int64) (repair.Config, error) {
 	cfg := repair.Config{By: r.Access.Name}
 	switch r.value("do") {
 	case "replay":
-		rate, err := r.id("rate")
+		rate, err := r.id("rate") // id also reads numbers that are no ids, and returns 0 if the field is missing
 		if err != nil || rate > maxRate {
 			return cfg, invalid("The speed must be a number of at most " + number(maxRate) + " a second.")
 		}
@@ -98,7 +98,10 @@ func (h *Handler) continueJob(ctx context.Context, r *request) error {
 	}
 	state := jobState{job, r.clock}
 	canContinue := job.State == repair.Stopped || state.Orphaned()
-	err = actions.ErrUnchanged // stays if the operator's page was out of date
+
+	// "seen" has the job's version as the operator's page showed it. If the job was stopped again or continued
+	// since then, it is not resumed, and err stays ErrUnchanged.
+	err = actions.ErrUnchanged
 	if r.value("seen") == state.Version() && canContinue {
 		err = h.actions.ResumeJob(ctx, h.pool, &job, r.Access.Name)
 	}

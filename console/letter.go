@@ -73,6 +73,8 @@ func (h *Handler) readPanel(ctx context.Context, f *frame, l *dlq.Letter) (*lett
 		return p, err
 	}
 	group, err := h.letters.GroupOf(ctx, h.pool, l.ID)
+	// Only an open letter has a group. Snapshot is the console's latest read of the database, which readCauses
+	// needs. It is nil until such a read has succeeded.
 	if err != nil || group == "" || f.Snapshot == nil {
 		return p, err
 	}
@@ -112,6 +114,7 @@ func (h *Handler) changeLetter(ctx context.Context, r *request, l *dlq.Letter, c
 	}
 	switch {
 	case errors.Is(err, inbox.ErrNoDeadLetter):
+		// overtaken tells the operator that the page was out of date, and names the last decision on the letter.
 		return h.overtaken(ctx, subject{message: l.MessageID, consumer: l.ConsumerID}, page)
 	case errors.Is(err, inbox.ErrRedacted):
 		return &problem{Status: http.StatusConflict, Title: "Nothing changed: the payload was deleted", Text: "A message cannot be replayed without its payload.", Next: page}

@@ -53,7 +53,8 @@ type messageView struct {
 // Found reports whether anything is known about the subject.
 func (v *messageView) Found() bool { return isFound(v.Story) || len(v.Panels) > 0 }
 
-// IsLong reports whether the steps are shown only on demand. The table of messages then tells the story.
+// IsLong reports whether the story has several messages, and more steps than fit on a screen. The page then
+// shows its table of messages, and the steps only on demand.
 func (v *messageView) IsLong() bool {
 	return len(v.Story.Messages) > 1 && len(v.Moments) > maxOpenMoments
 }
@@ -69,7 +70,7 @@ func (v *messageView) Accounts() int {
 	if v.Snapshot == nil || v.Query == "" {
 		return 0
 	}
-	return v.accounts(listFilter{Text: v.Query}, 0).Total
+	return v.accounts(listFilter{Text: v.Query}, 0).Total // a page of 0 rows still counts all matches
 }
 
 // WhyNotFound is the explanation of semel show for a search without a result.

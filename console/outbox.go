@@ -48,7 +48,8 @@ type outboxState struct {
 	LastRelay *story.Process
 }
 
-// Unpublished counts the events that wait, without those in quarantine.
+// Unpublished counts the events that wait for their turn (Pending) or for a retry (Waiting). It leaves out
+// those in quarantine.
 func (o *outboxState) Unpublished() int64 { return o.Total.Pending + o.Total.Waiting }
 
 // Is reports whether Trouble is set, and has this kind.
@@ -122,6 +123,8 @@ func (h *Handler) outboxPage(ctx context.Context, r *request) (err error) {
 	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", overview{frame: r.frame})
 	}
+
+	// The charts get a time range that fits the start of the outbox's most urgent problem.
 	h.fitCharts(ctx, r.frame, startOfRows(r.Snapshot.rowsWhere(func(r *row) bool { return r.Outbox != nil })))
 	v := outboxView{frame: r.frame, Partial: r.Snapshot.Outbox.Total.Pending > maxBehind}
 	v.Quarantined, err = h.outbox.List(ctx, h.pool, outbox.Filter{State: outbox.StateQuarantined, Limit: maxPanels})
@@ -181,6 +184,7 @@ func (h *Handler) decideEvent(ctx context.Context, r *request) error {
 	}
 	err = apply(ctx, h.pool, id, r.Access.Name, &actions.Seen{Attempts: attempts})
 	if errors.Is(err, actions.ErrUnchanged) {
+		// The event has changed since the page was sent. The answer says so, and names the last decision on it.
 		return h.overtaken(ctx, subject{event: id}, link("message", "q", id))
 	} else if err != nil {
 		return err

@@ -28,7 +28,10 @@ func (h *Handler) overviewPage(ctx context.Context, r *request) error {
 	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", v)
 	}
-	if mine := r.Snapshot.Mine; len(mine) > 0 { // the problems that need a person
+
+	// Mine has the problems that need a person. fitCharts chooses a time range that suits their start. It may
+	// replace r.Snapshot, the state of the installation that the page shows.
+	if mine := r.Snapshot.Mine; len(mine) > 0 {
 		h.fitCharts(ctx, r.frame, startOfRows(mine))
 	}
 	s := r.Snapshot
@@ -37,6 +40,8 @@ func (h *Handler) overviewPage(ctx context.Context, r *request) error {
 	}
 	for _, c := range s.Consumers {
 		v.Handled.N += c.Handled.N
+		// If a consumer's count is unknown, the sum is only a lower bound. A retired consumer no longer runs, so
+		// the sum misses nothing for it.
 		v.Handled.AtLeast = v.Handled.AtLeast || c.Handled.Unknown && !c.IsRetired()
 	}
 	if s.HasLosses {

@@ -180,6 +180,8 @@ func (h *Handler) edit(ctx context.Context, r *request) error {
 	if !bytes.Contains(l.Message.Payload, []byte("\r\n")) {
 		draft = strings.ReplaceAll(draft, "\r\n", "\n") // undo the browser's line ends
 	}
+	// If the letter has changed since the form was shown, a mistake in the draft does not matter: changeLetter
+	// refuses the edit, and says that the page was out of date.
 	if mistake := checkDraft(l.Message, draft); mistake != "" && r.value("seen") == versionOf(l) {
 		if err := h.actions.LookAtLetter(ctx, h.pool, l.ID, "to edit", r.Access.Name); err != nil {
 			return err

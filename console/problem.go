@@ -75,7 +75,7 @@ func (h *Handler) fail(r *request, err error) {
 			p.Title, p.Text = "The action may not have been carried out", "Look at the current state before you repeat it."
 		}
 	} else {
-		r.Refresh = 0
+		r.Refresh = 0 // a refusal does not reload itself, whereas the page of an unexpected error may
 	}
 	r.Title = p.Title
 	data := struct {

@@ -93,7 +93,7 @@ func (h *Handler) addSnapshot(ctx context.Context, r *request) {
 // for a new read. It waits longer only if the previous snapshot is missing or out of date.
 func (h *Handler) awaitSnapshot(ctx context.Context, id string) cached[snapshot] {
 	state := h.snapshots[id].get(ctx, h.countTimeout)
-	if state.Late && state.Err == nil && !state.Value.isFresh() {
+	if state.Late && state.Err == nil && !state.Value.isFresh() { // a nil Value is not fresh
 		state = h.snapshots[id].get(ctx, 10*h.countTimeout) // the page has nothing better to show
 	}
 	return state
@@ -146,7 +146,8 @@ func (r *request) show(name string, data any) error {
 	return r.render(http.StatusOK, name, data)
 }
 
-// render executes the named template in memory, so that it writes nothing if the template fails.
+// render executes the named template in memory, so that it writes nothing if the template fails. It sends
+// the page through [visiblePage], which escapes the invisible characters in its text.
 func (r *request) render(status int, name string, data any) error {
 	if r.Late && r.Refresh != 0 {
 		r.Refresh = refreshQuickly

@@ -63,7 +63,7 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
-	h.readings.compare(state)
+	h.readings.compare(state) // writes into state how much the backlog of each account has grown
 	overview, groups := health.Summarize(state), state.Causes
 	if groups.Incomplete {
 		h.catchUp()

@@ -59,7 +59,8 @@ func callShape(state string) string {
 }
 
 // Call returns the call of a row of the kind [story.Called]. It finds the call by the row's Detail, which has
-// the call's step and state.
+// the call's step and state. Package story makes each such row from one of these calls, so there is always a
+// match.
 func (m *moment) Call() story.Call {
 	calls := m.Message.Calls
 	return calls[slices.IndexFunc(calls, func(c story.Call) bool { return m.Detail == c.Step+": "+c.State })]

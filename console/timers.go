@@ -141,6 +141,7 @@ func (h *Handler) decideTimer(ctx context.Context, r *request) error {
 	}
 	switch {
 	case errors.Is(err, inbox.ErrNotFound), errors.Is(err, actions.ErrUnchanged):
+		// The timer is gone or has changed since the page was sent. overtaken tells the operator so.
 		return h.overtaken(ctx, subject{consumer: dedup.ConsumerID(r.value("consumer")), message: dedup.MessageID(r.value("id"))}, next)
 	case err != nil:
 		return err

@@ -118,7 +118,7 @@ func waitingViewOf(r *request) (*waitingView, error) {
 	v.Filter.Consumer, errs[0] = r.text("consumer")
 	v.Filter.Search, errs[1] = r.search()
 	v.Group, errs[2] = r.text("cause")
-	ran.Ready, errs[3] = r.id("ran")
+	ran.Ready, errs[3] = r.id("ran") // "ran" and "busy" are counts of messages, which r.id parses like ids
 	ran.Busy, errs[4] = r.id("busy")
 	if r.value("ran") != "" {
 		v.Ran = &ran
@@ -180,7 +180,7 @@ func (h *Handler) runNow(ctx context.Context, r *request) error {
 			return err
 		}
 		return r.done(link("waiting", "consumer", consumer, "ran", result.Ready, "busy", result.Busy))
-	case <-time.After(10 * h.countTimeout):
+	case <-time.After(10 * h.countTimeout): // 3 seconds; the work goes on, and the page says so
 		return r.done(link("waiting", "consumer", consumer, "running", 1))
 	case <-ctx.Done():
 		return context.Cause(ctx)

@@ -18,7 +18,8 @@ import (
 )
 
 // A call is a request that a handler sends to an external provider. The ledger, package calls, records it
-// under its message and its step, which is the handler's name for that call.
+// under its message and its step, which is the handler's name for that call. A call's generation starts at 1.
+// It rises when the call is made again after the provider or an operator has reported that it was not done.
 
 func callsCommands() []command {
 	return []command{
@@ -186,7 +187,7 @@ func printCall(w io.Writer, r *calls.Record, jsonPath string) {
 	field := output.Fields(w)
 	field("consumer", nameOr(r.Consumer, r.ConsumerID))
 	field("message", r.Message)
-	field("claimed as", r.MessageID.String())
+	field("claimed as", r.MessageID.String()) // the UUID that stands for the message's id in the tables
 	field("step", r.Step)
 	field("state", callState(r))
 	field("generation", strconv.Itoa(r.Generation))

@@ -29,6 +29,7 @@ func lookAtErrorBodies(ctx context.Context, c *invocation, conn *pgx.Conn, l *dl
 		return nil, err
 	}
 	for i := range records {
+		// LetterID differs if l is a mismatch. The calls then belong to the first message with this id.
 		if records[i].LetterID != l.ID || records[i].ErrorBody.At.IsZero() {
 			continue
 		}

@@ -91,6 +91,8 @@ func callsResolve(c *invocation) runFunc {
 				if len(records) > 1 {
 					return c.usage("message %.255q waits for several calls: choose one with -step: %s", display.Escape(message), steps(records))
 				}
+
+				// Exactly one record is left, because callsOf fails if it finds none.
 				if !slices.ContainsFunc(chosen, func(r calls.Record) bool { return r.Ref == records[0].Ref }) {
 					chosen = append(chosen, records[0])
 				}

@@ -237,6 +237,8 @@ func (p *pauseChange) preview(ctx context.Context, conn *pgx.Conn, store consume
 	case state.Paused() && p.wantPaused:
 		fmt.Fprintln(p.stdout, p.result(state, false))
 	case !state.Paused() && !p.wantPaused:
+		// A restore can remove a pause from the database while running processes still obey it. Only a resume
+		// ends the pause in those processes.
 		fmt.Fprintf(p.stdout, "%q is %s: -yes would only end a pause that a restore has removed, and delay its purge for %.0f hours\n",
 			p.consumer, pauseText(state), consumerpause.CatchUpFor.Hours())
 	default:
@@ -326,7 +328,7 @@ func retireConsumer(ctx context.Context, c *invocation, conn *pgx.Conn, name, by
 		}
 		verb, result = "retired", nil
 	}
-	stored := consumer.Stored.Total() + consumer.Stored.Scheduled
+	stored := consumer.Stored.Total() + consumer.Stored.Scheduled // Total leaves out the timers that are not due yet
 	if confirmed.asJSON {
 		o := output.Object{"consumer": name, "retired": confirmed.yes || consumer.IsRetired(), "stored": stored}
 		o.PutTime("ran_until", consumer.RanUntil)

@@ -225,6 +225,9 @@ func dlqShow(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
+
+			// The audit records that the operator has seen the payload. The empty argument means a plain look, as
+			// opposed to a download.
 			warnUnrecorded(c, actions.NewStore(c.schema).LookAtLetter(ctx, conn, id, "", systemLogin()))
 			refused, err := lookAtErrorBodies(ctx, c, conn, l) // the calls that a provider answered with an error
 			if err != nil {
@@ -233,7 +236,7 @@ func dlqShow(c *invocation) runFunc {
 			if *asJSON {
 				return output.JSON(c.stdout, withRefusedCalls(withEdits(wholeLetter(l), edits), refused))
 			}
-			fillRecordedIDs(ctx, conn, c.schema, *l)
+			fillRecordedIDs(ctx, conn, c.schema, *l) // the copy shares the pointer Message, so l gets the id
 			printLetter(c.stdout, l)
 			printEdits(c.stdout, edits)
 			for i, r := range refused {

@@ -94,7 +94,7 @@ func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reope
 		return err
 	})
 	if begun > 0 && !r.asJSON {
-		printWaiting(c.stdout, "")
+		printWaiting(c.stdout, "") // the letters may belong to several consumers, so the hint names none
 	}
 	return err
 }
@@ -226,7 +226,7 @@ func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *c
 				letters = append(letters, *l)
 				continue
 			}
-			why := cmp.Or(p.unchanged, whyNot(l))
+			why := cmp.Or(p.unchanged, whyNot(l)) // p.unchanged, if set, is the action's one reason for all letters
 			o.PutText("why", why)
 			p.skipped = append(p.skipped, fmt.Sprintf("%d is %s: %s", id, l.State, why))
 		}
@@ -291,5 +291,7 @@ func whyNot(l *dlq.Letter) string {
 	case l.State == dlq.Discarded:
 		return fmt.Sprintf("semel dlq replay -reopen %d makes it a new message%s", l.ID, by)
 	}
+
+	// The letter is open and has its payload. Such a letter can be replayed, but not with -reopen.
 	return "only a discarded dead letter can be reopened"
 }

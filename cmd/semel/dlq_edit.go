@@ -48,6 +48,8 @@ func dlqEdit(c *invocation) runFunc {
 			return err
 		}
 		p := proposal[int64]{will: fmt.Sprintf("replace the payload by %d bytes, keep the original, and replay under the same id and key", len(payload)), did: "edited and queued for replay"}
+
+		// applies tells the preview whether the edit would change the letter, and prints the warnings.
 		applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
 			if l.Encoded {
 				return false, fmt.Errorf("the payload of dead letter %d is encoded under key id %q: edit it in a program that has the codec", l.ID, l.KeyID)
@@ -62,7 +64,7 @@ func dlqEdit(c *invocation) runFunc {
 			return repair.NewStore(c.schema).Edit(ctx, db, l.ID, payload, name)
 		})
 		if err == nil && !confirmed.asJSON {
-			printWaiting(c.stdout, "")
+			printWaiting(c.stdout, "") // says that the replay needs a running consumer, without naming one
 		}
 		return err
 	}

@@ -46,7 +46,7 @@ func dlqJobs(c *invocation) runFunc {
 }
 
 func dlqStop(c *invocation) runFunc {
-	c.needsNoYes = true // it changes the job without -yes, and must wait for a synchronous standby too
+	c.needsNoYes = true // the command changes the job without -yes, and must still wait for a synchronous standby
 	c.needsDatabase()
 	c.takesArguments()
 	asJSON := c.flags.Bool("json", false, "print JSON")
@@ -283,7 +283,7 @@ func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j repair.Job,
 		for _, id := range refused[:min(len(refused), bulkShown)] {
 			fmt.Fprintf(c.stdout, "%d is unchanged: %s\n", id, display.Escape(whyRefused(ctx, c, conn, id, true)))
 		}
-		if j.Waiting > j.Failing {
+		if j.Waiting > j.Failing { // some replays have neither a result nor a failed attempt yet
 			printWaiting(c.stdout, j.Filter.Consumer)
 		}
 	}

@@ -6,8 +6,9 @@
 // # Output
 //
 // In a terminal, lists cut long texts to fit the line. In a pipe or a file they print them whole,
-// so "semel dlq list | grep timeout" works. There, newer columns need -keys or -wide, so that
-// scripts which count fields are not disturbed. The show commands cut a payload after 16 KiB.
+// so "semel dlq list | grep timeout" works. In a pipe or a file, the columns that later releases have added
+// appear only with -keys or -wide, so that scripts which count fields are not disturbed.
+// The show commands cut a payload after 16 KiB.
 // With -json they print all its bytes, as payload or as payload_base64.
 //
 // A count that Semel cannot know is "unknown", and null in JSON. "semel status" exits with 1 if
@@ -17,7 +18,8 @@
 //
 // In "semel consumer list", STATE tells whether an operator has paused a consumer, and CONDITION
 // whether the consumer runs. If the list has the column CONDITION, STATE can also be self-paused.
-// "semel consumer resume" does not end such a pause.
+// The consumer has then paused itself, for example after lost commits, and "semel consumer resume"
+// does not end that pause.
 //
 // In a terminal, imports, purges and restores draw a progress bar on standard error. With -json,
 // TERM=dumb or a redirected standard error, imports and purges print a line every 10 seconds instead.
@@ -50,8 +52,9 @@
 // a group has a rate if it grows by more than one letter a minute, and got a new letter in the last minute.
 // Any other group is "recent" if one of its letters has failed in the last five minutes, and otherwise "ended".
 //
-// "semel dlq edit" warns of an empty payload, of invalid JSON in a JSON message, and of a completed
-// call. With -payload - it reads standard input. Without -yes, "semel dlq purge" counts the letters,
+// "semel dlq edit" warns of an empty payload, of invalid JSON in a JSON message, and of a call that
+// the message has already completed, because a replay does not repeat that call with the new payload.
+// With -payload - it reads standard input. Without -yes, "semel dlq purge" counts the letters,
 // in JSON as to_delete and to_redact.
 //
 // # The doctor
@@ -67,8 +70,8 @@
 // A consumer records its consumer group when it gets its first partition, except in shadow mode or in
 // a loop of your own. Without a record, the doctor tries the consumer group with the consumer's name.
 // If that has no offsets, it reports "not checked", which does not change the exit code. Ignore
-// that report for a consumer that reads no Kafka. The doctor omits it if the consumer has stored a
-// retention for webhooks.
+// that report for a consumer that reads no Kafka. The doctor omits the report if it knows that the
+// consumer receives webhooks, because the consumer has recorded how long a provider may resend them.
 //
 // # Health probes
 //

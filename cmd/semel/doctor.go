@@ -75,7 +75,8 @@ func examine(c *invocation) runFunc {
 }
 
 func (d *doctorCommand) run(ctx context.Context) error {
-	withManagement := d.queues != "" // the variable alone does not enable the check
+	withManagement := d.queues != "" // $AMQP_MANAGEMENT_URL alone does not enable the check of RabbitMQ
+	// The flag wins over the variable. The ignored result only names which of them gave the address.
 	d.management, _ = input.Address("amqp-management", d.management, managementVariable)
 	withKafka := d.kafka.Given() || input.HasAddress(kafkaconn.BrokersVariable)
 	given := d.givenFlags()
@@ -214,6 +215,7 @@ func (d *doctorCommand) examineCallKeys(ctx context.Context, conn *pgx.Conn) []d
 	if err != nil {
 		return []doctor.Finding{doctor.QueryFailed(doctor.CallKeyCheck, "", err)}
 	}
+	// The empty name means the sample's own database, whose other schemas are compared.
 	findings := sample.Compare(ctx, conn, "")
 	for _, other := range d.otherDatabases {
 		err := d.otherDatabase("other-database", other).withDatabase(ctx, func(conn *pgx.Conn) error {

@@ -36,7 +36,7 @@ func eraseCodes() exitCodes {
 		one:          "-yes is missing, the command line is invalid, or the command failed or was interrupted",
 		two:          "rows are unfinished, doubtful or could not be searched: follow the advice, and erase again",
 		three:        "the only matches left are in columns that an erasure never changes",
-		twoIsFinding: true,
+		twoIsFinding: true, // code 2 is reserved for these rows, so an invalid command line gives 1
 	}
 }
 
@@ -77,8 +77,8 @@ func erase(c *invocation) runFunc {
 			if table == "" {
 				text = "waiting for running processes to write their activity"
 			}
-			line.Unknown(text)
-			line.Log(text)
+			line.Unknown(text) // on a terminal: progress whose total is unknown
+			line.Log(text)     // in a pipe or a file
 		}
 		var erased repair.Erased
 		err = c.withDatabase(ctx, func(conn *pgx.Conn) (err error) {

@@ -270,6 +270,7 @@ func inboxShow(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
+			// The audit records that the operator has seen the payload.
 			warnUnrecorded(c, actions.NewStore(c.schema).LookAtMessage(ctx, conn, &w.Record, systemLogin()))
 			if *asJSON {
 				return output.JSON(c.stdout, wholeStored(w))

@@ -45,6 +45,7 @@ func inboxRemove(c *invocation) runFunc {
 			return err
 		}
 		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, store inbox.Store) error {
+			// -type selects the scheduled timers of that type too. -key and -all do so only with -timers.
 			records, err := chooseStored(ctx, conn, store, f, ids, *seqs, *timers || f.Type != "")
 			if err != nil {
 				return err
@@ -87,7 +88,8 @@ func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbo
 		page, err := store.List(ctx, conn, f)
 		if i := slices.IndexFunc(page, func(r inbox.Record) bool { return r.State == inbox.StateScheduled }); i >= 0 && !withTimers {
 			records = append(records, page[:i]...)
-			// List returns timers last. Of the remaining ones, take only those that are already due.
+			// List returns timers last, so only timers follow this first scheduled one. Some of them may be due
+			// already. The next pages ask only for those, whose state is ready.
 			f.State, f.After = inbox.StateReady, page[i].Seq
 			continue
 		}

@@ -122,6 +122,8 @@ func outboxShow(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
+
+			// The audit records that the operator has seen the payload.
 			warnUnrecorded(c, actions.NewStore(c.schema).LookAtEvent(ctx, conn, r.ID, systemLogin()))
 			if *asJSON {
 				return output.JSON(c.stdout, wholeEvent(r))

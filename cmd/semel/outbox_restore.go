@@ -39,7 +39,9 @@ func outboxRestore(c *invocation) runFunc {
 		if *list {
 			return listArchived(c.stdout, files, *asJSON)
 		}
-		c.needsNoYes = true // makes withSchema wait for a synchronous standby
+
+		// The command changes rows without -yes, and must still wait for a synchronous standby.
+		c.needsNoYes = true
 		return c.withSchema(ctx, func(conn *pgx.Conn) error {
 			progress := func(done int) { showFiles(line, done, len(files), "restored") }
 			progress(0)

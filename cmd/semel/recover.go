@@ -59,13 +59,15 @@ func recoverLosses(c *invocation) runFunc {
 		if err != nil {
 			return err
 		}
-		c.needsNoYes = r.accept // like -yes, -accept changes rows and must wait for a synchronous standby
+		// With -accept, the command changes rows without -yes, and must still wait for a synchronous standby.
+		c.needsNoYes = r.accept
 		return c.withSchema(ctx, func(conn *pgx.Conn) error { return r.run(ctx, conn) })
 	}
 }
 
 // run records the operator's answer for the chosen losses, if the flags give one, and prints all open losses.
 func (r *recoverCommand) run(ctx context.Context, conn *pgx.Conn) error {
+	// Deleted does not narrow the list: it adds the records that Kafka has deleted unread.
 	open, err := lostcommits.NewStore(r.schema).List(ctx, conn, lostcommits.Filter{Consumer: r.consumer, Deleted: true})
 	if err != nil {
 		return err

@@ -23,8 +23,8 @@ const (
 	// usualBatchBytes is the client's default, which fits a topic with Kafka's defaults.
 	usualBatchBytes = 1_000_012
 
-	// largeEventBytes limits an event without -kafka-batch-bytes. An attempt must be able to
-	// send the whole event before the broker can refuse it.
+	// largeEventBytes limits the size of an event, unless -kafka-batch-bytes is given. A broker can
+	// refuse an event only after it has received all of it, so that transfer must fit into one attempt to publish.
 	largeEventBytes = 32 << 20
 
 	// The range of -kafka-batch-bytes.
@@ -152,7 +152,7 @@ func (p *kafkaPublisher) publishLarge(ctx context.Context, msgs []*handler.Messa
 	var behind []*handler.Message
 	for i, msg := range msgs {
 		switch {
-		case !p.sameKey(msg, msgs[large]):
+		case !p.sameKey(msg, msgs[large]): // A message of another key may be published in any order.
 		case i < large && errs[i] != nil: // The large message must not overtake this one.
 			errs[large] = kafka.ErrBehindFailed
 			return

@@ -79,7 +79,7 @@ func status(c *invocation) runFunc {
 				err = printOverview(c.stdout, o, jobs)
 			}
 			if err == nil && len(o.Unread) > 0 {
-				return errUnjudged
+				return errUnjudged // exit code 1, because a part that was not read may hide a problem
 			}
 			return err
 		})

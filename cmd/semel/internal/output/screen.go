@@ -21,8 +21,9 @@ func terminalOf(w io.Writer) *os.File {
 	return nil
 }
 
-// screenWidth returns the width of the terminal w, or [ScreenWidth] if it is unknown. It returns at least
-// usualColumns, because shorter cells would be unreadable. A narrower terminal then wraps the lines.
+// screenWidth returns the width of the terminal w, or the default [ScreenWidth] if it is unknown. It returns at
+// least usualColumns (80), because the cells of a narrower table would be unreadable. A narrower terminal then
+// wraps the lines.
 func screenWidth(w io.Writer) int {
 	f := terminalOf(w)
 	if f == nil {
