@@ -28,9 +28,9 @@ var (
 	errShuttingDown = errors.New("the service is shutting down")
 )
 
-// Ready returns nil if [Service.Run] has started the parts, is not shutting down, and each
-// part is ready. Only the database counts: a webhook is stored and an event is written
-// without brokers and gates. It returns an error if ctx ends before the database answers.
+// Ready returns nil if [Service.Run] has started the parts, such as consumers and relays, is not shutting
+// down, and each part is ready. Only the database counts: a webhook is stored and an event is written
+// without brokers and gates. Ready returns an error if ctx ends before the database answers.
 //
 // With several schemas, it is enough that the parts of one schema are ready. Otherwise one locked schema
 // would make all processes unready, and take every tenant offline. Ready checks the schema that passed
@@ -60,7 +60,8 @@ func (s *Service) Ready(ctx context.Context) error {
 	onlyBusy := make(chan struct{})
 	suspicion := time.AfterFunc(slowCheck, func() {
 		err := r.askOutsidePool(ctx)
-		answers := err == nil || sqlstate.Is(err, sqlstate.TooManyConnections) // the pool keeps its connections
+		// A full server refuses only new connections. Those that the pool already has still work.
+		answers := err == nil || sqlstate.Is(err, sqlstate.TooManyConnections)
 		if answers && !r.checkFailed.Load() {
 			close(onlyBusy)
 		}
@@ -103,8 +104,8 @@ func (r *run) askOutsidePool(ctx context.Context) error {
 }
 
 // answerChecks makes the checks of [Service.Ready] until ctx ends. One check answers all callers that wait
-// when it begins. It continues even if they stop waiting, because pgx closes the connection of a cancelled
-// statement.
+// when it begins. The check continues even if they stop waiting. pgx closes the connection of a cancelled
+// statement, so each probe that times out could otherwise cost the pool a connection.
 func (r *run) answerChecks(ctx context.Context) error {
 	asked := r.tenants[0] // the schema to check first; later the one that passed last
 	for {

@@ -21,9 +21,9 @@ import (
 // relays and tasks. It waits out an outage, however long. Refused credentials, a missing
 // database, a port in use and a failed start check are errors.
 //
-// If only some schemas are unavailable, the others and the tasks start without them. Each such
-// schema delays that by up to three times its StatementTimeout. Run still waits for all
-// migrations, and until it can read the buckets of each Kafka source.
+// If only some schemas are unavailable, the other schemas and the tasks start without them.
+// Each unavailable schema delays this start by up to three times its StatementTimeout. Run still
+// waits for all migrations, and until it can read the buckets of each Kafka source.
 //
 // A task must return soon after its context ends. If it returns nil earlier, the service
 // goes on. Its error or panic shuts the service down. At shutdown, it may return the error of
@@ -104,8 +104,9 @@ func (s *Service) newRun(ctx context.Context) *run {
 	}
 	lasting := context.WithoutCancel(ctx) // the end of ctx stops only intake; shutDown stops the rest
 
-	// Tasks get the context of intake. Through it, the Run of an idempotency.Keys shares the handlers' permits
-	// for connections, and adds its counts to the metrics.
+	// Tasks get the context of intake, which carries two values for the Run of an idempotency.Keys. s.permits is
+	// the semaphore that keeps handlers from holding all connections of the pool, and the requests of the Keys
+	// then count against it too. Through s.apis, the Keys adds its counts to the metrics.
 	r.intake = newStage(control.WithPermits(control.WithAPIs(ctx, s.apis), s.pool, s.permits), r.fail)
 	r.working = newStage(lasting, r.fail)
 	r.relaying = newStage(lasting, r.fail)

@@ -34,10 +34,11 @@ func (c Config) defaultWorkers(maxConns int32) int {
 	left, among := c.divisible(maxConns)
 	sharing := 0
 	for _, consumer := range among {
+		// ownWorkers is the Workers that the user has set. If unset, it is 1 for a serial consumer, and else 0.
 		if workers := consumer.ownWorkers(); workers == 0 || workers > control.HandlerConns(maxConns) {
 			sharing++
 		} else {
-			left -= max(workers, 0)
+			left -= max(workers, 0) // a negative value is invalid, and inbox.New refuses it later
 		}
 	}
 	return max(left/max(sharing, 1), 1)
@@ -63,7 +64,8 @@ func (s *Service) sharePool(cfg Config, maxConns int32) {
 }
 
 // logShares names the consumers that sharePool has limited to a share. The limit can surprise: with fewer
-// Workers, such a consumer might run more handlers at once.
+// Workers, such a consumer might run more handlers at once. For example, with 8 permits and a share of 4, a
+// consumer with 9 Workers runs 4 handlers at once, and a consumer with 8 Workers runs up to 8.
 func (s *Service) logShares(ctx context.Context) {
 	conns := control.HandlerConns(s.pool.Config().MaxConns)
 	for _, c := range s.cfg.Consumers {

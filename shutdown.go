@@ -54,6 +54,7 @@ func (r *run) shutDown(ctx context.Context) {
 	r.finishStart(until(storedEnd))
 	r.flushInboxes(until(storedEnd))
 
+	// The first wait for the intake may have timed out, so its handlers get more time here.
 	r.working.stop()
 	r.intake.await(until(handlersEnd))
 	r.working.await(until(handlersEnd))
@@ -115,6 +116,7 @@ func (r *run) flush(ctx context.Context, flushes []func(context.Context) error) 
 	return errors.Join(errs...)
 }
 
+// cancelHandlers ends the drain of each inbox: the time in which running handlers may still finish.
 func (r *run) cancelHandlers() {
 	for _, in := range r.inboxes {
 		control.Of[control.Inbox](in).EndDrain()

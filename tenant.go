@@ -42,11 +42,13 @@ func (s *Service) newTenants() (all tenants) {
 	return all
 }
 
+// of returns the tenant of a schema. The schema must be that of a part, so the search always succeeds.
 func (ts tenants) of(schema string) *tenant {
 	return ts[slices.IndexFunc(ts, func(t *tenant) bool { return t.schema == schema })]
 }
 
-// check returns the error of the first part that is not ready.
+// check returns the error of the first part that is not ready. It reports a timeout as an outage, so that the
+// service does not fail because one schema is locked, and starts the other tenants meanwhile.
 func (t *tenant) check(ctx context.Context) error {
 	for _, check := range t.checks {
 		switch err := check(ctx); {

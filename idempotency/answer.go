@@ -76,7 +76,8 @@ func (k *Keys) answer(ctx context.Context, w http.ResponseWriter, req *request, 
 }
 
 // attempt runs one transaction. It returns the handler's response, or the stored response of an earlier
-// request with the same key. It first waits until a synchronous standby, if there is one, has that response.
+// request with the same key. If the database has a synchronous standby, attempt returns either response only
+// after the standby has it.
 func (k *Keys) attempt(ctx context.Context, req *request, h handlerFunc) (*response, error) {
 	t := &transaction{keys: k, req: req}
 	resp, found, err := t.run(ctx, h)
@@ -166,8 +167,8 @@ func databaseError(operation string, err error) error {
 		err = fmt.Errorf("%w: run `semel migrate up`", err)
 	case sqlstate.Is(err, sqlstate.Forbidden):
 		err = fmt.Errorf("%w: apply the output of `semel migrate grants`", err)
-	case pooler.Lost(err):
-		err = pooler.Explain(err, true)
+	case pooler.Lost(err): // a prepared statement is missing, or exists already
+		err = pooler.Explain(err, true) // true: assume that a pooler is in use, and so is the cause
 	}
 	return fmt.Errorf("%s: %w: %w", operation, errDatabase, err)
 }

@@ -16,7 +16,9 @@ func (req *request) defaultFingerprint() dedup.ID {
 	return req.hash(req.body)
 }
 
-// customFingerprint returns the hash of the result of [Config.Fingerprint], or "" if there is none.
+// customFingerprint returns the hash of the result of [Config.Fingerprint], or "" if there is none. With "",
+// only the default fingerprint is compared. A request without a key needs no hash, because no later request
+// is compared with it.
 func (k *Keys) customFingerprint(ctx context.Context, req *request) string {
 	if k.cfg.Fingerprint == nil || req.keyless {
 		return ""

@@ -60,6 +60,9 @@ func New(pool *pgxpool.Pool, api string, cfg Config) (*Keys, error) {
 	if err := errors.Join(dedup.CheckConsumer(api), cfg.validate()); err != nil {
 		return nil, fmt.Errorf("make the idempotency keys of %.64q: %w", api, err)
 	}
+
+	// The limit of concurrent requests assumes that all connections of the pool are usable. If a service
+	// shares the pool, Run may lower that limit.
 	maxConns := int(pool.Config().MaxConns)
 	log := cfg.Logger.With(slog.String("api", api))
 	return &Keys{
@@ -102,22 +105,24 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // tx has the pool's default isolation level. After a serialization failure or a deadlock, h
 // runs again, up to 10 times in all. If the client disconnects or [Config.Timeout] passes
 // before h returns, the request's context ends and nothing is kept.
-// If h ignores a deadlock in a savepoint, its other writes commit, and the log warns once for each route.
+// If h rolls back to a savepoint after a deadlock and ignores the error, h does not run again. Its other
+// writes commit, and the log warns once for each route.
 //
 // If h still runs a second after Timeout, it is logged as stuck. Its connection is closed, which
 // frees its key and its place for other requests. Its client gets an answer only when h returns.
 //
 // h must not end tx, use it concurrently, or use it after returning. Commit and Rollback return an
-// error, and a COMMIT in SQL fails. After a ROLLBACK in SQL, two kinds of writes cannot be prevented:
-// those on tx.Conn(), and those in the same SQL string as the ROLLBACK. h must return the error of each
-// statement, because the server cannot know of a statement that pgx has not sent. If h ignores an error
-// of the server, the client gets 500.
+// error, and a COMMIT in SQL fails. After a ROLLBACK in SQL, further writes would commit on their own. Two
+// kinds of them cannot be prevented: those on tx.Conn(), and those in the same SQL string as the ROLLBACK.
+//
+// h must return the error of each statement. A statement can fail in pgx before it is sent, and the server
+// then sees no reason to abort the transaction. If h ignores an error of the server, the client gets 500.
 //
 // If h changes the role, it must restore it. It should not wait for a second connection of
 // the pool, because other handlers may hold them all.
 //
-// The request's context has a [handler.Cause] without a message. Its AfterCommit works as in
-// a consumer, and so does that of outbox.Writer.
+// The request's context has a [handler.Cause] without a message. So [handler.Cause.AfterCommit] and
+// outbox.Writer.AfterCommit run their functions after the commit of tx, as in a consumer.
 //
 // # The response
 //

@@ -40,7 +40,8 @@ type reservation struct {
 	// response is the part of size that stands for the response.
 	response int
 
-	// started is set once the request may run. It is never refused after that.
+	// started is set once the request may run. If its transaction is repeated, as after a deadlock, the
+	// request calls start again, and is then not refused.
 	started bool
 }
 

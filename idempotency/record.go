@@ -23,9 +23,10 @@ import (
 //
 //	{"order": 42}
 
-// replayedHeader marks the response to a repeat. In the stored form, this header instead holds the custom
-// fingerprint: the hash from [Config.Fingerprint]. Every release of Semel sets the header to "true" before
-// it answers a repeat, so no client sees that hash.
+// replayedHeader has two uses. In the answer to a repeat, it is "true". In the stored form, it holds the
+// custom fingerprint, the hash from [Config.Fingerprint], because the table has no column for that hash.
+// No client sees the hash: even a release without Config.Fingerprint overwrites this header before it
+// answers a repeat.
 const replayedHeader = "Idempotent-Replayed"
 
 // errDamaged has no detail, because a response is as confidential as a payload.

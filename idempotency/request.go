@@ -67,6 +67,7 @@ func (k *Keys) read(ctx context.Context, w http.ResponseWriter, req *request) (e
 	}
 
 	if req.key == "" {
+		// Without the header, the key comes from Config.FallbackKey, or is random if Config.AllowMissingKey is set.
 		req.key, req.keyless, err = k.otherKey(ctx, req)
 		if err != nil {
 			return err
@@ -76,6 +77,8 @@ func (k *Keys) read(ctx context.Context, w http.ResponseWriter, req *request) (e
 	if len(req.scope) == 0 || len(req.scope) > maxScope {
 		return fmt.Errorf("the result of Scope has %d bytes, but needs 1 to %d: authenticate requests before this handler", len(req.scope), maxScope)
 	}
+
+	// Count the body's memory towards its account. One account may use only half of Config.MaxBuffered.
 	if err := req.reserved.assign(string(req.scope)); err != nil {
 		return fmt.Errorf("account %q: %w", req.scope, err)
 	}

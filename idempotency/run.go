@@ -38,6 +38,8 @@ func (k *Keys) Run(ctx context.Context) error {
 	// A service passes two things in ctx: the semaphore that limits the connections of its handlers, and
 	// the list of APIs that its Telemetry reports. Without a service, these steps do nothing.
 	if shared := control.Permits(ctx, k.pool.Pool); shared != nil {
+		// A request now needs two permits: one of k.permits, which enforces Config.MaxConcurrent, and one of the
+		// service's semaphore. The first limit must not exceed the connections that the service's handlers may use.
 		maxConns := k.pool.Config().MaxConns
 		k.permits.lower(k.cfg.concurrency(int(maxConns), control.HandlerConns(maxConns)))
 		k.shared.CompareAndSwap(nil, shared)

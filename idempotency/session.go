@@ -63,7 +63,8 @@ func (s *session) open(ctx context.Context) (err error) {
 		}
 		s.shared = shared
 	}
-	// Other requests' responses may have exceeded MaxBuffered while this request waited.
+	// reserved is the request's share of Config.MaxBuffered, which bounds bodies and responses together. start
+	// refuses the request if other requests' responses have pushed the sum over a limit while this one waited.
 	if err := s.req.reserved.start(); err != nil {
 		return fmt.Errorf("account %q: %w", s.req.scope, err)
 	}

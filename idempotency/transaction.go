@@ -44,6 +44,7 @@ type transaction struct {
 	// the outbox's relays until the transaction has ended.
 	txEnd control.TxEnd
 
+	// deadlocks notes a deadlock in the handler's statements, so that an ignored one can be logged.
 	deadlocks deadlockWatch
 }
 
@@ -63,7 +64,7 @@ func (t *transaction) run(ctx context.Context, h handlerFunc) (_ *response, _ *r
 	defer end(ctx, t.tx.Rollback) //nolint:errcheck // pgx closes the connection if it fails
 
 	claimed, err := t.claim(ctx)
-	s.noteClaim(ctx, err)
+	s.noteClaim(ctx, err) // after a timeout, later requests try their claims one at a time: see [trials]
 	if err != nil {
 		return nil, nil, err
 	}
@@ -124,6 +125,9 @@ func (t *transaction) claim(ctx context.Context) (claimed bool, err error) {
 func (t *transaction) load(ctx context.Context) (*record, error) {
 	var found record
 	var keyID pgtype.Text
+
+	// If the default fingerprints differ, the query normally omits the stored response. But if this request has
+	// a custom fingerprint, the response is needed, because it holds the first request's custom fingerprint.
 	row := t.tx.QueryRow(ctx, t.keys.sql("load"), t.req.key, t.req.scope, t.keys.api, t.req.fingerprint, t.req.custom != "")
 	err := row.Scan(&found.sameRequest, &found.status, pgscan.Bytes(&found.content.Bytes), &keyID)
 	switch {
@@ -133,7 +137,7 @@ func (t *transaction) load(ctx context.Context) (*record, error) {
 		return nil, databaseError("load the response", err)
 	}
 	found.content.KeyID, found.content.Encoded = keyID.String, keyID.Valid
-	t.req.reserved.holdResponse(len(found.content.Bytes))
+	t.req.reserved.holdResponse(len(found.content.Bytes)) // counts these bytes towards Config.MaxBuffered
 	return &found, nil
 }
 
@@ -149,6 +153,9 @@ func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error
 	case tooLarge != nil:
 		return nil, tooLarge
 	case resp.status >= http.StatusInternalServerError, err != nil && resp.status >= http.StatusBadRequest:
+		// The handler has written its own error response: a 5xx, or a 4xx together with an error. The transaction
+		// rolls back. The client gets that response, unless err is a collision, after which [Keys.answer] tries
+		// again. A 4xx without an error is stored like a success.
 		return nil, &refusalError{response: resp, cause: err}
 	case err != nil:
 		return nil, fmt.Errorf("run the handler: %w", err)

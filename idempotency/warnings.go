@@ -19,7 +19,8 @@ type warnings struct {
 // A warning is logged once for each route, so that a harmless route does not hide another.
 type warning struct{ pattern, message string }
 
-// check warns if the handler has written no response, or has stored a temporary refusal such as a 429.
+// check warns if the handler has written no response, or has stored a temporary refusal such as a 429. Such a
+// refusal is harmless if the request has no idempotency key, because no repeat will get the stored response.
 func (w *warnings) check(ctx context.Context, req *request, resp *response) {
 	switch {
 	case resp.implicit:

@@ -87,7 +87,10 @@ func (t *Telemetry) startProcess(ctx context.Context, s inbox.Step) (context.Con
 	}
 	p := &processing{consumer: s.Consumer, message: msg, span: span}
 	ctx = context.WithValue(ctx, processingKey{}, p)
-	if ctx.Value(batchKey{}) != nil { // a batch function has called another inbox
+
+	// If a batch function has called another inbox, this message is no member of that batch. Hide the batch,
+	// so that [Writer.traced] does not take this message for one of its later members.
+	if ctx.Value(batchKey{}) != nil {
 		ctx = context.WithValue(ctx, batchKey{}, nil)
 	}
 

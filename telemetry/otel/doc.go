@@ -1,6 +1,6 @@
 // Package otel reports Semel's traces and metrics to OpenTelemetry.
 //
-// It is a module of its own; use the version of your library. It follows version 1.45 of the
+// It is a module of its own; use it in the same version as Semel. It follows version 1.45 of the
 // semantic conventions for messaging, which are not stable yet. It imports only the
 // OpenTelemetry API, so your program sets up the SDK.
 //
@@ -30,16 +30,16 @@
 //	      ├─ prepare shipping the call of a handler.Prepared
 //	      └─ create parcel    and so on
 //
-// A process span links to the producer's span. That span is also its parent, unless the caller
-// of Process or Store has a span, or [Config.NewTraces] is set. The destination of an event is
+// A process span links to the producer's span. It is also a child of the producer's span, unless the
+// caller of Process or Store has a span, or [Config.NewTraces] is set. The destination of an event is
 // its aggregate type.
 //
 //   - A duplicate has a process span without children. The attribute semel.outcome names each outcome.
 //   - A failed attempt adds the span event attempt_failed, and a dead letter adds dead_lettered.
 //     The error.type of a dead letter is its reason.
 //   - A stored webhook, a retry from the inbox or a replay has a new process span, with semel.message.stored.
-//     Without a producer's span, or with NewTraces, its parent is the process span that stored it.
-//     The replay of a message that was never stored then starts a new trace.
+//     Without a producer's span, or with NewTraces, the new span is a child of the process span that stored
+//     the message. In those two cases, the replay of a message that was never stored starts a new trace.
 //   - In a batch, each message keeps its own trace. A [handler.BatchFunc] runs in a batch span,
 //     which links to all handle spans. Write its events with [handler.ContextOf].
 //     A [handler.Queued] runs in its handle span, and its statements are sent in a batch span.
@@ -50,7 +50,8 @@
 // group. A stored message, a call of Process and other transports have no group.
 //
 // Only the W3C headers traceparent and tracestate are propagated, whatever the global
-// propagator is. The traceparent of a CloudEvent is linked, or replaces a missing header.
+// propagator is. If a CloudEvent has a traceparent of its own, the process span links to it. If the
+// W3C header is missing, that traceparent takes its place.
 //
 // Spans carry a message's id, type, correlation id and size. They never carry its payload,
 // key or headers, or the text of an error. The attribute error.type is panic, permanent,

@@ -11,8 +11,9 @@ import (
 )
 
 // addedTag is the Tag of a header that an inbox has added to a stored message. It tells that header from
-// a producer's header of the same name. It is a copy of a constant in the library's internal/msgrow, which
-// older versions of the library lack.
+// a producer's header of the same name. It is a copy of the unexported constant addedTag in the library's
+// internal/msgrow, which older versions of the library lack. The value is stored with messages, so the two
+// must stay equal.
 const addedTag = '+'
 
 // contexts holds the spans that the headers of a message name. Each may be invalid.

@@ -82,7 +82,9 @@ func (p *publisher) start(ctx context.Context, msg *handler.Message) (*handler.M
 	given, added := splitTraces(msg.Headers)
 	created, kind := extract(given), trace.SpanKindClient
 	if !created.IsValid() {
-		// A trace that an inbox has added can be the parent. But publishers do not send added headers.
+		// The message has no trace context from its producer. It may have one that an inbox has added for
+		// Semel's own use, which can be the span's parent. But publishers leave such added headers out, so the
+		// message still needs this span's context.
 		created, kind = extract(added), trace.SpanKindProducer
 	}
 	name, attrs := p.t.operation(semconv.MessagingOperationTypeSend, p.t.system, outbox.AggregateType(msg))

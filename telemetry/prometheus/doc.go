@@ -69,8 +69,8 @@
 //
 // A message with the outcome stored counts again with its final outcome. The duration includes
 // quick attempts and COMMIT, and is not measured for [inbox.Inbox.Store]. When a breaker opens, the engine
-// may refund failed attempts. A counter cannot fall, so theirs keeps its value until the new failures
-// exceed the refunded ones.
+// may refund failed attempts: it no longer counts those that the outage explains. A counter cannot fall, so
+// the counter of failed attempts keeps its value until the new failures exceed the refunded ones.
 //
 // Requests are reported once the Run of their idempotency.Keys has started as a task of the
 // service. The outcome is "ran" for a commit, whatever its status, and "repeated" for a stored
@@ -98,7 +98,7 @@
 // A consumer has no semel_backlog_consumer_up if it is retired, records no activity, or never
 // calls Run or Work. It has no semel_backlog_broker_lag unless a running process counts its broker.
 //
-// These three metrics come from the library. With a library that lacks them, alerts.yml
+// The three metrics of this section come from the library. With an older library that lacks them, alerts.yml
 // uses limits of its own, and has no alerts on failing, lagging or stopped consumers.
 //
 // # Labels
