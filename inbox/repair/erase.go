@@ -78,8 +78,9 @@ type Erased struct {
 
 	// Unsearched counts the encoded rows of any person that the store could not decode. See [Store.WithCodec].
 	//
-	// Calls that were made before schema version 29 lack the key of their message, so only a text can find
-	// them. If [Erasure.Texts] is empty, Unsearched counts their results too, in an element whose Column is key_hash.
+	// Releases before schema29 did not record the key of a call's message, so only a text can find their calls.
+	// If [Erasure.Texts] is empty, or has only ids that contain one of the keys, Unsearched also counts the
+	// results of those calls. The Column of that element is key_hash.
 	Unsearched []ErasedRows
 
 	// Kept counts the matches in columns that an erasure never changes, such as the scope of a response.
