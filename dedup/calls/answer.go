@@ -45,10 +45,13 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 		// Many providers do the work and then redirect to its result.
 		reason := fmt.Errorf("the provider answered with a redirect: %w", err)
 		l.clarify(ctx, t, reason, t.unknown(reason))
-	case refused && !t.isRepeat():
+	case refused && !t.isRepeat() && !t.followsEffect():
 		t.outcome = outcome{state: Failed, err: err}
 	case awaitsCredentials(err): // refused credentials say nothing about an earlier request
 		t.outcome = t.inconclusive(callCtx, err)
+	case refused && !t.isRepeat():
+		reason := fmt.Errorf("an earlier request of the call may have taken effect, and the provider refused a later one: %w", err)
+		l.clarify(ctx, t, reason, outcome{state: Failed, err: err})
 	case refused:
 		reason := fmt.Errorf("an earlier attempt has an unknown outcome, and the provider refused the repeat: %w", err)
 		l.clarify(ctx, t, reason, outcome{state: Failed, err: err})
@@ -68,15 +71,24 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 // changedNothing reports whether this attempt certainly had no effect at the provider.
 func (t *try) changedNothing(err error) bool { return t.sentNothing(err) || t.rejectedByRateLimit(err) }
 
-// sentNothing reports whether no request of this attempt reached the provider. err describes only the
-// last request, so the counts of requests (see requests.go) and a followed redirect are checked too.
+// sentNothing reports whether this attempt has sent nothing that may have taken effect. err describes only
+// the last request, so the earlier ones and a followed redirect are checked too.
 func (t *try) sentNothing(err error) bool {
-	if errors.Is(err, ratelimit.ErrHeld) && t.requests.all.Load() > 0 {
-		// A limit has held back the last request, which is common. An earlier request may have done the
-		// work, even one without the key.
+	if !isNotSent(err) || t.followed.Load() {
 		return false
 	}
-	return isNotSent(err) && t.requests.keyed.Load() == 0 && !t.followed.Load()
+	sent := t.wire.sent()
+	// If the provider has keys, a request without the key is taken for one that only prepares the call, such
+	// as that for a token. But a limit often holds a request back, so there the ledger takes no such risk.
+	writesCount := !t.opts.reliesOnKey() || errors.Is(err, ratelimit.ErrHeld)
+	return sent.keyed.n == 0 && (sent.writes.n == 0 || !writesCount)
+}
+
+// followsEffect reports whether a request of this attempt may have taken effect before the last one. A
+// refusal of that last request then does not show that the provider did nothing.
+func (t *try) followsEffect() bool {
+	sent := t.wire.sent()
+	return sent.keyed.beforeLast > 0 || sent.writes.beforeLast > 0 && !t.opts.reliesOnKey()
 }
 
 // rejectedByRateLimit reports whether [Options.RateLimitMeansNotDone] applies to err. A rate limit proves
@@ -84,7 +96,7 @@ func (t *try) sentNothing(err error) bool {
 // stored reply to an earlier request, or if err itself declares the outcome unknown.
 func (t *try) rejectedByRateLimit(err error) bool {
 	limited := storedreply.Status(err) == statusTooManyRequests || ratelimit.IsRefusal(err)
-	onlyRequest := t.requests.all.Load() <= 1 && !t.followed.Load()
+	onlyRequest := t.wire.sent().all <= 1 && !t.followed.Load()
 	contradicted := storedreply.Marked(err) || errors.Is(err, handler.ErrCallUnknown)
 	return t.opts.RateLimitMeansNotDone && limited && onlyRequest && !contradicted
 }
@@ -95,7 +107,7 @@ func isNotSent(err error) bool {
 }
 
 // resent reports whether the caller's HTTP client repeated the request within this attempt.
-func (t *try) resent() bool { return t.requests.keyed.Load() > 1 }
+func (t *try) resent() bool { return t.wire.sent().keyed.n > 1 }
 
 // isRepeat reports whether an earlier request under this key has an unknown outcome.
 func (t *try) isRepeat() bool { return t.unresolved() || t.resent() }

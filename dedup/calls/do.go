@@ -57,8 +57,7 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 			return nil, err
 		}
 	}
-	if o.KeyTTL < 0 || o.AskFirst {
-		// A negative KeyTTL and AskFirst both mean that the ledger cannot rely on an idempotency key.
+	if !t.opts.reliesOnKey() {
 		// Another worker could not repeat this call, so it must not take over early. ExtendLease prolongs
 		// the lease of a stored message. Where it cannot, it returns how long the call's lease must last
 		// instead.
@@ -131,7 +130,7 @@ type try struct {
 	// notDone reports that [Options.WasItDone] answered No in this try.
 	notDone bool
 
-	requests requests
+	wire wire
 
 	// answered reports that the call's error holds an answer of the provider, and errorBody is its body.
 	answered  bool
@@ -307,13 +306,14 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 		callCtx = storedreply.WithRepeat(callCtx)
 	}
 	callCtx = storedreply.WatchRedirects(callCtx, &t.followed)
+	t.wire.key = t.call.Key
 	var (
 		result []byte
 		err    error
 	)
 	// The admission may stop the function at its first request, for example during a rate limit: see
 	// admission.go. stopped is then the reason, and nothing was sent.
-	limit, stopped := l.admissionOf(ctx, t).run(t.requests.count(callCtx, t.call.Key), func(ctx context.Context) {
+	limit, stopped := l.admissionOf(ctx, t).run(t.wire.watch(callCtx), func(ctx context.Context) {
 		result, err = call(ctx, t.call.Key)
 	})
 	l.trace(ctx, AfterAnswer, t.call)

@@ -101,6 +101,10 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
+// reliesOnKey reports whether the ledger may repeat a call with an unknown outcome under its idempotency key.
+// With AskFirst it asks the provider instead.
+func (o Options) reliesOnKey() bool { return o.KeyTTL >= 0 && !o.AskFirst }
+
 // Check validates a step and its options as [Ledger.Do] does, so that a program
 // can detect mistakes at startup.
 func (l *Ledger) Check(step string, o Options) error {

@@ -81,7 +81,7 @@ func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
 	}
 	// A 429 proves that the call had no effect only with RateLimitMeansNotDone, and only if no earlier request
 	// was sent.
-	a.needsOperator = func() bool { return !t.opts.RateLimitMeansNotDone || t.requests.all.Load() > 1 }
+	a.needsOperator = func() bool { return !t.opts.RateLimitMeansNotDone || t.wire.sent().all > 1 }
 	a.suspend = func(sleep func()) error { return l.suspend(ctx, t, sleep) }
 	return a
 }
@@ -123,11 +123,8 @@ func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
 // markExpiry adds to err how long a call with an unknown outcome can still be repeated. The inbox needs
 // that time, because the provider could forget the idempotency key while the message waits behind a
 // backlog. grace is [Config.Grace], the time for which a request may still be in transit after its timeout.
-//
-// It adds nothing if the ledger does not rely on a key: with AskFirst, the ledger asks the provider before
-// each repeat, and a negative KeyTTL means that the provider has no keys.
 func (t *try) markExpiry(err error, grace time.Duration) error {
-	if err == nil || t.outcome.state != Started || t.opts.AskFirst || t.opts.KeyTTL < 0 {
+	if err == nil || t.outcome.state != Started || !t.opts.reliesOnKey() {
 		return err
 	}
 	// lastStart is the latest time at which a repeat still reaches the provider before the key expires.

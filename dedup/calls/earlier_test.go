@@ -1,0 +1,90 @@
+package calls_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/handler"
+)
+
+// sending returns a function that sends one request with a plain client. An empty key is not sent.
+func sending(t *testing.T, http2 bool) func(ctx context.Context, method, key string) {
+	t.Helper()
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	server.EnableHTTP2 = http2
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return func(ctx context.Context, method, key string) {
+		req, err := http.NewRequestWithContext(ctx, method, server.URL, http.NoBody)
+		require.NoError(t, err)
+		if key != "" {
+			req.Header.Set("Idempotency-Key", key)
+		}
+		resp, err := server.Client().Do(req)
+		require.NoError(t, err)
+		require.NoError(t, resp.Body.Close())
+		require.Equal(t, http2, resp.ProtoMajor == 2)
+	}
+}
+
+// A call creates an invoice, and its request for the PDF is then rejected or refused. That error
+// says nothing about the invoice, so the ledger must not take the call for one that did nothing.
+func TestDo_EarlierRequest(t *testing.T) {
+	t.Parallel()
+
+	keyless, keyed := calls.Options{KeyTTL: -1}, calls.Options{}
+	searchable := calls.Options{AskFirst: true, WasItDone: func(context.Context, calls.Call) ([]byte, calls.Answer, error) {
+		return nil, calls.No, nil
+	}}
+	tests := []struct {
+		name, method string
+		opts         calls.Options
+		sendsKey     bool
+		http2        bool
+
+		// The states after a second request that was not sent, and after one that the provider has refused.
+		rejected, refused string
+	}{
+		{name: "Post", method: "POST", opts: keyless, rejected: "started", refused: "unknown"},
+		{name: "Put", method: "PUT", opts: keyless, rejected: "started", refused: "unknown"},
+		{name: "Get", method: "GET", opts: keyless, rejected: "ready", refused: "failed"},
+		{name: "Head", method: "HEAD", opts: keyless, rejected: "ready", refused: "failed"},
+		{name: "PostOverHTTP2", method: "POST", opts: keyless, http2: true, rejected: "started", refused: "unknown"},
+		{name: "DeleteOverHTTP2", method: "DELETE", opts: keyless, http2: true, rejected: "started", refused: "unknown"},
+		{name: "GetOverHTTP2", method: "GET", opts: keyless, http2: true, rejected: "ready", refused: "failed"},
+		{name: "PostToASearchableProvider", method: "POST", opts: searchable, rejected: "started", refused: "failed"},
+		{name: "PostWithTheKey", method: "POST", opts: keyed, sendsKey: true, rejected: "started", refused: "unknown"},
+		{name: "TokenForAProviderWithKeys", method: "POST", opts: keyed, rejected: "ready", refused: "failed"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, send := setup(t), sending(t, tt.http2)
+			stateAfter := func(second func(context.Context) error) string {
+				b.exec(t, `DELETE FROM calls`)
+				_, err := b.doWith(t, func(ctx context.Context, key string) ([]byte, error) {
+					if !tt.sendsKey {
+						key = ""
+					}
+					send(ctx, tt.method, key)
+					return nil, second(ctx)
+				}, tt.opts)
+				require.Error(t, err)
+				return b.row(t).State
+			}
+
+			require.Equal(t, tt.rejected, stateAfter(func(context.Context) error { return unsent{errReset} }))
+			require.Equal(t, tt.refused, stateAfter(func(ctx context.Context) error {
+				send(ctx, http.MethodGet, "")
+				return handler.Permanent(errors.New("status 404"))
+			}))
+		})
+	}
+}
