@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/semel-go/semel/internal/provider/ratelimit"
-	"github.com/semel-go/semel/internal/provider/storedreply"
+	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
@@ -102,7 +101,7 @@ func (c *Call) noteOtherOutage(ctx context.Context, err error) (confirms bool) {
 	b := c.breaker
 	// held is the time at which the other process made the message wait, or zero. HeldElsewhere must run
 	// before the lock is taken, because it calls the inbox, which locks breakers.
-	held := ratelimit.HeldElsewhere(ctx, b, err)
+	held := request.HeldElsewhere(ctx, b, err)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c.confirms = !c.trial && held.After(b.answered)
@@ -166,14 +165,14 @@ func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
 	// the one for the deadline, because no second run follows an expired deadline.
 	case twopass.Asked(ctx):
 		return unknown
-	case storedreply.Marked(err): // the provider works: it has resent the error that it stored for this idempotency key
+	case request.IsStoredReply(err): // the provider works: it has resent the error that it stored for this idempotency key
 		return answered
-	case ratelimit.IsRefusal(err):
+	case request.IsRefusal(err):
 		return limited
 	case isRefused(err):
 		return refused
 	case cfg.IsFailure == nil || cfg.IsFailure(err):
-		if storedreply.Suspected(ctx, err) && c.breaker.State() == Closed && !confirms {
+		if request.SuspectsStoredReply(ctx, err) && c.breaker.State() == Closed && !confirms {
 			// This 500 answers a repeated call, so the provider may have stored it under the idempotency
 			// key. One key must not open the breaker for all others. The 500 does count if there is other
 			// evidence of an outage: the breaker is not closed, or another process has met that outage.

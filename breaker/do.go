@@ -3,7 +3,7 @@ package breaker
 import (
 	"context"
 
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // Do calls fn if the breaker admits the call, and records the result. Its error
@@ -22,7 +22,7 @@ func (b *Breaker) Do(ctx context.Context, fn func(ctx context.Context) error) er
 	}
 	call, err := b.Start()
 	if err != nil {
-		return ratelimit.Give(ctx, err) // returns err, and lets the inbox recognise it even if the caller keeps only its text
+		return request.Give(ctx, err) // returns err, and lets the inbox recognise it even if the caller keeps only its text
 	}
 	defer call.Abort()
 	callCtx := ctx

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // Another process has held a message. Its first failure here opens the breaker, unless the dependency has answered since.
@@ -30,7 +30,7 @@ func TestBreaker_HeldElsewhere(t *testing.T) {
 		{name: "FailureAfterAnAnswer", err: failure, answeredSince: true, want: breaker.Closed},
 		{name: "RefusalAfterAnAnswer", err: breaker.Refused(failure), answeredSince: true, want: breaker.Closed},
 		{name: "RefusalsAreOff", cfg: breaker.Config{Refusals: -1}, err: breaker.Refused(failure), want: breaker.Closed},
-		{name: "RateLimit", err: ratelimit.Refusal(failure), want: breaker.Closed},
+		{name: "RateLimit", err: request.Refusal(failure), want: breaker.Closed},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -45,7 +45,7 @@ func TestBreaker_HeldElsewhere(t *testing.T) {
 				}
 				stateAfter(t.Context(), nil)
 				since := time.Now()
-				held := &ratelimit.Sender{Context: t.Context(), HeldElsewhere: func(ratelimit.Breaker, error) time.Time { return since }}
+				held := &request.Message{Context: t.Context(), HeldElsewhere: func(request.Breaker, error) time.Time { return since }}
 				if tt.answeredSince {
 					stateAfter(t.Context(), nil)
 				}

@@ -6,7 +6,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // If a breaker or a rate limit holds a request back, the type of the request's error tells the engine to let
@@ -38,7 +38,7 @@ func mayBeFlattened(err error) bool {
 // because such messages test whether the dependency has recovered. Any other message may have caused the
 // failure itself, and must use an attempt.
 func (m *inflight) isHeldBy(err error) bool {
-	if errors.Is(err, breaker.ErrOpen) || ratelimit.IsRefusal(err) {
+	if errors.Is(err, breaker.ErrOpen) || request.IsRefusal(err) {
 		return true
 	}
 	return m.Row != nil && m.Row.Line.Valid && breaker.Of(err) != nil

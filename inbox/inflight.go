@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/brokers/producers"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // unpurgedAge is the age below which no purge can have deleted a message's record. The shortest allowed
@@ -50,7 +50,7 @@ type inflight struct {
 
 	// sender is the context of such a message. Through it, the handler's outbound requests and the engine
 	// share facts about rate limits and breakers. It is a field, so that it needs no allocation.
-	sender ratelimit.Sender
+	sender request.Message
 
 	// size is the number of bytes that the message has taken from the run's [budget]. It is kept here because
 	// a handler may change the payload later.

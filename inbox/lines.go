@@ -11,8 +11,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
-	"github.com/semel-go/semel/internal/provider/storedreply"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // A message that a breaker or a rate limit holds waits in the inbox, in that breaker's line (ADR 32).
@@ -44,7 +43,7 @@ func (m *inflight) lineOf(ctx context.Context, b *breaker.Breaker) string {
 
 // hasLine reports whether messages can wait for b in a line. That is false only for a breaker in
 // [Config.Gates]. A gate stops all messages, so storing one would let no other run.
-func (in *Inbox) hasLine(b ratelimit.Breaker) bool {
+func (in *Inbox) hasLine(b request.Breaker) bool {
 	return !slices.ContainsFunc(in.cfg.Gates, func(gate *breaker.Breaker) bool { return gate == b })
 }
 
@@ -60,7 +59,7 @@ func (in *Inbox) withLines(ctx context.Context) context.Context {
 	if in.cfg.Held == HeldInMemory {
 		return ctx
 	}
-	return ratelimit.WithLines(ctx, in.hasLine)
+	return request.WithLines(ctx, in.hasLine)
 }
 
 // asSender returns the context of a message in a run. It tells the handler's outbound requests about the
@@ -85,8 +84,8 @@ func (m *inflight) asSender(run context.Context) context.Context {
 // Each process has its own breakers, so only the row in a line shows that. One failure can then open b.
 //
 // It returns the time at which the row joined its line. It returns zero if the failure cannot confirm an
-// outage. The breaker calls it through the message's context, a [ratelimit.Sender].
-func (m *inflight) heldElsewhere(b ratelimit.Breaker, failure error) (since time.Time) {
+// outage. The breaker calls it through the message's context, a [request.Message].
+func (m *inflight) heldElsewhere(b request.Breaker, failure error) (since time.Time) {
 	line, joined := m.Row.Line.String, m.Row.TakenAt.Add(-m.Row.InLineFor)
 
 	// A provider may store a 500, and repeat it for one call for ever. Suppose that this message is the only one
@@ -95,7 +94,7 @@ func (m *inflight) heldElsewhere(b ratelimit.Breaker, failure error) (since time
 	//
 	// Apart from that case, the failure counts only if the line is inherited: it has the name of b, but b has
 	// held none of its messages, so the breaker of another process has.
-	mayFailAlone := storedreply.IsPossible(failure) && m.in.lines.IsLeftOver(line, joined)
+	mayFailAlone := request.MayBeStoredReply(failure) && m.in.lines.IsLeftOver(line, joined)
 	if mayFailAlone || !m.in.lines.IsInherited(line, b) {
 		return time.Time{}
 	}

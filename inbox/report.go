@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
 
@@ -121,8 +121,8 @@ func (m *inflight) reportNote(ctx context.Context, a policy.Action) {
 // There are two such waits: for the one breaker that all names beyond a transport's MaxBreakers share, and
 // the long wait of a serial consumer.
 func (m *inflight) reportWait(a policy.Action) (end func()) {
-	if a.Breaker != nil && a.Breaker.Name() == ratelimit.SharedName {
-		return m.in.activity.Wait(activity.SharedBreaker, ratelimit.SharedName)
+	if a.Breaker != nil && a.Breaker.Name() == request.SharedName {
+		return m.in.activity.Wait(activity.SharedBreaker, request.SharedName)
 	}
 	if m.causesStandstill(a) {
 		return m.in.activity.Wait(activity.Standstill, fmt.Sprintf("message %.64s: %v", cmp.Or(m.derivedID(), m.loggedID()), a.Err))

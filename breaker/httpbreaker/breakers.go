@@ -11,7 +11,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/internal/pace"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // dependency holds the state for one result of [Config.Name], by default a host: its breaker, its retry
@@ -62,7 +62,7 @@ func (bs *breakers) of(name string, pin bool) *dependency {
 		hasRoom := len(bs.byName) < bs.cfg.MaxBreakers || bs.evictOne()
 		if !hasRoom && !pin {
 			if bs.others == nil {
-				bs.others = bs.newDependency(ratelimit.SharedName)
+				bs.others = bs.newDependency(request.SharedName)
 			}
 			return bs.others
 		}

@@ -12,8 +12,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
-	"github.com/semel-go/semel/internal/provider/storedreply"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // exchange is one request and its response. Its breaker call ends with the
@@ -150,7 +149,7 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 	}
 	switch status := s.status; {
 	case x.limited:
-		_ = x.call.Done(ctx, ratelimit.Refusal(statusError(resp)))
+		_ = x.call.Done(ctx, request.Refusal(statusError(resp)))
 
 	case isFailure(status):
 		x.failed = x.countFailure(ctx, resp)
@@ -191,7 +190,7 @@ func (x *exchange) mayBeLimit(ctx context.Context, resp *http.Response) bool {
 		return false
 	}
 	_, named := retryAfter(resp.Header, time.Now())
-	c := ratelimit.CallOf(ctx)
+	c := request.CallOf(ctx)
 	return named || x.signal.custom || c == nil || !c.RefusalNeedsOperator()
 }
 
@@ -203,7 +202,7 @@ func (x *exchange) countFailure(ctx context.Context, resp *http.Response) bool {
 	if x.signal.asked && !statusErr.isStoredReply {
 		x.breaker.HoldUntil(time.Now().Add(x.signal.delay))
 	}
-	stored := statusErr.isStoredReply || storedreply.Suspected(ctx, statusErr)
+	stored := statusErr.isStoredReply || request.SuspectsStoredReply(ctx, statusErr)
 	return breaker.Of(x.call.Done(ctx, statusErr)) != nil || !stored // Of is not nil if Done counted a failure
 }
 
@@ -229,7 +228,7 @@ func (x *exchange) recordError(e *RequestError) error {
 	err := x.call.Done(x.caller.Context(), e)
 	if breaker.Of(err) == x.breaker {
 		// Give returns the error, and notes it so that the inbox can recognise it even by its text.
-		return ratelimit.Give(x.caller.Context(), handler.Unavailable(err))
+		return request.Give(x.caller.Context(), handler.Unavailable(err))
 	}
 	return err
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/testkit"
 )
 
@@ -94,12 +94,12 @@ func TestRateLimit_RetryAfter(t *testing.T) {
 				require.ErrorAs(t, err, new(*breaker.FailureError))
 				stats := h.breaker.Stats()
 				if tt.wantWait == 0 {
-					require.False(t, ratelimit.IsRefusal(err))
+					require.False(t, request.IsRefusal(err))
 					require.Equal(t, breaker.Open, stats.State)
 					require.Zero(t, stats.RateLimited)
 					return
 				}
-				require.True(t, ratelimit.IsRefusal(err))
+				require.True(t, request.IsRefusal(err))
 				wait, _ := handler.RetryDelay(err)
 				require.Equal(t, tt.wantWait, wait)
 				require.Equal(t, breaker.Stats{Name: stats.Name, Since: stats.Since, State: breaker.Closed, Calls: 3, RateLimited: 3}, stats)
@@ -140,7 +140,7 @@ func TestRateLimit_Hold(t *testing.T) {
 				h.serve = answer(http.StatusOK)
 				ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
 				defer cancel()
-				ctx = ratelimit.WithLines(ctx, func(b ratelimit.Breaker) bool { return tt.hasLine && b == h.breaker })
+				ctx = request.WithLines(ctx, func(b request.Breaker) bool { return tt.hasLine && b == h.breaker })
 				began := time.Now()
 
 				err := h.post(ctx, 9)
@@ -171,16 +171,16 @@ func TestRateLimit_RepeatedRefusalsHoldNoOther(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			h.serve = refuse
 			for _, message := range refused {
-				require.True(t, ratelimit.IsRefusal(h.post(t.Context(), message)))
+				require.True(t, request.IsRefusal(h.post(t.Context(), message)))
 			}
 			h.serve = answer(http.StatusOK)
 			return h.post(t.Context(), 9)
 		}
 
-		require.ErrorIs(t, otherAfter(1, 2), ratelimit.ErrHeld)
+		require.ErrorIs(t, otherAfter(1, 2), request.ErrHeld)
 		require.NoError(t, otherAfter(1, 2))
 		require.NoError(t, otherAfter(3), "one new message is no limit of the host")
-		require.ErrorIs(t, otherAfter(1, 4), ratelimit.ErrHeld)
+		require.ErrorIs(t, otherAfter(1, 4), request.ErrHeld)
 	})
 }
 
@@ -211,7 +211,7 @@ func TestRateLimit_RefusesEverything(t *testing.T) {
 		require.Equal(t, 121*time.Second, time.Since(began))
 
 		time.Sleep(time.Hour)
-		require.False(t, ratelimit.IsRefusal(h.post(t.Context(), 0)))
+		require.False(t, request.IsRefusal(h.post(t.Context(), 0)))
 		require.Equal(t, breaker.Open, h.breaker.State())
 	})
 }
@@ -234,7 +234,7 @@ func TestRateLimit_NoOutage(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newLimitedHost("1", httpbreaker.Config{})
 				for range 600 {
-					require.True(t, ratelimit.IsRefusal(h.post(t.Context(), 0)))
+					require.True(t, request.IsRefusal(h.post(t.Context(), 0)))
 					between(t.Context(), h)
 				}
 			})
@@ -293,13 +293,13 @@ func TestRateLimit_BeyondMaxBreakers(t *testing.T) {
 			h.serve = refuse
 			refuse(w, r)
 		}
-		require.True(t, ratelimit.IsRefusal(post("first")))
+		require.True(t, request.IsRefusal(post("first")))
 		require.False(t, h.log.Has("MaxBreakers"))
-		require.True(t, ratelimit.IsRefusal(post("second")))
+		require.True(t, request.IsRefusal(post("second")))
 
-		for name, want := range map[string]string{"first": "first", "second": ratelimit.SharedName} {
+		for name, want := range map[string]string{"first": "first", "second": request.SharedName} {
 			err := post(name)
-			require.ErrorIs(t, err, ratelimit.ErrHeld)
+			require.ErrorIs(t, err, request.ErrHeld)
 			require.Equal(t, want, breaker.Of(err).Name())
 		}
 		require.Len(t, h.log.Lines("MaxBreakers"), 1)
@@ -316,7 +316,7 @@ func TestRateLimit_RowRemembersTheRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newLimitedHost("60", httpbreaker.Config{})
 		for message := range byte(5) {
-			require.Error(t, h.post(&ratelimit.Sender{Context: t.Context(), WasRefused: true}, message+1))
+			require.Error(t, h.post(&request.Message{Context: t.Context(), WasRefused: true}, message+1))
 		}
 
 		require.Equal(t, 5, h.requests)
@@ -344,7 +344,7 @@ func TestRateLimit_AfterAnEarlierRequest(t *testing.T) {
 				h, began := newLimitedHost(tt.retryAfter, httpbreaker.Config{}), time.Now()
 				require.Error(t, h.post(t.Context(), 0))
 				h.serve = answer(http.StatusOK)
-				sender := &ratelimit.Sender{Context: ratelimit.WithLines(t.Context(), func(ratelimit.Breaker) bool { return true })}
+				sender := &request.Message{Context: request.WithLines(t.Context(), func(request.Breaker) bool { return true })}
 				sender.NoteRequest()
 				ctx, cancel := context.WithTimeout(sender, tt.timeout)
 				defer cancel()
@@ -352,7 +352,7 @@ func TestRateLimit_AfterAnEarlierRequest(t *testing.T) {
 				err := h.post(ctx, 1)
 
 				require.Equal(t, tt.wantSleep, time.Since(began))
-				require.Equal(t, tt.wantSleep == 0, errors.Is(err, ratelimit.ErrHeld), err)
+				require.Equal(t, tt.wantSleep == 0, errors.Is(err, request.ErrHeld), err)
 			})
 		})
 	}

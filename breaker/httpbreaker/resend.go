@@ -4,7 +4,7 @@ import (
 	"maps"
 	"net/http"
 
-	"github.com/semel-go/semel/internal/provider/storedreply"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // sendOnce keeps net/http from resending a request with a non-idempotent
@@ -38,6 +38,6 @@ func sendOnce(req *http.Request) {
 // the request that it redirected, whatever the result of req is.
 func noteRedirect(req *http.Request) {
 	if req != nil && req.Response != nil {
-		storedreply.NoteRedirect(req.Context())
+		request.NoteRedirect(req.Context())
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // Many providers send no Retry-After. Their limits once counted as outages, or as refused credentials.
@@ -56,14 +56,14 @@ func TestRateLimit_Forms(t *testing.T) {
 
 				err := h.post(t.Context(), 1)
 
-				require.Equal(t, tt.wantSeconds > 0, ratelimit.IsRefusal(err))
+				require.Equal(t, tt.wantSeconds > 0, request.IsRefusal(err))
 				wait, _ := handler.RetryDelay(err)
 				require.Equal(t, tt.wantSeconds, wait.Seconds())
 
 				tt.cfg.RateLimitWait = -1
 				off := newLimitedHost("", tt.cfg)
 				off.serve = tt.serve
-				require.False(t, ratelimit.IsRefusal(off.post(t.Context(), 1)))
+				require.False(t, request.IsRefusal(off.post(t.Context(), 1)))
 				require.Equal(t, tt.wantSeconds > 0, off.breaker.Stats().Failures == 1)
 			})
 		})

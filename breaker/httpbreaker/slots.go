@@ -9,7 +9,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // slots enforces [Config.MaxConcurrent] for one breaker. It is safe for concurrent use.
@@ -43,12 +43,12 @@ type slot struct {
 	unanswered *ticket
 }
 
-// ticket is the claim of one request to a slot. It implements [ratelimit.Slot], and is nil
+// ticket is the claim of one request to a slot. It implements [request.Slot], and is nil
 // if MaxConcurrent is not set. Its methods then do nothing.
 type ticket struct {
 	slots    *slots
 	attempt  *handler.Cause
-	patience ratelimit.Patience
+	patience request.Patience
 
 	// granted is closed when the request gets its slot. slot is set from then until the request's end.
 	slot    *slot
@@ -62,10 +62,10 @@ func (ss *slots) newTicket(ctx context.Context) *ticket {
 	return &ticket{slots: ss, attempt: handler.CauseFrom(ctx), granted: make(chan struct{})}
 }
 
-// Size implements [ratelimit.Cap].
+// Size implements [request.Cap].
 func (ss *slots) Size() int { return ss.size }
 
-// Free implements [ratelimit.Cap].
+// Free implements [request.Cap].
 func (ss *slots) Free(wake chan<- struct{}) int {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
@@ -82,19 +82,19 @@ func (ss *slots) isInUse() bool {
 	return len(ss.taken) > 0
 }
 
-// Take implements [ratelimit.Slot]. If the breaker would reject the request, it does not wait.
-func (t *ticket) Take(ctx context.Context, p ratelimit.Patience) error {
+// Take implements [request.Slot]. If the breaker would reject the request, it does not wait.
+func (t *ticket) Take(ctx context.Context, p request.Patience) error {
 	if t == nil {
 		return nil
 	}
 	ss := t.slots
 	rejection := &breaker.OpenError{Breaker: ss.breaker, RetryIn: ss.breaker.RetryIn()}
 	if rejection.RetryIn > 0 { // the breaker would reject the request, and is then the reason to report
-		p = ratelimit.NoWait
+		p = request.NoWait
 	} else {
-		rejection.Err = &ratelimit.FullError{Cap: ss}
+		rejection.Err = &request.FullError{Cap: ss}
 	}
-	if ss.enter(t, p) || p != ratelimit.NoWait && t.wait(ctx) {
+	if ss.enter(t, p) || p != request.NoWait && t.wait(ctx) {
 		return nil
 	}
 	if ctx.Err() != nil {
@@ -104,14 +104,14 @@ func (t *ticket) Take(ctx context.Context, p ratelimit.Patience) error {
 }
 
 // enter reports whether t has a slot. Otherwise it queues t, unless p is NoWait. A higher p goes first:
-// see [ratelimit.Patience].
-func (ss *slots) enter(t *ticket, p ratelimit.Patience) bool {
+// see [request.Patience].
+func (ss *slots) enter(t *ticket, p request.Patience) bool {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	if t.slot != nil || ss.grant(t) {
 		return true
 	}
-	if p != ratelimit.NoWait {
+	if p != request.NoWait {
 		place := len(ss.waiting)
 		for place > 0 && ss.waiting[place-1].patience < p {
 			place--
@@ -121,14 +121,14 @@ func (ss *slots) enter(t *ticket, p ratelimit.Patience) bool {
 	return false
 }
 
-// wait waits for the slot of a queued ticket, and reports whether it came in time. [ratelimit.Patience]
+// wait waits for the slot of a queued ticket, and reports whether it came in time. [request.Patience]
 // explains the timeouts.
 func (t *ticket) wait(ctx context.Context) bool {
 	var timeout <-chan time.Time
 	switch deadline, ok := ctx.Deadline(); {
-	case ok && t.patience == ratelimit.ShortWait:
+	case ok && t.patience == request.ShortWait:
 		timeout = time.After(time.Until(deadline) / 4)
-	case ok && t.patience == ratelimit.MustSend:
+	case ok && t.patience == request.MustSend:
 		timeout = time.After(time.Until(deadline) / 2)
 	}
 	select {
@@ -141,7 +141,7 @@ func (t *ticket) wait(ctx context.Context) bool {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	ss.waiting = slices.DeleteFunc(ss.waiting, func(other *ticket) bool { return other == t })
-	if t.slot == nil && t.patience == ratelimit.MustSend && ctx.Err() == nil {
+	if t.slot == nil && t.patience == request.MustSend && ctx.Err() == nil {
 		// Exceed MaxConcurrent. An earlier request of this call may have had an effect, so failing would
 		// leave the call's outcome unknown.
 		t.occupy(ss.add(t.attempt))
@@ -176,7 +176,7 @@ func (t *ticket) occupy(s *slot) {
 	close(t.granted)
 }
 
-// Keep implements [ratelimit.Slot].
+// Keep implements [request.Slot].
 func (t *ticket) Keep() (release func()) {
 	if t == nil {
 		return func() {}

@@ -5,7 +5,7 @@ import (
 	"net/http/httptrace"
 	"sync"
 
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // Package httpbreaker can hold a request back, during a provider's rate limit or until it has a slot: a
@@ -17,7 +17,7 @@ import (
 // finds that admission in the request's context, and calls Admit before each request.
 
 // admission decides how the requests of one run of a user's function wait for a slot or a rate limit.
-// It implements [ratelimit.Call].
+// It implements [request.Call].
 type admission struct {
 	// repeatable allows stopping the function at its first request, so that its message can join a line.
 	repeatable bool
@@ -46,7 +46,7 @@ type admission struct {
 	stopped error
 
 	// limit is the last rate limit that has held back the first request, or has refused any request.
-	limit ratelimit.Limit
+	limit request.Limit
 
 	// release, if set, frees the slot of the latest request. The call keeps that slot for its next
 	// request. Otherwise the wait for a new slot could use up the call's time, although an earlier request
@@ -59,7 +59,7 @@ type admission struct {
 
 // run calls f, and returns the last rate limit that f met, or nil. An error means that f was stopped and
 // has sent nothing.
-func (a *admission) run(ctx context.Context, f func(context.Context)) (limit ratelimit.Limit, stopped error) {
+func (a *admission) run(ctx context.Context, f func(context.Context)) (limit request.Limit, stopped error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	a.cancel = cancel
 	defer func() {
@@ -68,7 +68,7 @@ func (a *admission) run(ctx context.Context, f func(context.Context)) (limit rat
 	}()
 	// A client without httpbreaker never calls Admit, so this trace notices its requests.
 	otherClients := &httptrace.ClientTrace{GetConn: func(string) { a.begin() }}
-	f(ratelimit.WithCall(httptrace.WithClientTrace(ctx, otherClients), a))
+	f(request.WithCall(httptrace.WithClientTrace(ctx, otherClients), a))
 	return nil, nil // the deferred function sets the results
 }
 
@@ -79,7 +79,7 @@ func (a *admission) begin() {
 }
 
 // end frees the call's slot after the function has returned, and returns the results of run.
-func (a *admission) end() (ratelimit.Limit, error) {
+func (a *admission) end() (request.Limit, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.ended = true
@@ -91,8 +91,8 @@ func (a *admission) end() (ratelimit.Limit, error) {
 	return a.limit, a.stopped
 }
 
-// Admit implements [ratelimit.Call]. It returns nil when the request may be sent.
-func (a *admission) Admit(ctx context.Context, s ratelimit.Slot, limit ratelimit.Limit) error {
+// Admit implements [request.Call]. It returns nil when the request may be sent.
+func (a *admission) Admit(ctx context.Context, s request.Slot, limit request.Limit) error {
 	a.mu.Lock()
 	if a.begun && a.stopped == nil {
 		a.mu.Unlock()
@@ -108,18 +108,18 @@ func (a *admission) Admit(ctx context.Context, s ratelimit.Slot, limit ratelimit
 // admitLater admits a request after the first. Such a request always sleeps and never joins a line.
 // To join, it would have to fail. An earlier request may have had an effect, so that failure would leave the
 // call's outcome unknown.
-func (a *admission) admitLater(ctx context.Context, s ratelimit.Slot, limit ratelimit.Limit) error {
-	keep := func(s ratelimit.Slot) {
+func (a *admission) admitLater(ctx context.Context, s request.Slot, limit request.Limit) error {
+	keep := func(s request.Slot) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.keep(s)
 	}
-	if s.Take(ctx, ratelimit.NoWait) != nil {
+	if s.Take(ctx, request.NoWait) != nil {
 		// Free the kept slot before waiting. Two calls that use two breakers could otherwise each hold the
 		// slot that the other one waits for.
 		keep(nil)
 	}
-	err := ratelimit.Await(ratelimit.WithoutLines(ctx), s, ratelimit.MustSend, limit)
+	err := request.Await(request.WithoutLines(ctx), s, request.MustSend, limit)
 	if err == nil {
 		keep(s)
 	}
@@ -127,7 +127,7 @@ func (a *admission) admitLater(ctx context.Context, s ratelimit.Slot, limit rate
 }
 
 // keep replaces the call's slot by s, which may be nil. It is called with mu held.
-func (a *admission) keep(s ratelimit.Slot) {
+func (a *admission) keep(s request.Slot) {
 	if a.release != nil {
 		a.release()
 		a.release = nil
@@ -138,17 +138,17 @@ func (a *admission) keep(s ratelimit.Slot) {
 }
 
 // admitFirst lets the function's first request pass, sleep or fail. It is called with mu held.
-func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, limit ratelimit.Limit) error {
+func (a *admission) admitFirst(ctx context.Context, s request.Slot, limit request.Limit) error {
 	var held error // why the request is still held back after its wait
-	sleep := func() { held = ratelimit.Await(ratelimit.WithoutLines(ctx), s, ratelimit.ShortWait, limit) }
-	isFull := s.Take(ctx, ratelimit.NoWait) != nil
-	mayJoinLine := a.repeatable && ratelimit.HasLine(ctx, limit.Breaker())
+	sleep := func() { held = request.Await(request.WithoutLines(ctx), s, request.ShortWait, limit) }
+	isFull := s.Take(ctx, request.NoWait) != nil
+	mayJoinLine := a.repeatable && request.HasLine(ctx, limit.Breaker())
 	// If the message has sent a request outside the ledger, its next run after a line would repeat that
 	// request. So the request sleeps instead, if it waits for a slot or for a limit that ends soon.
-	waitsHere := ratelimit.HasSent(ctx) && (isFull || limit.EndsSoon(ctx))
+	waitsHere := request.HasSent(ctx) && (isFull || limit.EndsSoon(ctx))
 	switch {
 	case mayJoinLine && !waitsHere: // pass, or fail at once
-		held = ratelimit.Await(ctx, s, ratelimit.NoWait, limit)
+		held = request.Await(ctx, s, request.NoWait, limit)
 	case a.suspend == nil: // a crash during the sleep needs no operator, so the intent may stay
 		sleep()
 	case isFull, limit.Lasts(): // suspend costs two statements, so it runs only if the request must wait
@@ -158,7 +158,7 @@ func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, limit rate
 	// A held request stops the whole function if its message can join a line, or if it has got no slot,
 	// which CapOf detects. To fail only the request is not enough, because an SDK may hide its error, or retry
 	// at once.
-	if a.stopped == nil && (mayJoinLine || ratelimit.CapOf(held) != nil) {
+	if a.stopped == nil && (mayJoinLine || request.CapOf(held) != nil) {
 		a.stopped = held
 	}
 	if held != nil {
@@ -175,12 +175,12 @@ func (a *admission) admitFirst(ctx context.Context, s ratelimit.Slot, limit rate
 	return held
 }
 
-// Refused implements [ratelimit.Call].
-func (a *admission) Refused(limit ratelimit.Limit) {
+// Refused implements [request.Call].
+func (a *admission) Refused(limit request.Limit) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.limit = limit
 }
 
-// RefusalNeedsOperator implements [ratelimit.Call].
+// RefusalNeedsOperator implements [request.Call].
 func (a *admission) RefusalNeedsOperator() bool { return a.needsOperator != nil && a.needsOperator() }

@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -53,7 +53,7 @@ func TestRateLimit_HiddenError(t *testing.T) {
 			}, calls.Options{KeyTTL: -1, RateLimitMeansNotDone: true})
 
 			require.Equal(t, tt.want, b.row(t).State)
-			require.Equal(t, tt.want == "ready", errors.Is(err, ratelimit.ErrHeld), err)
+			require.Equal(t, tt.want == "ready", errors.Is(err, request.ErrHeld), err)
 		})
 	}
 }
@@ -71,7 +71,7 @@ func TestRateLimit_HeldQuestion(t *testing.T) {
 	b.age(t, time.Hour)
 	beginHold(t, send)
 
-	require.ErrorIs(t, b.doInLine(t, send, o), ratelimit.ErrHeld)
+	require.ErrorIs(t, b.doInLine(t, send, o), request.ErrHeld)
 	require.Equal(t, "started", b.row(t).State)
 }
 
@@ -88,7 +88,7 @@ func TestRateLimit_FunctionRunsOnce(t *testing.T) {
 			t.Parallel()
 
 			b, send, runs := setup(t), answering(t, "1", "", 429, 200), 0
-			ctx := ratelimit.WithLines(b.context(t.Context()), func(ratelimit.Breaker) bool { return tt.hasLine })
+			ctx := request.WithLines(b.context(t.Context()), func(request.Breaker) bool { return tt.hasLine })
 
 			_, err := b.ledger.Do(ctx, b.msg, step, func(ctx context.Context, key string) ([]byte, error) {
 				runs++
@@ -107,8 +107,8 @@ func TestRateLimit_FunctionRunsOnce(t *testing.T) {
 // noCap is the slot of a breaker without MaxConcurrent.
 type noCap struct{}
 
-func (noCap) Take(context.Context, ratelimit.Patience) error { return nil }
-func (noCap) Keep() (release func())                         { return func() {} }
+func (noCap) Take(context.Context, request.Patience) error { return nil }
+func (noCap) Keep() (release func())                       { return func() {} }
 
 // sleepingHold is a hold that ends when its function returns.
 type sleepingHold func()
@@ -116,7 +116,7 @@ type sleepingHold func()
 func (h sleepingHold) Wait(context.Context) error  { h(); return nil }
 func (sleepingHold) EndsSoon(context.Context) bool { return true }
 func (sleepingHold) Lasts() bool                   { return true }
-func (sleepingHold) Breaker() ratelimit.Breaker    { return nil }
+func (sleepingHold) Breaker() request.Breaker      { return nil }
 
 // A process freezes while its request sleeps. Another makes the call without an operator, so the first must not send.
 func TestRateLimit_TakenOverDuringSleep(t *testing.T) {
@@ -131,7 +131,7 @@ func TestRateLimit_TakenOverDuringSleep(t *testing.T) {
 	})
 
 	_, err := b.doWith(t, func(ctx context.Context, key string) ([]byte, error) {
-		if err := ratelimit.CallOf(ctx).Admit(ctx, noCap{}, takeOver); err != nil {
+		if err := request.CallOf(ctx).Admit(ctx, noCap{}, takeOver); err != nil {
 			return nil, errReset
 		}
 		return b.provider.call(ctx, key)
@@ -216,7 +216,7 @@ func TestRateLimit_AfterARequestOutsideTheLedger(t *testing.T) {
 				t.Parallel()
 
 				b, send, o := setup(t), answering(t, retryAfter, "", 429, 200), calls.Options{Timeout: time.Minute}
-				sender := &ratelimit.Sender{Context: ratelimit.WithLines(b.context(t.Context()), func(ratelimit.Breaker) bool { return true })}
+				sender := &request.Message{Context: request.WithLines(b.context(t.Context()), func(request.Breaker) bool { return true })}
 				sender.NoteRequest()
 				beginHold(t, send)
 				if heldBefore {

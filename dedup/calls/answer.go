@@ -6,8 +6,7 @@ import (
 	"fmt"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
-	"github.com/semel-go/semel/internal/provider/storedreply"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // This file decides what an error of the user's function says about the call. The danger is to record
@@ -55,11 +54,11 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 	case refused:
 		reason := fmt.Errorf("an earlier attempt has an unknown outcome, and the provider refused the repeat: %w", err)
 		l.clarify(ctx, t, reason, outcome{state: Failed, err: err})
-	case storedreply.Marked(err):
+	case request.IsStoredReply(err):
 		// A No is not final here: Stripe may complete a request later that it answered with 500.
 		reason := fmt.Errorf("the provider replays a stored error: %w", err)
 		l.clarify(ctx, t, reason, t.unknown(reason))
-	case storedreply.Status(err) == statusConflict && t.isRepeat() && t.opts.WasItDone != nil:
+	case request.Status(err) == statusConflict && t.isRepeat() && t.opts.WasItDone != nil:
 		// After a No the key stays, because the provider may still be working.
 		reason := fmt.Errorf("the provider answered the repeat with a conflict: %w", err)
 		l.clarify(ctx, t, reason, t.inconclusive(callCtx, err))
@@ -80,7 +79,7 @@ func (t *try) sentNothing(err error) bool {
 	sent := t.wire.sent()
 	// If the provider has keys, a request without the key is taken for one that only prepares the call, such
 	// as that for a token. But a limit often holds a request back, so there the ledger takes no such risk.
-	writesCount := !t.opts.reliesOnKey() || errors.Is(err, ratelimit.ErrHeld)
+	writesCount := !t.opts.reliesOnKey() || errors.Is(err, request.ErrHeld)
 	return sent.keyed.n == 0 && (sent.writes.n == 0 || !writesCount)
 }
 
@@ -95,9 +94,9 @@ func (t *try) followsEffect() bool {
 // that nothing was done only if it has answered the attempt's only request. It proves nothing if it is a
 // stored reply to an earlier request, or if err itself declares the outcome unknown.
 func (t *try) rejectedByRateLimit(err error) bool {
-	limited := storedreply.Status(err) == statusTooManyRequests || ratelimit.IsRefusal(err)
+	limited := request.Status(err) == statusTooManyRequests || request.IsRefusal(err)
 	onlyRequest := t.wire.sent().all <= 1 && !t.followed.Load()
-	contradicted := storedreply.Marked(err) || errors.Is(err, handler.ErrCallUnknown)
+	contradicted := request.IsStoredReply(err) || errors.Is(err, handler.ErrCallUnknown)
 	return t.opts.RateLimitMeansNotDone && limited && onlyRequest && !contradicted
 }
 
@@ -114,7 +113,7 @@ func (t *try) isRepeat() bool { return t.unresolved() || t.resent() }
 
 // redirected reports whether the provider answered this attempt with a redirect.
 func (t *try) redirected(err error) bool {
-	return storedreply.Status(err)/100 == 3 || t.followed.Load()
+	return request.Status(err)/100 == 3 || t.followed.Load()
 }
 
 // inconclusive is the outcome of an attempt that may have had an effect. The call stays [Started], and

@@ -8,8 +8,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
-	"github.com/semel-go/semel/internal/provider/storedreply"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // After some errors, such as "in progress" or a failure that a breaker counts, the inbox's engine may run
@@ -39,7 +38,7 @@ func (t *try) boundRepeats(callCtx context.Context) {
 		return
 	}
 	limit := maxFailing
-	if handler.IsInFlight(err) || storedreply.Suspected(callCtx, err) {
+	if handler.IsInFlight(err) || request.SuspectsStoredReply(callCtx, err) {
 		limit = maxSameAnswer
 	}
 	switch age := t.now.Sub(t.call.SentFirst); {
@@ -69,7 +68,7 @@ func isFreeRepeat(err error) bool {
 }
 
 func isRateLimit(err error) bool {
-	return ratelimit.IsRefusal(err) || errors.Is(err, ratelimit.ErrHeld)
+	return request.IsRefusal(err) || errors.Is(err, request.ErrHeld)
 }
 
 // hasWaitMark reports whether err has a wrapper for which the engine may let the message wait: that of

@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
-	"github.com/semel-go/semel/internal/provider/storedreply"
+	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/provider/twopass"
 	"github.com/semel-go/semel/internal/tables/keyhash"
 )
@@ -303,9 +303,9 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	}
 
 	if t.unresolved() { // tell the breakers that a 500 may be the provider's stored answer to an earlier request
-		callCtx = storedreply.WithRepeat(callCtx)
+		callCtx = request.WithRepeat(callCtx)
 	}
-	callCtx = storedreply.WatchRedirects(callCtx, &t.followed)
+	callCtx = request.WatchRedirects(callCtx, &t.followed)
 	t.wire.key = t.call.Key
 	var (
 		result []byte

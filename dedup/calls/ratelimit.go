@@ -8,7 +8,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // Before a call, the ledger commits its intent: it marks the row as [Started]. A crash in that state
@@ -26,7 +26,7 @@ const maxKnownLimits = 10_000
 // knownLimits remembers the limits that calls have met. The zero value is ready, and safe for concurrent use.
 type knownLimits struct {
 	mu     sync.Mutex // guards byCall
-	byCall map[callID]ratelimit.Limit
+	byCall map[callID]request.Limit
 }
 
 type callID struct {
@@ -36,11 +36,11 @@ type callID struct {
 
 func (c Call) id() callID { return callID{c.Consumer, c.Step, c.MessageID} }
 
-func (k *knownLimits) remember(c Call, limit ratelimit.Limit) {
+func (k *knownLimits) remember(c Call, limit request.Limit) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.byCall == nil || len(k.byCall) == maxKnownLimits {
-		k.byCall = make(map[callID]ratelimit.Limit)
+		k.byCall = make(map[callID]request.Limit)
 	}
 	k.byCall[c.id()] = limit
 }
@@ -58,15 +58,15 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 	var err error
 	// If the message has already sent a request outside the ledger, it would send that request again after a
 	// wait in a line. WaitAfterRequest avoids that: it sleeps here if the limit ends soon.
-	if ratelimit.HasSent(ctx) {
-		err = ratelimit.WaitAfterRequest(ctx, limit)
+	if request.HasSent(ctx) {
+		err = request.WaitAfterRequest(ctx, limit)
 	} else {
 		err = limit.Wait(ctx)
 	}
 	if err != nil {
 		k.remember(c, limit)
 	}
-	return ratelimit.Give(ctx, err) // returns err, and lets the inbox recognise it even by its text
+	return request.Give(ctx, err) // returns err, and lets the inbox recognise it even by its text
 }
 
 // admissionOf returns the rules by which the requests of t wait: see admission.go.
@@ -130,7 +130,7 @@ func (t *try) markExpiry(err error, grace time.Duration) error {
 	// lastStart is the latest time at which a repeat still reaches the provider before the key expires.
 	lastStart := t.call.SentFirst.Add(t.opts.KeyTTL - t.opts.Timeout - grace)
 	if left := lastStart.Sub(t.now) - time.Since(t.began); left > 0 {
-		return ratelimit.Expiring(err, left)
+		return request.Expiring(err, left)
 	}
 	return err
 }

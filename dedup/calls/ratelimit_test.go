@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -127,13 +127,13 @@ func TestRateLimit_NeedsNoOperator(t *testing.T) {
 func beginHold(t *testing.T, send calls.Func) {
 	t.Helper()
 	_, err := send(t.Context(), "")
-	require.True(t, ratelimit.IsRefusal(err))
+	require.True(t, request.IsRefusal(err))
 }
 
 // doInLine makes the call for a message that can join a line.
 func (b *testBundle) doInLine(t *testing.T, call calls.Func, o calls.Options) error {
 	t.Helper()
-	ctx := ratelimit.WithLines(b.context(t.Context()), func(ratelimit.Breaker) bool { return true })
+	ctx := request.WithLines(b.context(t.Context()), func(request.Breaker) bool { return true })
 	_, err := b.ledger.Do(ctx, b.msg, step, call, o)
 	return err
 }
@@ -149,12 +149,12 @@ func TestRateLimit_KnownHoldRecordsNothing(t *testing.T) {
 			b, send := setup(t), answering(t, "120", "", 429)
 			keyless := calls.Options{KeyTTL: -1, RateLimitMeansNotDone: true}
 			if first == "Refused" {
-				require.True(t, ratelimit.IsRefusal(b.doInLine(t, send, keyless)))
+				require.True(t, request.IsRefusal(b.doInLine(t, send, keyless)))
 			}
 			beginHold(t, send)
 
 			for range 3 {
-				require.ErrorIs(t, b.doInLine(t, send, keyless), ratelimit.ErrHeld)
+				require.ErrorIs(t, b.doInLine(t, send, keyless), request.ErrHeld)
 			}
 
 			require.Equal(t, row{State: "ready", Generation: 1, Attempts: 1}, b.row(t))
@@ -213,7 +213,7 @@ func TestRateLimit_KeyExpiry(t *testing.T) {
 
 			b, send := setup(t), answering(t, "120", "", tt.status, 429)
 			requireLeft := func(want time.Duration) time.Duration {
-				left, ok := ratelimit.ExpiresIn(b.doInLine(t, send, tt.opts))
+				left, ok := request.ExpiresIn(b.doInLine(t, send, tt.opts))
 				require.Equal(t, tt.expires, ok)
 				if !ok {
 					return 100 * time.Hour

@@ -6,7 +6,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // A line has the name of its breaker. But two transports may both name their breakers after an
@@ -38,7 +38,7 @@ func (ls *Lines) Name(b *breaker.Breaker, current string) (name string, clashes 
 }
 
 // Has reports whether messages wait for b in a line.
-func (ls *Lines) Has(b ratelimit.Breaker) bool {
+func (ls *Lines) Has(b request.Breaker) bool {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	return ls.indexOfOwn(namesOf(b), b) >= 0
@@ -46,12 +46,12 @@ func (ls *Lines) Has(b ratelimit.Breaker) bool {
 
 // IsInherited reports whether line has the name of b, although b has held none of its messages.
 // The breaker of another process has then done so.
-func (ls *Lines) IsInherited(line string, b ratelimit.Breaker) bool {
+func (ls *Lines) IsInherited(line string, b request.Breaker) bool {
 	return slices.Contains(namesOf(b), line) && !ls.Has(b)
 }
 
 // indexOfOwn finds the first of these lines that b holds. The caller holds mu.
-func (ls *Lines) indexOfOwn(names []string, b ratelimit.Breaker) int {
+func (ls *Lines) indexOfOwn(names []string, b request.Breaker) int {
 	return slices.IndexFunc(names, func(name string) bool {
 		l := ls.byName[name]
 		return l != nil && l.breaker == b
@@ -59,7 +59,7 @@ func (ls *Lines) indexOfOwn(names []string, b ratelimit.Breaker) int {
 }
 
 // namesOf returns all names that a line of b can have, in rising order.
-func namesOf(b ratelimit.Breaker) []string {
+func namesOf(b request.Breaker) []string {
 	base, names := result.Printable(b.Name()), make([]string, len(suffixes))
 	for i, suffix := range suffixes {
 		names[i] = base + suffix

@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // Some failures are not the message's fault, so the engine repeats the message without using one of its
@@ -296,7 +296,7 @@ func (d *decider) rateLimited(cause error) Action {
 	d.limits++
 	asked, _ := handler.RetryDelay(cause)
 	delay := max(asked, doubled(d.c.QuickDelay, d.c.QuickMaxDelay, d.limits-1))
-	if ratelimit.IsRefusal(cause) { // otherwise the request was held back, and never sent
+	if request.IsRefusal(cause) { // otherwise the request was held back, and never sent
 		// The count d.limits is lost while a message waits in a line, but its row keeps RefusedFor, the sum of
 		// the earlier waits. Waiting at least that long keeps the delay doubling: 1, 1, 2, 4 and so on.
 		delay = max(delay, min(d.s.RefusedFor, d.c.QuickMaxDelay))
@@ -306,7 +306,7 @@ func (d *decider) rateLimited(cause error) Action {
 		}
 	}
 	switch b := breaker.Of(cause); {
-	case d.mayJoin(b) && ratelimit.IsRefusal(cause): // the limit may concern only this message
+	case d.mayJoin(b) && request.IsRefusal(cause): // the limit may concern only this message
 		return d.join(b, 0, delay, cause)
 	case d.mayJoin(b):
 		return d.join(b, asked, 0, cause)

@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pooler"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // This file decides what follows an error of the handler, of the engine's statements, or of COMMIT. Each
@@ -30,7 +30,7 @@ func (d *decider) handlerFailed(err error) Action {
 	if d.r.Expired { // after its deadline, the handler's error is only a consequence
 		err = fmt.Errorf("%w after %s: %w", result.ErrHandlerTimeout, d.c.HandlerTimeout, err)
 	}
-	if _, ok := ratelimit.ExpiresIn(err); ok {
+	if _, ok := request.ExpiresIn(err); ok {
 		// The attempt has left a call unfinished, and that call's idempotency key will expire.
 		d.keyExpires = true
 	}
@@ -40,7 +40,7 @@ func (d *decider) handlerFailed(err error) Action {
 	// message fails again and again although the dependency recovers, see [Relapses].
 	b, notSent := breaker.Of(err), errors.As(err, new(*breaker.OpenError))
 	refusedByBreaker := notSent && !d.r.Expired
-	limited := ratelimit.IsRefusal(err) && !handler.IsPermanent(err) || notSent && errors.Is(err, ratelimit.ErrHeld)
+	limited := request.IsRefusal(err) && !handler.IsPermanent(err) || notSent && errors.Is(err, request.ErrHeld)
 	ownFault := b != nil && !notSent && !limited && d.countRelapse(b)
 	mayBeOutage := d.r.ConnLost || sqlstate.IsOutage(err) || handler.IsOutage(err)
 	switch {

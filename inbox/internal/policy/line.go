@@ -6,7 +6,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // A line is the stored messages that wait for one breaker, or for its rate limit. They wait in the inbox
@@ -24,7 +24,7 @@ func (d *decider) mayJoin(b *breaker.Breaker) bool {
 // a request (limitWait). [result.Place] explains the other fields.
 func (d *decider) join(b *breaker.Breaker, retryIn, delay time.Duration, cause error) Action {
 	d.Plan.Place = &result.Place{
-		Line: d.s.Breakers[b].Line, Breaker: b, RetryIn: retryIn, Full: ratelimit.CapOf(cause),
+		Line: d.s.Breakers[b].Line, Breaker: b, RetryIn: retryIn, Full: request.CapOf(cause),
 		Tried:       !errors.Is(cause, breaker.ErrOpen),
 		NeedsRepeat: d.keyExpires || d.Stalls.limitWait > 0,
 		RefusedFor:  d.Stalls.limitWait,

@@ -10,15 +10,15 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 func refusedFor(b *breaker.Breaker, wait time.Duration) error {
-	return handler.RetryAfter(wait, ratelimit.Refusal(&breaker.FailureError{Breaker: b, Err: errors.New("status 429")}))
+	return handler.RetryAfter(wait, request.Refusal(&breaker.FailureError{Breaker: b, Err: errors.New("status 429")}))
 }
 
 func heldFor(b *breaker.Breaker, wait time.Duration) error {
-	return handler.RetryAfter(wait, &breaker.OpenError{Breaker: b, RetryIn: wait, Err: ratelimit.ErrHeld})
+	return handler.RetryAfter(wait, &breaker.OpenError{Breaker: b, RetryIn: wait, Err: request.ErrHeld})
 }
 
 // hiddenMarksError is like the ledger's error for a call that needs an operator: only errors.Is sees its cause.
@@ -91,7 +91,7 @@ func TestDecide_HeldBeforeABegunCall(t *testing.T) {
 
 	b := breaker.New("bank", breaker.Config{})
 	s := Situation{MayJoinLine: true, Breakers: map[*breaker.Breaker]Breaker{b: {HasLine: true}}}
-	_, h := decideFully(t, History{}, ofHandler(ratelimit.Expiring(errors.New("no answer"), time.Hour)), s)
+	_, h := decideFully(t, History{}, ofHandler(request.Expiring(errors.New("no answer"), time.Hour)), s)
 
 	_, h = decideFully(t, h, ofHandler(heldFor(b, time.Second)), s)
 

@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // Kind says what happened. The zero value means that a step passed and the next one follows.
@@ -172,7 +172,7 @@ type Place struct {
 	RetryIn time.Duration
 
 	// Full is set if the breaker's cap on concurrent requests has held the message.
-	Full ratelimit.Cap
+	Full request.Cap
 
 	// Tried reports that the breaker did not hold the attempt back. NeedsRepeat reports that a call must
 	// be repeated before its idempotency key expires. With either, the message goes ahead of the others

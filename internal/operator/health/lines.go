@@ -11,7 +11,7 @@ import (
 
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
-	"github.com/semel-go/semel/internal/provider/ratelimit"
+	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/story"
 )
@@ -117,7 +117,7 @@ func (j *judge) lines(c *Consumer) {
 // sharedBreaker reports messages that wait, in a line or in memory, for the one breaker that all further
 // accounts share when httpbreaker.Config.MaxBreakers is reached.
 func (j *judge) sharedBreaker(c *Consumer) {
-	if l := c.Lines.named(ratelimit.SharedName); l != nil {
+	if l := c.Lines.named(request.SharedName); l != nil {
 		j.add(NeedsPerson, shared(c, l.Messages, l.Since))
 		return
 	}

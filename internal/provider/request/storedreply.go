@@ -1,13 +1,12 @@
-// Package storedreply recognises stored replies. A provider with idempotency keys may store
-// its first answer to a key, even an error, and send it again for every repeat.
-// The ledger of calls (package dedup/calls) and the breakers share these rules. The package also
-// tells the ledger when an HTTP client has followed a redirect.
-package storedreply
+package request
 
 import (
 	"context"
 	"errors"
 )
+
+// A provider with idempotency keys may store its first answer to a key, even an error, and send it again for
+// every repeat. That answer is a stored reply.
 
 // statusInternal is the status of a request that failed while the provider executed it.
 // 502, 503 and 504 usually come from a gateway, which stores nothing.
@@ -21,20 +20,20 @@ func WithRepeat(ctx context.Context) context.Context {
 	return context.WithValue(ctx, repeatKey{}, true)
 }
 
-// Marked reports whether the provider marked err as a stored reply.
-func Marked(err error) bool {
+// IsStoredReply reports whether the provider marked err as a stored reply.
+func IsStoredReply(err error) bool {
 	var answer interface{ Replayed() bool }
 	return errors.As(err, &answer) && answer.Replayed()
 }
 
-// Suspected reports whether err may be a stored reply without a mark:
+// SuspectsStoredReply reports whether err may be a stored reply without a mark:
 // status 500 in answer to a repeat.
-func Suspected(ctx context.Context, err error) bool {
-	return ctx.Value(repeatKey{}) != nil && IsPossible(err)
+func SuspectsStoredReply(ctx context.Context, err error) bool {
+	return ctx.Value(repeatKey{}) != nil && MayBeStoredReply(err)
 }
 
-// IsPossible reports whether err has the status that a provider may store without a mark.
-func IsPossible(err error) bool { return Status(err) == statusInternal }
+// MayBeStoredReply reports whether err has the status that a provider may store without a mark.
+func MayBeStoredReply(err error) bool { return Status(err) == statusInternal }
 
 // Status returns the HTTP status of the answer that err reports, or 0.
 func Status(err error) int {

@@ -1,9 +1,9 @@
-// Package ratelimit marks the errors of a provider's rate limit. Package httpbreaker sets
+// Package request marks the errors of a provider's rate limit. Package httpbreaker sets
 // the marks. The breakers, the ledger of calls and the inbox read them without importing net/http.
 //
 // Through a request's context, these packages also agree on how a request waits that cannot be sent yet.
 // It can sleep in its worker, or fail so that its message waits in the inbox.
-package ratelimit
+package request
 
 import "errors"
 

@@ -1,4 +1,4 @@
-package ratelimit
+package request
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 
 // The type of a request's error tells the inbox that the message must wait for a breaker or a rate limit.
 // A client that formats the error with %v loses that type. So each attempt remembers the errors that its
-// requests were given, and the inbox finds the original by its text. They are kept in the [Sender], which is
+// requests were given, and the inbox finds the original by its text. They are kept in the [Message], which is
 // the context of the message.
 
 // maxGiven bounds the errors that an attempt remembers. If a breaker or a rate limit holds a request back, a
@@ -21,10 +21,10 @@ type givenErrors struct {
 	errs []error
 }
 
-// Give returns err, and remembers it for [Sender.QuotedIn] if ctx has a [Sender]. Beyond maxGiven
+// Give returns err, and remembers it for [Message.QuotedIn] if ctx has a [Message]. Beyond maxGiven
 // errors it replaces the newest, because clients report their first or their last error.
 func Give(ctx context.Context, err error) error {
-	if s := SenderOf(ctx); s != nil && err != nil {
+	if s := MessageOf(ctx); s != nil && err != nil {
 		g := &s.given
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -34,7 +34,7 @@ func Give(ctx context.Context, err error) error {
 }
 
 // QuotedIn returns the newest error of the attempt's requests whose own text occurs in text, or nil.
-func (s *Sender) QuotedIn(text string) (quoted error) {
+func (s *Message) QuotedIn(text string) (quoted error) {
 	s.given.mu.Lock()
 	defer s.given.mu.Unlock()
 	for _, err := range s.given.errs {

@@ -1,4 +1,4 @@
-package ratelimit
+package request
 
 import (
 	"context"
@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Sender is the context of a message whose handling may send requests to a provider. The inbox and the
+// Message is the context of a message whose handling may send requests to a provider. The inbox and the
 // HTTP transport share facts through it. Only a message from a source or from the inbox's table has one.
 // The inbox can run such a message again without counting an attempt. Set the exported fields before the
 // first use.
-type Sender struct {
+type Message struct {
 	context.Context //nolint:containedctx // this type is a context
 
 	// WasRefused reports that a rate limit has refused the message before, perhaps in another process.
@@ -27,28 +27,28 @@ type Sender struct {
 	// safe for concurrent use.
 	HeldElsewhere func(b Breaker, failure error) (since time.Time)
 
-	requests atomic.Int32 // the attempt's requests outside the ledger: see [Sender.NoteRequest]
+	requests atomic.Int32 // the attempt's requests outside the ledger: see [Message.NoteRequest]
 	given    givenErrors  // the errors that the attempt's requests have got: see given.go
 }
 
-type senderKey struct{}
+type messageKey struct{}
 
-// SenderOf returns the sender of ctx, or nil.
-func SenderOf(ctx context.Context) *Sender {
-	s, _ := ctx.Value(senderKey{}).(*Sender)
+// MessageOf returns the sender of ctx, or nil.
+func MessageOf(ctx context.Context) *Message {
+	s, _ := ctx.Value(messageKey{}).(*Message)
 	return s
 }
 
 // Value implements [context.Context].
-func (s *Sender) Value(key any) any {
-	if key == (senderKey{}) {
+func (s *Message) Value(key any) any {
+	if key == (messageKey{}) {
 		return s
 	}
 	return s.Context.Value(key)
 }
 
 // BeginAttempt forgets the requests of earlier attempts.
-func (s *Sender) BeginAttempt() {
+func (s *Message) BeginAttempt() {
 	s.requests.Store(0)
 	s.given.reset()
 }
@@ -57,20 +57,20 @@ func (s *Sender) BeginAttempt() {
 // attempt's first. If a limit holds the first request back, the attempt can end, and the message can run
 // again later. At a later request, a new run would send the earlier requests again. Calls of the ledger are
 // not counted, because a new run skips those that have completed.
-func (s *Sender) NoteRequest() (isFirst bool) { return s.requests.Add(1) == 1 }
+func (s *Message) NoteRequest() (isFirst bool) { return s.requests.Add(1) == 1 }
 
-// NoteUnsent undoes [Sender.NoteRequest] for a request that a limit has kept from being sent.
-func (s *Sender) NoteUnsent() { s.requests.Add(-1) }
+// NoteUnsent undoes [Message.NoteRequest] for a request that a limit has kept from being sent.
+func (s *Message) NoteUnsent() { s.requests.Add(-1) }
 
 // HasSent reports whether the attempt of ctx has sent a request outside the ledger.
 func HasSent(ctx context.Context) bool {
-	s := SenderOf(ctx)
+	s := MessageOf(ctx)
 	return s != nil && s.requests.Load() > 0
 }
 
-// HeldElsewhere is [Sender.HeldElsewhere] for the message of ctx.
+// HeldElsewhere is [Message.HeldElsewhere] for the message of ctx.
 func HeldElsewhere(ctx context.Context, b Breaker, failure error) (since time.Time) {
-	s := SenderOf(ctx)
+	s := MessageOf(ctx)
 	if s == nil || s.HeldElsewhere == nil {
 		return time.Time{}
 	}
@@ -81,6 +81,6 @@ func HeldElsewhere(ctx context.Context, b Breaker, failure error) (since time.Ti
 // b can close again. If messages wait in the line of b, those make the trials, because the inbox limits
 // how many workers they occupy.
 func LeavesTrialsToLine(ctx context.Context, b Breaker) bool {
-	s := SenderOf(ctx)
+	s := MessageOf(ctx)
 	return s != nil && s.Lines != nil && s.Lines.Has(b)
 }
