@@ -101,7 +101,7 @@ func (c *Call) noteOtherOutage(ctx context.Context, err error) (confirms bool) {
 	b := c.breaker
 	// held is the time at which the other process made the message wait, or zero. HeldElsewhere must run
 	// before the lock is taken, because it calls the inbox, which locks breakers.
-	held := request.HeldElsewhere(ctx, b, err)
+	held := request.LinesOf(ctx).HeldElsewhere(b, err)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c.confirms = !c.trial && held.After(b.answered)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/testkit/requestkit"
 )
 
 // Another process has held a message. Its first failure here opens the breaker, unless the dependency has answered since.
@@ -45,7 +46,7 @@ func TestBreaker_HeldElsewhere(t *testing.T) {
 				}
 				stateAfter(t.Context(), nil)
 				since := time.Now()
-				held := &request.Message{Context: t.Context(), HeldElsewhere: func(request.Breaker, error) time.Time { return since }}
+				held := requestkit.Lines{HeldSince: since}.Message(t.Context())
 				if tt.answeredSince {
 					stateAfter(t.Context(), nil)
 				}

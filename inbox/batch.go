@@ -229,7 +229,7 @@ func (m *inflight) joinBatch() bool {
 	res := m.identify(ctx)
 	if !res.Stops() && m.copies().take(m.ID, m) == nil {
 		res = m.finishAdmission(ctx)
-		if !res.Stops() && m.mayShare() && !m.lineForbidsBatch() {
+		if !res.Stops() && m.mayShare() && !m.line.ForbidsBatch() {
 			return true
 		}
 	}
@@ -298,7 +298,7 @@ func (in *Inbox) runTransaction(ctx context.Context, items []*attempt.Item, resu
 		in.counters.batchesUndone.Add(1)
 		in.log().DebugContext(ctx, "batch rolled back: its messages run alone", slog.Int("messages", len(items)), slog.Any("error", results[undone].Err))
 
-		// A member needs a prepare step, or its key waits in a line (lines.go). That type or key joins no later
+		// A member needs a prepare step, or its key waits in a line. That type or key joins no later
 		// batch, so smaller batches would not help.
 		if cause := results[undone].Err; errors.Is(cause, result.ErrUnprepared) || errors.Is(cause, result.ErrMetLine) {
 			return

@@ -181,7 +181,7 @@ type keptHistory struct {
 	failedCalls []policy.FailedCall
 	attempts    int
 
-	// inLine reports that the message is stored to wait for a breaker (lines.go). It keeps its stalls, as it
+	// inLine reports that the message is stored to wait for a breaker. It keeps its stalls, as it
 	// would in memory.
 	inLine bool
 }

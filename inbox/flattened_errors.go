@@ -22,7 +22,7 @@ func (m *inflight) restoreHold(res result.Result) result.Result {
 	if res.Kind != result.HandlerFailed || !mayBeFlattened(res.Err) {
 		return res
 	}
-	if quoted := m.sender.QuotedIn(res.Err.Error()); quoted != nil && m.isHeldBy(quoted) {
+	if quoted := m.requests.QuotedIn(res.Err.Error()); quoted != nil && m.isHeldBy(quoted) {
 		res.Err = &restoredError{flattened: res.Err, quoted: quoted}
 	}
 	return res
@@ -34,7 +34,7 @@ func mayBeFlattened(err error) bool {
 }
 
 // isHeldBy reports whether a request's error asks the message to wait. An open breaker and a rate limit
-// always do. A request that was sent and failed does so only if the message waits in a line (lines.go),
+// always do. A request that was sent and failed does so only if the message waits in a line,
 // because such messages test whether the dependency has recovered. Any other message may have caused the
 // failure itself, and must use an attempt.
 func (m *inflight) isHeldBy(err error) bool {

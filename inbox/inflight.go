@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/lanes"
+	"github.com/semel-go/semel/inbox/internal/lines"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
@@ -48,9 +49,12 @@ type inflight struct {
 	run      *run
 	delivery *handler.Delivery
 
-	// sender is the context of such a message. Through it, the handler's outbound requests and the engine
-	// share facts about rate limits and breakers. It is a field, so that it needs no allocation.
-	sender request.Message
+	// line is the message's relation to the lines, in which stored messages wait for a breaker.
+	line lines.Member
+
+	// requests is the context of the message's user code. Through it, the engine and that code's requests to
+	// providers share facts. It is a field, so that it needs no allocation.
+	requests request.Message
 
 	// size is the number of bytes that the message has taken from the run's [budget]. It is kept here because
 	// a handler may change the payload later.
@@ -132,6 +136,7 @@ func (in *Inbox) keyedInflight(msg *handler.Message, caller policy.Caller) *infl
 		Hooks:     m,
 	}
 	m.entry.Value = m
+	m.line = lines.Member{Board: in.lines, Message: m.Message, FromSource: caller == policy.Source}
 	if len(msg.Key) > 0 {
 		// The lane is odd, because 0 means no lane and a serial consumer uses even numbers. Two keys with the
 		// same hash only wait for each other.
@@ -163,7 +168,7 @@ func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *d
 		msg = unwrapped(msg) // a dead letter may hold a CloudEvent that is still in its envelope
 	}
 	m := in.keyedInflight(in.cfg.formOf(msg), caller) // the row has its place under the stored key
-	m.Row, m.Replay = row, letter
+	m.Row, m.line.Row, m.Replay = row, row, letter
 	m.entry.Key = m.lane()
 	m.SentAt = time.Time{} // the age is checked only on the way into the inbox
 	m.entry.Passes = true  // it may pass a delivery that waits for its line, or for room in the inbox
@@ -175,15 +180,22 @@ func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *d
 	if row.Attempts > 0 {
 		m.history.Failures = result.Failures{Attempts: row.Attempts, First: first, Last: first, Tallies: row.Tallies}
 	}
-	m.entry.Shares = m.mayShare() && !m.lineForbidsBatch()
+	m.entry.Shares = m.mayShare() && !m.line.ForbidsBatch()
 
-	// A message that leaves a line (lines.go) has waited already, and its provider's rate limit must not go
+	// A message that leaves a line has waited already, and its provider's rate limit must not go
 	// unused. So it gets a slot before others, with two exceptions. A trial of an unavailable dependency will
 	// probably fail, and may hang. A batch needs the time in the queue to fill.
 	if row.InTurn && !row.IsTrial && !m.entry.Shares {
 		in.dispatcher.Prefer(&m.entry)
 	}
 	return m
+}
+
+// withRequests returns the context of the message's user code, which extends ctx.
+func (m *inflight) withRequests(ctx context.Context) context.Context {
+	r := &m.requests
+	r.Context, r.Lines, r.WasRefused = ctx, &m.line, m.Row != nil && m.Row.RefusedFor > 0
+	return r
 }
 
 func inflightOf(e *lanes.Entry) *inflight { return e.Value.(*inflight) }
@@ -215,7 +227,7 @@ func (m *inflight) afterLastAttempt(ctx context.Context, outcome handler.Outcome
 	if outcome == 0 || m.CallersTx != nil { // the caller of StoreTx may still roll back
 		return
 	}
-	m.tellLines(outcome)
+	m.line.End(outcome, m.Plan.Place)
 	if !m.batched { // settleAndAnswerBatch has done it for the whole batch
 		m.in.journal.CatchUp(ctx) // removes the crash marks that an outage has left
 	}
@@ -239,7 +251,7 @@ func (m *inflight) situation(ctx context.Context, res result.Result) policy.Situ
 		HasPosition:  m.Message.Origin.Position != "",
 		Replay:       m.Replay != nil,
 		KeepsPlace:   m.keepsPlace(),
-		MayJoinLine:  m.mayJoinLine(),
+		MayJoinLine:  m.line.MayJoin(),
 		Suspect:      m.suspect != nil,
 		InCallersTx:  m.CallersTx != nil,
 	}
@@ -251,7 +263,7 @@ func (m *inflight) situation(ctx context.Context, res result.Result) policy.Situ
 		s.Draining, s.InterruptedByStall = isClosed(m.run.drain.begun), m.run.interruptions.byStall.Load()
 	}
 	if res.Kind == result.Behind || res.Kind == result.BehindLine {
-		s.LineGoesFirst = m.noteBehind(res)
+		s.LineGoesFirst = m.line.StepsAside(res)
 	}
 	if res.Kind == result.TooOld {
 		s.TooOldInARow = int(m.tooOld().Add(1))
@@ -283,9 +295,20 @@ func (m *inflight) addBreaker(ctx context.Context, s *policy.Situation, b *break
 		ClosedAt:  b.ClosedAt(),
 		RetryIn:   b.RetryIn(),
 		HasOpened: b.Cause() != nil,
-		HasLine:   m.in.hasLine(b),
+		HasLine:   m.line.CanWait(b),
 		Line:      m.lineOf(ctx, b),
 	}
+}
+
+// lineOf returns the name of the line in which the message would wait for b. It warns if another breaker
+// has the same name as b.
+func (m *inflight) lineOf(ctx context.Context, b *breaker.Breaker) string {
+	line, clashes := m.line.LineOf(b)
+	if clashes && m.in.logged.sameName.Due() {
+		m.log().WarnContext(ctx, "two breakers have the same name, and share their metrics: add the host to the name",
+			slog.String("dependency", result.Printable(b.Name())), slog.String("line", line))
+	}
+	return line
 }
 
 // tooOld returns the counter of consecutive messages that were so old that their records may be purged.

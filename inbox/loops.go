@@ -17,7 +17,7 @@ import "context"
 //	poller.pollUntilEnd     takes ready rows and timers    every second, and when this process readies one
 //	poller.renewAll         renews their leases            three times in a first lease
 //	poller.checkDates       readies misdated rows          every minute, or less often
-//	Inbox.watchHeldKeys     checks the keys in lines       ten times a second, while keys wait in lines
+//	lines.Board.WatchKeys   checks the keys in lines       ten times a second, while keys wait in lines
 //	retention.Purge         deletes expired rows           every 6 hours, in one of the processes
 //	retention.CatchUp       records the settings           every StatementTimeout, if a write has failed
 //	scheduler.keepClockSet  repairs a schedule's timer     every minute
@@ -28,8 +28,8 @@ import "context"
 //
 //	Inbox.checkBlocked      reports blocked keys           every 10 seconds
 //	stuckRows.resume        readies rows of stuck keys     every 2 seconds, or less often
-//	lineSearch.step         finds other processes' lines   every 2 seconds
-//	poller.takeTurns        takes the rows of lines        when their breakers allow it
+//	lines.Turns.search      finds other processes' lines   every 2 seconds
+//	lines.Turns.Take        takes the rows of lines        when their breakers allow it
 //
 // Each source has these, and so has the poller. [run.startLoops] starts them:
 //
@@ -58,7 +58,7 @@ func (in *Inbox) runPoller(ctx context.Context, draining ObserverFunc) {
 	in.serve(ctx, p, draining, func(r *run) {
 		r.helpers.Go(func() { in.retention.Purge(ctx) })
 		r.helpers.Go(func() { p.checkDates(ctx) })
-		r.helpers.Go(func() { in.watchHeldKeys(ctx) })
+		r.helpers.Go(func() { in.lines.WatchKeys(ctx) })
 		r.helpers.Go(func() { in.retention.CatchUp(ctx) })
 		r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
 		r.helpers.Go(func() { in.scheduler.keepClockSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity) })

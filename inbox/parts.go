@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/availability"
+	"github.com/semel-go/semel/inbox/internal/lines"
 	"github.com/semel-go/semel/inbox/internal/losses"
 	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/retention"
@@ -82,7 +83,7 @@ func (in *Inbox) newIntake(database *availability.Database) *intake {
 		Dispatcher:   in.dispatcher,
 		Gates:        in.cfg.Gates,
 		Probe:        database.Check,
-		HasLine:      func(b *breaker.Breaker) bool { return in.lines.Has(b) },
+		HasLine:      in.lines.HasLine,
 		Report:       i.reportOutage,
 		ReportPause:  i.reportPause,
 		Delay:        in.cfg.QuickDelay,
@@ -101,6 +102,21 @@ func (in *Inbox) newIntake(database *availability.Database) *intake {
 		Hold:      i.holdForOperator,
 	})
 	return i
+}
+
+func (in *Inbox) newLines() *lines.Board {
+	return lines.NewBoard(lines.Config{
+		Rows:             in.rows,
+		DB:               in.watched,
+		Workers:          in.cfg.Workers,
+		WorkAhead:        in.cfg.WorkAhead,
+		MaxInFlightBytes: in.cfg.MaxInFlightBytes,
+		Gates:            in.cfg.Gates,
+		HeldInMemory:     in.cfg.Held == HeldInMemory,
+		Ordered:          in.cfg.Ordering != PerKey,
+		WakePoller:       in.poller.rowReady,
+		OnJoin:           func(b *breaker.Breaker) { in.intake.monitor.Notice(b) },
+	})
 }
 
 func (in *Inbox) newLosses() *losses.Watch {

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/lines"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
@@ -96,8 +97,8 @@ type poller struct {
 	// nextTimers is the earliest time at which a poll checks the timers. Only the polls use it.
 	nextTimers time.Time
 
-	// lineSearch finds the lines of other processes (lines.go). Only the polls use it.
-	lineSearch lineSearch
+	// turns gives the poller the rows that wait in lines.
+	turns *lines.Turns
 
 	// idleUntil is the time until which an idle check precedes each poll. Only the polls use it.
 	idleUntil time.Time
@@ -117,7 +118,7 @@ type poller struct {
 
 func newPoller(in *Inbox) *poller {
 	return &poller{
-		in: in, owner: stored.NewOwner(), changed: make(chan struct{}, 1),
+		in: in, owner: stored.NewOwner(), changed: make(chan struct{}, 1), turns: in.lines.Turns(),
 		held: make(map[dedup.ID]*stored.Row), returned: make(map[dedup.ID]time.Time),
 		leaseClock: leaseClock{terms: in.poller.terms, reached: time.Now()},
 	}
@@ -234,7 +235,7 @@ func (p *poller) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 		in.intake.noticeOutage(ctx)
 	}
 	next = p.delayAfter(len(rows), n, due)
-	next = min(next, max(in.lines.Wait(next), minPollGap)) // the turn of a line (lines.go) may be due sooner
+	next = min(next, max(p.turns.NextIn(next), minPollGap)) // the turn of a line may be due sooner
 
 	// The poller holds all rows before it delivers any, so that their leases are renewed while deliver waits.
 	rows = p.hold(rows)
@@ -243,7 +244,7 @@ func (p *poller) poll(ctx context.Context, r *run, n int) (next time.Duration, o
 		// The idle check also reads the timers. So it must not be used while the role lacks that privilege,
 		// which moves nextTimers far ahead.
 		mayReadTimers := time.Until(p.nextTimers) <= idlePollDelay
-		if err == nil && mayReadTimers && p.isEmpty() && in.lines.IsEmpty() {
+		if err == nil && mayReadTimers && p.isEmpty() && p.turns.IsEmpty() {
 			p.idleUntil = time.Now().Add(maxIdleTime)
 		}
 		return next, err == nil
@@ -290,14 +291,14 @@ func (p *poller) warnOfPoll(ctx context.Context, err error) {
 	}
 }
 
-// take leases at most n rows: first those of lines whose turn has come (lines.go), then other ready rows,
+// take leases at most n rows: first those of lines whose turn has come, then other ready rows,
 // which include the due timers. It also returns the time until the next row may be due.
 func (p *poller) take(ctx context.Context, n int) (rows []*stored.Row, due time.Duration, err error) {
 	in := p.in
 	if err := p.moveDueTimers(ctx, n); err != nil {
 		return nil, 0, err
 	}
-	inTurn, err := p.takeTurns(ctx, n)
+	inTurn, err := p.turns.Take(ctx, p.owner, in.poller.terms, n)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -364,7 +365,7 @@ func (p *poller) deliver(ctx context.Context, r *run, row *stored.Row, letter *d
 	err = cmp.Or(err, context.Cause(ctx))
 	if err == nil {
 		d := &handler.Delivery{Message: msg, Settled: func() { p.end(row, nil) }, Returned: func(err error) { p.end(row, err) }}
-		p.noteTaken(row)
+		p.turns.Hold(row)
 		m := p.in.storedInflight(row, msg, letter, policy.Source)
 		m.OnlyOn = row.Server // after a failover the row may be gone, or no longer the first of its key
 		err = r.enqueue(ctx, d, m)
@@ -381,7 +382,7 @@ func (p *poller) deliver(ctx context.Context, r *run, row *stored.Row, letter *d
 // If a retry had a short delay, a later poll may have taken the same message already. That newer row stays
 // held.
 func (p *poller) end(row *stored.Row, returned error) {
-	defer p.noteEnd(row)
+	defer p.turns.Release(row)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.held[row.ID] == row {

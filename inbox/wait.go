@@ -44,6 +44,31 @@ func (m *inflight) yield(ctx context.Context, d time.Duration) error {
 	return m.awaitSlot(ctx, time.After(d), nil, nil)
 }
 
+// stepAside lets the rows of the message's key go first: those that the poller has taken already, and
+// further ones while their line drains. A shutdown returns the waiting messages to their source,
+// because storing thousands of them would take too long.
+func (m *inflight) stepAside(ctx context.Context) error {
+	// One of the rows may have the same id, and would wait for this message's lock in memory. So the lock is
+	// released. The argument 0 says that the message has no outcome yet.
+	m.releaseCopies(0)
+	m.in.dispatcher.StepAside(&m.entry)
+	for waits := m.line.MayAwaitLine(); waits; {
+		select {
+		case <-time.After(m.line.AskAgainIn()):
+			waits = m.line.MayAwaitLine()
+		case <-m.run.drain.begun:
+			return ErrDraining
+		case <-m.delivery.Revoked:
+			waits = false
+		}
+	}
+	resumed := time.Now()
+	m.in.dispatcher.Resume(&m.entry)
+	err := m.awaitSlot(ctx, nil, nil, nil)
+	m.line.Passed(time.Since(resumed))
+	return err
+}
+
 // waitForRecovery waits in memory until the dependency behind action.Breaker is available, or this message
 // may test it. Without a breaker, it waits for the database.
 func (m *inflight) waitForRecovery(ctx context.Context, action policy.Action) error {

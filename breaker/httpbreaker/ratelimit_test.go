@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/requestkit"
 )
 
 // limitedHost answers in memory, so that its tests can run under synctest.
@@ -140,7 +141,7 @@ func TestRateLimit_Hold(t *testing.T) {
 				h.serve = answer(http.StatusOK)
 				ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
 				defer cancel()
-				ctx = request.WithLines(ctx, func(b request.Breaker) bool { return tt.hasLine && b == h.breaker })
+				ctx = requestkit.Lines{HasLine: tt.hasLine}.Message(ctx)
 				began := time.Now()
 
 				err := h.post(ctx, 9)
@@ -316,7 +317,7 @@ func TestRateLimit_RowRemembersTheRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newLimitedHost("60", httpbreaker.Config{})
 		for message := range byte(5) {
-			require.Error(t, h.post(&request.Message{Context: t.Context(), WasRefused: true}, message+1))
+			require.Error(t, h.post(&request.Message{Context: t.Context(), Lines: requestkit.Lines{}, WasRefused: true}, message+1))
 		}
 
 		require.Equal(t, 5, h.requests)
@@ -344,7 +345,7 @@ func TestRateLimit_AfterAnEarlierRequest(t *testing.T) {
 				h, began := newLimitedHost(tt.retryAfter, httpbreaker.Config{}), time.Now()
 				require.Error(t, h.post(t.Context(), 0))
 				h.serve = answer(http.StatusOK)
-				sender := &request.Message{Context: request.WithLines(t.Context(), func(request.Breaker) bool { return true })}
+				sender := requestkit.Lines{HasLine: true}.Message(t.Context())
 				sender.NoteRequest()
 				ctx, cancel := context.WithTimeout(sender, tt.timeout)
 				defer cancel()

@@ -11,7 +11,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
-	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/testkit/requestkit"
 )
 
 // A caller never closes its response, and so keeps the only slot until RequestTimeout. Each
@@ -40,9 +40,9 @@ func TestMaxConcurrent_Waits(t *testing.T) {
 				open, err := h.transport.Client().Get("https://bank.invalid")
 				require.NoError(t, err)
 				defer func() { _ = open.Body.Close() }()
-				ctx, cancel := context.WithTimeout(request.WithLines(t.Context(), func(request.Breaker) bool { return tt.hasLine }), timeout)
+				ctx, cancel := context.WithTimeout(t.Context(), timeout)
 				defer cancel()
-				sender := &request.Message{Context: ctx}
+				sender := requestkit.Lines{HasLine: tt.hasLine}.Message(ctx)
 				if tt.hasSent {
 					sender.NoteRequest()
 				}

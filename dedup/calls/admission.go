@@ -119,7 +119,7 @@ func (a *admission) admitLater(ctx context.Context, s request.Slot, limit reques
 		// slot that the other one waits for.
 		keep(nil)
 	}
-	err := request.Await(request.WithoutLines(ctx), s, request.MustSend, limit)
+	err := request.Plan(request.Request{From: request.LaterInCall, HasSent: true}).Await(ctx, s, limit)
 	if err == nil {
 		keep(s)
 	}
@@ -139,17 +139,15 @@ func (a *admission) keep(s request.Slot) {
 
 // admitFirst lets the function's first request pass, sleep or fail. It is called with mu held.
 func (a *admission) admitFirst(ctx context.Context, s request.Slot, limit request.Limit) error {
-	var held error // why the request is still held back after its wait
-	sleep := func() { held = request.Await(request.WithoutLines(ctx), s, request.ShortWait, limit) }
 	isFull := s.Take(ctx, request.NoWait) != nil
-	mayJoinLine := a.repeatable && request.HasLine(ctx, limit.Breaker())
-	// If the message has sent a request outside the ledger, its next run after a line would repeat that
-	// request. So the request sleeps instead, if it waits for a slot or for a limit that ends soon.
-	waitsHere := request.HasSent(ctx) && (isFull || limit.EndsSoon(ctx))
+	mayJoinLine := a.repeatable && request.LinesOf(ctx).CanWait(limit.Breaker())
+	wait := request.Plan(request.Request{
+		From: request.FirstOfCall, CanLeave: mayJoinLine, HasSent: request.HasSent(ctx), IsBrief: isFull || limit.EndsSoon(ctx),
+	})
+	var held error // why the request is still held back after its wait
+	sleep := func() { held = wait.Await(ctx, s, limit) }
 	switch {
-	case mayJoinLine && !waitsHere: // pass, or fail at once
-		held = request.Await(ctx, s, request.NoWait, limit)
-	case a.suspend == nil: // a crash during the sleep needs no operator, so the intent may stay
+	case wait.Limit == request.NoSleep, a.suspend == nil: // no crash during a sleep can need an operator
 		sleep()
 	case isFull, limit.Lasts(): // suspend costs two statements, so it runs only if the request must wait
 		a.stopped = a.suspend(sleep)

@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/testkit/requestkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -88,7 +89,7 @@ func TestRateLimit_FunctionRunsOnce(t *testing.T) {
 			t.Parallel()
 
 			b, send, runs := setup(t), answering(t, "1", "", 429, 200), 0
-			ctx := request.WithLines(b.context(t.Context()), func(request.Breaker) bool { return tt.hasLine })
+			ctx := requestkit.Lines{HasLine: tt.hasLine}.Message(b.context(t.Context()))
 
 			_, err := b.ledger.Do(ctx, b.msg, step, func(ctx context.Context, key string) ([]byte, error) {
 				runs++
@@ -113,10 +114,10 @@ func (noCap) Keep() (release func())                       { return func() {} }
 // sleepingHold is a hold that ends when its function returns.
 type sleepingHold func()
 
-func (h sleepingHold) Wait(context.Context) error  { h(); return nil }
-func (sleepingHold) EndsSoon(context.Context) bool { return true }
-func (sleepingHold) Lasts() bool                   { return true }
-func (sleepingHold) Breaker() request.Breaker      { return nil }
+func (h sleepingHold) Wait(context.Context, request.Sleep) error { h(); return nil }
+func (sleepingHold) EndsSoon(context.Context) bool               { return true }
+func (sleepingHold) Lasts() bool                                 { return true }
+func (sleepingHold) Breaker() request.Breaker                    { return nil }
 
 // A process freezes while its request sleeps. Another makes the call without an operator, so the first must not send.
 func TestRateLimit_TakenOverDuringSleep(t *testing.T) {
@@ -216,7 +217,7 @@ func TestRateLimit_AfterARequestOutsideTheLedger(t *testing.T) {
 				t.Parallel()
 
 				b, send, o := setup(t), answering(t, retryAfter, "", 429, 200), calls.Options{Timeout: time.Minute}
-				sender := &request.Message{Context: request.WithLines(b.context(t.Context()), func(request.Breaker) bool { return true })}
+				sender := requestkit.Lines{HasLine: true}.Message(b.context(t.Context()))
 				sender.NoteRequest()
 				beginHold(t, send)
 				if heldBefore {

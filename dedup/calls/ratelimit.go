@@ -55,14 +55,8 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 	if limit == nil {
 		return nil
 	}
-	var err error
-	// If the message has already sent a request outside the ledger, it would send that request again after a
-	// wait in a line. WaitAfterRequest avoids that: it sleeps here if the limit ends soon.
-	if request.HasSent(ctx) {
-		err = request.WaitAfterRequest(ctx, limit)
-	} else {
-		err = limit.Wait(ctx)
-	}
+	r := request.Request{From: request.Handler, CanLeave: request.LinesOf(ctx).CanWait(limit.Breaker()), HasSent: request.HasSent(ctx)}
+	err := limit.Wait(ctx, request.Plan(r).Limit)
 	if err != nil {
 		k.remember(c, limit)
 	}

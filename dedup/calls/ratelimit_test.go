@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/testkit/requestkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -133,7 +134,7 @@ func beginHold(t *testing.T, send calls.Func) {
 // doInLine makes the call for a message that can join a line.
 func (b *testBundle) doInLine(t *testing.T, call calls.Func, o calls.Options) error {
 	t.Helper()
-	ctx := request.WithLines(b.context(t.Context()), func(request.Breaker) bool { return true })
+	ctx := requestkit.Lines{HasLine: true}.Message(b.context(t.Context()))
 	_, err := b.ledger.Do(ctx, b.msg, step, call, o)
 	return err
 }

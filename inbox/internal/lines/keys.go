@@ -18,14 +18,14 @@ const (
 
 	// New deliveries of a key wait in memory while a stored message of that key runs ahead of them, or "passes"
 	// them. Afterwards they get storingShare times that wait to be stored, before the next stored message may
-	// pass; see [Keys.Passed]. They get at most maxStoring, because a trial may have hung for much longer.
+	// pass; see [heldKeys.Passed]. They get at most maxStoring, because a trial may have hung for much longer.
 	storingShare, maxStoring = 3, time.Second
 
 	// After a key has left its line, it does not count as healthy for the time catchUp.
 	catchUp = time.Minute
 )
 
-// Keys is this process's view of the message keys that wait in lines. It tells the engine which messages
+// heldKeys is this process's view of the message keys that wait in lines. It tells the engine which messages
 // would undo a batch, and whether a line advances. The view comes from the table, so it includes the
 // work of other processes. It may be incomplete or stale, because only a claim decides about the order.
 //
@@ -34,11 +34,11 @@ const (
 // forbids such waits for a longer time if a healthy key is known.
 //
 // Keys are given as their stored hashes. It is safe for concurrent use.
-type Keys struct {
-	// count is the size of waiting. A consumer without lines reads nothing else, see [Keys.IsEmpty].
+type heldKeys struct {
+	// count is the size of waiting. A consumer without lines reads nothing else, see [heldKeys.IsEmpty].
 	count atomic.Int64
 
-	// added has capacity 1. See [Keys.Added].
+	// added has capacity 1. See [heldKeys.Added].
 	added chan struct{}
 
 	mu      sync.Mutex // guards the fields below, and each key
@@ -63,45 +63,45 @@ type key struct {
 	// first is the seq of the key's first row at the last read, or 0 before that read.
 	first int64
 
-	// isNewer reports that [Keys.Add] has noted the key again since the latest read began. That read may miss
+	// isNewer reports that [heldKeys.Add] has noted the key again since the latest read began. That read may miss
 	// the new row, so it must not remove the key. A key that was unknown needs no flag: the read omits it.
 	isNewer bool
 
 	// isTaken reports that the poller of this process holds a row of the key.
 	isTaken bool
 
-	// storeUntil is the time until which no row may pass the key's deliveries. See [Keys.Passed].
+	// storeUntil is the time until which no row may pass the key's deliveries. See [heldKeys.Passed].
 	storeUntil time.Time
 }
 
-// KeyState describes one key. It is zero for a key that is not known to wait in a line.
-type KeyState struct {
+// keyState describes one key. It is zero for a key that is not known to wait in a line.
+type keyState struct {
 	Line string
 
 	// Advances reports that a message of any key has just left that line.
 	Advances bool
 
 	// HasRowToPass reports that the poller of this process holds a row of the key, and that this row
-	// goes before the key's deliveries. See [Keys.Passed].
+	// goes before the key's deliveries. See [heldKeys.Passed].
 	HasRowToPass bool
 }
 
-// NewKeys returns a view without keys.
-func NewKeys() *Keys {
-	return &Keys{
+// newHeldKeys returns a view without keys.
+func newHeldKeys() *heldKeys {
+	return &heldKeys{
 		added:   make(chan struct{}, 1),
 		waiting: make(map[int64]*key), left: make(map[int64]time.Time), advanced: make(map[string]time.Time),
 	}
 }
 
 // IsEmpty reports whether no key is known. It takes no lock.
-func (ks *Keys) IsEmpty() bool { return ks.count.Load() == 0 }
+func (ks *heldKeys) IsEmpty() bool { return ks.count.Load() == 0 }
 
-// Added receives after [Keys.Add] has added a key.
-func (ks *Keys) Added() <-chan struct{} { return ks.added }
+// Added receives after [heldKeys.Add] has added a key.
+func (ks *heldKeys) Added() <-chan struct{} { return ks.added }
 
 // Add notes that a message of the key is in a line. Beyond maxKnown keys it does nothing.
-func (ks *Keys) Add(hash int64, line string) {
+func (ks *heldKeys) Add(hash int64, line string) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	if k := ks.waiting[hash]; k != nil {
@@ -123,24 +123,24 @@ func (ks *Keys) Add(hash int64, line string) {
 }
 
 // State returns the state of a key, and whether it is known to wait in a line.
-func (ks *Keys) State(hash int64) (_ KeyState, waits bool) {
+func (ks *heldKeys) State(hash int64) (_ keyState, waits bool) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	k := ks.waiting[hash]
 	if k == nil {
-		return KeyState{}, false
+		return keyState{}, false
 	}
-	return KeyState{Line: k.line, Advances: ks.isRecent(ks.advanced[k.line]), HasRowToPass: k.isTaken && !time.Now().Before(k.storeUntil)}, true
+	return keyState{Line: k.line, Advances: ks.isRecent(ks.advanced[k.line]), HasRowToPass: k.isTaken && !time.Now().Before(k.storeUntil)}, true
 }
 
 // isRecent reports whether a line that advanced at this time still counts as advancing. It adds the time
 // between two reads, because only the next read can show a further advance.
-func (ks *Keys) isRecent(advance time.Time) bool {
+func (ks *heldKeys) isRecent(advance time.Time) bool {
 	return time.Since(advance) < advanceLasts+ks.ReadDelay()
 }
 
 // SetTaken notes whether the poller holds a row of the key.
-func (ks *Keys) SetTaken(hash int64, isTaken bool) {
+func (ks *heldKeys) SetTaken(hash int64, isTaken bool) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	if k := ks.waiting[hash]; k != nil {
@@ -152,7 +152,7 @@ func (ks *Keys) SetTaken(hash int64, isTaken bool) {
 // took. The deliveries then get some time to be stored before the next row may pass them. Otherwise a series
 // of slow rows would let only a few deliveries through, and the rest would stay unacknowledged until their
 // source stops.
-func (ks *Keys) Passed(hash int64, took time.Duration) {
+func (ks *heldKeys) Passed(hash int64, took time.Duration) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	if k := ks.waiting[hash]; k != nil {
@@ -161,7 +161,7 @@ func (ks *Keys) Passed(hash int64, took time.Duration) {
 }
 
 // NoteHandled notes that a delivery has ended without a wait in the inbox.
-func (ks *Keys) NoteHandled(hash int64) {
+func (ks *heldKeys) NoteHandled(hash int64) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	if _, hasLeft := ks.left[hash]; !hasLeft && ks.waiting[hash] == nil {
@@ -170,20 +170,20 @@ func (ks *Keys) NoteHandled(hash int64) {
 }
 
 // HasHealthy reports whether the consumer has handled a key that the present lines do not affect.
-func (ks *Keys) HasHealthy() bool {
+func (ks *heldKeys) HasHealthy() bool {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	return ks.hasHealthy
 }
 
 // ReadDelay returns the time between two reads. It grows with the keys, so that the reads stay cheap.
-func (ks *Keys) ReadDelay() time.Duration {
+func (ks *heldKeys) ReadDelay() time.Duration {
 	return readEvery + time.Duration(ks.count.Load())*readPerKey
 }
 
 // BeginRead returns the keys whose first rows the poller must read. Only one goroutine may call
-// it and [Keys.EndRead].
-func (ks *Keys) BeginRead() []int64 {
+// it and [heldKeys.EndRead].
+func (ks *heldKeys) BeginRead() []int64 {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	for _, k := range ks.waiting {
@@ -193,7 +193,7 @@ func (ks *Keys) BeginRead() []int64 {
 }
 
 // EndRead notes the result of a read. First has the seq of the first row of each key that still waits.
-func (ks *Keys) EndRead(hashes []int64, first map[int64]int64) {
+func (ks *heldKeys) EndRead(hashes []int64, first map[int64]int64) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	now := time.Now()
@@ -214,7 +214,7 @@ func (ks *Keys) EndRead(hashes []int64, first map[int64]int64) {
 }
 
 // remove forgets a key that has left its line. The caller holds mu.
-func (ks *Keys) remove(hash int64, now time.Time) {
+func (ks *heldKeys) remove(hash int64, now time.Time) {
 	delete(ks.waiting, hash)
 	switch remaining := ks.count.Add(-1); {
 	case remaining == 0: // the next trouble may concern other keys

@@ -21,16 +21,16 @@ var suffixes = [...]string{"", " (2)", " (3)", " (4)", " (5)", " (6)"}
 
 // Name returns the line for a message that b holds. The message is in the line current, which may
 // be empty. clashes reports that Name had to skip the line of another breaker with the same name.
-func (ls *Lines) Name(b *breaker.Breaker, current string) (name string, clashes bool) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
+func (s *schedule) Name(b *breaker.Breaker, current string) (name string, clashes bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	names := namesOf(b)
 	names = names[max(slices.Index(names, current), 0):]
-	if i := ls.indexOfOwn(names, b); i >= 0 {
+	if i := s.indexOfOwn(names, b); i >= 0 {
 		return names[i], false
 	}
 	for i, name := range names {
-		if l := ls.byName[name]; l == nil || !l.belongsToOther(b) {
+		if l := s.byName[name]; l == nil || !l.belongsToOther(b) {
 			return name, i > 0
 		}
 	}
@@ -38,22 +38,22 @@ func (ls *Lines) Name(b *breaker.Breaker, current string) (name string, clashes 
 }
 
 // Has reports whether messages wait for b in a line.
-func (ls *Lines) Has(b request.Breaker) bool {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	return ls.indexOfOwn(namesOf(b), b) >= 0
+func (s *schedule) Has(b request.Breaker) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.indexOfOwn(namesOf(b), b) >= 0
 }
 
 // IsInherited reports whether line has the name of b, although b has held none of its messages.
 // The breaker of another process has then done so.
-func (ls *Lines) IsInherited(line string, b request.Breaker) bool {
-	return slices.Contains(namesOf(b), line) && !ls.Has(b)
+func (s *schedule) IsInherited(line string, b request.Breaker) bool {
+	return slices.Contains(namesOf(b), line) && !s.Has(b)
 }
 
 // indexOfOwn finds the first of these lines that b holds. The caller holds mu.
-func (ls *Lines) indexOfOwn(names []string, b request.Breaker) int {
+func (s *schedule) indexOfOwn(names []string, b request.Breaker) int {
 	return slices.IndexFunc(names, func(name string) bool {
-		l := ls.byName[name]
+		l := s.byName[name]
 		return l != nil && l.breaker == b
 	})
 }

@@ -36,12 +36,12 @@ type Window struct {
 	maxArrivals int
 
 	mu       sync.Mutex // guards the fields below, and each watch
-	arrivals int        // arrivals counts the calls of [Window.Arrive].
-	watches  map[Partition]*watch
+	arrivals int        // arrivals counts the calls of [Window.arrive].
+	watches  map[partition]*watch
 }
 
-// Partition is a part of a source that can stop on its own. A queue has only one.
-type Partition struct {
+// partition is a part of a source that can stop on its own. A queue has only one.
+type partition struct {
 	Topic  string
 	Number int32
 }
@@ -65,11 +65,11 @@ type watch struct {
 
 // NewWindow returns the window of a source of which the engine holds at most maxInFlight deliveries.
 func NewWindow(maxInFlight int) *Window {
-	return &Window{maxArrivals: maxInFlight / 2, watches: make(map[Partition]*watch)}
+	return &Window{maxArrivals: maxInFlight / 2, watches: make(map[partition]*watch)}
 }
 
-// Arrive notes a delivery. Held counts the source's unanswered deliveries, including this one.
-func (w *Window) Arrive(p Partition, held int) {
+// arrive notes a delivery. Held counts the source's unanswered deliveries, including this one.
+func (w *Window) arrive(p partition, held int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.arrivals++
@@ -78,9 +78,9 @@ func (w *Window) Arrive(p Partition, held int) {
 	}
 }
 
-// MayWait reports whether a delivery of p may wait, or go on waiting. A waiting delivery must ask
-// regularly. HasHealthy is the result of [Keys.HasHealthy].
-func (w *Window) MayWait(p Partition, hasHealthy bool) bool {
+// mayWait reports whether a delivery of p may wait, or go on waiting. A waiting delivery must ask
+// regularly. HasHealthy is the result of [heldKeys.HasHealthy].
+func (w *Window) mayWait(p partition, hasHealthy bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
@@ -101,9 +101,9 @@ func (w *Window) MayWait(p Partition, hasHealthy bool) bool {
 }
 
 // watchOf returns the present watch of a partition, or begins one. The caller holds mu.
-func (w *Window) watchOf(p Partition, now time.Time) *watch {
+func (w *Window) watchOf(p partition, now time.Time) *watch {
 	if current := w.watches[p]; current == nil || current.isOver(now) {
-		maps.DeleteFunc(w.watches, func(_ Partition, other *watch) bool { return other.isOver(now) })
+		maps.DeleteFunc(w.watches, func(_ partition, other *watch) bool { return other.isOver(now) })
 		w.watches[p] = &watch{began: now, arrivalsBefore: w.arrivals}
 	}
 	return w.watches[p]

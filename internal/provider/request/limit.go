@@ -4,10 +4,9 @@ import "context"
 
 // Limit is the rate limit of one breaker. Package httpbreaker implements it. It is safe for concurrent use.
 type Limit interface {
-	// Wait returns nil if requests may be sent. During a limit, it first sleeps for a short time, and returns
-	// an error that wraps [ErrHeld] if the limit still lasts. If the message can wait in a line (see
-	// line.go), where it occupies no worker, Wait returns that error at once.
-	Wait(ctx context.Context) error
+	// Wait returns nil if requests may be sent. During a limit, it first sleeps as s says, and returns an
+	// error that wraps [ErrHeld] if the limit still lasts.
+	Wait(ctx context.Context, s Sleep) error
 
 	// Lasts reports whether the limit holds requests back now.
 	Lasts() bool
@@ -33,21 +32,6 @@ type Call interface {
 	// RefusalNeedsOperator reports whether an operator must resolve the call after a 429 to its latest
 	// request.
 	RefusalNeedsOperator() bool
-}
-
-// WithoutLines returns a context whose message can join no line, so its requests sleep during a limit.
-func WithoutLines(ctx context.Context) context.Context {
-	return WithLines(ctx, func(Breaker) bool { return false })
-}
-
-// WaitAfterRequest is limit.Wait for an attempt that has sent a request already. After a wait in a line,
-// the message would run again and repeat that request. So if the limit ends soon, WaitAfterRequest sleeps
-// instead. If the limit would outlast the sleep, sleeping would only waste the worker.
-func WaitAfterRequest(ctx context.Context, limit Limit) error {
-	if limit.EndsSoon(ctx) {
-		ctx = WithoutLines(ctx)
-	}
-	return limit.Wait(ctx)
 }
 
 type callKey struct{}

@@ -17,19 +17,34 @@ const SharedName = "(others)"
 // imports this one.
 type Breaker interface{ Name() string }
 
-type linesKey struct{}
+// Lines is the relation of one message to the lines of its inbox. It is safe for concurrent use.
+type Lines interface {
+	// CanWait reports whether the message can wait in the line of b.
+	CanWait(b Breaker) bool
 
-// WithLines marks the context of a message that can wait for some breakers without a worker.
-// hasLine must be safe for concurrent use.
-func WithLines(ctx context.Context, hasLine func(Breaker) bool) context.Context {
-	return context.WithValue(ctx, linesKey{}, hasLine)
+	// LeavesTrial reports whether other messages wait in the line of b, and must make its next trial: the call
+	// that tests whether b can close again. The inbox limits how many workers their trials occupy.
+	LeavesTrial(b Breaker) bool
+
+	// HeldElsewhere lets b, a breaker of this process, learn of an outage from another process. It returns the
+	// time at which that process's breaker for the same dependency made the message wait. If the message now
+	// fails here too, that confirms the outage. The result is zero if the failure cannot confirm one.
+	HeldElsewhere(b Breaker, failure error) (since time.Time)
 }
 
-// HasLine reports whether the message of ctx can wait in the line of b.
-func HasLine(ctx context.Context, b Breaker) bool {
-	hasLine, ok := ctx.Value(linesKey{}).(func(Breaker) bool)
-	return ok && hasLine(b)
+// LinesOf returns the lines of the message of ctx. Outside an inbox, they hold no message.
+func LinesOf(ctx context.Context) Lines {
+	if m := MessageOf(ctx); m != nil {
+		return m.Lines
+	}
+	return noLines{}
 }
+
+type noLines struct{}
+
+func (noLines) CanWait(Breaker) bool                   { return false }
+func (noLines) LeavesTrial(Breaker) bool               { return false }
+func (noLines) HeldElsewhere(Breaker, error) time.Time { return time.Time{} }
 
 // Expiring marks the error of a call that must be repeated within left. After that the provider
 // may have forgotten its idempotency key, and the call may need an operator. The ledger sets this

@@ -3,7 +3,6 @@ package request
 import (
 	"context"
 	"sync/atomic"
-	"time"
 )
 
 // Message is the context of a message whose handling may send requests to a provider. The inbox and the
@@ -16,16 +15,7 @@ type Message struct {
 	// WasRefused reports that a rate limit has refused the message before, perhaps in another process.
 	WasRefused bool
 
-	// Lines tells which breakers have a line: a queue of waiting messages (see line.go). It is nil if the
-	// message may join no line, or is running because its turn in a line has come.
-	Lines interface{ Has(Breaker) bool }
-
-	// HeldElsewhere lets b, a breaker of this process, learn of an outage from another process. It returns the
-	// time at which that process's breaker for the same dependency made the message wait. If the message now
-	// fails here too, that confirms the outage, and b may open at once.
-	// The result is zero if the failure cannot confirm an outage. The function may be nil, and must be
-	// safe for concurrent use.
-	HeldElsewhere func(b Breaker, failure error) (since time.Time)
+	Lines Lines
 
 	requests atomic.Int32 // the attempt's requests outside the ledger: see [Message.NoteRequest]
 	given    givenErrors  // the errors that the attempt's requests have got: see given.go
@@ -66,21 +56,4 @@ func (s *Message) NoteUnsent() { s.requests.Add(-1) }
 func HasSent(ctx context.Context) bool {
 	s := MessageOf(ctx)
 	return s != nil && s.requests.Load() > 0
-}
-
-// HeldElsewhere is [Message.HeldElsewhere] for the message of ctx.
-func HeldElsewhere(ctx context.Context, b Breaker, failure error) (since time.Time) {
-	s := MessageOf(ctx)
-	if s == nil || s.HeldElsewhere == nil {
-		return time.Time{}
-	}
-	return s.HeldElsewhere(b, failure)
-}
-
-// LeavesTrialsToLine reports whether the message of ctx must not make a trial, the call that tests whether
-// b can close again. If messages wait in the line of b, those make the trials, because the inbox limits
-// how many workers they occupy.
-func LeavesTrialsToLine(ctx context.Context, b Breaker) bool {
-	s := MessageOf(ctx)
-	return s != nil && s.Lines != nil && s.Lines.Has(b)
 }

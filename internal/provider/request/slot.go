@@ -39,14 +39,6 @@ type Slot interface {
 	Keep() (release func())
 }
 
-// Await waits for the slot, and then for the rate limit, which may have begun meanwhile.
-func Await(ctx context.Context, s Slot, p Patience, limit Limit) error {
-	if err := s.Take(ctx, p); err != nil {
-		return err
-	}
-	return limit.Wait(ctx)
-}
-
 // Cap is a breaker's cap on concurrent requests. It is safe for concurrent use.
 type Cap interface {
 	Size() int

@@ -1,11 +1,3 @@
-// Package lines decides when the messages that wait for a breaker run again. It does no I/O.
-//
-// A line is the stored messages that wait for one breaker. The table has the messages. This package
-// has only this process's view of each line, because breakers and rate limits belong to a process.
-// A lost view costs time, but no message and no order.
-//
-// A line rests while its breaker asks for a wait. Then it gets turns, in which the poller takes some
-// of its messages. A message that is held again returns to its place, and the line rests again.
 package lines
 
 import (
@@ -17,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
@@ -28,8 +21,11 @@ const (
 	retryDelay = time.Second
 )
 
-// Lines holds this process's view of the lines of one consumer. It is safe for concurrent use.
-type Lines struct {
+// schedule decides when each line of a consumer has a turn. It does no I/O, and is safe for concurrent use.
+//
+// A line rests while its breaker asks for a wait. Then it gets turns, in which the poller takes some
+// of its messages. A message that is held again returns to its place, and the line rests again.
+type schedule struct {
 	// perLine and inAll bound the messages that the poller holds from one line, and from all lines together.
 	// So other stored messages always have room.
 	perLine, inAll int
@@ -40,7 +36,7 @@ type Lines struct {
 	// wake tells the poller that a full breaker has a free slot again.
 	wake chan<- struct{}
 
-	// created stands for the start of this process, see [Lines.IsLeftOver].
+	// created stands for the start of this process, see [schedule.IsLeftOver].
 	created time.Time
 
 	mu     sync.Mutex // guards the fields below, and each line
@@ -80,7 +76,7 @@ type line struct {
 	// rate limit refuses only that message. The next turn may then prefer untried messages. Each turn resets it.
 	refused bool
 
-	// hasOnlyOne is [Found.HasOnlyOne] of the last turn.
+	// hasOnlyOne is [stored.Found.HasOnlyOne] of the last turn.
 	hasOnlyOne bool
 
 	lastTurn time.Time
@@ -90,73 +86,31 @@ type line struct {
 	taken, trials int
 }
 
-// New returns the lines of a consumer with these settings. The poller may hold one more message of a line
+// newSchedule returns the lines of a consumer with these settings. The poller may hold one more message of a line
 // than there are workers, so that the next one is at hand when a worker becomes free.
-func New(workers, workAhead int, wake chan<- struct{}) *Lines {
-	return &Lines{
+func newSchedule(workers, workAhead int, wake chan<- struct{}) *schedule {
+	return &schedule{
 		perLine: workers + 1, inAll: max(workAhead/2, 1), maxTrials: max(workers/2, 1), wake: wake, created: time.Now(),
 		byName: make(map[string]*line), keys: make(map[int64]bool),
 	}
 }
 
-// Turn asks the table for messages of one line, and receives its answer.
-type Turn struct {
-	Line string
-
-	// Limit is the most messages to take.
-	Limit int
-	First First
-
-	// IsTrial reports that the turn tests the dependency with one message. That is so if the line's breaker is
-	// not closed, or if the line is new to this process.
-	IsTrial bool
-
-	// Found is the table's answer.
-	Found Found
-}
-
-// First says which messages of a line a turn prefers.
-type First int8
-
-// A message counts as tried if the breaker has let its last attempt through, or if one of its calls must be
-// repeated before the idempotency key expires. See [result.Place]. Each comment gives the reason to prefer
-// those messages.
-const (
-	Tried         First = iota // The provider has seen these, and will forget their idempotency keys.
-	OldestUntried              // The tried messages may themselves be the cause of the failures.
-	NewestUntried              // Messages that cause failures often arrive together, so the oldest may fail too.
-)
-
-// Found is the state of a line after a turn.
-type Found struct {
-	Exists bool
-
-	// HasOnlyOne reports that all messages but one wait behind their key.
-	HasOnlyOne bool
-
-	// Taken counts the messages of the turn.
-	Taken int
-
-	// Next is the time until another turn is useful, if this one took nothing.
-	Next time.Duration
-}
-
 // Add notes lines that the poller has found in the table, such as those of other processes.
-func (ls *Lines) Add(names ...string) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
+func (s *schedule) Add(names ...string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, name := range names {
-		if ls.byName[name] == nil {
-			ls.named(name).isUntested = true
+		if s.byName[name] == nil {
+			s.named(name).isUntested = true
 		}
 	}
 }
 
 // Join notes that a breaker has held a message, which now has this place.
-func (ls *Lines) Join(p *result.Place) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	l := ls.named(p.Line)
+func (s *schedule) Join(p *result.Place) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.named(p.Line)
 	l.emptyUntil = time.Time{}
 	// Breakers of the same name get numbered lines, see names.go. If this line is another breaker's, the message
 	// will move to a line with a higher number in its turn. The last line has no higher one, so breakers share it.
@@ -175,49 +129,49 @@ func (ls *Lines) Join(p *result.Place) {
 
 // named returns the line of that name, or a new one. If maxKnown lines are known, it does not keep the new
 // one. The caller holds mu.
-func (ls *Lines) named(name string) *line {
-	l := ls.byName[name]
+func (s *schedule) named(name string) *line {
+	l := s.byName[name]
 	if l == nil {
 		l = &line{name: name}
-		if len(ls.byName) < maxKnown {
-			ls.byName[name] = l
+		if len(s.byName) < maxKnown {
+			s.byName[name] = l
 		}
 	}
 	return l
 }
 
-// Begin returns the turns that are due, for at most room messages, and the keys of [Lines.NoteKey].
-// Only one goroutine may call it and [Lines.End].
-func (ls *Lines) Begin(room int) (turns []Turn, keys []int64) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
+// Begin returns the turns that are due, for at most room messages, and the keys of [schedule.NoteKey].
+// Only one goroutine may call it and [schedule.End].
+func (s *schedule) Begin(room int) (turns []stored.Turn, keys []int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	now := time.Now()
-	room = min(room, ls.inAll-ls.taken)
-	due := ls.due(now)
+	room = min(room, s.inAll-s.taken)
+	due := s.due(now)
 	due = due[:min(len(due), room)]
 	for _, l := range due {
-		if limit := min(ls.roomOf(l), room/len(due)); limit > 0 { // a request may just have taken the last slot
+		if limit := min(s.roomOf(l), room/len(due)); limit > 0 { // a request may just have taken the last slot
 			turns = append(turns, l.beginTurn(limit, now))
 		}
 	}
-	keys = slices.Collect(maps.Keys(ls.keys))
-	clear(ls.keys)
+	keys = slices.Collect(maps.Keys(s.keys))
+	clear(s.keys)
 	return turns, keys
 }
 
 // due returns the lines that may have a turn, beginning with the one that has waited longest. The caller holds mu.
-func (ls *Lines) due(now time.Time) (due []*line) {
+func (s *schedule) due(now time.Time) (due []*line) {
 	var rested []*line
-	for _, l := range ls.byName {
+	for _, l := range s.byName {
 		if l.isOpen && l.breaker.State() == breaker.Closed { // the dependency has recovered, so the wait is over
 			l.isOpen, l.heldUntil = false, time.Time{}
 		}
-		if ls.roomOf(l) > 0 && l.wait(now) <= 0 {
+		if s.roomOf(l) > 0 && l.wait(now) <= 0 {
 			rested = append(rested, l)
 		}
 	}
 	slices.SortFunc(rested, func(a, b *line) int { return a.lastTurn.Compare(b.lastTurn) })
-	trials := ls.trialsLeft()
+	trials := s.trialsLeft()
 	for _, l := range rested {
 		switch {
 		case !l.needsTrial():
@@ -229,15 +183,15 @@ func (ls *Lines) due(now time.Time) (due []*line) {
 	return due
 }
 
-// End notes the answers to turns. [Lines.Done] must follow for each message that they took.
-func (ls *Lines) End(turns []Turn) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
+// End notes the answers to turns. [schedule.Done] must follow for each message that they took.
+func (s *schedule) End(turns []stored.Turn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, turn := range turns {
-		l, found := ls.byName[turn.Line], turn.Found
+		l, found := s.byName[turn.Line], turn.Found
 		l.hasOnlyOne = found.HasOnlyOne
 		l.taken += found.Taken
-		ls.taken += found.Taken
+		s.taken += found.Taken
 		// beginTurn has set emptyUntil. If it is zero again, Join or Done has run during the turn, and the
 		// answer may be out of date.
 		switch changedMeanwhile := l.emptyUntil.IsZero(); {
@@ -246,37 +200,37 @@ func (ls *Lines) End(turns []Turn) {
 		case found.Exists, l.taken > 0:
 			l.emptyUntil = time.Now().Add(found.Next)
 		default:
-			delete(ls.byName, l.name)
+			delete(s.byName, l.name)
 		}
 	}
 }
 
 // Done notes that the poller no longer holds a message of a turn.
-func (ls *Lines) Done(name string) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	l := ls.byName[name]
+func (s *schedule) Done(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.byName[name]
 	l.taken--
-	ls.taken--
+	s.taken--
 	l.emptyUntil, l.isUntested = time.Time{}, false
 }
 
 // NoteKey notes that a message of this key has left a line, or has begun to wait behind another.
-func (ls *Lines) NoteKey(hash int64) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	if len(ls.keys) < maxKnown {
-		ls.keys[hash] = true
+func (s *schedule) NoteKey(hash int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.keys) < maxKnown {
+		s.keys[hash] = true
 	}
 }
 
 // Wait returns the time until the next turn is due, but at most longest.
-func (ls *Lines) Wait(longest time.Duration) time.Duration {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	now, mayTry := time.Now(), ls.trialsLeft() > 0
-	for _, l := range ls.byName {
-		if ls.roomOf(l) > 0 && (mayTry || !l.needsTrial()) {
+func (s *schedule) Wait(longest time.Duration) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, mayTry := time.Now(), s.trialsLeft() > 0
+	for _, l := range s.byName {
+		if s.roomOf(l) > 0 && (mayTry || !l.needsTrial()) {
 			longest = min(longest, l.wait(now))
 		}
 	}
@@ -284,19 +238,19 @@ func (ls *Lines) Wait(longest time.Duration) time.Duration {
 }
 
 // IsHeld reports whether this process's breaker holds the line back, by a wait or by its cap on concurrent
-// requests. Once the cap has held one message, the line counts as held until [Lines.End] forgets the line.
-func (ls *Lines) IsHeld(name string) bool {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	l := ls.byName[name]
+// requests. Once the cap has held one message, the line counts as held until [schedule.End] forgets the line.
+func (s *schedule) IsHeld(name string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.byName[name]
 	return l != nil && (l.slots != nil || time.Now().Before(l.heldUntil))
 }
 
 // MayHang reports whether the line's breaker is open after a timeout, so that its next trial may hang too.
-func (ls *Lines) MayHang(name string) bool {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	l := ls.byName[name]
+func (s *schedule) MayHang(name string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.byName[name]
 	return l != nil && l.isOpen && isTimeout(l.breaker.Cause())
 }
 
@@ -308,37 +262,37 @@ func isTimeout(err error) bool {
 
 // IsLeftOver reports whether a message joined its line before this process started, and is the only one of
 // that line that can run. joined is the time at which it joined.
-func (ls *Lines) IsLeftOver(name string, joined time.Time) bool {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	l := ls.byName[name]
-	return l != nil && l.hasOnlyOne && joined.Before(ls.created)
+func (s *schedule) IsLeftOver(name string, joined time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.byName[name]
+	return l != nil && l.hasOnlyOne && joined.Before(s.created)
 }
 
 // IsEmpty reports whether no line is known.
-func (ls *Lines) IsEmpty() bool {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	return len(ls.byName) == 0
+func (s *schedule) IsEmpty() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.byName) == 0
 }
 
 // roomOf returns how many more messages of l may be taken. The caller holds mu.
-func (ls *Lines) roomOf(l *line) int {
-	limit := ls.perLine
+func (s *schedule) roomOf(l *line) int {
+	limit := s.perLine
 	if l.needsTrial() {
 		limit = 1
 	}
-	room := min(limit-l.taken, ls.inAll-ls.taken)
+	room := min(limit-l.taken, s.inAll-s.taken)
 	if l.slots != nil { // a taken message may not have its slot yet
-		room = min(room, l.slots.Size()-l.taken, l.slots.Free(ls.wake))
+		room = min(room, l.slots.Size()-l.taken, l.slots.Free(s.wake))
 	}
 	return room
 }
 
 // trialsLeft returns how many more open breakers may be tested now. The caller holds mu.
-func (ls *Lines) trialsLeft() int {
-	left := ls.maxTrials
-	for _, l := range ls.byName {
+func (s *schedule) trialsLeft() int {
+	left := s.maxTrials
+	for _, l := range s.byName {
 		if l.needsTrial() && l.taken > 0 {
 			left--
 		}
@@ -351,15 +305,15 @@ func (ls *Lines) trialsLeft() int {
 // While the breaker is open, the trials rotate between the oldest untried message, the newest one and a
 // tried one. With only tried messages, a poison message could keep the breaker open. With only untried ones,
 // each trial would begin another call, whose idempotency key may expire during the outage.
-func (l *line) beginTurn(limit int, now time.Time) Turn {
-	turn := Turn{Line: l.name, Limit: limit, IsTrial: l.needsTrial()}
+func (l *line) beginTurn(limit int, now time.Time) stored.Turn {
+	turn := stored.Turn{Line: l.name, Limit: limit, IsTrial: l.needsTrial()}
 	switch {
 	case l.needsTrial():
-		rotation := [...]First{OldestUntried, NewestUntried, Tried}
+		rotation := [...]stored.First{stored.OldestUntried, stored.NewestUntried, stored.Tried}
 		turn.First = rotation[l.trials%len(rotation)]
 		l.trials++
 	case l.refused && l.heldUntil.IsZero():
-		turn.First = OldestUntried
+		turn.First = stored.OldestUntried
 	}
 	l.refused = false
 	l.lastTurn, l.heldUntil, l.emptyUntil = now, time.Time{}, now.Add(retryDelay)

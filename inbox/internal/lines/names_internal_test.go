@@ -1,4 +1,4 @@
-package lines_test
+package lines
 
 import (
 	"testing"
@@ -8,18 +8,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/inbox/internal/lines"
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-func TestLines_Name(t *testing.T) {
+func TestSchedule_Name(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		ls := lines.New(4, 16, nil)
+		s := newSchedule(4, 16, nil)
 		join := func(b *breaker.Breaker, current string) string {
-			name, _ := ls.Name(b, current)
-			ls.Join(&result.Place{Line: name, Breaker: b})
+			name, _ := s.Name(b, current)
+			s.Join(&result.Place{Line: name, Breaker: b})
 			return name
 		}
 		newBreaker := func() *breaker.Breaker { return breaker.New("a", breaker.Config{}) }

@@ -1,4 +1,4 @@
-package lines_test
+package lines
 
 import (
 	"testing"
@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/semel-go/semel/inbox/internal/lines"
 )
 
 const tick = 100 * time.Millisecond
@@ -24,10 +22,10 @@ func lasts(holds func(ticks int) bool) time.Duration {
 func TestWindow_EndsAWaitThatStopsTheSource(t *testing.T) {
 	t.Parallel()
 
-	own, other := lines.Partition{Number: 1}, lines.Partition{Number: 2}
+	own, other := partition{Number: 1}, partition{Number: 2}
 	tests := []struct {
 		name        string
-		from        lines.Partition
+		from        partition
 		held        func(ticks int) int
 		maxInFlight int
 		want        time.Duration
@@ -43,15 +41,15 @@ func TestWindow_EndsAWaitThatStopsTheSource(t *testing.T) {
 			t.Parallel()
 
 			synctest.Test(t, func(t *testing.T) {
-				w := lines.NewWindow(tt.maxInFlight)
+				w := NewWindow(tt.maxInFlight)
 
 				waited := lasts(func(n int) bool {
-					w.Arrive(tt.from, tt.held(n))
-					return w.MayWait(own, true)
+					w.arrive(tt.from, tt.held(n))
+					return w.mayWait(own, true)
 				})
 
 				require.Equal(t, tt.want, waited)
-				require.True(t, w.MayWait(other, true))
+				require.True(t, w.mayWait(other, true))
 			})
 		})
 	}
@@ -64,10 +62,10 @@ func TestWindow_Relief(t *testing.T) {
 
 	synctest.Test(t, func(t *testing.T) {
 		for hasHealthy, seconds := range map[bool][]int{true: {20, 20}, false: {1, 2, 4, 8, 16, 20, 20}} {
-			w := lines.NewWindow(100)
+			w := NewWindow(100)
 			for _, want := range seconds {
-				require.Equal(t, 2*time.Second, lasts(func(int) bool { return w.MayWait(lines.Partition{}, hasHealthy) }))
-				require.Equal(t, time.Duration(want)*time.Second, lasts(func(int) bool { return !w.MayWait(lines.Partition{}, hasHealthy) }))
+				require.Equal(t, 2*time.Second, lasts(func(int) bool { return w.mayWait(partition{}, hasHealthy) }))
+				require.Equal(t, time.Duration(want)*time.Second, lasts(func(int) bool { return !w.mayWait(partition{}, hasHealthy) }))
 			}
 		}
 	})

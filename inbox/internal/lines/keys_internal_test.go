@@ -1,4 +1,4 @@
-package lines_test
+package lines
 
 import (
 	"testing"
@@ -6,15 +6,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/semel-go/semel/inbox/internal/lines"
 )
 
 type firstRows = map[int64]int64
 
-func read(ks *lines.Keys, first firstRows) { ks.EndRead(ks.BeginRead(), first) }
+func read(ks *heldKeys, first firstRows) { ks.EndRead(ks.BeginRead(), first) }
 
-func stateOf(ks *lines.Keys, hash int64) lines.KeyState {
+func stateOf(ks *heldKeys, hash int64) keyState {
 	state, _ := ks.State(hash)
 	return state
 }
@@ -24,7 +22,7 @@ func TestKeys_Advance(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		ks := lines.NewKeys()
+		ks := newHeldKeys()
 		ks.Add(1, "a")
 		ks.Add(2, "a")
 		ks.Add(3, "b")
@@ -45,7 +43,7 @@ func TestKeys_Advance(t *testing.T) {
 func TestKeys_JoinDuringARead(t *testing.T) {
 	t.Parallel()
 
-	ks := lines.NewKeys()
+	ks := newHeldKeys()
 	ks.Add(1, "a")
 	hashes := ks.BeginRead()
 	ks.Add(1, "a")
@@ -60,7 +58,7 @@ func TestKeys_Healthy(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		ks := lines.NewKeys()
+		ks := newHeldKeys()
 		ks.Add(1, "a")
 		ks.NoteHandled(2)
 		require.True(t, ks.HasHealthy())
@@ -88,7 +86,7 @@ func TestKeys_Passed(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		ks := lines.NewKeys()
+		ks := newHeldKeys()
 		ks.Add(1, "a")
 		ks.SetTaken(1, true)
 		for took, want := range map[time.Duration]time.Duration{tick: 3 * tick, time.Hour: time.Second} {
@@ -102,7 +100,7 @@ func TestKeys_Passed(t *testing.T) {
 func TestKeys_BeyondTheBound(t *testing.T) {
 	t.Parallel()
 
-	ks := lines.NewKeys()
+	ks := newHeldKeys()
 	for hash := range int64(100_000) {
 		ks.Add(hash, "a")
 	}

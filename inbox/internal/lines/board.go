@@ -1,0 +1,88 @@
+// Package lines has all rules for the messages that wait for a breaker or a rate limit (ADR 32). The stored
+// messages, or rows, that wait for one breaker form its line. In a turn, some rows of a line may run: to test
+// the dependency, or because it accepts calls again.
+//
+// A [Board] serves a consumer, [Turns] its poller, a [Window] one source, and a [Member] one message:
+//
+//  1. The policy plans a message's place in a line, an attempt stores it there, and [Member.End] notes that.
+//  2. Before each poll, [Turns.Take] leases the rows whose turn is due. They run as all stored messages do.
+//  3. While a line drains, [Member.StepsAside] lets new deliveries of its keys wait in memory instead of
+//     joining it, so that it becomes empty.
+//
+// The table has the messages. This package has only this process's view of them, because breakers and rate
+// limits belong to a process. A lost or wrong view costs time, but no message and no order: each claim looks
+// for an earlier message of its key in a line.
+package lines
+
+import (
+	"context"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/pace"
+)
+
+// Config configures a [Board].
+type Config struct {
+	Rows *stored.Table
+	DB   stored.DB
+
+	// These are the inbox's settings of the same names.
+	Workers, WorkAhead, MaxInFlightBytes int
+	Gates                                []*breaker.Breaker
+
+	// HeldInMemory reports that no message of this process joins a line.
+	HeldInMemory bool
+
+	// Ordered reports an ordering that is stricter than PerKey.
+	Ordered bool
+
+	// WakePoller must have capacity 1.
+	WakePoller chan<- struct{}
+
+	// OnJoin is called after a message has joined the line of a breaker.
+	OnJoin func(*breaker.Breaker)
+}
+
+// Board is this process's view of a consumer's lines and their keys. It is safe for concurrent use.
+type Board struct {
+	cfg      Config
+	schedule *schedule
+	keys     *heldKeys
+}
+
+// NewBoard returns a board without lines.
+func NewBoard(cfg Config) *Board {
+	return &Board{cfg: cfg, schedule: newSchedule(cfg.Workers, cfg.WorkAhead, cfg.WakePoller), keys: newHeldKeys()}
+}
+
+// HasLine reports whether messages wait for dependency in a line.
+func (b *Board) HasLine(dependency *breaker.Breaker) bool { return b.schedule.Has(dependency) }
+
+// WatchKeys regularly reads the first row of each key that waits in a line, until ctx ends. A change of
+// that row shows that the line advances, also through the work of other processes.
+//
+// It ignores errors, because the next poll reports them. Without a read, no line counts as advancing, so no
+// delivery waits.
+func (b *Board) WatchKeys(ctx context.Context) {
+	for pace.Sleep(b.keys.ReadDelay(), ctx.Done()) {
+		for b.keys.IsEmpty() {
+			select {
+			case <-b.keys.Added():
+			case <-ctx.Done():
+				return
+			}
+		}
+		hashes := b.keys.BeginRead()
+		if first, err := b.cfg.Rows.FirstRows(ctx, b.cfg.DB, hashes, b.cfg.Ordered); err == nil {
+			b.keys.EndRead(hashes, first)
+		}
+	}
+}
+
+func (b *Board) wakePoller() {
+	select {
+	case b.cfg.WakePoller <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,91 @@
+package lines
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/inbox/internal/stored"
+)
+
+// searchEvery is the time between two searches for the lines of other processes.
+const searchEvery = 2 * time.Second
+
+// Turns is a poller's view of the lines. It is safe for concurrent use, except that calls of [Turns.Take]
+// must not overlap.
+type Turns struct {
+	board *Board
+
+	// The search for the lines of other processes continues at the name searchFrom, not before nextSearch.
+	searchFrom string
+	nextSearch time.Time
+}
+
+// Turns returns the view of a new poller.
+func (b *Board) Turns() *Turns { return &Turns{board: b} }
+
+// IsEmpty reports whether no line is known.
+func (t *Turns) IsEmpty() bool { return t.board.schedule.IsEmpty() }
+
+// NextIn returns the time until the next turn is due, but at most longest.
+func (t *Turns) NextIn(longest time.Duration) time.Duration { return t.board.schedule.Wait(longest) }
+
+// Take leases at most n rows of the lines whose turn is due.
+func (t *Turns) Take(ctx context.Context, owner pgtype.UUID, terms stored.Terms, n int) ([]*stored.Row, error) {
+	if err := t.search(ctx); err != nil {
+		return nil, err
+	}
+	cfg, schedule := &t.board.cfg, t.board.schedule
+	turns, keys := schedule.Begin(n)
+	if len(turns)+len(keys) == 0 {
+		return nil, nil
+	}
+	rows, err := cfg.Rows.TakeTurns(ctx, cfg.DB, owner, terms, turns, keys, cfg.MaxInFlightBytes)
+	if err == nil { // after an error, End is not needed: Begin has already planned each line's next turn
+		schedule.End(turns)
+	}
+	return rows, err
+}
+
+// search reads some names of lines from the table, if that is due.
+func (t *Turns) search(ctx context.Context) error {
+	if time.Now().Before(t.nextSearch) {
+		return nil
+	}
+	cfg := &t.board.cfg
+	names, from, err := cfg.Rows.Lines(ctx, cfg.DB, t.searchFrom)
+	t.searchFrom, t.nextSearch = from, time.Now().Add(searchEvery)
+	t.board.schedule.Add(names...)
+	return err
+}
+
+// Hold notes that the poller holds a row, whether it is in a line or not.
+func (t *Turns) Hold(row *stored.Row) {
+	keys := t.board.keys
+	if row.Key.Valid && row.Line.Valid {
+		keys.Add(row.Key.Int64, row.Line.String)
+	}
+	if row.Key.Valid && !keys.IsEmpty() {
+		keys.SetTaken(row.Key.Int64, true)
+	}
+}
+
+// Release notes that the poller no longer holds a row. If the row was in a line, the next row of its key or
+// its line may now run, so Release wakes the poller.
+func (t *Turns) Release(row *stored.Row) {
+	b := t.board
+	if row.Key.Valid && !b.keys.IsEmpty() {
+		b.keys.SetTaken(row.Key.Int64, false)
+	}
+	if !row.Line.Valid {
+		return
+	}
+	if row.Key.Valid {
+		b.schedule.NoteKey(row.Key.Int64)
+	}
+	if row.InTurn {
+		b.schedule.Done(row.Line.String)
+	}
+	b.wakePoller()
+}
