@@ -118,7 +118,7 @@ func (in *Inbox) submit(ctx context.Context, inflights ...*inflight) []submitted
 	owners, entries := make([]submitted, len(inflights)), make([]*lanes.Entry, len(inflights))
 	for i, m := range inflights {
 		owners[i].of, entries[i] = s, &m.entry
-		m.owner, m.Context = &owners[i], ctx
+		m.owner, m.Context = &owners[i], m.withRequests(ctx)
 		m.joinRead() // see duplicate_shortcut.go
 
 		// A message that may join a batch gets its id and fingerprint now. Otherwise the batch would occupy its

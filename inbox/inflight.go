@@ -195,6 +195,10 @@ func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *d
 func (m *inflight) withRequests(ctx context.Context) context.Context {
 	r := &m.requests
 	r.Context, r.Lines, r.WasRefused = ctx, &m.line, m.Row != nil && m.Row.RefusedFor > 0
+	r.IsCallers = m.caller != policy.Source
+	if m.Row.HasShortLease() {
+		r.ShortLease = m
+	}
 	return r
 }
 

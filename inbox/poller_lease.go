@@ -14,7 +14,6 @@ import (
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/pace"
-	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 // By default a row's first lease is short, so that other pollers soon take over after a crash.
@@ -142,24 +141,14 @@ func (m *inflight) extendLease(ctx context.Context, action policy.Action) {
 	// With AttemptNow no retry waits: the engine goes on at once, for example to store the message with its count.
 	staysHere := action.Failed && action.Kind != policy.AttemptNow
 	if staysHere && m.Row.HasShortLease() {
-		m.in.extend(ctx, m.Row)
+		m.ExtendLease(ctx)
 	}
 }
 
-// withShortLease returns a context through which the ledger of calls can extend the row's short lease. The
-// ledger does so before a call that it could not safely repeat. The extension commits before the ledger
-// records the call, so a failover that keeps that record keeps the lease too.
-func (m *inflight) withShortLease(ctx context.Context) context.Context {
-	if !m.Row.HasShortLease() {
-		return ctx
-	}
+// ExtendLease implements [request.Lease]. The extension commits before the ledger records its call, so a
+// failover that keeps that record keeps the lease too.
+func (m *inflight) ExtendLease(ctx context.Context) (missing time.Duration) {
 	in, row := m.in, m.Row
-	return twopass.WithShortLease(ctx, func(ctx context.Context) time.Duration { return in.extend(ctx, row) })
-}
-
-// extend gives a row the full lease, and returns 0. If that fails, it returns the duration of the full
-// lease. The ledger must then itself keep other workers away for so long: see [twopass.ExtendLease].
-func (in *Inbox) extend(ctx context.Context, row *stored.Row) (missing time.Duration) {
 	timed, cancel := context.WithTimeout(ctx, in.cfg.LockTimeout)
 	defer cancel()
 	if err := in.rows.Extend(timed, in.watched.ForLeases(), row); err != nil {

@@ -48,13 +48,6 @@ func (m *inflight) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *han
 		timed, cancel := context.WithTimeoutCause(ctx, m.in.cfg.HandlerTimeout, ErrHandlerTimeout)
 		defer cancel()
 
-		// If a stored message has only a short lease, withShortLease lets a call to a provider extend that lease.
-		// Inside a transaction the call must not do so, because the extension would wait for that transaction's
-		// lock on the row.
-		if tx == nil {
-			timed = m.withShortLease(timed)
-		}
-
 		// A prepare step needs no connection, so the dispatcher may start another message meanwhile.
 		// Config.ID and Config.Fingerprint have no tx either, but they run before m.admitted is set.
 		if tx == nil && m.admitted {

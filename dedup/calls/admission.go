@@ -17,8 +17,10 @@ import (
 // finds that admission in the request's context, and calls Admit before each request.
 
 // admission decides how the requests of one run of a user's function wait for a slot or a rate limit.
-// It implements [request.Call].
+// It implements [request.Admission].
 type admission struct {
+	call request.Call
+
 	// repeatable allows stopping the function at its first request, so that its message can join a line.
 	repeatable bool
 
@@ -61,14 +63,14 @@ type admission struct {
 // has sent nothing.
 func (a *admission) run(ctx context.Context, f func(context.Context)) (limit request.Limit, stopped error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	a.cancel = cancel
+	a.cancel, a.call.Admission = cancel, a
 	defer func() {
 		cancel(nil)
 		limit, stopped = a.end()
 	}()
 	// A client without httpbreaker never calls Admit, so this trace notices its requests.
 	otherClients := &httptrace.ClientTrace{GetConn: func(string) { a.begin() }}
-	f(request.WithCall(httptrace.WithClientTrace(ctx, otherClients), a))
+	f(request.WithCall(httptrace.WithClientTrace(ctx, otherClients), &a.call))
 	return nil, nil // the deferred function sets the results
 }
 
@@ -91,7 +93,7 @@ func (a *admission) end() (request.Limit, error) {
 	return a.limit, a.stopped
 }
 
-// Admit implements [request.Call]. It returns nil when the request may be sent.
+// Admit implements [request.Admission]. It returns nil when the request may be sent.
 func (a *admission) Admit(ctx context.Context, s request.Slot, limit request.Limit) error {
 	a.mu.Lock()
 	if a.begun && a.stopped == nil {
@@ -173,12 +175,12 @@ func (a *admission) admitFirst(ctx context.Context, s request.Slot, limit reques
 	return held
 }
 
-// Refused implements [request.Call].
+// Refused implements [request.Admission].
 func (a *admission) Refused(limit request.Limit) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.limit = limit
 }
 
-// RefusalNeedsOperator implements [request.Call].
+// RefusalNeedsOperator implements [request.Admission].
 func (a *admission) RefusalNeedsOperator() bool { return a.needsOperator != nil && a.needsOperator() }

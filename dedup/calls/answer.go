@@ -73,7 +73,7 @@ func (t *try) changedNothing(err error) bool { return t.sentNothing(err) || t.re
 // sentNothing reports whether this attempt has sent nothing that may have taken effect. err describes only
 // the last request, so the earlier ones and a followed redirect are checked too.
 func (t *try) sentNothing(err error) bool {
-	if !isNotSent(err) || t.followed.Load() {
+	if !isNotSent(err) || t.admission.call.WasRedirected() {
 		return false
 	}
 	sent := t.wire.sent()
@@ -95,7 +95,7 @@ func (t *try) followsEffect() bool {
 // stored reply to an earlier request, or if err itself declares the outcome unknown.
 func (t *try) rejectedByRateLimit(err error) bool {
 	limited := request.Status(err) == statusTooManyRequests || request.IsRefusal(err)
-	onlyRequest := t.wire.sent().all <= 1 && !t.followed.Load()
+	onlyRequest := t.wire.sent().all <= 1 && !t.admission.call.WasRedirected()
 	contradicted := request.IsStoredReply(err) || errors.Is(err, handler.ErrCallUnknown)
 	return t.opts.RateLimitMeansNotDone && limited && onlyRequest && !contradicted
 }
@@ -113,7 +113,7 @@ func (t *try) isRepeat() bool { return t.unresolved() || t.resent() }
 
 // redirected reports whether the provider answered this attempt with a redirect.
 func (t *try) redirected(err error) bool {
-	return request.Status(err)/100 == 3 || t.followed.Load()
+	return request.Status(err)/100 == 3 || t.admission.call.WasRedirected()
 }
 
 // inconclusive is the outcome of an attempt that may have had an effect. The call stays [Started], and

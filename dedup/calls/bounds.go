@@ -1,7 +1,6 @@
 package calls
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -32,13 +31,13 @@ const (
 
 // boundRepeats replaces the outcome of a failed request when the call's free repeats are used up. The
 // message then becomes a dead letter for an operator.
-func (t *try) boundRepeats(callCtx context.Context) {
+func (t *try) boundRepeats() {
 	err := t.outcome.err
 	if t.call.Attempt < maxFreeAttempts || !isFreeRepeat(err) || t.changedNothing(err) {
 		return
 	}
 	limit := maxFailing
-	if handler.IsInFlight(err) || request.SuspectsStoredReply(callCtx, err) {
+	if handler.IsInFlight(err) || t.unresolved() && request.MayBeStoredReply(err) {
 		limit = maxSameAnswer
 	}
 	switch age := t.now.Sub(t.call.SentFirst); {

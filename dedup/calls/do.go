@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -58,14 +57,24 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 		}
 	}
 	if !t.opts.reliesOnKey() {
-		// Another worker could not repeat this call, so it must not take over early. ExtendLease prolongs
-		// the lease of a stored message. Where it cannot, it returns how long the call's lease must last
-		// instead.
-		t.lease = max(t.lease, twopass.ExtendLease(ctx))
+		// Another worker could not repeat this call, so it must not take over early.
+		t.lease = max(t.lease, extendMessageLease(ctx))
 	}
 	result, err := l.run(ctx, t, call)
 	// If the outcome is still open, markExpiry tells the inbox how long the key allows a repeat.
 	return result, t.markExpiry(err, l.cfg.Grace)
+}
+
+// extendMessageLease gives a stored message its full lease, and returns 0. Where that is impossible, it
+// returns the duration of the full lease, for which the call's own lease must then keep other workers away.
+func extendMessageLease(ctx context.Context) (missing time.Duration) {
+	if pass := twopass.Running(ctx); pass != nil {
+		return pass.MissingLease
+	}
+	if m := request.MessageOf(ctx); m != nil && m.ShortLease != nil {
+		return m.ShortLease.ExtendLease(ctx)
+	}
+	return 0
 }
 
 // run performs one try. It takes the lease on the call's row, which keeps other workers away. Then it
@@ -136,8 +145,8 @@ type try struct {
 	answered  bool
 	errorBody []byte
 
-	// followed reports that the caller's HTTP client followed a redirect in this try.
-	followed atomic.Bool
+	// admission is set once the try runs the call's function.
+	admission *admission
 
 	// held reports that the lease must still be released.
 	held bool
@@ -302,10 +311,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 		return
 	}
 
-	if t.unresolved() { // tell the breakers that a 500 may be the provider's stored answer to an earlier request
-		callCtx = request.WithRepeat(callCtx)
-	}
-	callCtx = request.WatchRedirects(callCtx, &t.followed)
+	t.admission = l.admissionOf(ctx, t)
 	t.wire.key = t.call.Key
 	var (
 		result []byte
@@ -313,7 +319,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	)
 	// The admission may stop the function at its first request, for example during a rate limit: see
 	// admission.go. stopped is then the reason, and nothing was sent.
-	limit, stopped := l.admissionOf(ctx, t).run(t.wire.watch(callCtx), func(ctx context.Context) {
+	limit, stopped := t.admission.run(t.wire.watch(callCtx), func(ctx context.Context) {
 		result, err = call(ctx, t.call.Key)
 	})
 	l.trace(ctx, AfterAnswer, t.call)
@@ -325,7 +331,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	default:
 		t.errorBody, t.answered = bodyOf(err)
 		l.classify(ctx, callCtx, t, err)
-		t.boundRepeats(callCtx) // gives up a call that was repeated too often without using the message's attempts
+		t.boundRepeats() // gives up a call that was repeated too often without using the message's attempts
 	}
 	// Let the next try wait for this rate limit before it commits an intent. A call that is Started
 	// already would gain nothing from that, and its next try must read the row for markExpiry.

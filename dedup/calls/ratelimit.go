@@ -70,6 +70,7 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
 	hasKeys := t.opts.KeyTTL > 0
 	a := &admission{repeatable: hasKeys || t.opts.RateLimitMeansNotDone}
+	a.call.IsRepeat = t.unresolved()
 	if hasKeys || t.opts.WasItDone != nil { // the ledger can resolve an unknown outcome
 		return a
 	}

@@ -3,6 +3,7 @@ package request
 import (
 	"context"
 	"sync/atomic"
+	"time"
 )
 
 // Message is the context of a message whose handling may send requests to a provider. The inbox and the
@@ -12,13 +13,27 @@ import (
 type Message struct {
 	context.Context //nolint:containedctx // this type is a context
 
+	// IsCallers reports that the message belongs to a call such as Process, and not to a source or the poller.
+	IsCallers bool
+
 	// WasRefused reports that a rate limit has refused the message before, perhaps in another process.
 	WasRefused bool
 
 	Lines Lines
 
+	// ShortLease is set for a stored message that has only a short lease.
+	ShortLease Lease
+
 	requests atomic.Int32 // the attempt's requests outside the ledger: see [Message.NoteRequest]
 	given    givenErrors  // the errors that the attempt's requests have got: see given.go
+}
+
+// Lease keeps other workers away from a stored message. With a short lease, another process can take over soon
+// after a crash. But it must not take over early during a call that it could not repeat.
+type Lease interface {
+	// ExtendLease gives the message its full lease, and returns 0. If that fails, it returns the duration of
+	// the full lease. It must not be called inside the handler's transaction, which locks the message's row.
+	ExtendLease(ctx context.Context) (missing time.Duration)
 }
 
 type messageKey struct{}

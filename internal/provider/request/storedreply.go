@@ -12,14 +12,6 @@ import (
 // 502, 503 and 504 usually come from a gateway, which stores nothing.
 const statusInternal = 500
 
-type repeatKey struct{}
-
-// WithRepeat marks the context of a repeat: a call under an idempotency key that the provider may
-// have seen before.
-func WithRepeat(ctx context.Context) context.Context {
-	return context.WithValue(ctx, repeatKey{}, true)
-}
-
 // IsStoredReply reports whether the provider marked err as a stored reply.
 func IsStoredReply(err error) bool {
 	var answer interface{ Replayed() bool }
@@ -29,7 +21,8 @@ func IsStoredReply(err error) bool {
 // SuspectsStoredReply reports whether err may be a stored reply without a mark:
 // status 500 in answer to a repeat.
 func SuspectsStoredReply(ctx context.Context, err error) bool {
-	return ctx.Value(repeatKey{}) != nil && MayBeStoredReply(err)
+	c := CallOf(ctx)
+	return c != nil && c.IsRepeat && MayBeStoredReply(err)
 }
 
 // MayBeStoredReply reports whether err has the status that a provider may store without a mark.

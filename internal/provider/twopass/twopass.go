@@ -54,7 +54,7 @@ type Pass struct {
 	PostponesCalls bool
 
 	// MissingLease is the duration of the full lease if the stored message has only a short one, and
-	// otherwise 0. See [ExtendLease].
+	// otherwise 0. The handler's transaction locks the message's row, so a call cannot extend that lease.
 	MissingLease time.Duration
 
 	mu       sync.Mutex // guards the fields below
