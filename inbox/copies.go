@@ -156,64 +156,23 @@ const maxHistories = 100_000
 // that the database does not have. Only the message that has the lock of an id uses its entry.
 type histories struct {
 	mu   sync.Mutex // guards byID
-	byID map[dedup.ID]keptHistory
+	byID map[dedup.ID]policy.Carried
 }
 
-// keptHistory is the part of a [policy.History] that outlasts one delivery.
-type keptHistory struct {
-	// stalls and claim are kept for a message that was returned unsettled to its source or caller.
-	// stalls counts repeats that used no attempt: see internal/policy/bounds.go. claim is set if an earlier
-	// handler may have committed its transaction itself, which the next attempt must check.
-	stalls policy.Stalls
-	claim  *result.Claim
-
-	// failures has the failed attempts of such a message. It is kept in two cases: the message has relapsed so
-	// often (see below) that it gets the blame for opening its breaker, or it holds up a serial consumer, which
-	// retries it in memory. Otherwise each delivery would count from 0, and the attempts would never run out.
-	failures result.Failures
-
-	// relapses counts how often the message's call has failed again after its breaker had closed. It is kept
-	// for unsettled and for stored messages.
-	relapses policy.Relapses
-
-	// failedCalls and attempts are kept for a stored message. If the breaker of those calls opens later, their
-	// failed attempts are refunded.
-	failedCalls []policy.FailedCall
-	attempts    int
-
-	// inLine reports that the message is stored to wait for a breaker. It keeps its stalls, as it
-	// would in memory.
-	inLine bool
-}
-
-// keep saves the history of a message that ends, if its next delivery needs it. There are three such cases:
-// the message is unsettled (outcome 0), it has joined a line, or it is stored for a retry after a failed
-// call.
+// keep saves the history of a message that ends, if its next delivery needs it.
 func (hs *histories) keep(m *inflight, outcome handler.Outcome) {
-	var kept keptHistory
+	kept, ok := policy.Carry(&m.history, outcome, m.keepsPlace())
+	if !ok || m.caller == policy.Store {
+		return
+	}
 	id := m.ID
-	hasFailedCall := m.history.Relapses != policy.Relapses{}
-	// A serial consumer retries a message in memory, so the database does not know its failed attempts.
-	failedInPlace := m.Failures.Attempts > 0 && m.keepsPlace()
-	switch h := &m.history; {
-	case m.caller == policy.Store:
-		return
-	case outcome == 0 && (h.Stalls != policy.Stalls{} || h.Plan.Claim != nil || hasFailedCall || failedInPlace):
-		id, kept = m.lockedID, keptHistory{stalls: h.Stalls, claim: h.Plan.Claim, relapses: h.Relapses}
-		if h.Relapses.Exceeded() || failedInPlace {
-			kept.failures = h.Failures
-		}
-	case outcome == handler.Stored && h.Plan.Place != nil && (h.Stalls != policy.Stalls{} || hasFailedCall):
-		kept = keptHistory{inLine: true, stalls: h.Stalls, failedCalls: h.FailedCalls, attempts: h.Failures.Attempts, relapses: h.Relapses}
-	case outcome == handler.Stored && hasFailedCall:
-		kept = keptHistory{failedCalls: h.FailedCalls, attempts: h.Failures.Attempts, relapses: h.Relapses}
-	default:
-		return
+	if outcome == 0 {
+		id = m.lockedID
 	}
 	hs.mu.Lock()
 	defer hs.mu.Unlock()
 	if hs.byID == nil {
-		hs.byID = make(map[dedup.ID]keptHistory)
+		hs.byID = make(map[dedup.ID]policy.Carried)
 	}
 	for other := range hs.byID { // makes room, if the map is full
 		if len(hs.byID) < maxHistories {
@@ -229,21 +188,11 @@ func (hs *histories) recall(m *inflight) {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()
 	kept, ok := hs.byID[m.ID]
-
-	// The history of a stored message must stay until the poller brings its row. A copy from the broker
-	// has the same id, but must not take it.
-	copyOfStored := (kept.attempts > 0 || kept.inLine) && m.Row == nil
-	if !ok || m.caller == policy.Store || copyOfStored {
+	if !ok || m.caller == policy.Store || kept.AwaitsRow() && m.Row == nil {
 		return
 	}
 	delete(hs.byID, m.ID)
-	m.history.Stalls, m.history.Plan.Claim, m.history.Relapses = kept.stalls, kept.claim, kept.relapses
-	if kept.failures.Attempts > m.Failures.Attempts {
-		m.history.Failures = kept.failures
-	}
-	if kept.attempts == m.Failures.Attempts { // otherwise another process had it meanwhile
-		m.history.FailedCalls = kept.failedCalls
-	}
+	m.history = kept.Resume(m.history)
 }
 
 // stalledSet holds the messages that stalled since the last handled one, up to [policy.ManyStalled]. A

@@ -18,8 +18,7 @@ import (
 )
 
 // This file decides what follows an error of the handler, of the engine's statements, or of COMMIT. Each
-// has one function here, and one column in the error table of docs/contributing/design.md. bounds.go has
-// the repeats that use no attempt.
+// has one function here, and one column in the error table of docs/contributing/design.md.
 //
 // The probe is the check whether the database accepts writes, and d.s.Available is its answer. d.repeat tries
 // again after an error that is not the message's fault, and d.rerun after a collision with another transaction.
