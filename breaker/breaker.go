@@ -54,7 +54,6 @@
 package breaker
 
 import (
-	"errors"
 	"sync"
 	"time"
 
@@ -141,12 +140,6 @@ type Breaker struct {
 	stats Stats
 }
 
-// Results reported to gobreaker for a call without an answer.
-var (
-	errFailed  = errors.New("failed")
-	errIgnored = errors.New("ignored")
-)
-
 // New returns a closed breaker. The name appears in errors, logs and [Stats].
 func New(name string, cfg Config) *Breaker {
 	now := time.Now()
@@ -154,15 +147,7 @@ func New(name string, cfg Config) *Breaker {
 		name: name, cfg: cfg.withDefaults(),
 		state: Closed, since: now, closedAt: now, changed: make(chan struct{}),
 	}
-	b.circuit = gobreaker.NewTwoStepCircuitBreaker[struct{}](gobreaker.Settings{
-		Name:    name,
-		Timeout: 1, // 1 ns, so gobreaker allows a trial at once, and notBefore decides when one starts
-		ReadyToTrip: func(c gobreaker.Counts) bool {
-			return b.refused || b.confirmed || c.ConsecutiveFailures >= b.cfg.Failures
-		},
-		IsExcluded:    func(err error) bool { return errors.Is(err, errIgnored) },
-		OnStateChange: func(_ string, from, to gobreaker.State) { b.transition(State(from.String()), State(to.String())) },
-	})
+	b.circuit = b.newCircuit()
 	return b
 }
 

@@ -2,8 +2,6 @@ package breaker
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/semel-go/semel/internal/provider/request"
@@ -37,29 +35,6 @@ func (b *Breaker) Start() (*Call, error) {
 	return call, err
 }
 
-// start admits or rejects a call. It is called with mu held.
-func (b *Breaker) start(now time.Time) (*Call, error) {
-	wait := b.retryIn(now)
-	if wait > 0 {
-		b.stats.Refused++
-		return nil, &OpenError{Breaker: b, RetryIn: wait}
-	}
-	report, err := b.circuit.Allow()
-	// gobreaker can still refuse if the clock has not advanced since it opened, because it compares times
-	// strictly.
-	if err != nil {
-		b.stats.Refused++
-		return nil, &OpenError{Breaker: b}
-	}
-	call := &Call{breaker: b, report: report, generation: b.generation, trial: b.state == HalfOpen, began: now}
-	b.stats.Calls++
-	if call.trial {
-		b.stats.Trials++
-		b.trial = call
-	}
-	return call, nil
-}
-
 // Allow admits a call whose result the caller classifies, or returns an error
 // that wraps [ErrOpen]. The caller must call done once, with false if the
 // dependency failed.
@@ -85,7 +60,7 @@ func (c *Call) Trial() bool { return c.trial }
 // err counted as a failure, and otherwise err.
 func (c *Call) Done(ctx context.Context, err error) error {
 	confirms := err != nil && c.noteOtherOutage(ctx, err)
-	verdict := c.classify(ctx, err, confirms)
+	verdict := judge(c.evidence(ctx, err, confirms), c.breaker.cfg.IsFailure)
 	c.end(verdict, err)
 	// Refused credentials count as a failure only while the breaker is open or half open.
 	if verdict == failed || verdict == refused && c.breaker.State() != Closed {
@@ -122,67 +97,19 @@ func (c *Call) Abort() {
 // fault. The call is not counted, and another trial may start.
 func (c *Call) Withdraw() { c.end(unknown, nil) }
 
-// verdict classifies the result of a call.
-type verdict int8
-
-const (
-	// unknown means that the call says nothing about the dependency.
-	unknown verdict = iota
-
-	// answered means that the dependency works.
-	answered
-
-	// failed means that the dependency does not work.
-	failed
-
-	// refused means that the dependency refused the credentials.
-	refused
-
-	// limited means that the dependency asks for a wait. That says nothing about its health.
-	limited
-)
-
-// classify decides what err says about the dependency. The first matching case applies. ctx is the
-// caller's context, and confirms is the result of [Call.noteOtherOutage].
-func (c *Call) classify(ctx context.Context, err error, confirms bool) verdict {
-	cfg := &c.breaker.cfg
-	switch ended := ctx.Err(); {
-	// This error only asks the inbox to run the message's handler a second time: see package twopass.
-	// The breaker judges that second run.
-	case errors.Is(err, twopass.ErrPending):
-		return unknown
-	case err == nil:
-		return answered
-	case errors.Is(ended, context.DeadlineExceeded):
-		// A call that had less time than Patience is no evidence against the dependency, unless it is the trial.
-		if c.trial || time.Since(c.began) >= cfg.Patience {
-			return failed
-		}
-		return unknown
-	case ended != nil, errors.Is(err, ErrOpen): // the caller has cancelled, or another breaker has rejected the call
-		return unknown
-	// As in the first case, but middleware has replaced ErrPending by another error. This case comes after
-	// the one for the deadline, because no second run follows an expired deadline.
-	case twopass.Asked(ctx):
-		return unknown
-	case request.IsStoredReply(err): // the provider works: it has resent the error that it stored for this idempotency key
-		return answered
-	case request.IsRefusal(err):
-		return limited
-	case isRefused(err):
-		return refused
-	case cfg.IsFailure == nil || cfg.IsFailure(err):
-		if request.SuspectsStoredReply(ctx, err) && c.breaker.State() == Closed && !confirms {
-			// This 500 answers a repeated call, so the provider may have stored it under the idempotency
-			// key. One key must not open the breaker for all others. The 500 does count if there is other
-			// evidence of an outage: the breaker is not closed, or another process has met that outage.
-			return unknown
-		}
-		return failed
-	case isNotSent(err):
-		return unknown
-	default:
-		return answered
+// evidence collects the facts on which the call is judged. ctx is the caller's context.
+func (c *Call) evidence(ctx context.Context, err error, confirms bool) evidence {
+	if err == nil {
+		return evidence{}
+	}
+	b := c.breaker
+	return evidence{
+		err:             err,
+		callerErr:       ctx.Err(),
+		hadTime:         c.trial || time.Since(c.began) >= b.cfg.Patience,
+		askedForStep:    twopass.Asked(ctx),
+		mayBeStored:     request.SuspectsStoredReply(ctx, err),
+		isOutageEvident: confirms || b.State() != Closed,
 	}
 }
 
@@ -196,82 +123,4 @@ func (c *Call) end(v verdict, err error) {
 		b.conclude(c, v, err)
 	}
 	b.unlockAndNotify()
-}
-
-// conclude applies the verdict of a call. It is called with mu held.
-func (b *Breaker) conclude(c *Call, v verdict, err error) {
-	if b.trial == c {
-		b.trial = nil
-	}
-	switch v {
-	case answered:
-		if c.generation == b.generation {
-			b.refusals = 0
-		}
-		if c.began.After(b.answered) {
-			b.answered = c.began
-		}
-		c.report(nil)
-
-	case failed:
-		b.fail(c, err)
-		// With confirmed set, the report below opens the breaker at once. A call that began in an earlier
-		// state of the breaker must not do that.
-		b.confirmed = c.confirms && c.generation == b.generation
-		c.report(errFailed)
-
-	case refused:
-		b.refuse(c, err)
-
-	default:
-		if v == limited {
-			b.stats.RateLimited++
-		}
-		c.report(errIgnored)
-		if c.trial { // the state stays half-open, so no transition tells the callers that another trial may start
-			b.announce()
-		}
-	}
-}
-
-// fail records a failure. It is called with mu held.
-func (b *Breaker) fail(c *Call, err error) {
-	b.stats.Failures++
-	b.stats.LastError = kind(err)
-	b.last = err
-	if c.trial {
-		b.failedTrials++
-	}
-}
-
-// refuse counts a credential refusal. If other failures opened the breaker, a
-// refused trial shows that the dependency is reachable again. It is called with
-// mu held.
-func (b *Breaker) refuse(c *Call, err error) {
-	b.stats.Denied++
-	b.stats.LastError = kind(ErrRefused)
-	if c.generation != b.generation { // the state has changed since the call began
-		return
-	}
-	b.refusals++
-
-	// The credentials count as wrong in three cases: there were enough refusals, refusals have opened the
-	// breaker already, or this one confirms the outage that another process met.
-	isCertain := b.refusals >= b.cfg.Refusals || b.refused || c.confirms
-	switch {
-	case isCertain && b.cfg.Refusals > 0: // with a negative setting, refusals never open the breaker
-		b.refused = true
-		b.last = fmt.Errorf("%w %d times in a row: %w", ErrRefused, b.refusals, err)
-		if c.confirms {
-			b.last = fmt.Errorf("%w for a message that another process has held: %w", ErrRefused, err)
-		}
-		if c.trial {
-			b.failedTrials++
-		}
-		c.report(errFailed)
-	case c.trial: // the dependency is reachable again, so the breaker closes
-		c.report(nil)
-	default:
-		c.report(errIgnored)
-	}
 }
