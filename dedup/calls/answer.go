@@ -127,21 +127,9 @@ func (t *try) inconclusive(callCtx context.Context, err error) outcome {
 
 // clarify asks the provider, or else an operator, after a final answer that leaves the
 // outcome of the call open. ifNotDone is the outcome if the provider answers No.
-//
-// t.before is the state of the call's row before this attempt. t.onRelease is the state that the ledger
-// writes when it releases the row.
 func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone outcome) {
-	if !t.resent() {
-		// The ledger may ask only after the call's deadline, the time until which a request may be running.
-		// This attempt has extended the deadline, but it has sent no second request and has its answer. So
-		// restore the earlier deadline. If each repeat extended it, the ledger would never ask.
-		t.onRelease.deadline = t.before.deadline
-		t.call.Deadline = t.before.deadline.Time
-	}
-
-	// If the question fails, ask falls back to the state in t.before. This attempt has sent a request, so
-	// that state must now be Started.
-	t.before = t.onRelease
+	t.isOver = !t.resent() // if the client has resent the request, the first one may still be running
+	t.call.Deadline = t.row().deadline.Time
 	switch {
 	case t.opts.WasItDone == nil:
 		t.outcome = t.unknown(reason)
@@ -161,9 +149,5 @@ func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone ou
 	}
 }
 
-// unresolved reports whether an earlier attempt under this key has an unknown outcome.
-// That is not so if no request was sent, if the call has failed for certain, or if WasItDone has just answered
-// No (notDone). An operator's decision to retry does not resolve that attempt.
-func (t *try) unresolved() bool {
-	return !t.before.neverSent() && t.before.state != Failed && !t.notDone
-}
+// unresolved reports whether an earlier try under this key has an unknown outcome.
+func (t *try) unresolved() bool { return t.before.isUnresolved() && !t.notDone }

@@ -30,14 +30,14 @@ func (l *Ledger) ask(ctx context.Context, t *try) (notDone bool) {
 		// Some errors, such as handler.InFlight, cost the message no attempt, so it could otherwise ask for ever.
 		t.outcome = t.unknown(fmt.Errorf("ask the provider: %w", err))
 	case err != nil: // the call keeps its state, so the next try asks again
-		t.outcome = outcome{state: t.before.state, err: fmt.Errorf("ask whether %s was done: %w", t.call.name(), err)}
+		t.outcome = outcome{state: t.row().state, err: fmt.Errorf("ask whether %s was done: %w", t.call.name(), err)}
 	case answer == Yes:
 		t.outcome = outcome{state: Done, result: result}
 	case answer == No:
 		t.notDone = true // the rest of this try treats the earlier requests as resolved: see [try.unresolved]
 		return true
 	case t.unsent(): // the answer is Unclear, but nothing was sent, so no operator is needed
-		t.outcome = outcome{state: t.before.state, err: handler.Unavailable(fmt.Errorf("ask whether %s was done before sending it: the provider's answer is unclear", t.call.name()))}
+		t.outcome = outcome{state: t.row().state, err: handler.Unavailable(fmt.Errorf("ask whether %s was done before sending it: the provider's answer is unclear", t.call.name()))}
 	default:
 		t.outcome = t.unknown(errors.New("the provider's answer is unclear"))
 	}

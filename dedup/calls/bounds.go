@@ -37,7 +37,7 @@ func (t *try) boundRepeats() {
 		return
 	}
 	limit := maxFailing
-	if handler.IsInFlight(err) || t.unresolved() && request.MayBeStoredReply(err) {
+	if handler.IsInFlight(err) || t.admission.call.IsRepeat && request.MayBeStoredReply(err) {
 		limit = maxSameAnswer
 	}
 	switch age := t.now.Sub(t.call.SentFirst); {
@@ -57,7 +57,7 @@ func (t *try) boundRepeats() {
 // a question that never reached the provider.
 func (t *try) askedTooLong(err error) bool {
 	overdue := !t.call.Deadline.IsZero() && t.now.Sub(t.call.Deadline) >= maxAsking
-	return overdue && t.unresolved() && isFreeRepeat(err) && !isNotSent(err)
+	return overdue && t.row().isUnresolved() && !t.notDone && isFreeRepeat(err) && !isNotSent(err)
 }
 
 // isFreeRepeat reports whether the engine may run the message again without counting an attempt, although

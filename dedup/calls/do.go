@@ -10,11 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgtype"
-
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/provider/twopass"
 	"github.com/semel-go/semel/internal/tables/keyhash"
@@ -85,7 +82,7 @@ func (l *Ledger) run(ctx context.Context, t *try, call Func) ([]byte, error) {
 	}
 	defer l.releaseIfHeld(ctx, t)
 	// The intent, the row in the state Started, commits first. So a crash cannot leave a call without a record.
-	if err := l.take(ctx, t); err != nil {
+	if err := l.acquire(ctx, t); err != nil {
 		return nil, err
 	}
 	if err := l.work(ctx, t, call); err != nil {
@@ -101,89 +98,6 @@ func (l *Ledger) warnInTransaction(ctx context.Context, c Call) {
 		l.cfg.Logger.WarnContext(ctx, "call is made inside a handler's transaction: move it to handler.Prepared",
 			slog.String("consumer", c.Consumer), slog.String("step", c.Step))
 	}
-}
-
-// try is the state of one invocation of Do.
-type try struct {
-	call       Call
-	opts       Options
-	consumerID int32
-	text       pgtype.Text // the producer's message id, as it is stored
-	keyHash    int64       // the hash of the message's key
-	owner      pgtype.UUID // a random id of this try, as the holder of the lease
-	epoch      int64       // grows each time that the lease is taken
-	lease      time.Duration
-
-	// began is read before the latest statement that sets the lease. So the lease outlasts began + lease.
-	began time.Time
-
-	// now is the database's time when the try asked for the lease.
-	now time.Time
-
-	// server is the database server that answered the latest statement on the call. The try waits for that
-	// server's synchronous standby, if it has one.
-	server durable.Server
-
-	// taken reports that the try got the lease, and fresh that it also inserted the row.
-	taken, fresh bool
-
-	// before is the state of the call before this attempt.
-	before rowState
-
-	// stored is the recorded result. It is used if the try did not get the lease.
-	stored stored
-
-	// lastError is the error of the last request, unless the outcome contains it already: see lasterror.go.
-	lastError string
-
-	// notDone reports that [Options.WasItDone] answered No in this try.
-	notDone bool
-
-	wire wire
-
-	// answered reports that the call's error holds an answer of the provider, and errorBody is its body.
-	answered  bool
-	errorBody []byte
-
-	// admission is set once the try runs the call's function.
-	admission *admission
-
-	// held reports that the lease must still be released.
-	held bool
-
-	// onRelease is written when the lease is released, unless the outcome overrides it.
-	onRelease rowState
-
-	outcome outcome
-}
-
-// rowState is the state of a call's row. The times keep their database type so
-// that they are written back unchanged.
-type rowState struct {
-	state     State
-	sentFirst pgtype.Timestamptz
-	deadline  pgtype.Timestamptz
-}
-
-// neverSent reports whether no request was sent under the current key.
-func (s rowState) neverSent() bool { return s.state == Ready && !s.sentFirst.Valid }
-
-// outcome is the end of a try: the state that [Ledger.settle] writes to the row, and the results of Do.
-type outcome struct {
-	state State
-
-	// result is set if state is Done. recorded reports that the ledger holds it already.
-	result   []byte
-	recorded bool
-
-	// err is the error for the caller.
-	err error
-
-	// reason is the error to record, without the name of the call. If it is nil, err is recorded.
-	reason error
-
-	// keepLease leaves the row as it is until its lease expires.
-	keepLease bool
 }
 
 func (l *Ledger) newTry(ctx context.Context, msg *handler.Message, step string, o Options) (*try, error) {
@@ -281,13 +195,10 @@ func (l *Ledger) notTaken(ctx context.Context, t *try) error {
 
 // intendAndSend commits the intent in an existing row, then makes the call.
 func (l *Ledger) intendAndSend(ctx context.Context, t *try, call Func) error {
-	ours, err := l.intend(ctx, t)
-	switch {
-	case err != nil:
+	if err := l.commitIntent(ctx, t); err != nil {
+		t.outcome = t.notSent(err)
+		t.held = !errors.Is(err, ErrInHand) // an expired lease, or that of another worker, needs no release
 		return err
-	case !ours: // the lease has expired, or another worker has taken it
-		t.held = false
-		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrInHand))
 	}
 	l.send(ctx, t, call)
 	return nil
@@ -345,22 +256,8 @@ func wallSince(began time.Time) time.Duration { return time.Now().Round(0).Sub(b
 
 // awaitDeadline makes the message wait until the provider may be asked.
 func (t *try) awaitDeadline() outcome {
-	return outcome{state: t.before.state, err: handler.InFlight(fmt.Errorf("%s: the last attempt may be in progress until %s: %w",
+	return outcome{state: t.row().state, err: handler.InFlight(fmt.Errorf("%s: the last attempt may be in progress until %s: %w",
 		t.call.name(), t.call.Deadline.UTC().Format(time.RFC3339), ErrInHand))}
-}
-
-// notSent leaves the call as it was before this attempt.
-func (t *try) notSent(err error) outcome {
-	t.onRelease = t.withoutIntent()
-	return outcome{state: t.onRelease.state, err: err}
-}
-
-// withoutIntent returns the state of the call if this attempt sends nothing.
-func (t *try) withoutIntent() rowState {
-	if t.before.state == Failed { // the try has begun a new generation, whose key was never sent
-		return rowState{state: Ready, deadline: t.before.deadline}
-	}
-	return t.before
 }
 
 // unknown returns the outcome of a call that an operator must resolve.

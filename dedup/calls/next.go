@@ -50,7 +50,8 @@ func (t *try) next(grace time.Duration) action {
 // In a state other than Ready or Failed, a zero SentFirst comes from a manual
 // edit of the row, and proves nothing.
 func (t *try) unsent() bool {
-	return t.call.SentFirst.IsZero() && (t.before.state == Ready || t.before.state == Failed)
+	state := t.row().state
+	return t.call.SentFirst.IsZero() && (state == Ready || state == Failed)
 }
 
 // remembered reports whether the provider will still know the key when the

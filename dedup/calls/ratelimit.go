@@ -84,7 +84,7 @@ func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
 // suspend takes the intent back, calls sleep, and commits the intent again. It runs inside the user's
 // function, before the first request. After an error, nothing may be sent.
 func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
-	began, intent := time.Now(), t.onRelease
+	began := time.Now()
 	if err := l.withdraw(ctx, t); err != nil {
 		// Stop here. The failed withdrawal could still reach the database later, and would undo a new intent.
 		return err
@@ -94,16 +94,11 @@ func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
 	sleep()
 
 	began = time.Now()
-	ours, err := l.intend(ctx, t)
+	err := l.commitIntent(ctx, t)
 	spent += time.Since(began)
 	switch {
 	case err != nil:
-		// onRelease is the state that the row gets when the ledger releases its lease, and intend may have set
-		// it to "not sent". But until the user's function has returned, a release must leave the call Started.
-		t.onRelease = intent
 		return err
-	case !ours:
-		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrInHand))
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case spent > t.opts.Timeout/4:

@@ -34,7 +34,7 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 	if e.state == Done {
 		return l.done(ctx, t)
 	}
-	s := t.onRelease // the values that the release of the lease writes to the row
+	s := t.row()
 	s.state = e.state
 	reason := cmp.Or(e.reason, e.err)
 	// If the outcome only makes the message wait, and has no reason of its own, there is no error of the
@@ -42,6 +42,7 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 	if handler.IsInFlight(e.err) && t.outcome.reason == nil {
 		reason = nil
 	}
+	t.held = false
 	ours, err := l.release(ctx, t, s, reason)
 	switch {
 	case err != nil && e.state == Unknown:
@@ -57,6 +58,13 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 		return nil, handler.InFlight(fmt.Errorf("%s: lease expired: %w", t.call.name(), ErrInHand))
 	}
 	return nil, e.err
+}
+
+// releaseIfHeld releases the lease after a panic or an early error.
+func (l *Ledger) releaseIfHeld(ctx context.Context, t *try) {
+	if t.held {
+		_, _ = l.release(ctx, t, t.row(), nil) // on failure the lease expires
+	}
 }
 
 // done stores the result of a call that the provider has performed.
@@ -85,6 +93,9 @@ func (l *Ledger) storeResult(ctx context.Context, t *try) (s stored, written boo
 		s, err = l.encodeOrDrop(ctx, t, time.Since(began) > l.cfg.Grace)
 		if err == nil {
 			written, err = l.finish(ctx, t, s)
+		}
+		if err == nil && written {
+			err = l.awaitStandby(context.WithoutCancel(ctx), t)
 		}
 		if err == nil || time.Since(began) > l.cfg.Grace {
 			return s, written, err

@@ -13,12 +13,12 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// This file has the statements with which a try changes the row of its call. A try is one invocation of
-// [Ledger.Do]. It takes a lease on the row, which keeps other workers away. Before a request it commits the
+// This file has the statements with which a try changes the row of its call. They decide nothing.
+//
+// A try takes a lease on the row, which keeps other workers away. Before a request it commits the
 // intent, the state [Started], so that a crash leaves evidence of the request. At the end it writes the
 // outcome and releases the lease.
 //
@@ -28,17 +28,35 @@ import (
 // maxError bounds the text of an error in the ledger, in bytes.
 const maxError = 2000
 
+var errLeaseLost = errors.New("the lease is lost")
+
 func newOwner() (pgtype.UUID, error) {
 	u := pgtype.UUID{Valid: true}
 	_, err := rand.Read(u.Bytes[:])
 	return u, err
 }
 
-// take acquires the lease of a call if it can, and loads the row into t.
-// The row is durable before the try acts on it, whichever process wrote it.
-func (l *Ledger) take(ctx context.Context, t *try) error {
-	l.trace(ctx, BeforeIntent, t.call)
+// found is the row of a call as the statement take returns it.
+type found struct {
+	// now is the database's time.
+	now time.Time
 
+	// taken reports that the statement has got the lease, with this epoch.
+	taken bool
+	epoch int64
+
+	// The fields below are zero, except for stored.settled, unless stored.found is set.
+	row                  rowState
+	generation, attempts int
+	key                  string
+	stored               stored
+}
+
+// isNew reports whether the statement has inserted the row.
+func (f found) isNew() bool { return f.taken && f.epoch == 1 }
+
+// take acquires the lease of a call if it can, and returns its row.
+func (l *Ledger) take(ctx context.Context, t *try) (found, error) {
 	// ends is the time until the attempt's deadline. With [Options.AskFirst], the try first asks the provider
 	// whether the call was done, and sends nothing yet. Then ends is NULL, and a new row records no intent.
 	var ends pgtype.Interval
@@ -52,73 +70,42 @@ func (l *Ledger) take(ctx context.Context, t *try) error {
 		epoch                pgtype.Int8
 		key                  pgtype.Text
 		now                  pgtype.Timestamptz
-		sentFirst, deadline  pgtype.Timestamptz
+		f                    found
 	)
 	args := []any{t.consumerID, t.call.MessageID, t.call.Step, t.text, t.owner, interval(t.lease), ends, t.call.Key, t.keyHash}
 	err := l.start(ctx, t, l.sql("take"), args,
-		&msgOutcome, pgscan.Time(&now), &taken, &state, &generation, &epoch, &attempts, &key, pgscan.Time(&sentFirst), pgscan.Time(&deadline),
-		pgscan.Bytes(&t.stored.result), &t.stored.codec, &t.stored.lost)
+		&msgOutcome, pgscan.Time(&now), &taken, &state, &generation, &epoch, &attempts, &key,
+		pgscan.Time(&f.row.sentFirst), pgscan.Time(&f.row.deadline), pgscan.Bytes(&f.stored.result), &f.stored.codec, &f.stored.lost)
 	if err != nil {
-		return handler.Outage(fmt.Errorf("take %s: %w", t.call.name(), err))
+		return found{}, handler.Outage(fmt.Errorf("take %s: %w", t.call.name(), err))
 	}
-	t.now = now.Time
 	if msgOutcome.Valid { // a stored message or a dead letter may still run, and so may still make calls
 		o := handler.Outcome(msgOutcome.Int16)
-		t.stored.settled = o != handler.Stored && o != handler.Dead
+		f.stored.settled = o != handler.Stored && o != handler.Dead
 	}
-	t.stored.found = state.Valid
-	if t.stored.found {
-		t.call.Generation, t.call.Attempt, t.call.Key = int(generation.Int32), int(attempts.Int32), key.String
-		t.call.SentFirst, t.call.Deadline = sentFirst.Time, deadline.Time
-		t.before = rowState{State(state.Int16), sentFirst, deadline}
-	}
-
-	// t.taken says that the try got the lease, and t.held that it must still release it. t.before is the call's
-	// state before this try. t.onRelease is the state that the release writes, unless an outcome replaces it.
-	t.epoch, t.taken, t.held = epoch.Int64, taken.Bool, taken.Bool
-	t.fresh = t.taken && t.epoch == 1                 // only a new row has epoch 1
-	t.lastError = t.lastErrorIn(t.stored.lost.String) // lost is the column error, which also holds a request's error
-	t.onRelease = t.before
-	if t.fresh && !t.opts.AskFirst {
-		t.before = rowState{state: Ready} // the new row has this try's intent already, but nothing was sent before it
-	}
-	switch {
-	case t.taken:
-		err = l.awaitStandbyInTime(ctx, t)
-	case t.before.state == Done: // in other states the message only waits
-		err = l.awaitStandby(ctx, t)
-	}
-	if err != nil { // nothing will be sent, so the release takes back the intent of a new row
-		t.onRelease = t.before
-	}
-	return err
+	f.now, f.taken, f.epoch, f.stored.found = now.Time, taken.Bool, epoch.Int64, state.Valid
+	f.row.state, f.generation, f.attempts, f.key = State(state.Int16), int(generation.Int32), int(attempts.Int32), key.String
+	return f, nil
 }
 
-// intend commits the intent in an existing row. It reports false if the lease
-// has expired or was taken over.
-func (l *Ledger) intend(ctx context.Context, t *try) (ours bool, err error) {
-	l.trace(ctx, BeforeIntent, t.call)
+// intend commits the intent in an existing row. It returns that row, and the number of its attempt. If the
+// lease has expired or was taken over, it returns errLeaseLost.
+func (l *Ledger) intend(ctx context.Context, t *try) (row rowState, attempt int, err error) {
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
-	var sentFirst, deadline pgtype.Timestamptz
 	args := []any{
 		t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
 		t.call.Generation, t.call.Key, interval(t.lease), interval(t.opts.Timeout + l.cfg.Grace),
 	}
-	err = l.begin(bounded, t, l.sql("intend"), args, &t.call.Attempt, pgscan.Time(&sentFirst), pgscan.Time(&deadline))
+	row.state = Started
+	err = l.begin(bounded, t, l.sql("intend"), args, &attempt, pgscan.Time(&row.sentFirst), pgscan.Time(&row.deadline))
 	switch {
 	case err == pgx.ErrNoRows: //nolint:errorlint // Scan returns it unwrapped
-		return false, nil
+		return rowState{}, 0, errLeaseLost
 	case err != nil:
-		return false, handler.Outage(fmt.Errorf("record intent of %s: %w", t.call.name(), err))
+		return rowState{}, 0, handler.Outage(fmt.Errorf("record intent of %s: %w", t.call.name(), err))
 	}
-	t.call.SentFirst, t.call.Deadline = sentFirst.Time, deadline.Time
-	t.onRelease = rowState{Started, sentFirst, deadline}
-	if err := l.awaitStandbyInTime(ctx, t); err != nil {
-		t.outcome = t.notSent(err)
-		return true, err
-	}
-	return true, nil
+	return row, attempt, nil
 }
 
 // withdraw takes the intent back and keeps the lease. It does not report a lost lease, because the next
@@ -165,7 +152,6 @@ func (l *Ledger) begin(ctx context.Context, t *try, sql string, args []any, targ
 // release writes s and releases the lease. A cause other than nil replaces the
 // recorded error. It reports false if the lease was already lost.
 func (l *Ledger) release(ctx context.Context, t *try, s rowState, cause error) (ours bool, err error) {
-	t.held = false
 	body := l.encodeErrorBody(ctx, t)
 	bounded, cancel := l.bounded(ctx)
 	defer cancel()
@@ -175,13 +161,6 @@ func (l *Ledger) release(ctx context.Context, t *try, s rowState, cause error) (
 		return false, handler.Outage(fmt.Errorf("release %s: %w", t.call.name(), err))
 	}
 	return tag.RowsAffected() == 1, nil
-}
-
-// releaseIfHeld releases the lease after a panic or an early error.
-func (l *Ledger) releaseIfHeld(ctx context.Context, t *try) {
-	if t.held {
-		_, _ = l.release(ctx, t, t.onRelease, nil) // on failure the lease expires
-	}
 }
 
 // finish writes the result of a successful call. It reports false if an
@@ -198,33 +177,7 @@ func (l *Ledger) finish(ctx context.Context, t *try, s stored) (written bool, er
 	case err != nil:
 		return false, handler.Outage(fmt.Errorf("write the result of %s: %w", t.call.name(), err))
 	}
-	return true, l.awaitStandby(context.WithoutCancel(ctx), t)
-}
-
-// awaitStandby returns nil once no failover can remove the call as the try has last seen it.
-//
-// With a synchronous standby, the ledger's statements commit locally and leave the wait to this
-// method. A statement that waited itself would time out while the standby is unavailable.
-// Its call would then stay started, and could need an operator although nothing was sent.
-func (l *Ledger) awaitStandby(ctx context.Context, t *try) error {
-	if err := l.barrier.Wait(ctx, t.server); err != nil {
-		return handler.Outage(fmt.Errorf("%s: %w", t.call.name(), err))
-	}
-	return nil
-}
-
-// awaitStandbyInTime is awaitStandby before a request. The row's deadline is fixed by then, so the
-// wait shortens the request's time. A request that then times out has an unknown outcome, which an operator
-// may have to resolve. So after a long wait, awaitStandbyInTime returns an error, and nothing is sent.
-func (l *Ledger) awaitStandbyInTime(ctx context.Context, t *try) error {
-	if err := l.awaitStandby(ctx, t); err != nil {
-		return err
-	}
-	if waited := time.Since(t.began); t.server.Standby && waited > t.opts.Timeout/4 {
-		return handler.Outage(fmt.Errorf("%s: %w: it took %s, more than a quarter of Options.Timeout",
-			t.call.name(), durable.ErrUnconfirmed, waited.Round(time.Millisecond)))
-	}
-	return nil
+	return true, nil
 }
 
 func interval(d time.Duration) pgtype.Interval {

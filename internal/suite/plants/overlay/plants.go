@@ -80,24 +80,24 @@ func plants() map[string]Plant {
 
 		"guard-lets-older-run": {{"dedup/guard.go", "return true, v.below, nil", "return false, v.below, nil"}},
 		"no-intent": {
-			{"dedup/calls/do.go", "type try struct {", "type try struct { tx Querier"},
-			{"dedup/calls/do.go", "if err := l.take(ctx, t);", `tx, err := l.pool.Begin(ctx)
+			{"dedup/calls/try.go", "type try struct {", "type try struct { tx Querier"},
+			{"dedup/calls/do.go", "if err := l.acquire(ctx, t);", `tx, err := l.pool.Begin(ctx)
 				if err != nil {
 					return nil, err
 				}
 				t.tx = tx
 				defer tx.Commit(context.WithoutCancel(ctx))
-				if err := l.take(ctx, t);`},
+				if err := l.acquire(ctx, t);`},
 			{"dedup/calls/do.go", "return l.settle(ctx, t)", "tx.Commit(context.WithoutCancel(ctx)); return l.settle(ctx, t)"},
 			{"dedup/calls/write.go", "conn, err := l.pool.Acquire(ctx)", `t.began = time.Now()
 				return t.tx.QueryRow(ctx, sql, args...).Scan(t.server.Targets(targets...)...)
 				conn, err := l.pool.Acquire(ctx)`},
 		},
-		"new-key-per-attempt": {{"dedup/calls/write.go", "t *try) (ours bool, err error) {", `t *try) (ours bool, err error) {
+		"new-key-per-attempt": {{"dedup/calls/write.go", "(row rowState, attempt int, err error) {", `(row rowState, attempt int, err error) {
 			if t.before.state != Failed {
 				t.call.Key += fmt.Sprint("-", t.call.Attempt)
 			}`}},
-		"refusal-after-unknown": {{"dedup/calls/answer.go", "return !t.before.neverSent() &&", "return false && !t.before.neverSent() &&"}},
+		"refusal-after-unknown": {{"dedup/calls/answer.go", "return t.before.isUnresolved() &&", "return false && t.before.isUnresolved() &&"}},
 		"asked-while-running":   {{"dedup/calls/next.go", "return now.Before(c.Deadline)", "return false"}},
 
 		"mark-before-confirm": {{"outbox/internal/relay/sender.go", "published := s.publisher.Publish(ctx, msgs)", `

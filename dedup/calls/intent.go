@@ -1,0 +1,86 @@
+package calls
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/postgres/durable"
+)
+
+// acquire takes the lease of a call if it can, and loads the row into t.
+// The row is durable before the try acts on it, whichever process wrote it.
+func (l *Ledger) acquire(ctx context.Context, t *try) error {
+	l.trace(ctx, BeforeIntent, t.call)
+	f, err := l.take(ctx, t)
+	if err != nil {
+		return err
+	}
+	t.load(f)
+	switch {
+	case t.taken:
+		err = l.awaitStandbyInTime(ctx, t)
+	case t.before.state == Done: // in other states the message only waits
+		err = l.awaitStandby(ctx, t)
+	}
+	if err != nil {
+		t.outcome = t.notSent(err)
+	}
+	return err
+}
+
+func (t *try) load(f found) {
+	t.now, t.epoch, t.stored, t.before = f.now, f.epoch, f.stored, f.row
+	t.taken, t.held, t.fresh = f.taken, f.taken, f.isNew()
+	if f.stored.found {
+		t.call.Generation, t.call.Attempt, t.call.Key = f.generation, f.attempts, f.key
+		t.call.SentFirst, t.call.Deadline = f.row.sentFirst.Time, f.row.deadline.Time
+	}
+	if t.fresh && !t.opts.AskFirst { // the new row has this try's intent already, and nothing was sent before it
+		t.before, t.intent = rowState{state: Ready}, f.row
+	}
+	t.lastError = t.lastErrorIn(f.stored.lost.String) // lost is the column error, which also holds a request's error
+}
+
+// commitIntent commits the intent in an existing row, and waits until it is durable. After an error, nothing
+// may be sent.
+func (l *Ledger) commitIntent(ctx context.Context, t *try) error {
+	l.trace(ctx, BeforeIntent, t.call)
+	row, attempt, err := l.intend(ctx, t)
+	if errors.Is(err, errLeaseLost) {
+		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrInHand))
+	}
+	if err != nil {
+		return err
+	}
+	t.intent, t.call.Attempt, t.call.SentFirst, t.call.Deadline = row, attempt, row.sentFirst.Time, row.deadline.Time
+	return l.awaitStandbyInTime(ctx, t)
+}
+
+// awaitStandby returns nil once no failover can remove the call as the try has last seen it.
+//
+// With a synchronous standby, the ledger's statements commit locally and leave the wait to this
+// method. A statement that waited itself would time out while the standby is unavailable.
+// Its call would then stay started, and could need an operator although nothing was sent.
+func (l *Ledger) awaitStandby(ctx context.Context, t *try) error {
+	if err := l.barrier.Wait(ctx, t.server); err != nil {
+		return handler.Outage(fmt.Errorf("%s: %w", t.call.name(), err))
+	}
+	return nil
+}
+
+// awaitStandbyInTime is awaitStandby before a request. The row's deadline is fixed by then, so the
+// wait shortens the request's time. A request that then times out has an unknown outcome, which an operator
+// may have to resolve. So after a long wait, awaitStandbyInTime returns an error, and nothing is sent.
+func (l *Ledger) awaitStandbyInTime(ctx context.Context, t *try) error {
+	if err := l.awaitStandby(ctx, t); err != nil {
+		return err
+	}
+	if waited := time.Since(t.began); t.server.Standby && waited > t.opts.Timeout/4 {
+		return handler.Outage(fmt.Errorf("%s: %w: it took %s, more than a quarter of Options.Timeout",
+			t.call.name(), durable.ErrUnconfirmed, waited.Round(time.Millisecond)))
+	}
+	return nil
+}
