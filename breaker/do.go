@@ -20,9 +20,12 @@ func (b *Breaker) Do(ctx context.Context, fn func(ctx context.Context) error) er
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if b.State() != Closed && request.LeavesTrial(ctx, b) {
+		return request.Give(ctx, &OpenError{Breaker: b})
+	}
 	call, err := b.Start()
 	if err != nil {
-		return request.Give(ctx, err) // returns err, and lets the inbox recognise it even if the caller keeps only its text
+		return request.Give(ctx, err)
 	}
 	defer call.Abort()
 	callCtx := ctx
@@ -31,5 +34,9 @@ func (b *Breaker) Do(ctx context.Context, fn func(ctx context.Context) error) er
 		callCtx, cancel = context.WithTimeoutCause(ctx, b.cfg.TrialTimeout, errHung)
 		defer cancel()
 	}
-	return call.Done(ctx, fn(callCtx))
+	err = call.Done(ctx, request.Run(callCtx, fn))
+	if Of(err) == b {
+		return request.Give(ctx, err)
+	}
+	return err
 }

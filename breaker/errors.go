@@ -101,10 +101,3 @@ func isRefused(err error) bool {
 	var r *refusedError
 	return errors.As(err, &r)
 }
-
-// isNotSent reports whether err states that the call did not reach the
-// dependency.
-func isNotSent(err error) bool {
-	var n interface{ NotSent() bool }
-	return errors.As(err, &n) && n.NotSent()
-}

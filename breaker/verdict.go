@@ -77,7 +77,7 @@ func judge(e evidence, isFailure func(error) bool) verdict {
 			return unknown
 		}
 		return failed
-	case isNotSent(err):
+	case request.IsNotSent(err):
 		return unknown
 	default:
 		return answered

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"runtime/debug"
 
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
@@ -35,6 +37,15 @@ func describe(err error) []string {
 		return append(dlq.Chain(err), string(exited.stack))
 	}
 	return dlq.Chain(err)
+}
+
+// restoreFlattened gives a handler's error its meaning back, if a client has formatted a request's error with %v.
+func (m *inflight) restoreFlattened(res result.Result) result.Result {
+	if res.Kind == result.HandlerFailed && breaker.Of(res.Err) == nil && !errors.As(res.Err, new(*PanicError)) {
+		// The original may come from the function of Breaker.Do. If its methods panic, the error stays flattened.
+		_ = recovered(func() { res.Err = safeToInspect(m.requests.Log.Restore(res.Err, handler.IsPermanent)) })
+	}
+	return res
 }
 
 // longestChain is the most errors that one error may wrap.

@@ -227,10 +227,9 @@ func (x *exchange) finish(err error) error {
 func (x *exchange) recordError(e *RequestError) error {
 	err := x.call.Done(x.caller.Context(), e)
 	if breaker.Of(err) == x.breaker {
-		// Give returns the error, and notes it so that the inbox can recognise it even by its text.
-		return request.Give(x.caller.Context(), handler.Unavailable(err))
+		err = handler.Unavailable(err)
 	}
-	return err
+	return request.Give(x.caller.Context(), err)
 }
 
 // describe adds the target to err. It substitutes errTimeout if the timeout

@@ -346,7 +346,7 @@ func TestRateLimit_AfterAnEarlierRequest(t *testing.T) {
 				require.Error(t, h.post(t.Context(), 0))
 				h.serve = answer(http.StatusOK)
 				sender := requestkit.Lines{HasLine: true}.Message(t.Context())
-				sender.NoteRequest()
+				sender.Log.NoteWritten(true)
 				ctx, cancel := context.WithTimeout(sender, tt.timeout)
 				defer cancel()
 

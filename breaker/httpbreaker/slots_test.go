@@ -44,7 +44,7 @@ func TestMaxConcurrent_Waits(t *testing.T) {
 				defer cancel()
 				sender := requestkit.Lines{HasLine: tt.hasLine}.Message(ctx)
 				if tt.hasSent {
-					sender.NoteRequest()
+					sender.Log.NoteWritten(true)
 				}
 				if tt.isSource {
 					ctx = sender

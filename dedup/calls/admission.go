@@ -2,16 +2,19 @@ package calls
 
 import (
 	"context"
+	"errors"
 	"net/http/httptrace"
 	"sync"
 
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
 // Package httpbreaker can hold a request back, during a provider's rate limit or until it has a slot: a
 // place under MaxConcurrent. The request can sleep, which occupies a worker. Or it fails, and its message
 // joins a line: the stored messages that wait for one breaker without a worker. The user's function then
-// runs again from its start, so only its first request may wait that way.
+// runs again from its start, so it may wait that way only while it has sent nothing but reads to other breakers.
 //
 // [Ledger.send] and [Ledger.ask] run the user's function through an admission. The transport of httpbreaker
 // finds that admission in the request's context, and calls Admit before each request.
@@ -20,8 +23,9 @@ import (
 // It implements [request.Admission].
 type admission struct {
 	call request.Call
+	wire wire
 
-	// repeatable allows stopping the function at its first request, so that its message can join a line.
+	// repeatable allows stopping the function before its first write, so that its message can join a line.
 	repeatable bool
 
 	// Before the function runs, the ledger commits the intent to send: the state [Started] in the call's row.
@@ -44,7 +48,7 @@ type admission struct {
 	// begun reports that a request may have been sent.
 	begun bool
 
-	// stopped is the reason why the function's context was cancelled at its first request.
+	// stopped is the reason why the function's context was cancelled at a request that was held back.
 	stopped error
 
 	// limit is the last rate limit that has held back the first request, or has refused any request.
@@ -59,19 +63,41 @@ type admission struct {
 	ended bool
 }
 
-// run calls f, and returns the last rate limit that f met, or nil. An error means that f was stopped and
-// has sent nothing.
-func (a *admission) run(ctx context.Context, f func(context.Context)) (limit request.Limit, stopped error) {
+// runResult is the end of a user's function.
+type runResult struct {
+	// err is its error, with the meaning that a %v may have removed.
+	err error
+
+	// stopped is the reason why the function was stopped before it had any effect, or nil.
+	stopped error
+
+	// limit is the last rate limit that it has met, or nil.
+	limit request.Limit
+}
+
+// run calls f with a context through which the admission sees its requests.
+func (a *admission) run(ctx context.Context, f func(context.Context) error) (r runResult) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	a.cancel, a.call.Admission = cancel, a
 	defer func() {
 		cancel(nil)
-		limit, stopped = a.end()
+		r.limit, r.stopped = a.end()
 	}()
 	// A client without httpbreaker never calls Admit, so this trace notices its requests.
-	otherClients := &httptrace.ClientTrace{GetConn: func(string) { a.begin() }}
-	f(request.WithCall(httptrace.WithClientTrace(ctx, otherClients), &a.call))
-	return nil, nil // the deferred function sets the results
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn:          func(string) { a.begin() },
+		WroteHeaderField: a.wire.noteHeader,
+		WroteHeaders:     func() { a.call.Log.NoteWritten(a.wire.endRequest()) },
+	})
+	r.err = f(request.WithCall(ctx, &a.call))
+	if breaker.Of(r.err) == nil {
+		r.err = a.call.Log.Restore(r.err, isFinal)
+	}
+	return r
+}
+
+func isFinal(err error) bool {
+	return handler.IsPermanent(err) || errors.Is(err, handler.ErrCallUnknown)
 }
 
 func (a *admission) begin() {
@@ -86,44 +112,67 @@ func (a *admission) end() (request.Limit, error) {
 	defer a.mu.Unlock()
 	a.ended = true
 	a.keep(nil)
-	if a.begun { // a request may have been sent, so the function does not count as stopped
+	a.begun = true // a goroutine that outlives the function must not touch the call's row
+	if a.call.Log.HasWrite() || a.reachedWork() {
 		return a.limit, nil
 	}
-	a.begun = true // a goroutine that outlives the function must not touch the call's row
 	return a.limit, a.stopped
 }
 
-// Admit implements [request.Admission]. It returns nil when the request may be sent.
-func (a *admission) Admit(ctx context.Context, s request.Slot, limit request.Limit) error {
+// Admit implements [request.Admission].
+func (a *admission) Admit(ctx context.Context, o *request.Outbound) error {
 	a.mu.Lock()
-	if a.begun && a.stopped == nil {
-		a.mu.Unlock()
-		return a.admitLater(ctx, s, limit)
-	}
-	defer a.mu.Unlock()
 	if a.stopped != nil {
+		defer a.mu.Unlock()
 		return a.stopped
 	}
-	return a.admitFirst(ctx, s, limit)
+	r := a.describe(ctx, o)
+	wait := request.Plan(r)
+	if wait.Slot == request.MustSend {
+		a.begun = true
+		a.mu.Unlock()
+		return a.admitWithoutStop(ctx, o, wait)
+	}
+	defer a.mu.Unlock()
+	return a.admitOrStop(ctx, o, wait, r.CanLeave)
 }
 
-// admitLater admits a request after the first. Such a request always sleeps and never joins a line.
-// To join, it would have to fail. An earlier request may have had an effect, so that failure would leave the
-// call's outcome unknown.
-func (a *admission) admitLater(ctx context.Context, s request.Slot, limit request.Limit) error {
+// describe records a request, and returns the facts for its wait. It is called with mu held.
+func (a *admission) describe(ctx context.Context, o *request.Outbound) request.Request {
+	b := o.Limit.Breaker()
+	wouldRepeat := o.Enter(&a.call.Log) || a.reachedWork()
+	r := request.Request{
+		From:     request.FirstOfCall,
+		CanLeave: a.repeatable && request.LinesOf(ctx).CanWait(b),
+		HasSent:  wouldRepeat || request.WouldRepeat(ctx, b),
+		IsBrief:  lacksSlot(ctx, o) || o.Limit.EndsSoon(ctx),
+	}
+	if a.begun || wouldRepeat {
+		r.From = request.LaterInCall
+	}
+	return r
+}
+
+// lacksSlot takes the request's slot if one is free.
+func lacksSlot(ctx context.Context, o *request.Outbound) bool {
+	return o.Slot.Take(ctx, request.NoWait) != nil
+}
+
+// admitWithoutStop lets a request sleep whose function must not be stopped any more.
+func (a *admission) admitWithoutStop(ctx context.Context, o *request.Outbound, wait request.Wait) error {
 	keep := func(s request.Slot) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.keep(s)
 	}
-	if s.Take(ctx, request.NoWait) != nil {
+	if lacksSlot(ctx, o) {
 		// Free the kept slot before waiting. Two calls that use two breakers could otherwise each hold the
 		// slot that the other one waits for.
 		keep(nil)
 	}
-	err := request.Plan(request.Request{From: request.LaterInCall, HasSent: true}).Await(ctx, s, limit)
+	err := wait.Await(ctx, o.Slot, o.Limit)
 	if err == nil {
-		keep(s)
+		keep(o.Slot)
 	}
 	return err
 }
@@ -139,19 +188,14 @@ func (a *admission) keep(s request.Slot) {
 	}
 }
 
-// admitFirst lets the function's first request pass, sleep or fail. It is called with mu held.
-func (a *admission) admitFirst(ctx context.Context, s request.Slot, limit request.Limit) error {
-	isFull := s.Take(ctx, request.NoWait) != nil
-	mayJoinLine := a.repeatable && request.LinesOf(ctx).CanWait(limit.Breaker())
-	wait := request.Plan(request.Request{
-		From: request.FirstOfCall, CanLeave: mayJoinLine, HasSent: request.HasSent(ctx), IsBrief: isFull || limit.EndsSoon(ctx),
-	})
+// admitOrStop lets a request pass, sleep or fail whose function has had no effect yet. It is called with mu held.
+func (a *admission) admitOrStop(ctx context.Context, o *request.Outbound, wait request.Wait, mayJoinLine bool) error {
 	var held error // why the request is still held back after its wait
-	sleep := func() { held = wait.Await(ctx, s, limit) }
+	sleep := func() { held = wait.Await(ctx, o.Slot, o.Limit) }
 	switch {
 	case wait.Limit == request.NoSleep, a.suspend == nil: // no crash during a sleep can need an operator
 		sleep()
-	case isFull, limit.Lasts(): // suspend costs two statements, so it runs only if the request must wait
+	case lacksSlot(ctx, o), o.Limit.Lasts(): // suspend costs two statements, so it runs only if the request must wait
 		a.stopped = a.suspend(sleep)
 	}
 
@@ -162,7 +206,7 @@ func (a *admission) admitFirst(ctx context.Context, s request.Slot, limit reques
 		a.stopped = held
 	}
 	if held != nil {
-		a.limit = limit
+		a.limit = o.Limit
 	}
 	if a.stopped != nil {
 		a.cancel(a.stopped) // a Func sends nothing after that, whichever client it uses
@@ -170,9 +214,18 @@ func (a *admission) admitFirst(ctx context.Context, s request.Slot, limit reques
 	}
 	a.begun = true
 	if held == nil {
-		a.keep(s)
+		a.keep(o.Slot)
 	}
 	return held
+}
+
+// reachedWork reports whether a request may have done the call's work, whatever its method: it has carried
+// the key, or the client has followed its redirect.
+func (a *admission) reachedWork() bool { return a.wire.counts().keyed > 0 || a.call.WasRedirected() }
+
+// sentOnlyOne reports whether the function's latest request is known to be its only one.
+func (a *admission) sentOnlyOne() bool {
+	return a.wire.counts().all <= 1 && !a.call.Log.FollowsWrite() && !a.call.WasRedirected()
 }
 
 // Refused implements [request.Admission].

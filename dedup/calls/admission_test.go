@@ -132,7 +132,7 @@ func TestRateLimit_TakenOverDuringSleep(t *testing.T) {
 	})
 
 	_, err := b.doWith(t, func(ctx context.Context, key string) ([]byte, error) {
-		if err := request.CallOf(ctx).Admit(ctx, noCap{}, takeOver); err != nil {
+		if err := request.CallOf(ctx).Admit(ctx, &request.Outbound{Slot: noCap{}, Limit: takeOver}); err != nil {
 			return nil, errReset
 		}
 		return b.provider.call(ctx, key)
@@ -218,7 +218,7 @@ func TestRateLimit_AfterARequestOutsideTheLedger(t *testing.T) {
 
 				b, send, o := setup(t), answering(t, retryAfter, "", 429, 200), calls.Options{Timeout: time.Minute}
 				sender := requestkit.Lines{HasLine: true}.Message(b.context(t.Context()))
-				sender.NoteRequest()
+				sender.Log.NoteWritten(true)
 				beginHold(t, send)
 				if heldBefore {
 					_ = b.doInLine(t, send, o)

@@ -71,23 +71,21 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 func (t *try) changedNothing(err error) bool { return t.sentNothing(err) || t.rejectedByRateLimit(err) }
 
 // sentNothing reports whether this attempt has sent nothing that may have taken effect. err describes only
-// the last request, so the earlier ones and a followed redirect are checked too.
+// the last request, so the earlier ones are checked too.
 func (t *try) sentNothing(err error) bool {
-	if !isNotSent(err) || t.admission.call.WasRedirected() {
-		return false
-	}
-	sent := t.wire.sent()
-	// If the provider has keys, a request without the key is taken for one that only prepares the call, such
-	// as that for a token. But a limit often holds a request back, so there the ledger takes no such risk.
-	writesCount := !t.opts.reliesOnKey() || errors.Is(err, request.ErrHeld)
-	return sent.keyed.n == 0 && (sent.writes.n == 0 || !writesCount)
+	call := &t.admission.call
+	// If the provider has keys, a write without the key is taken for one that only prepares the call, such
+	// as the request for a token. But a limit often holds a request back, so there the ledger takes no such risk.
+	writeCounts := !call.HasKey || errors.Is(err, request.ErrHeld)
+	mayHaveEffect := t.admission.reachedWork() || writeCounts && call.Log.HasWrite()
+	return request.IsNotSent(err) && !mayHaveEffect
 }
 
 // followsEffect reports whether a request of this attempt may have taken effect before the last one. A
 // refusal of that last request then does not show that the provider did nothing.
 func (t *try) followsEffect() bool {
-	sent := t.wire.sent()
-	return sent.keyed.beforeLast > 0 || sent.writes.beforeLast > 0 && !t.opts.reliesOnKey()
+	call := &t.admission.call
+	return t.admission.wire.counts().followsKeyed || !call.HasKey && call.Log.FollowsWrite()
 }
 
 // rejectedByRateLimit reports whether [Options.RateLimitMeansNotDone] applies to err. A rate limit proves
@@ -95,18 +93,12 @@ func (t *try) followsEffect() bool {
 // stored reply to an earlier request, or if err itself declares the outcome unknown.
 func (t *try) rejectedByRateLimit(err error) bool {
 	limited := request.Status(err) == statusTooManyRequests || request.IsRefusal(err)
-	onlyRequest := t.wire.sent().all <= 1 && !t.admission.call.WasRedirected()
 	contradicted := request.IsStoredReply(err) || errors.Is(err, handler.ErrCallUnknown)
-	return t.opts.RateLimitMeansNotDone && limited && onlyRequest && !contradicted
-}
-
-func isNotSent(err error) bool {
-	var unsent interface{ NotSent() bool }
-	return errors.As(err, &unsent) && unsent.NotSent()
+	return t.opts.RateLimitMeansNotDone && limited && t.admission.sentOnlyOne() && !contradicted
 }
 
 // resent reports whether the caller's HTTP client repeated the request within this attempt.
-func (t *try) resent() bool { return t.wire.sent().keyed.n > 1 }
+func (t *try) resent() bool { return t.admission.wire.counts().keyed > 1 }
 
 // isRepeat reports whether an earlier request under this key has an unknown outcome.
 func (t *try) isRepeat() bool { return t.unresolved() || t.resent() }

@@ -1,6 +1,7 @@
 package calls
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,14 +18,14 @@ func (l *Ledger) ask(ctx context.Context, t *try) (notDone bool) {
 	var (
 		result []byte
 		answer Answer
-		err    error
 	)
 	// WasItDone only reads, so a rate limit may stop it and let it run again later: see admission.go.
 	question := &admission{repeatable: true}
-	_, stopped := question.run(askCtx, func(ctx context.Context) { result, answer, err = t.opts.WasItDone(ctx, t.call) })
-	if stopped != nil { // the provider was not asked
-		err = stopped
-	}
+	r := question.run(askCtx, func(ctx context.Context) (err error) {
+		result, answer, err = t.opts.WasItDone(ctx, t.call)
+		return err
+	})
+	err := cmp.Or(r.stopped, r.err)
 	switch {
 	case err != nil && t.askedTooLong(err):
 		// Some errors, such as handler.InFlight, cost the message no attempt, so it could otherwise ask for ever.

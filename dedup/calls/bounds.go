@@ -57,7 +57,7 @@ func (t *try) boundRepeats() {
 // a question that never reached the provider.
 func (t *try) askedTooLong(err error) bool {
 	overdue := !t.call.Deadline.IsZero() && t.now.Sub(t.call.Deadline) >= maxAsking
-	return overdue && t.row().isUnresolved() && !t.notDone && isFreeRepeat(err) && !isNotSent(err)
+	return overdue && t.row().isUnresolved() && !t.notDone && isFreeRepeat(err) && !request.IsNotSent(err)
 }
 
 // isFreeRepeat reports whether the engine may run the message again without counting an attempt, although

@@ -223,31 +223,26 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	}
 
 	t.admission = l.admissionOf(ctx, t)
-	t.wire.key = t.call.Key
-	var (
-		result []byte
-		err    error
-	)
-	// The admission may stop the function at its first request, for example during a rate limit: see
-	// admission.go. stopped is then the reason, and nothing was sent.
-	limit, stopped := t.admission.run(t.wire.watch(callCtx), func(ctx context.Context) {
+	var result []byte
+	r := t.admission.run(callCtx, func(ctx context.Context) (err error) {
 		result, err = call(ctx, t.call.Key)
+		return err
 	})
 	l.trace(ctx, AfterAnswer, t.call)
 	switch {
-	case err == nil:
+	case r.err == nil:
 		t.outcome = outcome{state: Done, result: result}
-	case stopped != nil && !errors.Is(err, handler.ErrCallUnknown): // the function's own error may hide why it was stopped
-		t.outcome = t.notSent(stopped)
+	case r.stopped != nil && !errors.Is(r.err, handler.ErrCallUnknown): // the function's own error may hide why it was stopped
+		t.outcome = t.notSent(r.stopped)
 	default:
-		t.errorBody, t.answered = bodyOf(err)
-		l.classify(ctx, callCtx, t, err)
+		t.errorBody, t.answered = bodyOf(r.err)
+		l.classify(ctx, callCtx, t, r.err)
 		t.boundRepeats() // gives up a call that was repeated too often without using the message's attempts
 	}
 	// Let the next try wait for this rate limit before it commits an intent. A call that is Started
 	// already would gain nothing from that, and its next try must read the row for markExpiry.
-	if limit != nil && t.outcome.state == Ready {
-		l.limits.remember(t.call, limit)
+	if r.limit != nil && t.outcome.state == Ready {
+		l.limits.remember(t.call, r.limit)
 	}
 }
 

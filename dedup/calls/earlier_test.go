@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 )
@@ -87,4 +89,77 @@ func TestDo_EarlierRequest(t *testing.T) {
 			}))
 		})
 	}
+}
+
+// A call without keys passes two requests of an unknown protocol through Breaker.Do, and the second is rejected.
+// The first may have sent a mail, unless it has failed before it sent anything, or was only an HTTP lookup.
+func TestDo_EarlierWorkBehindABreaker(t *testing.T) {
+	t.Parallel()
+
+	send := sending(t, false)
+	tests := []struct {
+		name  string
+		first func(context.Context) error
+		opts  calls.Options
+		want  string
+	}{
+		{name: "Mail", first: func(context.Context) error { return nil }, opts: calls.Options{KeyTTL: -1}, want: "started"},
+		{name: "LostAnswer", first: func(context.Context) error { return errReset }, opts: calls.Options{KeyTTL: -1}, want: "started"},
+		{name: "NotSent", first: func(context.Context) error { return unsent{errReset} }, opts: calls.Options{KeyTTL: -1}, want: "ready"},
+		{name: "Lookup", first: func(ctx context.Context) error { send(ctx, "GET", ""); return nil }, opts: calls.Options{KeyTTL: -1}, want: "ready"},
+		{name: "TokenForAProviderWithKeys", first: func(context.Context) error { return nil }, want: "ready"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, closed, open := setup(t), breaker.New("first", breaker.Config{}), breaker.New("second", breaker.Config{OpenFor: 1})
+			defer holdOpen(open).Abort()
+
+			_, err := b.doWith(t, func(ctx context.Context, _ string) ([]byte, error) {
+				_ = closed.Do(ctx, tt.first)
+				return nil, open.Do(ctx, func(context.Context) error { return nil })
+			}, tt.opts)
+
+			require.ErrorIs(t, err, breaker.ErrOpen)
+			require.Equal(t, tt.want, b.row(t).State)
+		})
+	}
+}
+
+// The transport knows each request's method, also that of a DELETE without a body, which shows in no header.
+func TestDo_EarlierDelete(t *testing.T) {
+	t.Parallel()
+
+	b, server := setup(t), httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	client := httpbreaker.New(httpbreaker.Config{Base: server.Client().Transport}).Client()
+
+	_, err := b.doWith(t, func(ctx context.Context, _ string) ([]byte, error) {
+		req, _ := http.NewRequestWithContext(ctx, http.MethodDelete, server.URL, nil)
+		resp, err := client.Do(req)
+		require.NoError(t, err)
+		require.NoError(t, resp.Body.Close())
+		return nil, unsent{errReset}
+	}, calls.Options{KeyTTL: -1})
+
+	require.Error(t, err)
+	require.Equal(t, "started", b.row(t).State)
+}
+
+// A breaker rejects a request, and the function then sends its mail in a way that the ledger cannot see.
+// That error does not quote the rejection, so its outcome stays unknown.
+func TestDo_FallbackAfterARejection(t *testing.T) {
+	t.Parallel()
+
+	b, open := setup(t), breaker.New("first", breaker.Config{OpenFor: 1})
+	defer holdOpen(open).Abort()
+
+	_, err := b.doWith(t, func(ctx context.Context, _ string) ([]byte, error) {
+		_ = open.Do(ctx, func(context.Context) error { return nil })
+		return nil, errReset
+	}, calls.Options{KeyTTL: -1})
+
+	require.ErrorIs(t, err, errReset)
+	require.Equal(t, "started", b.row(t).State)
 }

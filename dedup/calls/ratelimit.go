@@ -55,12 +55,14 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 	if limit == nil {
 		return nil
 	}
-	r := request.Request{From: request.Handler, CanLeave: request.LinesOf(ctx).CanWait(limit.Breaker()), HasSent: request.HasSent(ctx)}
+	b := limit.Breaker()
+	r := request.Request{From: request.Handler, CanLeave: request.LinesOf(ctx).CanWait(b), HasSent: request.WouldRepeat(ctx, b)}
 	err := limit.Wait(ctx, request.Plan(r).Limit)
 	if err != nil {
 		k.remember(c, limit)
+		return request.Give(ctx, err)
 	}
-	return request.Give(ctx, err) // returns err, and lets the inbox recognise it even by its text
+	return nil
 }
 
 // admissionOf returns the rules by which the requests of t wait: see admission.go.
@@ -70,13 +72,13 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
 	hasKeys := t.opts.KeyTTL > 0
 	a := &admission{repeatable: hasKeys || t.opts.RateLimitMeansNotDone}
-	a.call.IsRepeat = t.unresolved()
+	a.call.HasKey, a.call.IsRepeat, a.wire.key = t.opts.reliesOnKey(), t.unresolved(), t.call.Key
 	if hasKeys || t.opts.WasItDone != nil { // the ledger can resolve an unknown outcome
 		return a
 	}
 	// A 429 proves that the call had no effect only with RateLimitMeansNotDone, and only if no earlier request
 	// was sent.
-	a.needsOperator = func() bool { return !t.opts.RateLimitMeansNotDone || t.wire.sent().all > 1 }
+	a.needsOperator = func() bool { return !t.opts.RateLimitMeansNotDone || !a.sentOnlyOne() }
 	a.suspend = func(sleep func()) error { return l.suspend(ctx, t, sleep) }
 	return a
 }

@@ -48,8 +48,6 @@ type try struct {
 	// notDone reports that [Options.WasItDone] answered No in this try.
 	notDone bool
 
-	wire wire
-
 	// answered reports that the call's error holds an answer of the provider, and errorBody is its body.
 	answered  bool
 	errorBody []byte

@@ -1,64 +1,44 @@
 package calls
 
 import (
-	"context"
-	"net/http/httptrace"
 	"slices"
+	"strings"
 	"sync"
 )
 
-// wire watches the HTTP requests of one run of a user's function, whichever client of net/http sends them.
-// The function's error describes only its last request, and an earlier one may have had an effect.
-// It is safe for concurrent use.
+// wire reads the headers that any client of net/http writes for a user's function. net/http and provider SDKs
+// resend a request after a lost answer, and return only the last error. It is safe for concurrent use.
 type wire struct {
-	key string // the call's idempotency key
+	// key is the call's idempotency key, or empty for a question to the provider.
+	key string
 
-	mu sync.Mutex // guards the fields below
+	mu   sync.Mutex // guards the fields below
+	seen wireCounts
 
-	// all counts the requests whose headers were written. keyed counts those with the key in a header, and
-	// writes those that may change something at the provider.
-	all           int
-	keyed, writes tally
+	// isKeyed and isWrite describe the request whose headers are being written.
+	isKeyed, isWrite bool
 }
 
-// tally counts the requests of one kind.
-type tally struct {
-	n int
+type wireCounts struct {
+	// all counts the requests, and keyed those in which a header's whole value is the key.
+	all, keyed int
 
-	// beforeLast is n without the latest request of any kind.
-	beforeLast int
+	// followsKeyed reports that a further request has followed a keyed one.
+	followsKeyed bool
 
-	// isNext reports that a header has shown the request in progress to be of this kind.
-	isNext bool
-}
-
-func (t *tally) endRequest() {
-	t.beforeLast = t.n
-	if t.isNext {
-		t.n++
-	}
-	t.isNext = false
-}
-
-// sent is a snapshot of a [wire].
-type sent struct {
-	all           int
-	keyed, writes tally
-}
-
-// watch returns a context whose requests w counts.
-func (w *wire) watch(ctx context.Context) context.Context {
-	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaderField: w.noteHeader, WroteHeaders: w.noteRequest})
+	// mentionsKey reports that the key has occurred anywhere in a header's value.
+	mentionsKey bool
 }
 
 func (w *wire) noteHeader(name string, values []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if slices.Contains(values, w.key) || slices.Contains(values, `"`+w.key+`"`) {
-		w.keyed.isNext = true
-	}
-	if announcesWrite(name, values) {
-		w.writes.isNext = true
+	w.isWrite = w.isWrite || announcesWrite(name, values)
+	for _, value := range values {
+		if w.key != "" && strings.Contains(value, w.key) {
+			w.seen.mentionsKey = true
+			w.isKeyed = w.isKeyed || value == w.key || value == `"`+w.key+`"`
+		}
 	}
 }
 
@@ -71,16 +51,22 @@ func announcesWrite(name string, values []string) bool {
 	return name == "Content-Length" || name == "Transfer-Encoding"
 }
 
-func (w *wire) noteRequest() {
+// endRequest counts the request whose headers are complete, and reports whether it is a write.
+func (w *wire) endRequest() (isWrite bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.all++
-	w.keyed.endRequest()
-	w.writes.endRequest()
+	w.seen.all++
+	w.seen.followsKeyed = w.seen.keyed > 0
+	if w.isKeyed {
+		w.seen.keyed++
+	}
+	isWrite = w.isWrite
+	w.isKeyed, w.isWrite = false, false
+	return isWrite
 }
 
-func (w *wire) sent() sent {
+func (w *wire) counts() wireCounts {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return sent{all: w.all, keyed: w.keyed, writes: w.writes}
+	return w.seen
 }

@@ -10,6 +10,11 @@ import (
 type Call struct {
 	Admission
 
+	Log Log
+
+	// HasKey reports that the ledger may repeat the call under its idempotency key.
+	HasKey bool
+
 	// IsRepeat reports that the provider may have seen the call's idempotency key before.
 	IsRepeat bool
 
@@ -18,9 +23,8 @@ type Call struct {
 
 // Admission is the ledger's part in the requests of a call. It must be safe for concurrent use.
 type Admission interface {
-	// Admit waits for the end of the limit and for s, the request's place under the breaker's cap on concurrent
-	// requests. After an error, the request must not be sent.
-	Admit(ctx context.Context, s Slot, limit Limit) error
+	// Admit is [Outbound.Admit] for a request of the call.
+	Admit(ctx context.Context, o *Outbound) error
 
 	// Refused reports that the host has asked for a wait.
 	Refused(limit Limit)

@@ -1,11 +1,9 @@
-// Package request marks the errors of a provider's rate limit. Package httpbreaker sets
-// the marks. The breakers, the ledger of calls and the inbox read them without importing net/http.
-//
-// Through a request's context, these packages also agree on how a request waits that cannot be sent yet.
-// It can sleep in its worker, or fail so that its message waits in the inbox.
 package request
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 // ErrHeld is wrapped by the error of a request that was not sent, because its host has asked for a wait.
 var ErrHeld = errors.New("the host limits the rate")
@@ -20,3 +18,31 @@ type refusalError struct{ err error }
 
 func (e *refusalError) Error() string { return e.err.Error() }
 func (e *refusalError) Unwrap() error { return e.err }
+
+// Expiring marks the error of a call that must be repeated within left. After that the provider
+// may have forgotten its idempotency key, and the call may need an operator. The ledger sets this
+// mark, so that the inbox can keep the message ahead of a backlog.
+func Expiring(err error, left time.Duration) error { return &expiringError{err, left} }
+
+// ExpiresIn returns the time that was given to [Expiring].
+func ExpiresIn(err error) (left time.Duration, ok bool) {
+	e, ok := errors.AsType[*expiringError](err)
+	if !ok {
+		return 0, false
+	}
+	return e.left, true
+}
+
+type expiringError struct {
+	err  error
+	left time.Duration
+}
+
+func (e *expiringError) Error() string { return e.err.Error() }
+func (e *expiringError) Unwrap() error { return e.err }
+
+// IsNotSent reports whether err states that its request has not reached the provider.
+func IsNotSent(err error) bool {
+	var unsent interface{ NotSent() bool }
+	return errors.As(err, &unsent) && unsent.NotSent()
+}

@@ -2,7 +2,6 @@ package request
 
 import (
 	"context"
-	"errors"
 	"time"
 )
 
@@ -15,7 +14,10 @@ const SharedName = "(others)"
 
 // Breaker stands for a *breaker.Breaker. This package cannot name that type, because package breaker
 // imports this one.
-type Breaker interface{ Name() string }
+type Breaker interface {
+	Name() string
+	RetryIn() time.Duration
+}
 
 // Lines is the relation of one message to the lines of its inbox. It is safe for concurrent use.
 type Lines interface {
@@ -40,30 +42,13 @@ func LinesOf(ctx context.Context) Lines {
 	return noLines{}
 }
 
+// LeavesTrial reports whether b, which is not closed, must reject a call of ctx although its trial is due.
+func LeavesTrial(ctx context.Context, b Breaker) bool {
+	return b.RetryIn() == 0 && LinesOf(ctx).LeavesTrial(b)
+}
+
 type noLines struct{}
 
 func (noLines) CanWait(Breaker) bool                   { return false }
 func (noLines) LeavesTrial(Breaker) bool               { return false }
 func (noLines) HeldElsewhere(Breaker, error) time.Time { return time.Time{} }
-
-// Expiring marks the error of a call that must be repeated within left. After that the provider
-// may have forgotten its idempotency key, and the call may need an operator. The ledger sets this
-// mark, so that the inbox can keep the message ahead of a backlog.
-func Expiring(err error, left time.Duration) error { return &expiringError{err, left} }
-
-// ExpiresIn returns the time that was given to [Expiring].
-func ExpiresIn(err error) (left time.Duration, ok bool) {
-	e, ok := errors.AsType[*expiringError](err)
-	if !ok {
-		return 0, false
-	}
-	return e.left, true
-}
-
-type expiringError struct {
-	err  error
-	left time.Duration
-}
-
-func (e *expiringError) Error() string { return e.err.Error() }
-func (e *expiringError) Unwrap() error { return e.err }

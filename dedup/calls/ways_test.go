@@ -1,0 +1,128 @@
+package calls_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/internal/testkit/services"
+)
+
+// exception is a reason for which some ways to call a provider must have another verdict than the others.
+type exception struct {
+	why     string
+	applies func(way) bool
+	want    verdict
+}
+
+func withDo(want verdict) *exception {
+	return &exception{
+		why:     "only the transport knows a rate limit; for Breaker.Do, a 429 is a failure",
+		applies: func(w way) bool { return w.usesDo },
+		want:    want,
+	}
+}
+
+func flattened(want verdict) *exception {
+	return &exception{
+		why:     "%v hides that the error is permanent, and Semel gives up no message because of a text",
+		applies: func(w way) bool { return w.flattens },
+		want:    want,
+	}
+}
+
+// The last request of a call meets a fault four times, or an open breaker once. The provider's invoices, the
+// attempts and the dead letter are the same over HTTP and Breaker.Do, with %w and %v, and from a source and Process.
+func TestWays_SameResult(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	var (
+		// The message waits for free, or it uses an attempt for each fault because its breaker stays closed.
+		waits   = verdict{invoices: 1}
+		retries = verdict{invoices: 1, attempts: faultyRequests}
+
+		// The provider has refused the work, and the replay does it.
+		refused = verdict{invoices: 1, attempts: 1, letter: dlq.Permanent}
+	)
+	// The attempt that finds the unknown outcome counts. So does the one before it, unless that was a wait.
+	unknown := func(invoices, attempts int) verdict { return verdict{invoices, attempts, dlq.CallUnknown} }
+	const keys, noKeys = true, false
+	tests := []struct {
+		hasKeys  bool
+		requests string
+		fault    fault
+		want     verdict
+		except   *exception
+	}{
+		{keys, "POST", refusedConnection, waits, nil},
+		{keys, "POST", openBreaker, waits, nil},
+		{keys, "POST", 429, waits, nil},
+		{keys, "POST", 500, retries, nil}, // a 500 to a repeat may be a stored reply, and opens no breaker
+		{keys, "POST", 401, refused, flattened(retries)},
+		{keys, "POST", lostAnswer, waits, nil},
+
+		// The answer to the first request keeps the breaker closed.
+		{keys, "GET POST", refusedConnection, retries, nil},
+		{keys, "GET POST", openBreaker, waits, nil},
+		{keys, "GET POST", 429, waits, withDo(retries)},
+		{keys, "GET POST", 500, retries, nil},
+		{keys, "GET POST", 401, refused, flattened(retries)},
+		{keys, "GET POST", lostAnswer, retries, nil},
+
+		{keys, "POST GET", refusedConnection, retries, nil},
+		{keys, "POST GET", openBreaker, waits, nil},
+		{keys, "POST GET", 429, waits, withDo(retries)},
+		{keys, "POST GET", 500, retries, nil},
+		{keys, "POST GET", 401, unknown(1, 1), flattened(retries)},
+		{keys, "POST GET", lostAnswer, retries, nil},
+
+		{noKeys, "POST", refusedConnection, waits, nil},
+		{noKeys, "POST", openBreaker, waits, nil},
+		{noKeys, "POST", 429, unknown(0, 1), withDo(unknown(0, 2))},
+		{noKeys, "POST", 500, unknown(0, 2), nil},
+		{noKeys, "POST", 401, refused, flattened(unknown(0, 2))},
+		{noKeys, "POST", lostAnswer, unknown(1, 2), nil},
+
+		{noKeys, "GET POST", refusedConnection, retries, nil},
+		{noKeys, "GET POST", openBreaker, waits, nil},
+		{noKeys, "GET POST", 429, unknown(0, 1), withDo(unknown(0, 2))},
+		{noKeys, "GET POST", 500, unknown(0, 2), nil},
+		{noKeys, "GET POST", 401, refused, flattened(unknown(0, 2))},
+		{noKeys, "GET POST", lostAnswer, unknown(1, 2), nil},
+
+		{noKeys, "POST GET", refusedConnection, unknown(1, 2), nil},
+		{noKeys, "POST GET", openBreaker, unknown(1, 1), nil},
+		{noKeys, "POST GET", 429, unknown(1, 1), withDo(unknown(1, 2))},
+		{noKeys, "POST GET", 500, unknown(1, 2), nil},
+		{noKeys, "POST GET", 401, unknown(1, 1), flattened(unknown(1, 2))},
+		{noKeys, "POST GET", lostAnswer, unknown(1, 2), nil},
+	}
+	for _, tt := range tests {
+		t.Run(fmt.Sprintf("Keys=%t/%s/%s", tt.hasKeys, tt.requests, tt.fault), func(t *testing.T) {
+			t.Parallel()
+
+			b := inboxkit.Setup(t)
+			for _, w := range allWays() {
+				t.Run(w.String(), func(t *testing.T) { // one at a time, because they share a pool
+					want, why := tt.want, ""
+					if tt.except != nil && tt.except.applies(w) {
+						want, why = tt.except.want, tt.except.why
+					}
+
+					got := newInvoicer(t, w, tt.fault, strings.Fields(tt.requests)).play(t, b, tt.hasKeys)
+
+					// Breaker.Do counts a 401 as a failure. An attempt that then meets the open breaker is free.
+					if w.usesDo && w.flattens && tt.fault == 401 && tt.requests == "POST" && tt.hasKeys {
+						got.attempts = max(got.attempts, want.attempts)
+					}
+					require.Equal(t, want, got, why)
+				})
+			}
+		})
+	}
+}

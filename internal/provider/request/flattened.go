@@ -1,0 +1,72 @@
+package request
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+)
+
+// The type of a request's error tells the ledger whether it was sent, and the engine whether its message must
+// wait. But many providers' clients format that error with %v, which flattens it to its text. So a [Log]
+// remembers the errors that its requests were given, and finds the original by its text.
+//
+// This is the one place where Semel reads the text of an error. It looks only for an error that a breaker has
+// given to a request of the same attempt or call.
+
+// maxGiven bounds the errors that a log remembers. If a breaker or a rate limit holds a request back, a
+// client may repeat that request in a loop.
+const maxGiven = 16
+
+// Give returns err, which must not be nil, and remembers it in the logs of ctx.
+func Give(ctx context.Context, err error) error {
+	if m := MessageOf(ctx); m != nil {
+		m.Log.give(err)
+	}
+	if c := CallOf(ctx); c != nil {
+		c.Log.give(err)
+	}
+	return err
+}
+
+// give replaces the newest error beyond maxGiven, because clients report their first or their last error.
+func (l *Log) give(err error) {
+	l.lock()
+	defer l.mu.Unlock()
+	l.given = append(l.given[:min(len(l.given), maxGiven-1)], err)
+}
+
+// Restore returns an error with the text of err, which also wraps the newest given error that this text
+// quotes. It returns err if there is none, or if isFinal holds for either of them. A final verdict of the
+// user's code must stay as it is, and a text is too weak a reason for a new one.
+func (l *Log) Restore(err error, isFinal func(error) bool) error {
+	if quoted := l.quotedIn(err); quoted != nil && !isFinal(err) && !isFinal(quoted) {
+		return &restoredError{flattened: err, quoted: quoted}
+	}
+	return err
+}
+
+// quotedIn returns the newest given error whose text occurs in that of err, unless err still wraps it.
+func (l *Log) quotedIn(err error) error {
+	if err == nil {
+		return nil
+	}
+	l.lock()
+	given := slices.Clone(l.given) // their methods may be user code, which must not run under the lock
+	l.mu.Unlock()
+	for _, candidate := range slices.Backward(given) {
+		if errors.Is(err, candidate) {
+			return nil
+		}
+		if text := candidate.Error(); text != "" && strings.Contains(err.Error(), text) {
+			return candidate
+		}
+	}
+	return nil
+}
+
+// restoredError has the text of the flattened error, and the meaning of both.
+type restoredError struct{ flattened, quoted error }
+
+func (e *restoredError) Error() string   { return e.flattened.Error() }
+func (e *restoredError) Unwrap() []error { return []error{e.flattened, e.quoted} }

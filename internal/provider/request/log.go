@@ -1,0 +1,124 @@
+package request
+
+import "sync"
+
+// Log records the requests of one attempt of a message, or of one [Call]. A read is a GET or a HEAD. Every
+// other request is a write, which may change something at the provider.
+//
+// The zero value is ready to use. It is safe for concurrent use.
+type Log struct {
+	mu sync.Mutex // guards entries
+
+	// entries is nil until it is needed, so that a message without requests pays nothing.
+	*entries
+}
+
+type entries struct {
+	// begun changes with each request, also with one that is withdrawn later.
+	begun int
+
+	// writes and reads count the requests that a breaker has admitted, or that wait for that.
+	writes int
+	reads  map[Breaker]int
+
+	// sawWrite is set by [Log.NoteWritten].
+	sawWrite bool
+
+	followsWrite bool
+
+	// given holds the errors of [Give].
+	given []error
+}
+
+// lock acquires mu for a method that needs the entries.
+func (l *Log) lock() {
+	l.mu.Lock()
+	if l.entries == nil {
+		l.entries = &entries{}
+	}
+}
+
+// Reset forgets all requests.
+func (l *Log) Reset() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.entries = nil
+}
+
+// HasWrite reports whether a write may have reached the provider.
+func (l *Log) HasWrite() bool {
+	l.lock()
+	defer l.mu.Unlock()
+	return l.hasWrite()
+}
+
+// FollowsWrite reports whether any request has begun after a write. The last answer then says nothing about
+// that write.
+func (l *Log) FollowsWrite() bool {
+	l.lock()
+	defer l.mu.Unlock()
+	return l.followsWrite
+}
+
+// NoteWritten records a request whose headers an HTTP client has written, with or without a breaker.
+func (l *Log) NoteWritten(isWrite bool) {
+	l.lock()
+	defer l.mu.Unlock()
+	l.begun++
+	l.followsWrite = l.followsWrite || l.sawWrite // the field writes may already count this request
+	l.sawWrite = l.sawWrite || isWrite
+}
+
+// enter records a request to b, and returns the result of wouldRepeat for the earlier ones. If the request is
+// not sent, call withdraw.
+func (l *Log) enter(b Breaker, isRead bool) (wouldRepeat bool, withdraw func()) {
+	l.lock()
+	defer l.mu.Unlock()
+	e := l.entries // the request may outlive a Reset
+	wouldRepeat = e.wouldRepeat(b)
+	e.begin()
+	e.count(b, isRead, 1)
+	return wouldRepeat, func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		e.count(b, isRead, -1)
+	}
+}
+
+// enterUnseen records work whose protocol is unknown. If that work may have reached the provider, call sent
+// afterwards. It then counts as a write, unless it has made HTTP requests, whose methods decide that.
+func (l *Log) enterUnseen() (sent func()) {
+	l.lock()
+	defer l.mu.Unlock()
+	l.begin()
+	begun := l.begun
+	return func() {
+		l.lock()
+		defer l.mu.Unlock()
+		if l.begun == begun {
+			l.writes++
+		}
+	}
+}
+
+func (e *entries) hasWrite() bool { return e.writes > 0 || e.sawWrite }
+
+// wouldRepeat reports whether it does harm if the code waits in the line of b, and then runs again from its
+// start. A repeated write may take effect twice. A repeated read from b uses up the limit for which it waits.
+func (e *entries) wouldRepeat(b Breaker) bool { return e.hasWrite() || e.reads[b] > 0 }
+
+func (e *entries) begin() {
+	e.begun++
+	e.followsWrite = e.followsWrite || e.hasWrite()
+}
+
+func (e *entries) count(b Breaker, isRead bool, n int) {
+	switch {
+	case !isRead:
+		e.writes += n
+	case e.reads == nil:
+		e.reads = map[Breaker]int{b: n}
+	default:
+		e.reads[b] += n
+	}
+}

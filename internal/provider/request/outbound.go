@@ -1,0 +1,56 @@
+package request
+
+import "context"
+
+// Outbound is one HTTP request on its way through the transport of package httpbreaker.
+type Outbound struct {
+	Slot  Slot
+	Limit Limit
+
+	// IsRead reports a GET or a HEAD.
+	IsRead bool
+
+	withdraw func()
+}
+
+// Admit waits for the request's slot and for the end of its rate limit, or returns an error that holds the
+// request back. If the request is then not sent, for whatever reason, call [Outbound.Withdraw].
+func (o *Outbound) Admit(ctx context.Context) error {
+	if c := CallOf(ctx); c != nil { // only the ledger knows whether its call may run again
+		return c.Admit(ctx, o)
+	}
+	r := Request{From: Outside}
+	if m := MessageOf(ctx); m != nil && !m.IsCallers {
+		r = Request{From: Handler, CanLeave: m.Lines.CanWait(o.Limit.Breaker()), HasSent: o.Enter(&m.Log)}
+	}
+	return Plan(r).Await(ctx, o.Slot, o.Limit)
+}
+
+// Enter records the request in l. It reports whether a wait in the line would repeat an earlier request of l
+// that should be sent only once.
+func (o *Outbound) Enter(l *Log) (wouldRepeat bool) {
+	wouldRepeat, o.withdraw = l.enter(o.Limit.Breaker(), o.IsRead)
+	return wouldRepeat
+}
+
+// Withdraw takes a request out of its log, because it was not sent.
+func (o *Outbound) Withdraw() {
+	if o.withdraw != nil {
+		o.withdraw()
+	}
+}
+
+// Run calls fn for Breaker.Do, whose protocol is unknown. Unless the provider has idempotency keys, a [Call]
+// must assume that fn has had an effect.
+func Run(ctx context.Context, fn func(context.Context) error) error {
+	c := CallOf(ctx)
+	if c == nil || c.HasKey {
+		return fn(ctx)
+	}
+	sent := c.Log.enterUnseen()
+	err := fn(ctx)
+	if !IsNotSent(err) && !IsNotSent(c.Log.quotedIn(err)) {
+		sent()
+	}
+	return err
+}
