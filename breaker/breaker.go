@@ -28,9 +28,10 @@
 //   - handler.ErrNotPrepared, with which a handler asks the inbox to run it a second time.
 //   - An error that middleware returns in place of ErrNotPrepared.
 //   - [ErrOpen] of another breaker.
+//   - An error of the ledger of package dedup/calls, if it has neither made its call nor asked the provider.
 //   - An error for which IsFailure returns false, if its method NotSent() bool returns true.
 //
-// If the caller's deadline has expired, only ErrNotPrepared keeps that effect. The other three errors
+// If the caller's deadline has expired, only ErrNotPrepared keeps that effect. The other errors
 // then count as "caller's deadline".
 //
 // If the state changed during a call, its result does not affect the state.

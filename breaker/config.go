@@ -44,7 +44,8 @@ type Config struct {
 	//
 	// IsFailure is not called for a caller's cancellation or deadline, a refusal,
 	// a rate limit, an error that the provider marks as the stored reply to an
-	// idempotency key, handler.ErrNotPrepared, or [ErrOpen] of another breaker.
+	// idempotency key, handler.ErrNotPrepared, [ErrOpen] of another breaker, or an
+	// error for which the ledger of package dedup/calls has not called the provider.
 	// If IsFailure is nil, all remaining errors are failures.
 	IsFailure func(err error) bool
 

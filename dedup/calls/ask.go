@@ -21,6 +21,7 @@ func (l *Ledger) ask(ctx context.Context, t *try) (notDone bool) {
 	)
 	// WasItDone only reads, so a rate limit may stop it and let it run again later: see admission.go.
 	question := &admission{repeatable: true}
+	t.ranUserCode = true
 	r := question.run(askCtx, func(ctx context.Context) (err error) {
 		result, answer, err = t.opts.WasItDone(ctx, t.call)
 		return err

@@ -38,11 +38,11 @@ import (
 // run side by side.
 func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call Func, o Options) ([]byte, error) {
 	if err := l.Check(step, o); err != nil {
-		return nil, err
+		return nil, request.OfLedger(err)
 	}
 	t, err := l.newTry(ctx, msg, step, o.withDefaults())
 	if err != nil {
-		return nil, err
+		return nil, request.OfLedger(err)
 	}
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -58,6 +58,9 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 		t.lease = max(t.lease, extendMessageLease(ctx))
 	}
 	result, err := l.run(ctx, t, call)
+	if !t.ranUserCode { // a breaker around Do must not judge the provider by this error
+		err = request.OfLedger(err)
+	}
 	// If the outcome is still open, markExpiry tells the inbox how long the key allows a repeat.
 	return result, t.markExpiry(err, l.cfg.Grace)
 }
@@ -224,6 +227,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 
 	t.admission = l.admissionOf(ctx, t)
 	var result []byte
+	t.ranUserCode = true
 	r := t.admission.run(callCtx, func(ctx context.Context) (err error) {
 		result, err = call(ctx, t.call.Key)
 		return err

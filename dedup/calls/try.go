@@ -48,6 +48,9 @@ type try struct {
 	// notDone reports that [Options.WasItDone] answered No in this try.
 	notDone bool
 
+	// ranUserCode reports that the try has run the call's function or [Options.WasItDone].
+	ranUserCode bool
+
 	// answered reports that the call's error holds an answer of the provider, and errorBody is its body.
 	answered  bool
 	errorBody []byte

@@ -46,3 +46,20 @@ func IsNotSent(err error) bool {
 	var unsent interface{ NotSent() bool }
 	return errors.As(err, &unsent) && unsent.NotSent()
 }
+
+// OfLedger marks err as the ledger's own answer, for which it has run no code of the user. Such an error says
+// nothing about the provider's health. OfLedger(nil) is nil.
+func OfLedger(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &ledgerError{err}
+}
+
+// IsOfLedger reports whether err, or an error it wraps, was marked by [OfLedger].
+func IsOfLedger(err error) bool { return errors.As(err, new(*ledgerError)) }
+
+type ledgerError struct{ err error }
+
+func (e *ledgerError) Error() string { return e.err.Error() }
+func (e *ledgerError) Unwrap() error { return e.err }
