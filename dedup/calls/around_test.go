@@ -70,3 +70,26 @@ func TestBreakerAround_FailedQuestionCounts(t *testing.T) {
 
 	require.Equal(t, breaker.Open, search.State())
 }
+
+// A mail server without keys refuses connections, and the function marks that error. Neither the failures that
+// open the breaker nor its trials may leave a call unknown.
+func TestBreakerAround_RefusedConnection(t *testing.T) {
+	t.Parallel()
+
+	b, smtp := setup(t), breaker.New("smtp", breaker.Config{OpenFor: 1, OpenMax: 1})
+	send := func(err error) error {
+		return smtp.Do(b.context(t.Context()), func(ctx context.Context) error {
+			_, err := b.ledger.Do(ctx, b.msg, step, func(context.Context, string) ([]byte, error) {
+				return nil, calls.NotSent(err)
+			}, calls.Options{KeyTTL: -1})
+			return err
+		})
+	}
+	for range 6 {
+		require.ErrorIs(t, send(errReset), errReset)
+		require.Equal(t, "ready", b.row(t).State)
+	}
+	require.Equal(t, breaker.Open, smtp.State())
+
+	require.NoError(t, send(nil))
+}

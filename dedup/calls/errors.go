@@ -27,3 +27,21 @@ var (
 	// ErrTimeout is the cause of a call's context when [Options.Timeout] expires.
 	ErrTimeout = errors.New("the call got no answer in time")
 )
+
+// NotSent marks err as the error of a request that has certainly not reached the provider, such as a refused
+// connection. The ledger then repeats the call, also without idempotency keys. NotSent(nil) is nil.
+//
+// Use it for a protocol such as SMTP, and only for an error from before the work was sent. Package
+// httpbreaker marks its own errors. An earlier request of the same call still counts, if the ledger has seen it.
+func NotSent(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &notSentError{err}
+}
+
+type notSentError struct{ err error }
+
+func (e *notSentError) Error() string { return e.err.Error() }
+func (e *notSentError) Unwrap() error { return e.err }
+func (*notSentError) NotSent() bool   { return true }

@@ -169,7 +169,7 @@ func (p *invoicer) request(ctx context.Context, method, key string, isFaulty boo
 		}
 		resp, err := p.client.Do(req)
 		if p.way.usesDo && errors.Is(err, syscall.ECONNREFUSED) {
-			return unsent{err}
+			return calls.NotSent(err)
 		}
 		if err != nil {
 			return err
