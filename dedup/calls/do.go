@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"strings"
 	"time"
@@ -92,15 +91,6 @@ func (l *Ledger) run(ctx context.Context, t *try, call Func) ([]byte, error) {
 		return nil, err
 	}
 	return l.settle(ctx, t)
-}
-
-// warnInTransaction warns once for each consumer. It does not remember each step, because a program may
-// make up any number of step names.
-func (l *Ledger) warnInTransaction(ctx context.Context, c Call) {
-	if _, warned := l.warned.LoadOrStore(c.Consumer, true); !warned {
-		l.cfg.Logger.WarnContext(ctx, "call is made inside a handler's transaction: move it to handler.Prepared",
-			slog.String("consumer", c.Consumer), slog.String("step", c.Step))
-	}
 }
 
 func (l *Ledger) newTry(ctx context.Context, msg *handler.Message, step string, o Options) (*try, error) {
@@ -242,6 +232,9 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 		t.errorBody, t.answered = bodyOf(r.err)
 		l.classify(ctx, callCtx, t, r.err)
 		t.boundRepeats() // gives up a call that was repeated too often without using the message's attempts
+	}
+	if t.lackedKey(r.err) {
+		l.warnOfMissingKey(ctx, t.call)
 	}
 	// Let the next try wait for this rate limit before it commits an intent. A call that is Started
 	// already would gain nothing from that, and its next try must read the row for markExpiry.

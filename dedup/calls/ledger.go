@@ -98,6 +98,8 @@ type Ledger struct {
 	// warned holds the consumers that have made a call inside a transaction.
 	warned sync.Map
 
+	stepsWithoutKey stepSet
+
 	// limits remembers the rate limits that have held calls back: see ratelimit.go.
 	limits knownLimits
 

@@ -1,0 +1,59 @@
+package calls
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+
+	"github.com/semel-go/semel/internal/provider/request"
+)
+
+// warnInTransaction warns once for each consumer. It does not remember each step, because a program may
+// make up any number of step names.
+func (l *Ledger) warnInTransaction(ctx context.Context, c Call) {
+	if _, warned := l.warned.LoadOrStore(c.Consumer, true); !warned {
+		l.cfg.Logger.WarnContext(ctx, "call is made inside a handler's transaction: move it to handler.Prepared",
+			slog.String("consumer", c.Consumer), slog.String("step", c.Step))
+	}
+}
+
+// lackedKey reports whether the ledger relies on an idempotency key that it has seen in none of the call's HTTP
+// requests. A function that has only read, or whose last request was not sent, may not have reached the
+// request that carries the key. err is its error.
+func (t *try) lackedKey(err error) bool {
+	call, seen := &t.admission.call, t.admission.wire.counts()
+	return call.HasKey && seen.all > 0 && !seen.mentionsKey && call.Log.HasWrite() && !request.IsNotSent(err)
+}
+
+func (l *Ledger) warnOfMissingKey(ctx context.Context, c Call) {
+	if l.stepsWithoutKey.add(c) {
+		l.cfg.Logger.WarnContext(ctx, "call sent its idempotency key in no header: send it, or set KeyTTL to -1; a key in the body or URL is fine",
+			slog.String("consumer", c.Consumer), slog.String("step", c.Step))
+	}
+}
+
+// maxWarnedSteps bounds a [stepSet], because a program may make up any number of step names.
+const maxWarnedSteps = 100
+
+// stepSet holds the steps for which the ledger has warned. The zero value is ready, and safe for concurrent use.
+type stepSet struct {
+	mu    sync.Mutex // guards steps
+	steps map[stepID]bool
+}
+
+type stepID struct{ consumer, step string }
+
+// add reports whether it has added the step of c. A full set adds none.
+func (s *stepSet) add(c Call) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id := stepID{c.Consumer, c.Step}
+	if s.steps[id] || len(s.steps) == maxWarnedSteps {
+		return false
+	}
+	if s.steps == nil {
+		s.steps = make(map[stepID]bool)
+	}
+	s.steps[id] = true
+	return true
+}
