@@ -58,6 +58,12 @@ func (m *Member) HeldElsewhere(b request.Breaker, failure error) (since time.Tim
 
 // mayFailAlone reports whether the failure of a row may concern only that message.
 func (m *Member) mayFailAlone(failure error, joined time.Time) bool {
+	// A 403 often forbids only one request, and must not stop all others. An expired key usually gives 401.
+	const forbidden = 403
+	if request.Status(failure) == forbidden {
+		return true
+	}
+
 	// A provider may store a 500, and repeat it for one call for ever. If this row is the only one of its line
 	// that can run, no other can succeed and close the breaker. So if its failure opened the breaker again
 	// after each restart, the row would block its key for ever.

@@ -1,0 +1,155 @@
+package lines
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/inbox/internal/stored"
+)
+
+type statusError int
+
+func (e statusError) Error() string       { return fmt.Sprint("status ", int(e)) }
+func (e statusError) HTTPStatusCode() int { return int(e) }
+
+func newBoard(cfg Config) *Board {
+	cfg.Workers, cfg.WorkAhead, cfg.OnJoin = 4, 16, func(*breaker.Breaker) {}
+	return NewBoard(cfg)
+}
+
+// delivery returns a member for a source's message of the key "k".
+func delivery(b *Board) *Member {
+	m := &Member{Board: b, Message: &handler.Message{Key: []byte("k")}, FromSource: true}
+	m.Arrive(NewWindow(16), false, func() int { return 0 })
+	return m
+}
+
+func rowIn(line string) *stored.Row {
+	return &stored.Row{Line: pgtype.Text{String: line, Valid: true}, Key: stored.KeyHash([]byte("k")), TakenAt: time.Now()}
+}
+
+// A process takes a row that another process has held. Its failure confirms that outage, unless it may
+// concern only this message.
+func TestMember_HeldElsewhere(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name    string
+		failure error
+		adjust  func(*Member, *breaker.Breaker)
+		want    bool
+	}{
+		{name: "NoAnswer", failure: errors.New("reset"), want: true},
+		{name: "ExpiredKey", failure: statusError(401), want: true},
+		{name: "Forbidden", failure: statusError(403)},
+		{name: "InternalErrorAmongOthers", failure: statusError(500), want: true},
+		{name: "InternalErrorOfTheOnlyRow", failure: statusError(500), adjust: func(m *Member, _ *breaker.Breaker) {
+			m.Board.schedule.byName["bank"].hasOnlyOne = true
+		}},
+		{name: "RateLimited", failure: statusError(503), adjust: func(m *Member, _ *breaker.Breaker) { m.Row.RefusedFor = time.Second }},
+		{name: "OtherLine", failure: statusError(503), adjust: func(m *Member, _ *breaker.Breaker) { m.Row.Line.String = "mail" }},
+		{name: "Delivery", failure: statusError(503), adjust: func(m *Member, _ *breaker.Breaker) { m.Row = nil }},
+		{name: "HeldHere", failure: statusError(503), adjust: func(m *Member, bank *breaker.Breaker) {
+			delivery(m.Board).End(handler.Stored, &result.Place{Line: "bank", Breaker: bank})
+		}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			bank, m := breaker.New("bank", breaker.Config{}), delivery(newBoard(Config{}))
+			m.Board.schedule.Add("bank")
+			m.Row = rowIn("bank")
+			m.Row.InLineFor = time.Hour
+			if tt.adjust != nil {
+				tt.adjust(m, bank)
+			}
+
+			require.Equal(t, tt.want, !m.HeldElsewhere(bank, tt.failure).IsZero())
+		})
+	}
+}
+
+// One message of a key waits in the line of a bank. The rules for the next message depend on where it comes from.
+func TestMember_BesideALine(t *testing.T) {
+	t.Parallel()
+
+	bank := breaker.New("bank", breaker.Config{})
+	type rules struct{ canWait, leavesTrial, forbidsBatch bool }
+	tests := []struct {
+		name   string
+		cfg    Config
+		adjust func(*Member)
+		want   rules
+	}{
+		{name: "Delivery", want: rules{canWait: true, leavesTrial: true, forbidsBatch: true}},
+		{name: "OtherKey", adjust: func(m *Member) { m.Message.Key = []byte("other") }, want: rules{canWait: true, leavesTrial: true}},
+		{name: "Process", adjust: func(m *Member) { m.FromSource = false }},
+		{name: "OrderedProcess", cfg: Config{Ordered: true}, adjust: func(m *Member) { m.FromSource = false }, want: rules{forbidsBatch: true}},
+		{name: "HeldInMemory", cfg: Config{HeldInMemory: true}, want: rules{forbidsBatch: true}},
+		{name: "Gate", cfg: Config{Gates: []*breaker.Breaker{bank}}, want: rules{leavesTrial: true, forbidsBatch: true}},
+		{name: "Retry", adjust: func(m *Member) { m.Row = &stored.Row{} }, want: rules{canWait: true, leavesTrial: true, forbidsBatch: true}},
+		{name: "OrderedRetry", cfg: Config{Ordered: true}, adjust: func(m *Member) { m.Row = &stored.Row{} }, want: rules{canWait: true, leavesTrial: true}},
+		{name: "InItsTurn", adjust: func(m *Member) { m.Row = rowIn("bank"); m.Row.InTurn = true }, want: rules{canWait: true, forbidsBatch: true}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			board := newBoard(tt.cfg)
+			delivery(board).End(handler.Stored, &result.Place{Line: "bank", Breaker: bank})
+			m := delivery(board)
+			if tt.adjust != nil {
+				tt.adjust(m)
+			}
+
+			require.Equal(t, tt.want, rules{m.CanWait(bank), m.LeavesTrial(bank), m.ForbidsBatch()})
+		})
+	}
+}
+
+// A delivery meets an earlier message of its key in a line. It waits in memory only while that line moves.
+func TestMember_StepsAside(t *testing.T) {
+	t.Parallel()
+
+	advance := func(m *Member) {
+		for seq := range int64(2) {
+			read(m.Board.keys, firstRows{m.keyHash(): seq + 1})
+		}
+	}
+	tests := []struct {
+		name    string
+		retryIn time.Duration
+		adjust  func(*Member)
+		want    bool
+	}{
+		{name: "LineStandsStill", adjust: func(*Member) {}},
+		{name: "LineAdvances", adjust: advance, want: true},
+		{name: "LineIsHeldAgain", retryIn: time.Hour, adjust: advance},
+		{name: "PollerHoldsARow", adjust: func(m *Member) { m.Board.Turns().Hold(rowIn("bank")) }, want: true},
+		{name: "BrokerMayDropIt", adjust: func(m *Member) { advance(m); m.nearLimit = true }},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			synctest.Test(t, func(t *testing.T) {
+				board, bank := newBoard(Config{}), breaker.New("bank", breaker.Config{})
+				delivery(board).End(handler.Stored, &result.Place{Line: "bank", Breaker: bank, RetryIn: tt.retryIn})
+				m := delivery(board)
+				tt.adjust(m)
+
+				require.Equal(t, tt.want, m.StepsAside(result.Result{Kind: result.BehindLine, Line: "bank"}))
+			})
+		})
+	}
+}
