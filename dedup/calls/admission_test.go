@@ -132,7 +132,7 @@ func TestRateLimit_TakenOverDuringSleep(t *testing.T) {
 	})
 
 	_, err := b.doWith(t, func(ctx context.Context, key string) ([]byte, error) {
-		if err := request.CallOf(ctx).Admit(ctx, &request.Outbound{Slot: noCap{}, Limit: takeOver}); err != nil {
+		if err := (&request.Outbound{Slot: noCap{}, Limit: takeOver}).Admit(ctx); err != nil {
 			return nil, errReset
 		}
 		return b.provider.call(ctx, key)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,8 +16,8 @@ import (
 func setupWarnings(t *testing.T) (b *testBundle, count func() int) {
 	t.Helper()
 	log := &testkit.Log{}
-	b = setup(t, func(cfg *calls.Config) { cfg.Logger = slog.New(slog.NewTextHandler(log, nil)) })
-	return b, func() int { return strings.Count(log.String(), "idempotency key in no header") }
+	b = setup(t, func(cfg *calls.Config) { cfg.Logger = log.Logger(slog.LevelWarn) })
+	return b, func() int { return len(log.Lines("idempotency key in no header", "in the body")) }
 }
 
 // A function forgets to send its key, and its answer is lost. The repeat does the work twice, so the ledger warns.

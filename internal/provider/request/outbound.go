@@ -14,8 +14,16 @@ type Outbound struct {
 }
 
 // Admit waits for the request's slot and for the end of its rate limit, or returns an error that holds the
-// request back. If the request is then not sent, for whatever reason, call [Outbound.Withdraw].
+// request back. If an admitted request is not sent after all, call [Outbound.Withdraw].
 func (o *Outbound) Admit(ctx context.Context) error {
+	err := o.await(ctx)
+	if err != nil {
+		o.Withdraw()
+	}
+	return err
+}
+
+func (o *Outbound) await(ctx context.Context) error {
 	if c := CallOf(ctx); c != nil { // only the ledger knows whether its call may run again
 		return c.Admit(ctx, o)
 	}
@@ -33,10 +41,11 @@ func (o *Outbound) Enter(l *Log) (wouldRepeat bool) {
 	return wouldRepeat
 }
 
-// Withdraw takes a request out of its log, because it was not sent.
+// Withdraw takes a request out of its log, because it was not sent. A second call does nothing.
 func (o *Outbound) Withdraw() {
 	if o.withdraw != nil {
 		o.withdraw()
+		o.withdraw = nil
 	}
 }
 

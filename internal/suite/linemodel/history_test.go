@@ -70,11 +70,9 @@ func (h history) troubledKeys() (n int) {
 
 func (h history) isRateLimit() bool { return h.Status == http.StatusTooManyRequests }
 
-// hidesCause reports whether the client turns the provider's answers into ordinary errors.
-// Those use attempts and are overtaken, wherever held messages wait.
-func (h history) hidesCause() bool {
-	return h.Client == flattens || h.Client == repeats && !h.isRateLimit()
-}
+// hidesCause reports whether the client turns the provider's answers into ordinary errors. Only a permanent
+// error is not restored. Its message uses attempts and is overtaken, wherever held messages wait.
+func (h history) hidesCause() bool { return h.Client != wraps && h.Status == http.StatusUnauthorized }
 
 // suspectsStoredReply reports whether a repeat's failure cannot open a breaker, because the provider
 // may have stored that reply. The first messages can then use attempts, also in memory.

@@ -61,3 +61,25 @@ func TestRun_FlattenedHold(t *testing.T) {
 		})
 	}
 }
+
+// A client formats the error of an open breaker with %v, and the message comes through Process or ProcessBatch.
+// The caller must get a DependencyError, as with %w, instead of a dead letter.
+func TestProcess_FlattenedHold(t *testing.T) {
+	t.Parallel()
+
+	b, bank := inboxkit.Setup(t), inboxkit.NewProvider(breaker.Config{OpenFor: time.Hour})
+	bank.GoesDown()
+	in := b.Inbox(t, func(ctx context.Context, _ pgx.Tx, msg *handler.Message) error {
+		return errors.New("charge: " + bank.Call(ctx, msg).Error())
+	}, inbox.Config{MaxBatch: 2})
+
+	_, err := in.Process(t.Context(), inboxkit.Message("alone"))
+	require.ErrorAs(t, err, new(*inbox.DependencyError))
+	results, _ := in.ProcessBatch(t.Context(), inboxkit.DistinctKeys(2))
+	require.Len(t, results, 2)
+	for _, res := range results {
+		require.ErrorAs(t, res.Err, new(*inbox.DependencyError))
+	}
+
+	b.RequireNothingSpent(t, in)
+}
