@@ -26,7 +26,7 @@ func callsCommands() []command {
 		{name: "list", synopsis: " [flags]", summary: "List calls, newest first.", declare: callsList},
 		{name: "show", synopsis: " -consumer NAME MESSAGE [-step STEP] [flags]", summary: "Show the calls of one message, with their results.", declare: callsShow},
 		{
-			name: "resolve", synopsis: " -consumer NAME MESSAGE... -done | -not-done | -retry -yes [flags]",
+			name: "resolve", synopsis: " (-consumer NAME MESSAGE... | -group GROUP) -done | -not-done | -retry -yes [flags]",
 			summary: "Resolve calls with an unknown outcome.", note: resolveNote + "\n\n" + asApplication, declare: callsResolve,
 		},
 	}

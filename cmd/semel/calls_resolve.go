@@ -30,7 +30,12 @@ const resolveNote = `First ask the provider whether it executed the call.
 
 You can resolve a call that has an unknown outcome and is not in progress, or one
 that is done without a result. The message continues when its dead letter is
-replayed.`
+replayed.
+
+With -group, one answer applies to all unknown calls of a group of dead letters,
+up to 10,000 in one run. First run the command without -yes. The preview ends with
+a longer value for -group, which stands for exactly the calls shown. -yes needs
+that value, so that it resolves no call that has joined the group since.`
 
 // maxResultFile is the maximum size of a result, in bytes.
 const maxResultFile = 1 << 20
@@ -39,6 +44,8 @@ func callsResolve(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
 	consumer := c.flags.String("consumer", "", "`name` of the consumer whose messages made the calls")
+	var group callGroup
+	c.flags.Var(&group, "group", "the unknown calls of the dead letters of this `group`, see \"semel dlq groups\"")
 	step := c.flags.String("step", "", "only the call of this `step`; needed if a message waits for several")
 	done := c.flags.Bool("done", false, "the provider executed the call")
 	notDone := c.flags.Bool("not-done", false, "the provider did not execute the call and will not")
@@ -47,7 +54,7 @@ func callsResolve(c *invocation) runFunc {
 	by := c.byFlag()
 	confirmed := c.confirmFlags("calls")
 	return func(ctx context.Context) error {
-		messages := c.args
+		messages, byGroup := c.args, group.letters.Group != ""
 		r := calls.Resolution{}
 		answers := 0
 		for answer, given := range map[calls.Decision]bool{calls.WasDone: *done, calls.NotDone: *notDone, calls.Retry: *retry} {
@@ -57,12 +64,16 @@ func callsResolve(c *invocation) runFunc {
 			}
 		}
 		switch {
-		case len(messages) == 0 || *consumer == "":
-			return c.usage("%s needs -consumer and the ids of messages: see \"semel calls list\"", c.path)
+		case byGroup && len(messages) > 0:
+			return c.usage("name messages by their ids or choose them with -group, not both")
+		case !byGroup && (len(messages) == 0 || *consumer == ""):
+			return c.usage("%s needs -consumer and the ids of messages, or -group: see \"semel calls list\"", c.path)
 		case answers != 1:
 			return c.usage("give exactly one of -done, -not-done or -retry")
-		case *file != "" && (!*done || len(messages) > 1):
+		case *file != "" && (!*done || len(messages) != 1):
 			return c.usage("-result is for one message, with -done")
+		case byGroup && confirmed.yes && group.previewed == "":
+			return c.usage("first run the command without -yes: its preview ends with the value of -group that -yes needs")
 		}
 		var err error
 		r.By, err = c.operatorName(*by)
@@ -76,35 +87,51 @@ func callsResolve(c *invocation) runFunc {
 			}
 		}
 		return withCalls(ctx, c, *consumer, func(conn *pgx.Conn, store calls.Store) error {
-			var chosen []calls.Record
-			for _, message := range messages {
-				records, err := callsOf(ctx, conn, store, calls.Filter{Consumer: *consumer, Message: message, Step: *step})
-				if err != nil {
-					return err
-				}
-				// Prefer the calls that need a resolution. Without any, keep the others, so that the report can say why
-				// nothing changed.
-				open := slices.DeleteFunc(slices.Clone(records), func(r calls.Record) bool { return isKnown(&r) })
-				if len(open) > 0 {
-					records = open
-				}
-				if len(records) > 1 {
-					return c.usage("message %.255q waits for several calls: choose one with -step: %s", display.Escape(message), steps(records))
-				}
-
-				// Exactly one record is left, because callsOf fails if it finds none.
-				if !slices.ContainsFunc(chosen, func(r calls.Record) bool { return r.Ref == records[0].Ref }) {
-					chosen = append(chosen, records[0])
-				}
+			if byGroup {
+				group.letters.Consumer, group.step = *consumer, *step
+				return resolveGroup(ctx, c, conn, &group, confirmed, r)
 			}
-			return resolveCalls(ctx, c, conn, store, confirmed, r, chosen)
+			return resolveNamed(ctx, c, conn, store, calls.Filter{Consumer: *consumer, Step: *step}, confirmed, r)
 		})
 	}
 }
 
-// resolveCalls previews the calls and, with -yes, resolves them.
-func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store calls.Store, confirmed *confirmation, r calls.Resolution, records []calls.Record) error {
-	p := proposal[string]{noun: "calls", unchanged: "it was changed concurrently", objects: callObjects(records), why: map[string]string{}}
+// resolveNamed resolves one call of each message that the arguments name.
+func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store calls.Store, f calls.Filter, confirmed *confirmation, r calls.Resolution) error {
+	var chosen []calls.Record
+	for _, message := range c.args {
+		f.Message = message
+		records, err := callsOf(ctx, conn, store, f)
+		if err != nil {
+			return err
+		}
+		// Prefer the calls that need a resolution. Without any, keep the others, so that the report can say why
+		// nothing changed.
+		open := slices.DeleteFunc(slices.Clone(records), func(r calls.Record) bool { return isKnown(&r) })
+		if len(open) > 0 {
+			records = open
+		}
+		if len(records) > 1 {
+			return c.usage("message %.255q waits for several calls: choose one with -step: %s", display.Escape(message), steps(records))
+		}
+
+		// Exactly one record is left, because callsOf fails if it finds none.
+		if !slices.ContainsFunc(chosen, func(r calls.Record) bool { return r.Ref == records[0].Ref }) {
+			chosen = append(chosen, records[0])
+		}
+	}
+	resolved, err := resolveCalls(ctx, c, conn, store, confirmed, r, chosen)
+	if !confirmed.asJSON {
+		for i := range resolved {
+			printNextStep(c.stdout, &resolved[i])
+		}
+	}
+	return err
+}
+
+// resolveCalls previews the calls and, with -yes, resolves them. It returns the changed calls, also with an error.
+func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store calls.Store, confirmed *confirmation, r calls.Resolution, records []calls.Record) (resolved []calls.Record, err error) {
+	p := proposal[chosenCall]{noun: "calls", unchanged: "it was changed concurrently", objects: callObjects(records), why: map[chosenCall]string{}}
 	p.will, p.did = "mark as done", "marked as done"
 	switch r.Decision {
 	case calls.WasDone:
@@ -118,24 +145,21 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 	case calls.Retry:
 		p.will, p.did = "allow a retry under the same key", "marked for retry"
 	}
-	byID := map[string]*calls.Record{}
-	var resolved []*calls.Record
 	for i := range records {
-		id := records[i].Message + " " + records[i].Step
-		byID[id] = &records[i]
-		p.chosen = append(p.chosen, id)
+		p.chosen = append(p.chosen, chosenCall{&records[i]})
 	}
 	p.print = func() error { return printCalls(c.stdout, records) }
-	p.apply = func(id string) error {
+	act := actions.NewStore(c.schema)
+	p.apply = func(id chosenCall) error {
 		// With Seen, the action leaves a call unchanged if it was sent again after this command read it.
-		call, err := actions.NewStore(c.schema).ResolveCall(ctx, conn, byID[id].Ref, r, &actions.Seen{Attempts: int64(byID[id].Attempts)})
+		call, err := act.ResolveCall(ctx, conn, id.Ref, r, &actions.Seen{Attempts: int64(id.Attempts)})
 		if err == nil {
-			resolved = append(resolved, call)
+			resolved = append(resolved, withoutBodies(call))
 		}
 		return err
 	}
-	p.state = func(id string) (string, error) {
-		now, err := store.Load(ctx, conn, byID[id].Ref)
+	p.state = func(id chosenCall) (string, error) {
+		now, err := store.Load(ctx, conn, id.Ref)
 		if errors.Is(err, calls.ErrNotFound) {
 			return gone, nil
 		}
@@ -143,7 +167,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 			return "", err
 		}
 		p.why[id] = whyNotResolved(now)
-		if now.Attempts != byID[id].Attempts && !isKnown(now) {
+		if now.Attempts != id.Attempts && !isKnown(now) {
 			p.why[id] = "it was sent again meanwhile: look it up at the provider again"
 		}
 		if confirmed.asJSON && now.UnderWay {
@@ -151,13 +175,25 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 		}
 		return callState(now), nil
 	}
-	err := previewAndApply(c, confirmed, p)
-	for _, call := range resolved {
-		if !confirmed.asJSON {
-			printNextStep(c.stdout, call)
-		}
-	}
-	return err
+	err = previewAndApply(c, confirmed, p)
+	return resolved, err
+}
+
+// chosenCall is a call's id in a [proposal]. It is compared as a pointer, because two messages can have the
+// same id as text.
+type chosenCall struct{ *calls.Record }
+
+// String implements [fmt.Stringer].
+func (c chosenCall) String() string { return c.Message + " " + c.Step }
+
+// MarshalText implements [encoding.TextMarshaler].
+func (c chosenCall) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
+
+// withoutBodies returns a call without its result and its error body, to bound memory use.
+func withoutBodies(r *calls.Record) calls.Record {
+	small := *r
+	small.Result, small.ErrorBody.Bytes = nil, nil
+	return small
 }
 
 // isKnown reports whether a call needs no resolution. A failed or ready call is sent by the next attempt of

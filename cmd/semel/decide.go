@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/user"
-	"slices"
 	"strings"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
@@ -142,12 +141,16 @@ func report[ID comparable](c *invocation, f *confirmation, p proposal[ID], chang
 	if !f.asJSON {
 		fmt.Fprintf(c.stdout, "\n%d of %d %s\n", len(changed), len(p.chosen), p.did)
 	}
+	isChanged := make(map[ID]bool, len(changed))
+	for _, id := range changed {
+		isChanged[id] = true
+	}
 	for _, id := range p.chosen {
 		state, err := p.state(id)
 		if err != nil {
 			return err
 		}
-		done := slices.Contains(changed, id)
+		done := isChanged[id]
 		o := output.Object{"id": id, "changed": done, "state": state}
 		if !done {
 			o.PutText("why", p.why[id])
