@@ -6,6 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/scenes"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -107,6 +110,28 @@ func TestCall_Decisions(t *testing.T) {
 			require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM decisions WHERE action = 'resolve_call' AND decided_by = 'ann'`))
 		})
 	}
+}
+
+// A message was dead because its call had an unknown outcome, and held up its key. Its story
+// and the overview advised a replay, which fails until the call is resolved.
+func TestCall_BeforeAReplay(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	in := scenes.NewInbox(t, b.DB, inbox.Config{Ordering: inbox.Strict}, func(*handler.Message) error {
+		return handler.Permanent(handler.ErrCallUnknown)
+	})
+	msgs := scenes.Orders(2)
+	msgs[1].Key = msgs[0].Key
+	scenes.Deliver(t, in, msgs...)
+	b.Await(t, 1, `SELECT count(parked_at) FROM inbox_messages`)
+	b.Exec(t, `UPDATE inbox_messages SET parked_at = parked_at - interval '1 h';
+		INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state)
+		SELECT consumer_id, message_id, 'charge', 'key-1', 4 FROM dead_letters`)
+	ann := b.visit(t, "ann")
+
+	ann.get("").says(http.StatusOK, "If its call has an unknown outcome, a replay fails again.")
+	ann.get("message?letter=1").says(http.StatusOK, "waits for a person to decide on the call of")
 }
 
 // A newer version superseded a message whose call had no answer. The page said that no call needs a person.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -120,7 +121,10 @@ func printGroups(w io.Writer, groups *dlq.Groups) {
 	if more := groups.Total - int64(len(groups.List)); more > 0 {
 		fmt.Fprintf(w, "\nand %d more: raise -limit, or add a filter\n", more)
 	}
-	fmt.Fprint(w, "\ndetails: semel dlq groups GROUP\nafter a fix: semel dlq replay -group GROUP -try 5\n")
+	fmt.Fprint(w, "\ndetails: semel dlq groups GROUP\n")
+	if slices.ContainsFunc(groups.List, func(g dlq.Group) bool { return g.Reason != dlq.CallUnknown }) {
+		fmt.Fprint(w, "after a fix: semel dlq replay -group GROUP -try 5\n")
+	}
 }
 
 // trendOf returns the rate at which a group grows. If that rate is too low to show, it says whether one of
@@ -140,6 +144,10 @@ func printGroup(w io.Writer, g *dlq.Group, now time.Time) {
 	output.Line(w, "  %d open, %s to %s, %s", g.Count, output.Time(g.First), output.Time(g.Last), trendOf(g, now))
 	output.Line(w, "  error   %s", g.Pattern)
 	output.Line(w, "  sample  %d: %s", g.SampleID, firstOf(g.SampleErrors))
+	if g.Reason == dlq.CallUnknown { // a replay fails again until the calls are resolved
+		output.Line(w, "  first   ask the provider, and use semel calls resolve -group %s with -done, -not-done or -retry", g.ID)
+		output.Line(w, "  then    semel dlq replay -group %s -try 5", g.ID)
+	}
 }
 
 // describeGroup prints the details of the one group in groups: the number of messages that wait behind its

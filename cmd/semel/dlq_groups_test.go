@@ -61,3 +61,20 @@ func TestDLQ_FailedTryIsNoGrowth(t *testing.T) {
 
 	require.Contains(t, mustRun(t, s.db, "dlq", "groups"), "Z, recent\n")
 }
+
+// The advice for a group of letters call_unknown was a replay, which failed again. Now it is
+// to resolve their calls first, and the plain replay appears only beside another group.
+func TestDLQ_GroupOfUnknownCalls(t *testing.T) {
+	t.Parallel()
+
+	l := newLostAnswers(t, 10)
+	advice := "semel calls resolve -group " + l.group
+
+	require.Contains(t, mustRun(t, l.db, "dlq", "groups", l.group), advice)
+	out := mustRun(t, l.db, "dlq", "groups")
+	require.Contains(t, out, advice)
+	require.NotContains(t, out, "after a fix")
+
+	l.send(t, handler.Dead, "a", "a1")
+	require.Contains(t, mustRun(t, l.db, "dlq", "groups"), "after a fix")
+}

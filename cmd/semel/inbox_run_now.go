@@ -98,7 +98,7 @@ func whyNotNow(r *inbox.RunNowResult) string {
 	case r.State == inbox.StateTaken:
 		return "a worker holds its lease"
 	case r.State == inbox.StateParked:
-		return fmt.Sprintf("it is dead: semel dlq replay %d, or discard", r.DeadLetterID)
+		return fmt.Sprintf("it is dead: semel dlq replay %d, or discard; for call_unknown, first use semel calls resolve", r.DeadLetterID)
 	case r.State == inbox.StateBehind && r.First != nil:
 		return fmt.Sprintf("it waits for message %s of its key, at seq %d, which is %s", cmp.Or(r.First.Message.ID, "(no id)"), r.First.Seq, r.First.State)
 	case r.State == inbox.StateBehind:

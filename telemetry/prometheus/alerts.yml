@@ -165,6 +165,7 @@ groups:
           summary: Consumer {{ $labels.consumer }} has open dead letters.
           action: >-
             Run "semel dlq list". Fix the cause, then run "semel dlq replay" or "semel dlq discard".
+            For the reason call_unknown, first run "semel calls resolve".
 
       - alert: SemelCallsUnknown
         expr: |

@@ -31,7 +31,7 @@ func BlockedKeys(ctx context.Context, db DB, schemaName string, consumers []Cons
 		case keys.Total > 0:
 			f.Level, f.Found = Warning, describeBlocked(keys.Worst, keys.Total)
 			f.Why = "later messages of a blocked key wait for its first message"
-			f.Do = "read the error with semel inbox show -seq N and fix the cause; then use semel inbox run-now, or replay or discard the dead letter"
+			f.Do = "read the error with semel inbox show -seq N and fix the cause; then use semel inbox run-now, or replay or discard the dead letter; for call_unknown, first use semel calls resolve"
 		}
 		f.Consumer = c.Name
 		findings = append(findings, f)

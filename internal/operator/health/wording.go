@@ -180,6 +180,9 @@ func (s *State) blockedKeys(c *Consumer) Concern {
 	}
 	if worst.DeadLetterID != 0 {
 		found.Action = fmt.Sprintf("read the error with semel dlq show %d, then replay or discard that dead letter", worst.DeadLetterID)
+		if c.DeadOfCalls > 0 {
+			found.Action += "; if its reason is call_unknown, first use semel calls resolve"
+		}
 	}
 	return found
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/story"
 )
 
@@ -27,5 +28,21 @@ func TestWording_MissingTopic(t *testing.T) {
 	for _, c := range concerns {
 		require.Contains(t, c.Action, "mistyped", c.Kind)
 		require.NotContains(t, c.Summary, "cannot reach")
+	}
+}
+
+// A dead letter call_unknown blocked its key. The advice was to replay it, which fails until
+// its call is resolved.
+func TestWording_KeyBlockedByUnknownCall(t *testing.T) {
+	t.Parallel()
+
+	c := &health.Consumer{Name: "orders", Running: true, Dead: 1, DeadOfCalls: 1, UnknownCalls: health.Count{N: 1}}
+	c.Blocked = blockedkeys.Keys{Worst: []blockedkeys.Key{{Key: "a", For: time.Hour, DeadLetterID: 1, Behind: 1}}, Total: 1, Holding: 1, Behind: 1}
+
+	concerns := health.Judge(&health.State{At: ago(0), Consumers: []*health.Consumer{c}})
+
+	require.Len(t, concerns, 2)
+	for _, c := range concerns {
+		require.Contains(t, c.Action, "semel calls resolve", c.Kind)
 	}
 }
