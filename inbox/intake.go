@@ -162,9 +162,9 @@ func (i *intake) recordOutage(o availability.Outage) (end func()) {
 	case o.Breaker == nil:
 		return i.activity.Pause(activity.Database, "", o.Err)
 	case o.AffectsAll:
-		return i.activity.Pause(activity.Gate, o.Breaker.Name(), o.Breaker.Cause())
+		return i.activity.PauseWithLatest(activity.Gate, o.Breaker.Name(), o.Breaker.Cause)
 	}
-	return i.activity.Pause(activity.Dependency, o.Breaker.Name(), o.Breaker.Cause())
+	return i.activity.PauseWithLatest(activity.Dependency, o.Breaker.Name(), o.Breaker.Cause)
 }
 
 // reportPause records an operator's pause. The monitor calls it as it calls [intake.reportOutage].

@@ -69,7 +69,8 @@ type Pause struct {
 	// the limit for aggregates that wait behind a failed event.
 	Dependency string
 
-	// Error is the error that began the pause.
+	// Error is the error that began the pause. For a circuit breaker or a broker, it is the latest error
+	// that the process has reported.
 	Error string
 
 	// EndedAt is zero while the pause continues. If the process is not alive, the pause

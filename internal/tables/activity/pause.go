@@ -40,6 +40,9 @@ type pause struct {
 	// failedAt is the time of the last failure, in a pause of a broker.
 	failedAt time.Time
 
+	// latest returns the current error. It is nil in a pause of a broker, where each failure sets Error.
+	latest func() error
+
 	// written is set if the row of the pause may exist.
 	written bool
 }
@@ -102,10 +105,17 @@ func (ps *pauses) ofBroker(aggregateType string) *pause {
 
 // Pause records the start of a pause. The caller must call end.
 func (r *Recorder) Pause(cause, dependency string, err error) (end func()) {
-	text := errorText(err)
+	return r.PauseWithLatest(cause, dependency, func() error { return err })
+}
+
+// PauseWithLatest is [Recorder.Pause] for a pause whose error can change, as after each trial of a
+// breaker. Each write during the pause records the current result of latest.
+func (r *Recorder) PauseWithLatest(cause, dependency string, latest func() error) (end func()) {
+	text := errorText(latest())
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.pauses.begin(cause, dependency, text)
+	p.latest = latest
 	r.schedule(r.interval)
 	return func() {
 		r.mu.Lock()
@@ -114,6 +124,23 @@ func (r *Recorder) Pause(cause, dependency string, err error) (end func()) {
 			r.pauses.end(p, time.Now())
 			r.schedule(r.interval)
 		}
+	}
+}
+
+// refreshPauses updates the errors of the open pauses. It does not hold mu while it formats an error,
+// because that runs the user's code.
+func (r *Recorder) refreshPauses() {
+	r.mu.Lock()
+	open := slices.Clone(r.pauses.open)
+	r.mu.Unlock()
+	for _, p := range open {
+		if p.latest == nil {
+			continue
+		}
+		text := errorText(p.latest())
+		r.mu.Lock()
+		p.Error = text
+		r.mu.Unlock()
 	}
 }
 
@@ -149,7 +176,7 @@ func (r *Recorder) BrokerFailed(aggregateType string, cause error) {
 		}
 		p = r.pauses.begin(Broker, aggregateType, text)
 	}
-	p.failedAt = time.Now()
+	p.Error, p.failedAt = text, time.Now()
 }
 
 // BrokerConfirmed ends the pause of an aggregate type, if it has one.

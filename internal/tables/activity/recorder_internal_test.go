@@ -203,6 +203,41 @@ func TestRecorder_BrokerPauses(t *testing.T) {
 	require.Equal(t, "(order,t) (stock,f) (moved,f)", b.text(t, `SELECT string_agg((dependency, ended_at IS NULL)::text, ' ' ORDER BY number) FROM activity_pauses`))
 }
 
+// A dependency and a broker failed in one way, and later in another. Their pauses kept the first
+// error, so operators looked for a fault that had ended.
+func TestRecorder_PauseHasLatestError(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	r := b.recorder(time.Hour)
+	latest := errors.New("503")
+	r.PauseWithLatest(Dependency, "bank", func() error { return latest })
+	r.BrokerFailed("order", errors.New("no route"))
+	require.NoError(t, r.Flush(t.Context()))
+
+	latest = errors.New("500")
+	r.BrokerFailed("order", errors.New("no topic"))
+	require.NoError(t, r.Flush(t.Context()))
+
+	require.Equal(t, "500, no topic", b.text(t, `SELECT string_agg(error, ', ' ORDER BY number) FROM activity_pauses`))
+}
+
+// An erasure blanks an error that names a person, while the pause continues. The process still holds
+// that text, and must not write it back.
+func TestRecorder_ErasedErrorStaysErased(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	r := b.recorder(time.Hour)
+	r.Pause(Dependency, "bank", errors.New("no card for ann"))
+	require.NoError(t, r.Flush(t.Context()))
+	b.exec(t, `UPDATE activity_pauses SET error = ''`)
+
+	require.NoError(t, r.Flush(t.Context()))
+
+	require.Empty(t, b.text(t, `SELECT error FROM activity_pauses`))
+}
+
 type fixedBacklog struct {
 	handler.Source
 	counts map[string]int64

@@ -103,6 +103,7 @@ func (r *Recorder) write(ctx context.Context, why occasion) error {
 		if err := w.send(ctx, conn); err != nil {
 			return err
 		}
+		r.refreshPauses()
 		w.writes++
 		w.unsent = r.take()
 		w.unsent.number = w.writes

@@ -1,5 +1,6 @@
 -- Inserts or updates the pauses of batch $1, from process $2. $3 corrects the process's
 -- clock and $4 is the retention, both in microseconds.
+-- A row gets the latest error, unless an erasure has blanked its error: the process may still hold that text.
 -- Locks: the process's own rows. Index: activity_pauses_pkey.
 INSERT INTO semel.activity_pauses AS known (process_id, number, cause, dependency, error, began_at, ended_at, keep_until)
 SELECT
@@ -11,4 +12,5 @@ FROM jsonb_to_recordset($1::jsonb -> 'pauses') AS p (
 )
 ON CONFLICT (process_id, number) DO UPDATE
 SET ended_at = CASE WHEN excluded.ended_at IS NOT NULL THEN greatest(excluded.ended_at, known.began_at) END,
+    error = CASE WHEN known.error = '' THEN '' ELSE excluded.error END,
     keep_until = excluded.keep_until
