@@ -1,13 +1,18 @@
 package console_test
 
 import (
+	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"testing"
+	"time"
 
+	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -38,6 +43,30 @@ func TestAccounts_FindAndOpen(t *testing.T) {
 	require.NotContains(t, found.html+found.follow(markup).says(http.StatusOK, "Waiting2", "No report says").html, "<img")
 	ann.get("account?consumer=shipping&name=gone").says(http.StatusOK, "No message is in the line of “gone”")
 	ann.get("account").says(http.StatusNotFound)
+}
+
+// Only one message of an account can run, and its breaker stays open. The pages blamed the provider,
+// although that message may be the cause.
+func TestAccounts_SoleMessage(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.hold(t, 1, "acct_7")
+	b.Exec(t, `UPDATE inbox_messages SET message_text = $1`, markup)
+	recorder := activity.New(activity.Config{
+		Pool: b.Pool, Schema: b.Schema, Retention: time.Hour, Logger: slog.New(slog.DiscardHandler),
+		Consumer: pgtype.Int4{Int32: dedup.ConsumerID("shipping"), Valid: true},
+	})
+	t.Cleanup(recorder.Attend(nil))
+	recorder.Pause(activity.Dependency, "acct_7", errors.New("status 500"))
+	require.NoError(t, recorder.Flush(t.Context()))
+	ann := b.visit(t, "ann")
+
+	for _, path := range []string{"", "account?consumer=shipping&name=acct_7"} {
+		page := ann.get(path).says(http.StatusOK, markup, "status 500", "either that message or the provider", "semel inbox remove -seq 1")
+		require.NotContains(t, page.html, "<img")
+		require.NotContains(t, page.html, "is unavailable")
+	}
 }
 
 // A line grew from 109 to 671 under the heading "Recovers without you", and its start moved.

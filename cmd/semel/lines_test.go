@@ -5,12 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
@@ -119,6 +122,45 @@ func TestLines_Actions(t *testing.T) {
 			require.Empty(t, linesOf(t, db))
 		})
 	}
+}
+
+// After an outage, a provider keeps failing the first message of an account's only key. semel check
+// blamed the provider and quoted the outage's 503, instead of naming the message and its error.
+func TestLines_FirstMessageOfTheOnlyKeyFails(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	db := pgtest.New(t)
+	provider := scenes.NewProvider(t, httpbreaker.Config{Breaker: breaker.Config{OpenFor: 200 * time.Millisecond, OpenMax: time.Second}})
+	provider.RetryAfter.Store(0)
+	provider.Status.Store(http.StatusServiceUnavailable)
+	in, msgs := provider.Consumer(t, db, inbox.Config{}), scenes.Orders(4)
+	for _, msg := range msgs {
+		msg.Key, msg.Source = msgs[0].Key, "acct_7"
+	}
+	scenes.Deliver(t, in, msgs...)
+	awaitCheck := func(want string) (out string) {
+		testkit.Await(t, want, func() bool {
+			require.NoError(t, in.FlushActivity(t.Context()))
+			out = unwrapped(mustRun(t, db, "check"))
+			return strings.Contains(out, want)
+		})
+		return out
+	}
+	awaitCheck("status 503")
+
+	provider.Status.Store(http.StatusInternalServerError)
+
+	out := awaitCheck("status 500")
+	const doubt = `only message "evt-1" can test "acct_7", so either that message or the provider may be at fault`
+	require.Contains(t, out, doubt)
+	require.Contains(t, unwrapped(mustRun(t, db, "status")), `only message "evt-1"`)
+	require.Contains(t, mustRun(t, db, "inbox", "accounts", "-over", "0", "-json"), "status 500")
+
+	remove := regexp.MustCompile(`inbox remove -seq \d+`).FindString(out)
+	mustRun(t, db, strings.Fields(remove+" -yes")...)
+	provider.Status.Store(0)
+	testkit.Await(t, "the later messages", func() bool { return in.Stats().Processed == 3 })
 }
 
 // Accounts delay each other for want of a setting, and semel check names that setting.

@@ -128,6 +128,10 @@ type Concern struct {
 	// concern itself may be older.
 	Lines Lines
 
+	// InDoubt is the line of Lines for which either the provider or its [Sole] message may be at fault,
+	// or nil. Error is then the latest error of that line's breaker.
+	InDoubt *Line
+
 	// Unread is set for the kind [Unreadable].
 	Unread *Unread
 }

@@ -33,6 +33,22 @@ type Line struct {
 
 	// Growth is set by [State.CompareLines].
 	Growth Growth
+
+	// Sole is zero unless exactly one message of the line can run.
+	Sole Sole
+}
+
+// IsInDoubt reports whether the line's [Sole] message may be the cause of its breaker's outage, which may
+// be nil. Rejected credentials are never the fault of a message.
+func (l Line) IsInDoubt(outage *story.Pause) bool {
+	return l.Sole.Seq != 0 && outage != nil && !IsRejection(outage.Error)
+}
+
+// Sole is the only runnable message of a line: all others wait behind its key. It makes every trial of
+// an open breaker, so a provider that always fails this message looks like one that is unavailable.
+type Sole struct {
+	Seq int64
+	ID  string
 }
 
 // Lines holds the lines of a consumer.
@@ -80,7 +96,7 @@ func (ls *Lines) named(breaker string) *Line {
 func (r *reading) readLines(ctx context.Context, c *Consumer) error {
 	var l Line
 	var since pgtype.Timestamptz
-	targets := []any{&l.Breaker, &l.Messages.N, &l.Messages.AtLeast, pgscan.Time(&since), &c.Lines.HasMore}
+	targets := []any{&l.Breaker, &l.Messages.N, &l.Messages.AtLeast, pgscan.Time(&since), &c.Lines.HasMore, &l.Sole.Seq, &l.Sole.ID}
 	// The planner cannot see the statement's row limits. It overrates the cost, and would spend time on
 	// JIT compilation. The other two settings make it prefer index scans, which can stop at those limits.
 	// The statement's last two parameters are those limits: the number of messages, and the number of lines.
@@ -136,6 +152,25 @@ func held(c *Consumer, lines Lines) Concern {
 	}
 	if n := lines.Count(); n.N > 1 {
 		found.Summary = fmt.Sprintf("messages of %s wait for %s, longest for %.255q", c.quoted(), n.of("breaker"), oldest.Breaker)
+	}
+	return c.nameSole(found, lines.List[:1]) // the longest wait decides whether this concern needs a person
+}
+
+// nameSole changes a concern so that it does not blame the provider alone, if one of lines is in doubt:
+// see [Line.IsInDoubt]. It names the message of the first such line.
+func (c *Consumer) nameSole(found Concern, lines []Line) Concern {
+	open := c.openBreakers()
+	i := slices.IndexFunc(lines, func(l Line) bool { return l.IsInDoubt(open[l.Breaker]) })
+	if i < 0 {
+		return found
+	}
+	l := &lines[i]
+	found.InDoubt, found.Error = l, open[l.Breaker].Error
+	found.Summary = fmt.Sprintf("messages of %s wait for %s; only message %.255q can test %.255q, so either that message or the provider may be at fault",
+		c.quoted(), found.Lines.names(), l.Sole.ID, l.Breaker)
+	found.Action = fmt.Sprintf("check the provider; if it works and only this message fails, use semel inbox remove -seq %d, and the later messages of its key continue", l.Sole.Seq)
+	if len(found.Lines.List) > 1 {
+		found.Action += "; semel inbox accounts lists the other lines"
 	}
 	return found
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
+	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/story"
 )
 
@@ -61,6 +62,53 @@ func TestJudge_Lines(t *testing.T) {
 			if tt.condition == some {
 				require.Equal(t, health.Count{N: 7}, o.Concerns[0].Count)
 			}
+		})
+	}
+}
+
+// Only one message of a line can run, and its breaker stays open. The concerns blamed the provider,
+// although that message may be the cause.
+func TestJudge_NamesTheSoleMessage(t *testing.T) {
+	t.Parallel()
+
+	many := health.Line{Breaker: "a", Since: ago(20)}
+	sole := func(minutes float64) health.Line {
+		return health.Line{Breaker: "b", Since: ago(minutes), Sole: health.Sole{Seq: 41, ID: "evt-1"}}
+	}
+	tests := []struct {
+		name   string
+		lines  []health.Line
+		errors map[string]string // the error of each open breaker
+		want   []health.Kind     // the concerns that name the message
+	}{
+		{"Open", []health.Line{sole(9)}, map[string]string{"b": "500"}, []health.Kind{health.Outage}},
+		{"OpenForAnHour", []health.Line{sole(60)}, map[string]string{"b": "500"}, []health.Kind{health.Outage, health.Held}},
+		{"BesideAnOlderOutage", []health.Line{many, sole(9)}, map[string]string{"a": "503", "b": "500"}, []health.Kind{health.Outage}},
+		{"SeveralCanRun", []health.Line{many}, map[string]string{"a": "500"}, nil},
+		{"Limited", []health.Line{sole(60)}, nil, nil},
+		{"Rejected", []health.Line{sole(60)}, map[string]string{"b": "401 Unauthorized"}, nil},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			c := &health.Consumer{Name: "billing", Running: true, Lines: health.Lines{List: tt.lines}}
+			for _, l := range tt.lines {
+				if err, isOpen := tt.errors[l.Breaker]; isOpen {
+					c.Outages = append(c.Outages, story.Pause{Cause: story.PauseDependency, Dependency: l.Breaker, BeganAt: l.Since, Error: err})
+				}
+			}
+
+			var naming []health.Kind
+			for _, found := range health.Judge(&health.State{At: ago(0), Consumers: []*health.Consumer{c}}) {
+				if found.InDoubt != nil {
+					naming = append(naming, found.Kind)
+					require.Contains(t, found.Summary, `only message "evt-1" can test "b", so either`)
+					require.Contains(t, found.Action, "semel inbox remove -seq 41")
+					require.Equal(t, "500", found.Error)
+				}
+			}
+			require.Equal(t, tt.want, naming)
 		})
 	}
 }
@@ -120,6 +168,26 @@ func TestRead_LongLineHidesNoFailure(t *testing.T) {
 	hold(t, b, "a", 10_001, 1)
 
 	require.Equal(t, []health.Kind{health.BlockedKeys, health.Failing}, needed(read(t, b.DB)))
+}
+
+// One line has a single key, and another has two runnable messages. Only the first has a sole
+// message, and the operator's role can read it.
+func TestRead_SoleMessage(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.Exec(t, `
+		INSERT INTO inbox_messages (consumer_id, message_id, message_text, key_hash, ready_at, waits_for, waits_since)
+		SELECT 7, gen_random_uuid(), 'evt-' || n, 1, CASE n WHEN 1 THEN now() + interval '1 h' END, 'a', now() - interval '9 min'
+		FROM generate_series(1, 100) AS n`)
+	hold(t, b, "b", 2, 1)
+	operator, _ := asRole(t, b, schema.Operator)
+
+	state := health.NewStore(b.Schema).WithLimit(60).Read(t.Context(), operator)
+
+	require.Empty(t, state.Unread)
+	lines := state.Consumers[0].Lines.List
+	require.Equal(t, []health.Sole{{Seq: 1, ID: "evt-1"}, {}}, []health.Sole{lines[0].Sole, lines[1].Sole})
 }
 
 // Counting stops in long lines and after many lines, and says so. A long line hides no older one.

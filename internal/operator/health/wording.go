@@ -139,7 +139,7 @@ func (s *State) waiting(c *Consumer, p *story.Pause, since time.Time) Concern {
 		found.Summary = fmt.Sprintf("messages of %s wait for %s, which are unavailable", c.quoted(), found.Lines.names())
 		found.Action = "check those dependencies, which semel inbox accounts lists; their messages spend no attempt"
 	}
-	return found
+	return c.nameSole(found, found.Lines.List)
 }
 
 func dependency(p *story.Pause) string { return cmp.Or(p.Dependency, "the database") }

@@ -28,6 +28,9 @@ type Provider struct {
 	// RetryAfter is the wait in seconds with which it refuses requests. At 0 it accepts all.
 	RetryAfter atomic.Int64
 
+	// Status, if it is not 0, is the answer to every request that the rate limit lets through.
+	Status atomic.Int64
+
 	url    string
 	client *http.Client
 }
@@ -42,6 +45,8 @@ func NewProvider(t *testing.T, cfg httpbreaker.Config) *Provider {
 		if wait := p.RetryAfter.Load(); wait > 0 && account(r) != FreeAccount {
 			w.Header().Set("Retry-After", strconv.FormatInt(wait, 10))
 			w.WriteHeader(http.StatusTooManyRequests)
+		} else if status := p.Status.Load(); status != 0 {
+			w.WriteHeader(int(status))
 		}
 	}))
 	t.Cleanup(server.Close)

@@ -2,6 +2,7 @@
 -- The scan skips from line to line, and reads each from its front. A line may use half of the rest
 -- of $2 rows, and always 10, so a long one hides no other.
 -- The messages behind their keys get half of $2 too.
+-- If only one message of a line is not behind its key, the last two columns have its seq and its id.
 -- Locks: nothing. Index: inbox_messages_line_idx, inbox_messages_behind_idx, inbox_messages_line_key_idx.
 WITH RECURSIVE walk (number, breaker, n, since, is_cut, rows_left, next) AS (
     SELECT 0, NULL::text, 0::bigint, NULL::timestamptz, false, $2::bigint, (
@@ -44,17 +45,25 @@ WITH RECURSIVE walk (number, breaker, n, since, is_cut, rows_left, next) AS (
     ORDER BY i.key_hash, i.seq
     LIMIT (SELECT $2 / 2)
 ), parts AS (
-    SELECT w.breaker, w.n, w.since, w.is_cut
+    SELECT w.breaker, w.n, w.since, w.is_cut, sole.seq, sole.id
     FROM walk AS w
+    LEFT JOIN LATERAL (
+        SELECT i.seq, coalesce(i.message_text, i.message_id::text) AS id
+        FROM semel.inbox_messages AS i
+        WHERE w.n = 1 AND i.consumer_id = $1 AND i.waits_for = w.breaker AND i.ready_at IS NOT NULL
+        ORDER BY i.waits_until, i.seq
+        LIMIT 1
+    ) AS sole ON true
     WHERE w.number > 0
     UNION ALL
-    SELECT line.breaker, 1, line.since, NULL
+    SELECT line.breaker, 1, line.since, NULL, NULL, NULL
     FROM behind AS i
     CROSS JOIN LATERAL /* states/line.sql */ AS line
 )
 SELECT
     p.breaker, sum(p.n)::bigint, bool_or(p.is_cut) OR (SELECT count(*) FROM behind) >= $2 / 2, timestamptz_send(min(p.since)),
-    EXISTS (SELECT FROM walk WHERE number = $3 AND next IS NOT NULL)
+    EXISTS (SELECT FROM walk WHERE number = $3 AND next IS NOT NULL),
+    coalesce(min(p.seq), 0), coalesce(min(p.id), '')
 FROM parts AS p
 GROUP BY p.breaker
 HAVING count(p.is_cut) > 0 -- the walk has reached this line
