@@ -42,6 +42,7 @@
 // breakers, but also takes the messages that other processes have held. Suppose that a process takes
 // such a message, and its own breaker has had no answer since the message was held. The breaker then
 // treats that message's call like a trial: one failure, or one refusal of the credentials, opens it.
+// A 403 does not, because it may concern only its request.
 //
 // # Stored errors
 //

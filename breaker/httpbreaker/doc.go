@@ -60,12 +60,12 @@
 //
 // During a hold, a request sleeps for at most 2.5 s, or for a quarter of the time until its context's
 // deadline if that is less. If the hold lasts longer, the request fails with a [breaker.OpenError].
-// The breaker stays closed, and no attempt is used. The inbox also recognises that error if your client
-// formats it with %v.
+// The breaker stays closed, and no attempt is used.
 //
 // If the message can wait in a line, the request fails at once instead of sleeping. But after a wait in
 // the line, the handler would repeat the requests that it has already sent in this attempt. So if it has
-// sent one, and the hold ends within the allowed sleep, the request sleeps. Package calls has further rules.
+// sent one, and the hold ends within the allowed sleep, the request sleeps. Here and below, an earlier GET or
+// HEAD to another breaker does not count, because it may be repeated. Package calls has further rules.
 //
 // If a host refuses all requests for longer than RateLimitWait, its 429s count as failures.
 // So does a 429 in answer to a trial. So does a 429 after which an operator must resolve a call of
@@ -121,7 +121,7 @@
 //
 // # Resending and redirects
 //
-// The transport does not resend requests. After a reused connection fails,
+// The transport itself resends no request. After a reused connection fails,
 // net/http normally resends a POST that has an Idempotency-Key or
 // X-Idempotency-Key header. The call ledger would miss that attempt, so the
 // transport hides these headers from net/http by writing their names in lower
@@ -129,9 +129,19 @@
 // lower-case name. GET, HEAD and requests known to be unsent may still be
 // resent.
 //
+// Over HTTP/2, Go 1.26 also resends a request whose stream the server has reset with
+// PROTOCOL_ERROR, although the server may have executed it. The transport cannot tell
+// that from the safe resend after a GOAWAY, and blocks neither. If the provider has no
+// idempotency keys, build with Go 1.27, or use a Base that speaks only HTTP/1.1.
+//
 // [Transport.Client] returns redirects instead of following them. Your own
 // client follows them unless its CheckRedirect refuses, and each hop then
 // counts as a separate request.
+//
+// # Errors that are formatted with %v
+//
+// If a request has the context of a handler or of a ledger's call, Semel recognises its error
+// by the text too. Only a permanent error is not recognised, and its message is retried.
 //
 // # Secrets
 //

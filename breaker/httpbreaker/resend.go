@@ -7,8 +7,9 @@ import (
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
-// sendOnce keeps net/http from resending a request with a non-idempotent
-// method, because the ledger of package dedup/calls would miss that attempt.
+// sendOnce keeps net/http from resending a request with a non-idempotent method over
+// HTTP/1.1, because the ledger of package dedup/calls would miss that attempt. It has
+// no effect on the resends of HTTP/2, which the package documentation describes.
 //
 // After a reused connection fails, net/http resends such a request if it has an
 // idempotency header. It recognizes those headers only in canonical case (see its

@@ -23,8 +23,8 @@
 //     A redirect is no refusal, even with this mark: its outcome is unknown.
 //   - an error with a method Replayed() bool that returns true: the provider sent a
 //     stored error, so a repeat cannot resolve the call.
-//   - an error with a method NotSent() bool that returns true, as that of an open
-//     breaker: the provider has seen nothing.
+//   - an error marked by [NotSent], or with a method NotSent() bool that returns true, as
+//     that of an open breaker: the provider has not seen this request.
 //   - a 429, with [Options.RateLimitMeansNotDone]: the provider did nothing for this attempt.
 //   - any other error, a panic or a crash: the outcome is unknown. This
 //     includes a timeout and a shutdown.
@@ -37,6 +37,16 @@
 // [handler.ErrCallUnknown] makes the call [Unknown], and its message a dead letter. After an unsent
 // request the state is unchanged, except that [Failed] becomes [Ready]. The message is then treated
 // as if its handler had returned the error of that request.
+//
+// # Several requests in one call
+//
+// An error describes only the function's last request. If an earlier one may have taken effect, an unsent
+// request leaves the outcome unknown, and so does a refusal. With idempotency keys, that holds for a request
+// that had the key in a header. Without keys, and with [Options.AskFirst], it holds for every request except a
+// GET or a HEAD, and for a function that has run in Breaker.Do without any HTTP request.
+//
+// The ledger learns a request's method from package httpbreaker, or from HTTP/2. If another client speaks
+// HTTP/1.1, it takes each request without a body for a GET, unless that is a POST, PUT or PATCH.
 //
 // # How an unknown outcome is resolved
 //
@@ -68,6 +78,7 @@
 //
 //	Error of the call                             No       Unclear  no WasItDone
 //	permanent, after an unknown outcome           failed   unknown  unknown
+//	permanent, after another request's effect     failed   unknown  unknown
 //	permanent, and recognised by IsDuplicate      unknown  unknown  unknown
 //	permanent, with or after a redirect           unknown  unknown  unknown
 //	not permanent, and marked as a stored reply   unknown  unknown  unknown
@@ -111,6 +122,8 @@
 //     function runs again later, as after a 429.
 //   - Otherwise the request sleeps in its worker, and the function continues afterwards. Without
 //     idempotency keys and WasItDone, the call is [Ready] during that sleep, so a crash needs no operator.
+//
+// After a GET or HEAD to another breaker, the next request can still join a line in that way.
 //
 // A line is the queue of stored messages that wait for one breaker, without occupying a worker.
 //
@@ -183,6 +196,9 @@
 // resolves such a call as it does after a lost answer.
 //
 // # Limits
+//
+// If a provider has no idempotency keys, build with Go 1.27 or use HTTP/1.1, because
+// Go 1.26 can resend an executed request over HTTP/2: see package httpbreaker.
 //
 // If a provider has no idempotency keys and cannot be asked, every lost answer
 // needs an operator. A call that outlasts its context by more than
