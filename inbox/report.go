@@ -28,7 +28,7 @@ import (
 
 // report passes an action on to the counters, the log, the observer and the poller. The engine calls it after
 // each attempt. An action is Stalled after an error that looks like an outage although the database is
-// available, or while another process makes the message's call: see internal/policy/bounds.go.
+// available, or while another process makes the message's call: see internal/policy/database.go.
 func (m *inflight) report(ctx context.Context, res result.Result, a policy.Action) {
 	in := m.in
 	m.recordAction(ctx, a)

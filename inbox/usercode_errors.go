@@ -43,7 +43,7 @@ func describe(err error) []string {
 func (m *inflight) restoreFlattened(res result.Result) result.Result {
 	if res.Kind == result.HandlerFailed && breaker.Of(res.Err) == nil && !errors.As(res.Err, new(*PanicError)) {
 		// The original may come from the function of Breaker.Do. If its methods panic, the error stays flattened.
-		_ = recovered(func() { res.Err = safeToInspect(m.requests.Log.Restore(res.Err, handler.IsPermanent)) })
+		_ = recovered(func() { res.Err = safeToInspect(m.requests.Restore(res.Err, handler.IsPermanent)) })
 	}
 	return res
 }

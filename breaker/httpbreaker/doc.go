@@ -141,7 +141,8 @@
 // # Errors that are formatted with %v
 //
 // If a request has the context of a handler or of a ledger's call, Semel recognises its error
-// by the text too. Only a permanent error is not recognised, and its message is retried.
+// by the text too. A permanent error is not recognised, so its message is retried. Neither is
+// an error that a [breaker.Breaker.Do] around the client has counted as its own failure.
 //
 // # Secrets
 //

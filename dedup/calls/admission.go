@@ -78,20 +78,21 @@ type runResult struct {
 // run calls f with a context through which the admission sees its requests.
 func (a *admission) run(ctx context.Context, f func(context.Context) error) (r runResult) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	a.cancel, a.call.Admission = cancel, a
+	a.cancel, a.call.Admission, a.call.Log = cancel, a, &request.Log{}
 	defer func() {
 		cancel(nil)
 		r.limit, r.stopped = a.end()
 	}()
 	// A client without httpbreaker never calls Admit, so this trace notices its requests.
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn:          func(string) { a.begin() },
-		WroteHeaderField: a.wire.noteHeader,
-		WroteHeaders:     func() { a.call.Log.NoteWritten(a.wire.endRequest()) },
+		GetConn:              func(string) { a.begin() },
+		WroteHeaderField:     a.wire.noteHeader,
+		WroteHeaders:         func() { a.call.Log.NoteWritten(a.wire.endRequest()) },
+		GotFirstResponseByte: a.wire.noteAnswer,
 	})
 	r.err = f(request.WithCall(ctx, &a.call))
 	if breaker.Of(r.err) == nil {
-		r.err = a.call.Log.Restore(r.err, isFinal)
+		r.err = a.call.Restore(r.err, isFinal)
 	}
 	return r
 }
@@ -113,7 +114,7 @@ func (a *admission) end() (request.Limit, error) {
 	a.ended = true
 	a.keep(nil)
 	a.begun = true // a goroutine that outlives the function must not touch the call's row
-	if a.call.Log.HasWrite() || a.reachedWork() {
+	if !a.sentOnlyReads() {
 		return a.limit, nil
 	}
 	return a.limit, a.stopped
@@ -140,7 +141,8 @@ func (a *admission) Admit(ctx context.Context, o *request.Outbound) error {
 // describe records a request, and returns the facts for its wait. It is called with mu held.
 func (a *admission) describe(ctx context.Context, o *request.Outbound) request.Request {
 	b := o.Limit.Breaker()
-	wouldRepeat := o.Enter(&a.call.Log) || a.reachedWork()
+	sentOnlyReads := a.sentOnlyReads()
+	wouldRepeat := o.Enter(a.call.Log) || !sentOnlyReads
 	r := request.Request{
 		From:     request.FirstOfCall,
 		CanLeave: a.repeatable && request.LinesOf(ctx).CanWait(b),
@@ -221,11 +223,18 @@ func (a *admission) admitOrStop(ctx context.Context, o *request.Outbound, wait r
 
 // reachedWork reports whether a request may have done the call's work, whatever its method: it has carried
 // the key, or the client has followed its redirect.
-func (a *admission) reachedWork() bool { return a.wire.counts().keyed > 0 || a.call.WasRedirected() }
+func (a *admission) reachedWork() bool {
+	return a.wire.counts().keyed > 0 || a.call.Log.WasRedirected()
+}
+
+// sentOnlyReads reports whether each request so far is certainly a GET or a HEAD, because httpbreaker has seen it.
+func (a *admission) sentOnlyReads() bool {
+	return !a.call.Log.HasWrite() && !a.reachedWork() && a.wire.counts().all <= a.call.Log.Reads()
+}
 
 // sentOnlyOne reports whether the function's latest request is known to be its only one.
 func (a *admission) sentOnlyOne() bool {
-	return a.wire.counts().all <= 1 && !a.call.Log.FollowsWrite() && !a.call.WasRedirected()
+	return a.wire.counts().all <= 1 && !a.call.Log.FollowsWrite() && !a.call.Log.WasRedirected()
 }
 
 // Refused implements [request.Admission].

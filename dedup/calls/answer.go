@@ -44,7 +44,7 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 		// Many providers do the work and then redirect to its result.
 		reason := fmt.Errorf("the provider answered with a redirect: %w", err)
 		l.clarify(ctx, t, reason, t.unknown(reason))
-	case refused && !t.isRepeat() && !t.followsEffect():
+	case refused && !t.isRepeat() && !t.followsEffect(err):
 		t.outcome = outcome{state: Failed, err: err}
 	case awaitsCredentials(err): // refused credentials say nothing about an earlier request
 		t.outcome = t.inconclusive(callCtx, err)
@@ -73,17 +73,24 @@ func (t *try) changedNothing(err error) bool { return t.sentNothing(err) || t.re
 // sentNothing reports whether this attempt has sent nothing that may have taken effect. err describes only
 // the last request, so the earlier ones are checked too.
 func (t *try) sentNothing(err error) bool {
-	call := &t.admission.call
-	// If the provider has keys, a write without the key is taken for one that only prepares the call, such
-	// as the request for a token. But a limit often holds a request back, so there the ledger takes no such risk.
-	writeCounts := !call.HasKey || errors.Is(err, request.ErrHeld)
-	mayHaveEffect := t.admission.reachedWork() || writeCounts && call.Log.HasWrite()
-	return request.IsNotSent(err) && !mayHaveEffect
+	switch a := t.admission; {
+	case !request.IsNotSent(err), a.reachedWork():
+		return false
+	case errors.Is(err, request.ErrHeld): // a limit often holds a request back, so the ledger takes no risk
+		return a.sentOnlyReads()
+	case a.call.HasKey: // a write without the key only prepares the call, as the request for a token does
+		return true
+	default:
+		return !a.call.Log.HasWrite()
+	}
 }
 
-// followsEffect reports whether a request of this attempt may have taken effect before the last one. A
-// refusal of that last request then does not show that the provider did nothing.
-func (t *try) followsEffect() bool {
+// followsEffect reports whether a request of this attempt may have taken effect before the one that has failed
+// with err. A refusal of that last request then does not show that the provider did nothing.
+func (t *try) followsEffect(err error) bool {
+	if request.IsNotSent(err) {
+		return !t.sentNothing(err)
+	}
 	call := &t.admission.call
 	return t.admission.wire.counts().followsKeyed || !call.HasKey && call.Log.FollowsWrite()
 }
@@ -97,15 +104,19 @@ func (t *try) rejectedByRateLimit(err error) bool {
 	return t.opts.RateLimitMeansNotDone && limited && t.admission.sentOnlyOne() && !contradicted
 }
 
-// resent reports whether the caller's HTTP client repeated the request within this attempt.
-func (t *try) resent() bool { return t.admission.wire.counts().keyed > 1 }
+// resent reports whether the caller's HTTP client may have repeated the request within this attempt. Without
+// a key, that shows only in a write that other requests follow, and in a missing answer.
+func (t *try) resent() bool {
+	call, seen := &t.admission.call, t.admission.wire.counts()
+	return seen.keyed > 1 || !call.HasKey && call.Log.FollowsWrite() && seen.answered < seen.all
+}
 
 // isRepeat reports whether an earlier request under this key has an unknown outcome.
 func (t *try) isRepeat() bool { return t.unresolved() || t.resent() }
 
 // redirected reports whether the provider answered this attempt with a redirect.
 func (t *try) redirected(err error) bool {
-	return request.Status(err)/100 == 3 || t.admission.call.WasRedirected()
+	return request.Status(err)/100 == 3 || t.admission.call.Log.WasRedirected()
 }
 
 // inconclusive is the outcome of an attempt that may have had an effect. The call stays [Started], and

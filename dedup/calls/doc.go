@@ -46,7 +46,11 @@
 // GET or a HEAD, and for a function that has run in Breaker.Do without any HTTP request.
 //
 // The ledger learns a request's method from package httpbreaker, or from HTTP/2. If another client speaks
-// HTTP/1.1, it takes each request without a body for a GET, unless that is a POST, PUT or PATCH.
+// HTTP/1.1, it takes a request without a body for a GET, unless that is a POST, PUT or PATCH.
+//
+// The ledger assumes that the error is that of the request which it has seen last. So give requests that run
+// in parallel a step each. If an error ends with the text of an error of a breaker, as after %v, the ledger
+// treats it as that error, unless one of them is permanent.
 //
 // # How an unknown outcome is resolved
 //
@@ -118,12 +122,11 @@
 //
 //   - In a line, if its message can join one. The provider must have idempotency keys, or
 //     [Options.RateLimitMeansNotDone] must be set. The request fails at once, and the context of your
-//     [Func] ends. Any error except [handler.ErrCallUnknown] then means that nothing was sent. The
-//     function runs again later, as after a 429.
+//     [Func] ends. Any error except [handler.ErrCallUnknown] then means that nothing was done. The
+//     function runs again later, as after a 429. A later request can wait in this way too, if all
+//     earlier ones were a GET or a HEAD through another breaker of package httpbreaker.
 //   - Otherwise the request sleeps in its worker, and the function continues afterwards. Without
 //     idempotency keys and WasItDone, the call is [Ready] during that sleep, so a crash needs no operator.
-//
-// After a GET or HEAD to another breaker, the next request can still join a line in that way.
 //
 // A line is the queue of stored messages that wait for one breaker, without occupying a worker.
 //

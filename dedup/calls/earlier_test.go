@@ -3,9 +3,12 @@ package calls_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -148,18 +151,101 @@ func TestDo_EarlierDelete(t *testing.T) {
 }
 
 // A breaker rejects a request, and the function then sends its mail in a way that the ledger cannot see.
-// That error does not quote the rejection, so its outcome stays unknown.
+// That outcome stays unknown, even if the error also mentions the rejection.
 func TestDo_FallbackAfterARejection(t *testing.T) {
 	t.Parallel()
 
-	b, open := setup(t), breaker.New("first", breaker.Config{OpenFor: 1})
-	defer holdOpen(open).Abort()
+	for name, report := range map[string]func(rejection error) error{
+		"Alone":     func(error) error { return errReset },
+		"Wrapped":   func(rejection error) error { return fmt.Errorf("%s; fallback: %w", rejection.Error(), errReset) },
+		"Flattened": func(rejection error) error { return errors.New(rejection.Error() + "; fallback: EOF") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 
-	_, err := b.doWith(t, func(ctx context.Context, _ string) ([]byte, error) {
-		_ = open.Do(ctx, func(context.Context) error { return nil })
-		return nil, errReset
+			b, open := setup(t), breaker.New("first", breaker.Config{OpenFor: 1})
+			defer holdOpen(open).Abort()
+
+			_, err := b.doWith(t, func(ctx context.Context, _ string) ([]byte, error) {
+				return nil, report(open.Do(ctx, func(context.Context) error { return nil }))
+			}, calls.Options{KeyTTL: -1})
+
+			require.Error(t, err)
+			require.Equal(t, "started", b.row(t).State)
+		})
+	}
+}
+
+// A mail is sent through Breaker.Do, while an SMS fails unsent. Nothing that the SMS does may hide the mail.
+func TestDo_WorkBesideOtherWork(t *testing.T) {
+	t.Parallel()
+
+	b, send := setup(t), sending(t, false)
+	mail, sms := breaker.New("mail", breaker.Config{}), breaker.New("sms", breaker.Config{})
+
+	_, err := b.doWith(t, func(call context.Context, _ string) (_ []byte, err error) {
+		_ = mail.Do(call, func(context.Context) error {
+			err = sms.Do(call, func(ctx context.Context) error {
+				send(ctx, http.MethodGet, "")
+				return calls.NotSent(io.EOF)
+			})
+			return io.EOF // the mail's answer is lost, and its error has the same text
+		})
+		return nil, err
 	}, calls.Options{KeyTTL: -1})
 
-	require.ErrorIs(t, err, errReset)
+	require.Error(t, err)
+	require.Equal(t, "started", b.row(t).State)
+}
+
+// A call creates an invoice under its key, and the URL of the PDF is invalid. That error is permanent and
+// unsent, but a new key would create a second invoice.
+func TestDo_InvalidSecondRequest(t *testing.T) {
+	t.Parallel()
+
+	b, send := setup(t), sending(t, false)
+
+	_, err := b.doWith(t, func(ctx context.Context, key string) ([]byte, error) {
+		send(ctx, http.MethodPost, key)
+		return nil, handler.Permanent(calls.NotSent(errReset))
+	}, calls.Options{})
+
+	require.ErrorIs(t, err, handler.ErrCallUnknown)
+}
+
+// Without keys, an SDK repeats a request whose answer was lost, and the provider refuses the repeat.
+// The first may still be running, so the ledger must not ask the provider before its deadline.
+func TestDo_ResentWithoutKeys(t *testing.T) {
+	t.Parallel()
+
+	b, g, send := setup(t), newGateway(t, reply{}, reply{}), sending(t, false)
+	provider := lookup{answer: calls.No}
+
+	_, err := b.doWith(t, func(ctx context.Context, _ string) ([]byte, error) {
+		_, _ = g.charge(ctx, "not the call's key")
+		send(ctx, http.MethodPost, "")
+		return nil, handler.Permanent(errReset)
+	}, calls.Options{KeyTTL: -1, Timeout: hour, WasItDone: provider.ask})
+
+	require.True(t, handler.IsInFlight(err), err)
+	require.Empty(t, provider.asked)
+}
+
+// A plain client has sent a request without a body, and a rate limit holds the next one back. That request
+// may have been a DELETE, so the function must not be stopped and run again.
+func TestRateLimit_AfterAPlainClient(t *testing.T) {
+	t.Parallel()
+
+	b, plain, limited := setup(t), sending(t, false), answering(t, "120", "", 429)
+	beginHold(t, limited)
+
+	err := b.doInLine(t, func(ctx context.Context, key string) ([]byte, error) {
+		plain(ctx, http.MethodDelete, "")
+		ctx, cancel := context.WithTimeout(ctx, time.Millisecond) // shortens the sleep
+		defer cancel()
+		return limited(ctx, key)
+	}, calls.Options{KeyTTL: -1, RateLimitMeansNotDone: true})
+
+	require.Error(t, err)
 	require.Equal(t, "started", b.row(t).State)
 }

@@ -23,6 +23,9 @@ type wireCounts struct {
 	// all counts the requests, and keyed those in which a header's whole value is the key.
 	all, keyed int
 
+	// answered counts the requests whose answer has begun.
+	answered int
+
 	// followsKeyed reports that a further request has followed a keyed one.
 	followsKeyed bool
 
@@ -63,6 +66,12 @@ func (w *wire) endRequest() (isWrite bool) {
 	isWrite = w.isWrite
 	w.isKeyed, w.isWrite = false, false
 	return isWrite
+}
+
+func (w *wire) noteAnswer() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.seen.answered++
 }
 
 func (w *wire) counts() wireCounts {

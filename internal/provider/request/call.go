@@ -2,6 +2,7 @@ package request
 
 import (
 	"context"
+	"net/http/httptrace"
 	"sync/atomic"
 )
 
@@ -10,7 +11,7 @@ import (
 type Call struct {
 	Admission
 
-	Log Log
+	Log *Log
 
 	// HasKey reports that the ledger may repeat the call under its idempotency key.
 	HasKey bool
@@ -18,7 +19,8 @@ type Call struct {
 	// IsRepeat reports that the provider may have seen the call's idempotency key before.
 	IsRepeat bool
 
-	redirected atomic.Bool
+	// isExplained is set inside the function of Breaker.Do, see [Run].
+	isExplained *atomic.Bool
 }
 
 // Admission is the ledger's part in the requests of a call. It must be safe for concurrent use.
@@ -51,9 +53,31 @@ func CallOf(ctx context.Context) *Call {
 // of the later request says nothing about the first, which the provider may have executed.
 func NoteRedirect(ctx context.Context) {
 	if c := CallOf(ctx); c != nil {
-		c.redirected.Store(true)
+		c.Log.update(func(e *entries) { e.redirected = true })
 	}
 }
 
-// WasRedirected reports whether [NoteRedirect] was called for c.
-func (c *Call) WasRedirected() bool { return c.redirected.Load() }
+// Run calls fn for Breaker.Do. Unless the provider has idempotency keys, a [Call] must assume that fn has had
+// an effect. It need not if fn has made HTTP requests or used another breaker, because those are in its log.
+func Run(ctx context.Context, fn func(context.Context) error) error {
+	outer := CallOf(ctx)
+	if outer == nil || outer.HasKey {
+		return fn(ctx)
+	}
+	outer.explain()
+	outer.Log.update((*entries).begin)
+
+	c := *outer // other goroutines of the call must not explain this function
+	c.isExplained = new(atomic.Bool)
+	err := fn(httptrace.WithClientTrace(WithCall(ctx, &c), &httptrace.ClientTrace{WroteHeaders: c.explain}))
+	if !IsNotSent(err) && !c.isExplained.Load() {
+		c.Log.update(func(e *entries) { e.writes++ })
+	}
+	return err
+}
+
+func (c *Call) explain() {
+	if c.isExplained != nil {
+		c.isExplained.Store(true)
+	}
+}

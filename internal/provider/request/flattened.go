@@ -39,15 +39,25 @@ func (l *Log) give(err error) {
 // Restore returns an error with the text of err, which also wraps the newest given error that this text
 // quotes. It returns err if there is none, or if isFinal holds for either of them. A final verdict of the
 // user's code must stay as it is, and a text is too weak a reason for a new one.
-func (l *Log) Restore(err error, isFinal func(error) bool) error {
-	if quoted := l.quotedIn(err); quoted != nil && !isFinal(err) && !isFinal(quoted) {
+func (m *Message) Restore(err error, isFinal func(error) bool) error {
+	return m.Log.restore(err, strings.Contains, isFinal)
+}
+
+// Restore is [Message.Restore] for a call, whose error must end with the quote. Any further text may describe
+// a later failure, and the restored error could make the ledger repeat that work.
+func (c *Call) Restore(err error, isFinal func(error) bool) error {
+	return c.Log.restore(err, strings.HasSuffix, isFinal)
+}
+
+func (l *Log) restore(err error, quotes func(text, quote string) bool, isFinal func(error) bool) error {
+	if quoted := l.quotedIn(err, quotes); quoted != nil && !isFinal(err) && !isFinal(quoted) {
 		return &restoredError{flattened: err, quoted: quoted}
 	}
 	return err
 }
 
-// quotedIn returns the newest given error whose text occurs in that of err, unless err still wraps it.
-func (l *Log) quotedIn(err error) error {
+// quotedIn returns the newest given error that err quotes, unless err still wraps it.
+func (l *Log) quotedIn(err error, quotes func(text, quote string) bool) error {
 	if err == nil {
 		return nil
 	}
@@ -58,7 +68,7 @@ func (l *Log) quotedIn(err error) error {
 		if errors.Is(err, candidate) {
 			return nil
 		}
-		if text := candidate.Error(); text != "" && strings.Contains(err.Error(), text) {
+		if text := candidate.Error(); text != "" && quotes(err.Error(), text) {
 			return candidate
 		}
 	}

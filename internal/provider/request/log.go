@@ -14,9 +14,6 @@ type Log struct {
 }
 
 type entries struct {
-	// begun changes with each request, also with one that is withdrawn later.
-	begun int
-
 	// writes and reads count the requests that a breaker has admitted, or that wait for that.
 	writes int
 	reads  map[Breaker]int
@@ -25,6 +22,9 @@ type entries struct {
 	sawWrite bool
 
 	followsWrite bool
+
+	// redirected is set by [NoteRedirect].
+	redirected bool
 
 	// given holds the errors of [Give].
 	given []error
@@ -60,11 +60,27 @@ func (l *Log) FollowsWrite() bool {
 	return l.followsWrite
 }
 
+// Reads counts the reads that a breaker has admitted.
+func (l *Log) Reads() (n int) {
+	l.lock()
+	defer l.mu.Unlock()
+	for _, reads := range l.reads {
+		n += reads
+	}
+	return n
+}
+
+// WasRedirected reports whether an HTTP client has followed a redirect.
+func (l *Log) WasRedirected() bool {
+	l.lock()
+	defer l.mu.Unlock()
+	return l.redirected
+}
+
 // NoteWritten records a request whose headers an HTTP client has written, with or without a breaker.
 func (l *Log) NoteWritten(isWrite bool) {
 	l.lock()
 	defer l.mu.Unlock()
-	l.begun++
 	l.followsWrite = l.followsWrite || l.sawWrite // the field writes may already count this request
 	l.sawWrite = l.sawWrite || isWrite
 }
@@ -85,20 +101,11 @@ func (l *Log) enter(b Breaker, isRead bool) (wouldRepeat bool, withdraw func()) 
 	}
 }
 
-// enterUnseen records work whose protocol is unknown. If that work may have reached the provider, call sent
-// afterwards. It then counts as a write, unless it has made HTTP requests, whose methods decide that.
-func (l *Log) enterUnseen() (sent func()) {
+// update calls f with the entries, under the lock.
+func (l *Log) update(f func(*entries)) {
 	l.lock()
 	defer l.mu.Unlock()
-	l.begin()
-	begun := l.begun
-	return func() {
-		l.lock()
-		defer l.mu.Unlock()
-		if l.begun == begun {
-			l.writes++
-		}
-	}
+	f(l.entries)
 }
 
 func (e *entries) hasWrite() bool { return e.writes > 0 || e.sawWrite }
@@ -108,7 +115,6 @@ func (e *entries) hasWrite() bool { return e.writes > 0 || e.sawWrite }
 func (e *entries) wouldRepeat(b Breaker) bool { return e.hasWrite() || e.reads[b] > 0 }
 
 func (e *entries) begin() {
-	e.begun++
 	e.followsWrite = e.followsWrite || e.hasWrite()
 }
 

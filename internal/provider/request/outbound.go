@@ -25,6 +25,7 @@ func (o *Outbound) Admit(ctx context.Context) error {
 
 func (o *Outbound) await(ctx context.Context) error {
 	if c := CallOf(ctx); c != nil { // only the ledger knows whether its call may run again
+		c.explain()
 		return c.Admit(ctx, o)
 	}
 	r := Request{From: Outside}
@@ -47,19 +48,4 @@ func (o *Outbound) Withdraw() {
 		o.withdraw()
 		o.withdraw = nil
 	}
-}
-
-// Run calls fn for Breaker.Do, whose protocol is unknown. Unless the provider has idempotency keys, a [Call]
-// must assume that fn has had an effect.
-func Run(ctx context.Context, fn func(context.Context) error) error {
-	c := CallOf(ctx)
-	if c == nil || c.HasKey {
-		return fn(ctx)
-	}
-	sent := c.Log.enterUnseen()
-	err := fn(ctx)
-	if !IsNotSent(err) && !IsNotSent(c.Log.quotedIn(err)) {
-		sent()
-	}
-	return err
 }

@@ -3,6 +3,7 @@ package isolation_test
 import (
 	"context"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,12 +24,13 @@ func TestLines_ForbiddenAfterADeploy(t *testing.T) {
 		eachReplicaCount(t, name, func(t *testing.T, replicas int) {
 			b, p := setupLines(t), newBank(http.StatusServiceUnavailable)
 			old := b.start(t, p, replicaConfig{})
-			sent := b.fillLine(t, old, n, keys)
+			b.fillLine(t, old, n, keys)
 			old.stop()
-			b.Exec(t, `UPDATE inbox_messages SET waits_until = NULL`) // so the first trial takes the oldest payment
 
+			var first atomic.Pointer[string]
 			p.answer(func(_ context.Context, id string) int {
-				if id == sent[0].ID {
+				first.CompareAndSwap(nil, &id)
+				if id == *first.Load() {
 					return http.StatusForbidden
 				}
 				return http.StatusOK
