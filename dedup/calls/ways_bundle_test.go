@@ -237,7 +237,7 @@ func (p *invoicer) play(t *testing.T, b *inboxkit.Bundle, hasKeys bool) (v verdi
 	v.attempts = int(attempt.Load()) - 1
 	for _, letter := range b.Letters(t) {
 		if letter.Consumer == consumer {
-			v.attempts, v.letter = int(letter.Attempts), letter.Reason
+			v.attempts, v.letter = letter.Attempts, letter.Reason
 			p.faultsLeft.Store(0)
 			testkit.Await(t, "a replay", func() bool {
 				_, err := in.Replay(t.Context(), letter.ID)
