@@ -286,7 +286,7 @@ examples: $(if $(filter real,$(WHERE)),services-up) ## run the six examples on e
 	@$(if $(filter real,$(WHERE)),$(with_services) LEDGER='$(LEDGER)' scripts/examples.sh real)
 
 .PHONY: test-versions
-test-versions: ## run the database tests on PostgreSQL 14 to 18 (VERSIONS="14 18")
+test-versions: ## run the database tests on PostgreSQL 14 to 19 (VERSIONS="14 18")
 	@scripts/versions.sh $(VERSIONS)
 
 .PHONY: test-oldest

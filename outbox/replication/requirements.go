@@ -28,7 +28,8 @@ func (s *session) checkServer(ctx context.Context) (version int, err error) {
 		return 0, fmt.Errorf("read the server's settings: %w", err)
 	}
 	var errs []error
-	if level != "logical" {
+	decodesOnDemand := level == "replica" && version >= 19 // the first logical slot raises the effective level
+	if level != "logical" && !decodesOnDemand {
 		errs = append(errs, fmt.Errorf("wal_level is %s: set it to logical and restart the server", level))
 	}
 	if slots <= spare {

@@ -26,7 +26,7 @@ func TestEngine_MissingSettings(t *testing.T) {
 	cfg.Poll = tick
 	relay := b.relay(t, cfg)
 
-	for _, text := range []string{"wal_level is replica", "raise max_replication_slots", "raise max_wal_senders", "list the standbys by name"} {
+	for _, text := range []string{"raise max_replication_slots", "raise max_wal_senders", "list the standbys by name"} {
 		relay.awaitLog(t, text)
 	}
 	b.setStandbys(t, "") // Events wait for a missing standby.
@@ -34,6 +34,27 @@ func TestEngine_MissingSettings(t *testing.T) {
 	require.False(t, relay.Stats().FollowsLog)
 	require.Equal(t, 1, strings.Count(relay.logged(), "list the standbys by name"))
 	require.LessOrEqual(t, strings.Count(relay.logged(), "relay cannot follow the log"), 2, "one line for each state of the settings")
+}
+
+// The server has the default wal_level. PostgreSQL 19 can decode its log all the same, so the relay follows it.
+// On an earlier version, the relay asks for the setting.
+func TestEngine_DefaultWALLevel(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t, "wal_level = replica")
+	if query[int](t, b, `SELECT current_setting('server_version_num')::int`) < 190000 {
+		b.relay(t, neverPolls()).awaitLog(t, "wal_level is replica: set it to logical")
+		return
+	}
+
+	for _, aggregate := range []string{"first", "second"} { // the server stops decoding when its last slot ends
+		relay := b.following(t, neverPolls())
+		b.publish(t, aggregate)
+		relay.stop()
+		b.await(t, `SELECT current_setting('effective_wal_level') = 'replica'`)
+	}
+	b.requirePublishedOnce(t)
 }
 
 // Any standby becomes synchronous under a running relay. The relay gives up its slot,
