@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/provider/request"
+	requests "github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -104,4 +104,4 @@ func (c *consumer) passLimit(ctx context.Context, msg *handler.Message) error {
 }
 
 // isHeld reports whether err is a wait, and so no excuse for a changed order.
-func isHeld(err error) bool { return request.IsRefusal(err) || errors.Is(err, request.ErrHeld) }
+func isHeld(err error) bool { return requests.IsRefusal(err) || errors.Is(err, requests.ErrHeld) }
