@@ -139,8 +139,11 @@
 //
 // The source waits for an unavailable broker or a missing topic. It logs an
 // error immediately and every 30 seconds. Run returns an error if a topic or
-// group is forbidden, credentials are refused, or another process takes over
-// the static member id.
+// group is forbidden, or another process takes over the static member id.
+//
+// A refused login ends Run at once if no login of that Run has succeeded. Otherwise
+// the source retries, because brokers also refuse logins under load. Run ends after
+// two minutes of refusals, so that a restart can read a rotated password.
 //
 // With KIP-848 (kgo.ServerSideBalancer), a killed process keeps its static
 // member id until its session ends. A new process with that id warns and waits.

@@ -32,8 +32,12 @@ var fatal = [...]struct {
 	{kerr.UnknownTopicID, "the topic was deleted or recreated: restart to consume the new one"},
 }
 
-// classify reports whether err is fatal and, if so, returns the advice for it.
-func classify(err error) (todo string, isFatal bool) {
+// classify reports whether err is fatal and, if so, returns the advice for it. If a login has succeeded
+// before, a refused one is fatal only once the refusals last: see login.go.
+func (m *member) classify(err error) (todo string, isFatal bool) {
+	if errors.Is(err, kerr.SaslAuthenticationFailed) && !m.logins.refused() {
+		return "", false
+	}
 	for _, f := range fatal {
 		if errors.Is(err, f.err) {
 			return f.todo, true
@@ -47,7 +51,7 @@ func classify(err error) (todo string, isFatal bool) {
 func (m *member) fetchFailed(p partition, err error) {
 	var loss *kgo.ErrDataLoss
 	var session *kgo.ErrGroupSession
-	todo, isFatal := classify(err)
+	todo, isFatal := m.classify(err)
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, kgo.ErrClientClosed):
 		// a poll that was interrupted

@@ -10,6 +10,9 @@ func WithDefaults(c SourceConfig, rebalanceTimeout time.Duration) (SourceConfig,
 // SetRecommitDelay overrides recommitDelay. It must be called before Run.
 func (s *Source) SetRecommitDelay(d time.Duration) { s.recommitAfter = d }
 
+// SetLoginPatience overrides loginPatience. It must be called before Run.
+func (s *Source) SetLoginPatience(d time.Duration) { s.loginPatience = d }
+
 // SetCommitInterval sets the time between periodic commits. It must be called
 // before Run.
 func (s *Source) SetCommitInterval(d time.Duration) { s.commitEvery = d }

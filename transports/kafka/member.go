@@ -38,6 +38,8 @@ type member struct {
 	// fail ends the Run with an error.
 	fail context.CancelCauseFunc
 
+	logins logins
+
 	// consumer is empty unless the sink is or wraps a [handler.NamedSink].
 	consumer string
 
@@ -92,6 +94,7 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 	m := &member{
 		source:          s,
 		sink:            sink,
+		logins:          logins{patience: s.loginPatience},
 		filter:          filter{buckets: s.config.Buckets},
 		assignments:     map[partition]*assignment{},
 		partitionCounts: map[string]int{},

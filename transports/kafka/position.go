@@ -135,7 +135,7 @@ func (m *member) awaitBounds(ctx context.Context, partitions []partition) (map[p
 	delays := jitter.New(100*time.Millisecond, time.Second)
 	for {
 		bounds, err := m.listBounds(ctx, partitions)
-		_, isFatal := classify(err)
+		_, isFatal := m.classify(err)
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()

@@ -45,6 +45,9 @@ type Source struct {
 	commitEvery   time.Duration
 	watchEvery    time.Duration
 
+	// loginPatience is the constant of that name, except in tests.
+	loginPatience time.Duration
+
 	// mu guards member.
 	mu sync.Mutex
 
@@ -86,6 +89,7 @@ func NewSource(config SourceConfig, opts ...kgo.Opt) *Source {
 		recommitAfter: recommitDelay,
 		commitEvery:   commitInterval,
 		watchEvery:    watchInterval,
+		loginPatience: loginPatience,
 	}
 }
 

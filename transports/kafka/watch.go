@@ -61,7 +61,7 @@ func (m *member) checkTopics(ctx context.Context) (down error) {
 	requestCtx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
 	topics, err := fetchMetadata(requestCtx, m.client, m.source.config.Topics)
-	todo, isFatal := classify(err)
+	todo, isFatal := m.classify(err)
 	switch {
 	case ctx.Err() != nil:
 		return nil // errors during shutdown are irrelevant
@@ -84,7 +84,7 @@ func (m *member) checkTopics(ctx context.Context) (down error) {
 			continue
 		}
 		down = fmt.Errorf("fetch metadata of topic %q: %w", name, err)
-		todo, isFatal := classify(err)
+		todo, isFatal := m.classify(err)
 		switch {
 		case isFatal:
 			m.fail(fmt.Errorf("%w: %s", down, todo))
