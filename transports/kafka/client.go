@@ -70,8 +70,23 @@ func defaults() []kgo.Opt {
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), // skip aborted records
 		kgo.Balancers(kgo.CooperativeStickyBalancer()),
 		kgo.ConsumeStartOffset(defaultStart()),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), // never skips; see the package comment
+		resetToStart(),
 	}
+}
+
+// resetToStart makes the client continue at the oldest record if its offset is not in the log. That never
+// skips a record; see the package comment.
+func resetToStart() kgo.Opt { return kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()) }
+
+// resetMaySkip reports whether the client's kgo.ConsumeResetOffset names a place inside the log, such as a time.
+// If retention deletes the committed offset, the client would skip the remaining records before that place.
+func resetMaySkip(client *kgo.Client) bool {
+	offset, _ := client.OptValue(kgo.ConsumeResetOffset).(kgo.Offset)
+
+	// An offset hides its kind. AtCommitted turns the reset off, which changes nothing if it is off already.
+	isOff := offset.AtCommitted().AtStart() == offset.AtStart()
+	isRewind := offset.EpochOffset().Offset == kgo.RewindOffset(0).EpochOffset().Offset
+	return !isOff && !isRewind && offset != kgo.NewOffset().AtStart()
 }
 
 // checkOptions rejects options that would break the source's guarantees.

@@ -2,6 +2,8 @@ package kafka
 
 import (
 	"context"
+	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -123,8 +125,17 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 		client.Close()
 		return nil, err
 	}
-	m.client = client
 	m.report = newReport(config.Logger, config.Group, &s.health)
+	if resetMaySkip(client) {
+		m.report.logger.WarnContext(ctx, "kgo.ConsumeResetOffset is ignored, because it could skip records",
+			slog.String("todo", "remove it; kgo.ConsumeStartOffset sets the start of a new group"))
+		client.Close() // only a client reveals its options, and it cannot change them
+		client, err = newClient(ctx, m, append(slices.Clone(s.opts), resetToStart()))
+		if err != nil {
+			return nil, err
+		}
+	}
+	m.client = client
 	m.window = amount{config.WindowRecords, config.WindowBytes}
 	m.drain = config.DrainTimeout
 	m.revokeCommit = (rebalanceTimeout - m.drain) / 2

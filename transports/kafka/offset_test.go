@@ -2,6 +2,7 @@ package kafka_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -64,6 +65,55 @@ func TestSource_FellOffRetention(t *testing.T) {
 		require.EqualValues(t, 3, r.source.Stats().RecordsLost)
 		b.awaitCommitted(t, 0, 10)
 		require.Equal(t, "record 0005", string(r.sink.Arrived()[0].Payload))
+	})
+}
+
+// The option kgo.ConsumeResetOffset named a time, and retention deleted the committed offset. The client
+// skipped the remaining records, while the log said that it continued at the oldest one.
+func TestSource_ResetOffsetSkipsNothing(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	tests := []struct {
+		name      string
+		reset     kgo.Offset
+		isIgnored bool
+	}{
+		{name: "Time", reset: kgo.NewOffset().AfterMilli(time.Now().Add(time.Hour).UnixMilli()), isIgnored: true},
+		{name: "Lookback", reset: kgo.LookbackOffset(0), isIgnored: true},
+		{name: "BeforeEnd", reset: kgo.NewOffset().AtEnd().Relative(-1), isIgnored: true},
+		{name: "AfterStart", reset: kgo.NewOffset().AtStart().Relative(1), isIgnored: true},
+		{name: "Exact", reset: kgo.NewOffset().At(8), isIgnored: true},
+		{name: "Start", reset: kgo.NewOffset().AtStart()},
+		{name: "Rewind", reset: kgo.RewindOffset(time.Minute)},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t, 1)
+			b.produce(t, 0, numbered(0, 10)...)
+			b.commit(t, 0, 2)
+			b.deleteBefore(t, 0, 5)
+			var logged log
+			config := b.config()
+			config.Logger = logged.logger()
+
+			r := start(t, b.sourceOf(config, kgo.ConsumeResetOffset(tt.reset)), transporttest.SinkConfig{})
+
+			require.Equal(t, numbered(5, 10), payloads(r.take(t, 5)))
+			require.Equal(t, tt.isIgnored, logged.Has("kgo.ConsumeResetOffset is ignored"))
+		})
+	}
+	t.Run("NewGroup", func(t *testing.T) {
+		t.Parallel()
+
+		b := setup(t, 1)
+		b.produce(t, 0, "old")
+
+		r := start(t, b.source(kgo.ConsumeResetOffset(tests[0].reset)), transporttest.SinkConfig{})
+
+		require.Equal(t, []string{"old"}, payloads(r.take(t, 1)))
 	})
 }
 

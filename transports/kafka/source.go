@@ -73,7 +73,8 @@ type Source struct {
 //
 // The source overrides options for the group, topics, commits and rebalance
 // callbacks. It rejects automatic commits, BlockRebalanceOnPoll, ConsumeRegex
-// and resetting to the end.
+// and resetting to the end. It ignores any other kgo.ConsumeResetOffset that could
+// skip records, such as a time, and warns. It obeys kgo.NoResetOffset and kgo.RewindOffset.
 func NewSource(config SourceConfig, opts ...kgo.Opt) *Source {
 	config.Topics = slices.Clone(config.Topics)
 	if config.Buckets != nil && config.Group != "" {
