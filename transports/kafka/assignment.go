@@ -76,6 +76,9 @@ type assignment struct {
 	// topicID is the topic id of the latest fetch.
 	topicID topicID
 
+	// failedFetch is zero until a fetch fails: see unread.go.
+	failedFetch failedFetch
+
 	// queue holds the fetched records that are not delivered yet.
 	queue []*entry
 

@@ -21,8 +21,8 @@ const (
 // Backlog returns the distance from the first unsettled record to the end of each
 // assigned partition, by "topic/partition". Compaction and transaction markers make it
 // higher than the number of messages. It asks the brokers, so it also works during a
-// pause. Outside of Run it returns no partitions. It returns a [handler.BrokerDown] while the brokers
-// cannot be reached, or a topic is missing.
+// pause. Outside of Run it returns no partitions. It returns a [handler.BrokerDown] while the source
+// cannot read some of its records, as when a topic is missing or one broker cannot be reached.
 //
 // The inbox records the result; see package story.
 func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {

@@ -149,6 +149,7 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 		c.recommit = time.Time{}
 	}
 	if len(offsets) == 0 {
+		c.member.steps.commit.set(nil)
 		return true
 	}
 
@@ -171,6 +172,7 @@ func (c *committer) commit(ctx context.Context) (ok bool) {
 			}
 		})
 	})
+	c.member.steps.commit.set(refused)
 	if refused != nil {
 		c.member.source.health.commitFailed()
 		c.member.report.warn("offset commit failed; retrying", refused)

@@ -145,6 +145,10 @@
 // the source retries, because brokers also refuse logins under load. Run ends after
 // two minutes of refusals, so that a restart can read a rotated password.
 //
+// Every 10 seconds the source also checks that it can read each of its partitions. If two checks
+// in a row fail, it logs the cause, and [Source.Backlog] reports an outage. It goes on reading the
+// other partitions.
+//
 // With KIP-848 (kgo.ServerSideBalancer), a killed process keeps its static
 // member id until its session ends. A new process with that id warns and waits.
 //

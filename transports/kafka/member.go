@@ -52,9 +52,15 @@ type member struct {
 	// the periodic check of brokers and topics, uses it.
 	partitionCounts map[string]int
 
-	// down points to the error of watch's last check, which is nil if all topics were available. The pointer
-	// itself is nil before the first check.
+	// down points to the error of watch's last check, which is nil if the member could read all its topics.
+	// The pointer itself is nil before the first check.
 	down atomic.Pointer[error]
+
+	// steps holds the failures that may keep the member from reading: see unread.go.
+	steps steps
+
+	// wasUnread is set if the last [member.checkReading] has found a failure. Only watch uses it.
+	wasUnread bool
 
 	// otherConsumers holds the consumers in the same group that were already
 	// logged. Only watch uses it.

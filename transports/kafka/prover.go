@@ -220,6 +220,7 @@ func (p *prover) load(ctx context.Context) error {
 		}
 	}
 	if len(assignments) == 0 {
+		p.member.steps.loadMarks.set(nil)
 		return nil
 	}
 	identity, err := p.offsets.Identity(ctx)
@@ -227,6 +228,7 @@ func (p *prover) load(ctx context.Context) error {
 		return err
 	}
 	topicIDs, found, err := p.checkpoints.load(ctx, identity, p.member.source.config.Topics)
+	p.member.steps.loadMarks.set(err)
 	if err != nil {
 		return err
 	}

@@ -60,6 +60,7 @@ type Publisher struct {
 	producerID  *producerID            // obtains the client's id before the first record
 	refusals    *refusals              // the topics that have recently refused a batch
 	leaders     *leaders               // the partitions that have no leader
+	diagnosis   *lastDiagnosis         // the likely cause of an outage
 }
 
 // described tells a relay the publisher's destination.
@@ -80,7 +81,7 @@ func NewPublisher(client *kgo.Client) *Publisher {
 	p := &Publisher{
 		client: client, unsafe: unsafe, limits: sizeLimitsOf(client),
 		locks: &topicLocks{}, lateAnswers: &relayhint.Unconfirmed{}, producerID: &producerID{client: client}, refusals: &refusals{},
-		leaders: &leaders{client: client, byTopic: map[string]topicLeaders{}},
+		leaders: &leaders{client: client, byTopic: map[string]topicLeaders{}}, diagnosis: &lastDiagnosis{client: client},
 	}
 	return p.To(topic)
 }
@@ -175,6 +176,7 @@ func (p *Publisher) publish(ctx context.Context, msgs []*handler.Message, topics
 	for i, err := range c.errs {
 		if err != nil && handler.IsBrokerDown(err) {
 			p.leaders.doubt(topics[i]) // later calls then check which partitions of this topic lack a leader
+			c.errs[i] = p.diagnosis.explain(err, topics[i])
 		}
 	}
 	return c.errs

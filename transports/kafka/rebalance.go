@@ -20,6 +20,8 @@ import (
 // assigned returns.
 func (m *member) assigned(ctx context.Context, partitions map[string][]int32) {
 	m.logRebalance("assigned", partitions)
+	m.steps.join.set(nil) // the client calls assigned after each join, also without partitions
+
 	m.polls.wait() // the current poll may still hold records of an earlier assignment
 	for topic, ids := range partitions {
 		for _, id := range ids {

@@ -21,8 +21,8 @@ const (
 	watchRetryInterval = 3 * time.Second
 )
 
-// watch checks the brokers and topics periodically until ctx ends. The client
-// itself reports neither an unavailable broker nor a missing topic.
+// watch checks the brokers, the topics and the assigned partitions periodically until ctx ends. The
+// client itself reports neither an unavailable broker nor a missing topic.
 func (m *member) watch(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -35,6 +35,10 @@ func (m *member) watch(ctx context.Context) {
 		}
 		wasHealthy := healthy
 		down := m.checkTopics(ctx)
+		hasTopics := down == nil
+		if hasTopics && !first { // at first, the member has not even tried to read
+			down = m.checkReading(ctx)
+		}
 		m.down.Store(&down)
 		healthy = down == nil
 		if !first {
@@ -46,7 +50,7 @@ func (m *member) watch(ctx context.Context) {
 		if healthy && !wasHealthy {
 			m.report.logger.InfoContext(ctx, "Kafka is reachable and has all topics")
 		}
-		if healthy {
+		if hasTopics {
 			m.checkGroup(ctx)
 			m.checkLogStarts(ctx)
 			timer.Reset(m.source.watchEvery)
@@ -69,6 +73,9 @@ func (m *member) checkTopics(ctx context.Context) (down error) {
 		m.fail(fmt.Errorf("fetch topic metadata: %w: %s", err, todo))
 		return err
 	case err != nil:
+		if errors.Is(err, context.DeadlineExceeded) { // this error names no address, and one silent broker can cause it
+			err = withDiagnosis(err, diagnose(ctx, m.client, m.source.config.Topics))
+		}
 		m.report.problem("Kafka cannot be reached; retrying", err, "check that the brokers run, and that kgo.SeedBrokers, TLS and SASL match them",
 			slog.Any("seed_brokers", m.client.OptValue(kgo.SeedBrokers)))
 		return err
@@ -140,7 +147,7 @@ func fetchMetadata(ctx context.Context, client *kgo.Client, names []string) ([]k
 	return resp.Topics, nil
 }
 
-func requestMetadata(ctx context.Context, client *kgo.Client, names []string) (*kmsg.MetadataResponse, error) {
+func requestMetadata(ctx context.Context, client kmsg.Requestor, names []string) (*kmsg.MetadataResponse, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.AllowAutoTopicCreation = false
 	for _, name := range names {

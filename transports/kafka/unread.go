@@ -1,0 +1,165 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// This file finds out whether a member can read all that it should. The client retries most failures in
+// silence, and a partition that it cannot read looks like an idle one.
+//
+// Reading takes five steps: the member joins its group, loads the marks (checkpoints.go), reaches the
+// partition's leader, fetches, and commits. The rule is the same for each step, whatever its error: the
+// member cannot read if the step's last try has failed, and the member depends on that step now.
+
+// steps holds the last results of the steps that all partitions share. It is safe for concurrent use.
+type steps struct {
+	join, loadMarks, commit lastError
+}
+
+// OnGroupManageError implements [kgo.HookGroupManageError]. A poll returns the same error, but may do so
+// after the member has joined again.
+func (s *steps) OnGroupManageError(err error) { s.join.set(err) }
+
+// lastError is the error of a step's last try, or nil.
+type lastError struct{ err atomic.Pointer[error] }
+
+func (l *lastError) set(err error) {
+	if err == nil {
+		l.err.Store(nil)
+		return
+	}
+	l.err.Store(new(err))
+}
+
+func (l *lastError) get() error {
+	if err := l.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// failedFetch is a partition's last fetch error. It applies until the partition has moved past offset.
+type failedFetch struct {
+	err    error
+	offset int64
+}
+
+// noteFailedFetch keeps the error of f for [member.findUnread]. An error without a topic, such as that of an
+// oversized response, may concern any partition.
+func (m *member) noteFailedFetch(p partition, f *kgo.FetchPartition) {
+	if errors.Is(f.Err, context.Canceled) || errors.Is(f.Err, context.DeadlineExceeded) { // an interrupted poll
+		return
+	}
+	for _, a := range m.all() {
+		if p.topic != "" && a.partition != p {
+			continue
+		}
+		a.mu.Lock()
+		a.failedFetch = failedFetch{err: f.Err, offset: a.tracker.next}
+		if n := len(f.Records); n > 0 { // the error concerns the batch after these records
+			a.failedFetch.offset = f.Records[n-1].Offset + 1
+		}
+		a.mu.Unlock()
+	}
+}
+
+// checkReading logs and returns the reason why the member cannot read some of its records. It returns nil
+// unless the previous check has failed too, because an election or a rebalance fails a step for a moment.
+// [member.watch] calls it periodically.
+func (m *member) checkReading(ctx context.Context) error {
+	err := m.findUnread(ctx)
+	lasts := err != nil && m.wasUnread
+	m.wasUnread = err != nil
+	if !lasts {
+		return nil
+	}
+	err = withDiagnosis(err, diagnose(ctx, m.client, m.source.config.Topics))
+	if ctx.Err() != nil {
+		return nil // errors during shutdown are irrelevant
+	}
+	m.report.problem("some records cannot be read; retrying", err,
+		"check the brokers' health, and that this process can reach each address in their advertised.listeners")
+	return err
+}
+
+// findUnread returns the error of the first step that keeps the member from reading, or nil.
+func (m *member) findUnread(ctx context.Context) error {
+	if m.source.paused.Load() {
+		return nil
+	}
+	if err := m.steps.join.get(); err != nil {
+		return fmt.Errorf("join the group: %w", err)
+	}
+	if err := m.steps.loadMarks.get(); err != nil {
+		return fmt.Errorf("load the marks of new partitions: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
+	defer cancel()
+	assignments := m.all()
+	if len(assignments) == 0 {
+		return m.reachCoordinator(ctx)
+	}
+
+	var fetched []partition
+	failed := map[partition]failedFetch{}
+	needsCommit := false
+	for _, a := range assignments {
+		a.mu.Lock()
+		needsCommit = needsCommit || a.waitsForCommit()
+		if !a.fetchPaused {
+			fetched = append(fetched, a.partition)
+			if a.failedFetch.err != nil && a.failedFetch.offset == a.tracker.next {
+				failed[a.partition] = a.failedFetch
+			}
+		}
+		a.mu.Unlock()
+	}
+	if err := m.steps.commit.get(); err != nil && needsCommit {
+		return fmt.Errorf("commit offsets: %w", err)
+	}
+	return m.checkFetches(ctx, fetched, failed)
+}
+
+// waitsForCommit reports whether only a commit lets the partition deliver or fetch again. The caller holds mu.
+func (a *assignment) waitsForCommit() bool {
+	return a.fetchPaused || len(a.queue) > 0 && a.ownerState != ownerRunning
+}
+
+// reachCoordinator tells a standby from a member that cannot join. Neither has partitions, and the client
+// may try to join for minutes before it reports an error.
+func (m *member) reachCoordinator(ctx context.Context) error {
+	_, err := kadm.NewClient(m.client).FetchOffsets(ctx, m.source.config.Group)
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return fmt.Errorf("reach the group's coordinator: %w", err)
+	}
+	return nil
+}
+
+// checkFetches returns an error if the leader of a partition does not answer, or if records wait behind a
+// failed fetch. Without such records, no later fetch could show that the failure has passed.
+func (m *member) checkFetches(ctx context.Context, partitions []partition, failed map[partition]failedFetch) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	ends, err := listOffsets(ctx, m.client, partitions, logEnd)
+	var starts map[partition]int64
+	if err == nil && len(failed) > 0 {
+		starts, err = listOffsets(ctx, m.client, partitions, logStart)
+	}
+	if err != nil {
+		return fmt.Errorf("reach the leaders of the assigned partitions: %w", err)
+	}
+	for p, f := range failed {
+		if ends[p] > max(f.offset, starts[p]) {
+			return fmt.Errorf("fetch %s/%d: %w", p.topic, p.id, f.err)
+		}
+	}
+	return nil
+}
