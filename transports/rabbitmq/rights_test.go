@@ -110,6 +110,26 @@ func TestRights(t *testing.T) {
 	})
 }
 
+// An exclusive source may not read its queue, and the broker refuses it as if another consumer had the
+// queue. The source used to pass for a healthy standby, although the queue has no consumer.
+func TestSource_ExclusiveThatMayNotRead(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	config := b.sourceConfig()
+	config.URL, config.Exclusive = brokertest.RabbitMQUser(t, "s3cret", "^semel-test-", "^$", "^$"), true
+	r := run(t, config, transporttest.SinkConfig{})
+
+	var err error
+	require.Eventually(t, func() bool {
+		_, err = r.source.Backlog(t.Context())
+		return handler.IsBrokerDown(err)
+	}, waitTimeout, tick, "the source should report an outage")
+	require.ErrorContains(t, err, "the read permission may be missing")
+	r.stop(t)
+}
+
 // With a wrong password, the publisher treats the broker as unavailable and
 // reports the cause.
 func TestPublisher_WrongPassword(t *testing.T) {
