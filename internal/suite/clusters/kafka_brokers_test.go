@@ -1,6 +1,8 @@
 package clusters_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -8,6 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 )
@@ -23,6 +28,10 @@ type kafkaRig struct {
 	cluster *brokertest.Cluster
 	admin   *kadm.Client
 	topic   string
+	status  *status
+
+	// consumersWall and relaysWall stand between those processes and the brokers.
+	consumersWall, relaysWall firewall
 }
 
 // startOnKafkaCluster starts a system whose topic needs minInSync replicas.
@@ -40,9 +49,27 @@ func startOnKafkaCluster(t *testing.T, minInSync string) *kafkaRig {
 	})
 	require.NoError(t, brokertest.CreateTopic(t.Context(), k.admin, k.topic, partitions, map[string]*string{"min.insync.replicas": &minInSync}))
 	address := brokertest.TopicAddress{Brokers: cluster.Addresses, Name: k.topic, Group: k.topic}
-	k.rig = start(t, setup{transport: &kafkaTopic{TopicAddress: address}})
+	k.rig = start(t, setup{transport: &kafkaTopic{
+		TopicAddress:    address,
+		consumerOptions: []kgo.Opt{kgo.Dialer(k.consumersWall.dial)},
+		producerOptions: []kgo.Opt{kgo.Dialer(k.relaysWall.dial)},
+	}})
+	k.status = watchStatus(t, k.consumerDB)
 	k.awaitReplicas()
 	return k
+}
+
+// finish also requires that no concern has needed a person. An outage would need one later, so it must end.
+func (k *kafkaRig) finish() {
+	k.t.Helper()
+	k.await("the end of all outages", func() bool {
+		return !slices.ContainsFunc(health.Judge(k.status.read()), func(c health.Concern) bool {
+			return c.Kind == health.Outage || c.Kind == health.NoBroker || c.Kind == health.Unreadable
+		})
+	})
+	alarms := k.status.stop()
+	k.rig.finish()
+	require.Empty(k.t, alarms, "PROMISE BROKEN: a false alarm")
 }
 
 // awaitReplicas waits until all replicas are in sync, also those of the group's offsets.
@@ -124,4 +151,61 @@ func TestKafka_TooFewReplicas(t *testing.T) {
 
 	k.awaitResume(time.Now())
 	k.finish()
+}
+
+func TestKafka_Rebalance(t *testing.T) {
+	k := startOnKafkaCluster(t, "2")
+
+	k.startConsumer()
+	k.await("the work of both consumers", k.allWork)
+	k.consumers[0].stop()
+
+	k.awaitResume(time.Now())
+	k.finish()
+}
+
+// A healthy broker keeps its partitions, but first the consumer and then the relay cannot reach it.
+// Each names its address, and the consumer goes on with the other partitions.
+func TestKafka_OneBrokerUnreachable(t *testing.T) {
+	k := startOnKafkaCluster(t, "2")
+	address := k.cluster.Addresses[k.mereLeader()]
+
+	k.consumersWall.block(address)
+	k.awaitLog("some records cannot be read", address)
+	k.await("an outage that needs a person if it lasts", func() bool {
+		state := k.status.read()
+		state.At = state.At.Add(5 * time.Minute)
+		return slices.ContainsFunc(health.Judge(state), func(c health.Concern) bool {
+			return c.Kind == health.Outage && c.Severity == health.NeedsPerson && strings.Contains(c.Error, address)
+		})
+	})
+	processed := func() int64 { return k.total(func(s inbox.Stats) int64 { return s.Processed }) }
+	before := processed()
+	k.await("effects from the other partitions", func() bool { return processed() > before+100 })
+	k.consumersWall.block("")
+	k.awaitResume(time.Now())
+
+	k.relaysWall.block(address)
+	k.awaitLog("relay could not publish", "does not answer at "+address)
+	k.relaysWall.block("")
+
+	k.awaitResume(time.Now())
+	k.finish()
+}
+
+// mereLeader returns a broker that leads a partition, and coordinates neither the group nor its marks.
+func (k *kafkaRig) mereLeader() int32 {
+	k.t.Helper()
+	marks := k.topic + lostcommits.CheckpointSuffix
+	found := k.admin.FindGroupCoordinators(k.t.Context(), k.topic, marks)
+	require.NoError(k.t, found.Error())
+	topics, err := k.admin.ListTopics(k.t.Context(), k.topic)
+	require.NoError(k.t, err)
+	for _, p := range topics[k.topic].Partitions {
+		if p.Leader != found[k.topic].NodeID && p.Leader != found[marks].NodeID {
+			return p.Leader
+		}
+	}
+	require.FailNow(k.t, "only the coordinators lead partitions")
+	return 0
 }

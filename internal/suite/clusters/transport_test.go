@@ -58,8 +58,8 @@ const partitions = 4
 type kafkaTopic struct {
 	brokertest.TopicAddress
 
-	// producerOptions are further options of the relays' clients.
-	producerOptions []kgo.Opt
+	// producerOptions and consumerOptions are further options of the relays' and the consumers' clients.
+	producerOptions, consumerOptions []kgo.Opt
 
 	autoRecover bool
 	buckets     *kafka.Buckets
@@ -81,7 +81,7 @@ func (k *kafkaTopic) publisher(t *testing.T, _ *slog.Logger) handler.Publisher {
 }
 
 func (k *kafkaTopic) consume(ctx context.Context, in *inbox.Inbox, log *slog.Logger) error {
-	return in.Run(ctx, k.Source(kafka.SourceConfig{AutoRecover: k.autoRecover, Buckets: k.buckets, Logger: log}))
+	return in.Run(ctx, k.Source(kafka.SourceConfig{AutoRecover: k.autoRecover, Buckets: k.buckets, Logger: log}, k.consumerOptions...))
 }
 
 // rabbitQueue is a quorum queue with a single active consumer.
