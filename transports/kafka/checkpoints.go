@@ -35,7 +35,8 @@ const (
 // The commits of the source's own group have no room for a checkpoint. Older versions recognize a
 // running owner only by its exact metadata, and take any addition for another consumer's name.
 //
-// Only one goroutine uses checkpoints: that of the [prover], which writes the rows of partition_offsets.
+// It is not safe for concurrent use. Only the [prover], which writes the rows of partition_offsets, saves
+// checkpoints.
 type checkpoints struct {
 	client *kgo.Client
 	report *report
@@ -56,6 +57,10 @@ type checkpoints struct {
 	// the checkpoints of idle partitions, because their last save may have failed.
 	failure  error
 	failedAt time.Time
+}
+
+func newCheckpoints(m *member) checkpoints {
+	return checkpoints{client: m.client, report: m.report, group: m.source.config.Group + lostcommits.CheckpointSuffix}
 }
 
 // mark is the content of a partition's commit in the group of checkpoints. At most one field is set.

@@ -163,8 +163,11 @@
 // source warns once for the topic. Other code may have handled those records already.
 //
 // The start applies again when Kafka has deleted the commits of an unused group
-// (offsets.retention.minutes, 7 days). With a start at the end, the group then
-// skips its backlog.
+// (offsets.retention.minutes, 7 days). A start at the end would then skip the backlog, so
+// the source continues at the offset in the inbox's database instead, and warns. The new
+// partitions wait for that database. This needs topic ids and the table partition_offsets, as
+// described under Lost commits. If the log does not have the stored offset, the source logs
+// an error, and starts at the end.
 //
 // A kgo.LookbackOffset in a partition that has records is an exception. That start is known, and
 // committed, only with the first fetch.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 // This file finds the start position of a partition without a commit.
@@ -18,6 +21,9 @@ import (
 // A start such as "the end" moves with the log. The client resolves it anew for each
 // owner, which would skip the records that were written between two owners. So the
 // source resolves it once, and commits the result without waiting for a record.
+//
+// Kafka deletes the commits of an unused group. A start at the end would then skip the group's
+// backlog, so the source first looks for the group's position in the sink's database.
 
 // Kafka's names for the ends of a log, in a kgo.Offset and in a ListOffsets request.
 const (
@@ -65,6 +71,9 @@ func (r startRule) moves() bool {
 	return r.byTime || r.Lookback != "" || r.At == logEnd || r.At == logStart && r.Relative != 0
 }
 
+// isAtEnd reports whether the rule names the end of the log, or a distance from it.
+func (r startRule) isAtEnd() bool { return r.At == logEnd && !r.byTime }
+
 // logBounds has the offsets of one partition that a rule can refer to.
 type logBounds struct {
 	first, end int64
@@ -108,7 +117,12 @@ func (m *member) pinStarts(ctx context.Context, offsets map[string]map[int32]kgo
 	if len(uncommitted) == 0 {
 		return offsets, nil
 	}
-	bounds, err := m.awaitBounds(ctx, uncommitted)
+	// The bounds come first, so that a new group's start does not move while the database is unavailable.
+	bounds, err := awaitStart(ctx, m, uncommitted, m.listBounds)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := awaitStart(ctx, m, slices.DeleteFunc(uncommitted, m.wasAdded), m.storedPositions)
 	if err != nil {
 		return nil, err
 	}
@@ -118,6 +132,9 @@ func (m *member) pinStarts(ctx context.Context, offsets map[string]map[int32]kgo
 		// The exception is a start at a fixed time, which applies to such a partition too.
 		if m.wasAdded(p) && !m.startRule.byTime {
 			offset, ok = b.first, true
+		}
+		if position, isStored := stored[p]; isStored {
+			offset = m.resume(ctx, p, b, position, offset)
 		}
 		if a := m.assignment(p); a != nil && ok {
 			a.pin(offset)
@@ -129,18 +146,67 @@ func (m *member) pinStarts(ctx context.Context, offsets map[string]map[int32]kgo
 	return offsets, nil
 }
 
-// awaitBounds retries until it knows the bounds of all partitions, an error is fatal, or
-// ctx ends. The next rebalance ends ctx.
-func (m *member) awaitBounds(ctx context.Context, partitions []partition) (map[partition]logBounds, error) {
+// storedPositions returns the positions that the group had in those of partitions that it has read before.
+// It returns none unless the start is at the end, and the sink keeps offsets.
+func (m *member) storedPositions(ctx context.Context, partitions []partition) (map[partition]int64, error) {
+	if !m.startRule.isAtEnd() || m.proofs.isOff() || len(partitions) == 0 {
+		return nil, nil
+	}
+	rows, err := m.proofs.offsets.Stored(ctx)
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	identity, err := m.proofs.offsets.Identity(ctx)
+	if err != nil {
+		return nil, err
+	}
+	checkpoints := newCheckpoints(m) // those of the prover belong to its goroutine
+	topicIDs, marks, err := checkpoints.load(ctx, identity, m.source.config.Topics)
+	if err != nil {
+		return nil, err
+	}
+	positions := make(map[partition]int64)
+	for _, p := range partitions {
+		id, ok := topicIDs[p.topic]
+		if !ok {
+			return nil, fmt.Errorf("fetch the id of topic %q: the topic is not available", p.topic)
+		}
+		// A checkpoint beyond the row means that the database has lost commits. A start at the row would hide
+		// that loss from the prover, and repeat events and calls without an operator's decision.
+		if offset, ok := rows[lostcommits.Partition{Topic: p.topic, TopicID: id, Number: p.id}]; ok {
+			positions[p] = max(offset, marks[p].own.Offset, marks[p].foreign)
+		}
+	}
+	return positions, nil
+}
+
+// resume returns the stored position of a partition that has lost its commit, or start if the log does
+// not have that position. It logs the choice.
+func (m *member) resume(ctx context.Context, p partition, b logBounds, stored, start int64) int64 {
+	if stored < b.first || stored > b.end {
+		m.report.partition(p, "the group's commit is gone, and its stored offset is not in the log; starting at the end",
+			slog.Int64("stored_offset", stored), slog.Int64("log_start_offset", b.first), slog.Int64("start_offset", start))
+		return start
+	}
+	m.report.logger.WarnContext(ctx, "the group's commit is gone; continuing at the offset in the database",
+		slog.String("topic", p.topic), slog.Int("partition", int(p.id)), slog.Int64("stored_offset", stored), slog.Int64("end_offset", b.end))
+	return stored
+}
+
+// awaitStart retries find, which looks up a fact about the start of partitions, until it succeeds, its
+// error is fatal, or ctx ends. The next rebalance ends ctx.
+func awaitStart[T any](ctx context.Context, m *member, partitions []partition,
+	find func(context.Context, []partition) (map[partition]T, error),
+) (map[partition]T, error) {
 	delays := jitter.New(100*time.Millisecond, time.Second)
 	for {
-		bounds, err := m.listBounds(ctx, partitions)
+		found, err := find(ctx, partitions)
 		_, isFatal := m.classify(err)
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case err == nil || isFatal:
-			return bounds, err
+			return found, err
 		}
 		m.report.warn("the start position is unknown; retrying", err)
 		select {

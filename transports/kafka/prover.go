@@ -107,7 +107,7 @@ func (p *proof) admits() bool { return !p.server.Started.IsZero() || p.unwatched
 func newProver(ctx context.Context, m *member) *prover {
 	p := &prover{
 		member:      m,
-		checkpoints: checkpoints{client: m.client, report: m.report, group: m.source.config.Group + lostcommits.CheckpointSuffix},
+		checkpoints: newCheckpoints(m),
 		soon:        make(chan struct{}, 1),
 		flushes:     make(chan chan struct{}),
 		done:        make(chan struct{}),

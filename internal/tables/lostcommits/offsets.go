@@ -79,6 +79,33 @@ func SameConsumer(a, b string) bool {
 	return strings.HasPrefix(b, consumer+"-")
 }
 
+// Stored returns the offset in each of the group's rows. It leaves out the rows without a real topic id,
+// which may belong to a deleted topic of the same name. It returns none if the role lacks the privileges
+// for [Offsets.Sync], because the rows are then not kept up to date.
+func (o *Offsets) Stored(ctx context.Context) (map[Partition]int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	conn, err := o.Pool.Acquire(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the stored offsets: %w", err)
+	}
+	defer conn.Release()
+	s, err := o.readState(ctx, conn)
+	if err == nil && s.isPermitted {
+		err = o.readRows(ctx, conn, &s)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the stored offsets: %w", conn.Explain(err))
+	}
+	stored := make(map[Partition]int64, len(s.rows))
+	for p, r := range s.rows {
+		if p.hasTopicID() {
+			stored[p] = r.Offset
+		}
+	}
+	return stored, nil
+}
+
 // Sync compares the progress of partitions with their rows, and notes the losses that it
 // finds. It returns a verdict for each partition, and the group's open losses. The rows of
 // all partitions that may [Continue] are then durable. After an error nothing is proven.

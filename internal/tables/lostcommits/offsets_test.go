@@ -65,6 +65,23 @@ func TestOffsets_FormerOwnerWritesLate(t *testing.T) {
 	require.Empty(t, current.open)
 }
 
+// Without a topic id, a row may belong to a deleted topic of the same name. No source may start at it.
+func TestOffsets_Stored(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	offsets := newOffsets(db.Pool, db.Schema)
+	withID, withoutID := newOwner(offsets, 0), newOwner(offsets, 0)
+	withoutID.TopicID = lostcommits.NoTopicID + "a"
+	withID.sync(t, 10)
+	withoutID.sync(t, 20)
+
+	stored, err := offsets.Stored(t.Context())
+
+	require.NoError(t, err)
+	require.Equal(t, map[lostcommits.Partition]int64{withID.Partition: 10}, stored)
+}
+
 // A process froze between the write of its offsets and the commit. Its locks then kept the
 // partition's next owner from starting.
 func TestOffsets_FormerOwnerFreezes(t *testing.T) {

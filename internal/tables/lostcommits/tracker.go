@@ -19,10 +19,14 @@ type Sink interface {
 }
 
 // Tracker lets one run of a Kafka source write its offsets to the sink's database, and so detect lost
-// commits: see [Offsets]. Bind is safe for concurrent use. The other methods must be called one at a time.
+// commits: see [Offsets]. Identity, Stored and Bind are safe for concurrent use. The other methods must be
+// called one at a time.
 type Tracker interface {
 	// Identity is [Offsets.Identity].
 	Identity(ctx context.Context) (string, error)
+
+	// Stored is [Offsets.Stored].
+	Stored(ctx context.Context) (map[Partition]int64, error)
 
 	// Sync is [Offsets.Sync]. The sink also tells operators of any loss, and of a failure of Sync itself.
 	// If the database role has lacked the privileges for this check since the start of the run, Sync does not
