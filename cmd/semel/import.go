@@ -97,6 +97,10 @@ func importNotes(cfg idimport.Config, r idimport.Report, consumers []string) []s
 	case cfg.Prefix != "":
 		notes = append(notes, fmt.Sprintf("with the prefix, the messages must have ids such as %q", r.LowestID))
 	}
+	if r.Padded > 0 {
+		notes = append(notes, fmt.Sprintf("ids with white space or a byte order mark at either end: %d, such as %q; "+
+			"if the ids of the messages lack it, import from a view that trims it", r.Padded, r.LowestPadded))
+	}
 	if r.ColumnType == "uuid" && cfg.Case == "" {
 		notes = append(notes, "a uuid column gives lower-case ids: if producers send upper case, import with -case upper")
 	}

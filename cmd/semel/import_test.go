@@ -119,6 +119,22 @@ func TestImport_Prefix(t *testing.T) {
 	requireOutcome(t, db, handler.Duplicate, handler.Message{ID: "/shop A"})
 }
 
+// A table was filled from a CSV file, which left a byte order mark and spaces around some ids.
+// The import succeeded without a note, and those messages could run again.
+func TestImport_PaddedIDs(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	db := oldTable(t, "text", `VALUES ('a'), ('b c'), ('d '), ('d '), (E'e\r'), (' f'), (U&'\FEFFg'), (' '), (repeat('x', 300) || ' ')`)
+
+	require.Contains(t, mustRun(t, db, importArgs(db, "-yes")...), `byte order mark at either end: 4, such as " f"`)
+	require.Contains(t, mustRun(t, db, importArgs(db, "-yes", "-prefix", "shop:")...), `byte order mark at either end: 4, such as "shop: f"`)
+
+	_, err := db.Pool.Exec(t.Context(), `DELETE FROM "Old.""ids" WHERE "Id" NOT LIKE '%g'`)
+	require.NoError(t, err)
+	require.Contains(t, mustRun(t, db, importArgs(db, "-yes")...), `: 1, such as "\ufeffg"`)
+}
+
 // The read-only operator makes the dry run, and the application role imports.
 func TestImport_Counts(t *testing.T) {
 	t.Parallel()

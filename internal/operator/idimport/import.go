@@ -63,7 +63,7 @@ type Config struct {
 	Progress func(done, total int64)
 }
 
-// Report counts the rows of the table. After a complete run, the other counts add up to Rows.
+// Report counts the rows of the table. After a complete run, the counts from New to Unusable add up to Rows.
 type Report struct {
 	Rows int64
 
@@ -87,6 +87,11 @@ type Report struct {
 
 	// Examples holds the errors of the first unusable ids.
 	Examples []string
+
+	// Padded counts the usable ids that begin or end with white space or a byte order mark, as a
+	// file can leave them. They are imported unchanged. LowestPadded is one of them, with the prefix.
+	Padded       int64
+	LowestPadded string
 
 	// LowestID is an example of the usable ids, with the prefix. It is empty if there is none.
 	LowestID string

@@ -31,12 +31,17 @@ func (im *importer) copyIDs(ctx context.Context, out *gob.Encoder) (total int64,
 		copies int64 // the rows of the table that have this id
 	)
 	add := func() error {
+		padded := isPadded(id.String) // the prefix would hide the start of the id
+
 		// A blank id gets no prefix. With a prefix, it would pass the check in count as a usable id.
 		if strings.TrimSpace(id.String) != "" {
 			id.String = im.Prefix + id.String
 		}
 		if !im.report.count(id, copies) {
 			return nil
+		}
+		if padded {
+			im.report.countPadded(id.String)
 		}
 		total++
 		batch = append(batch, id.String)
@@ -80,6 +85,18 @@ func (r *Report) count(id pgtype.Text, rows int64) bool {
 		r.LowestID = id.String
 	}
 	return true
+}
+
+func (r *Report) countPadded(id string) {
+	r.Padded++
+	if r.LowestPadded == "" || id < r.LowestPadded {
+		r.LowestPadded = id
+	}
+}
+
+func isPadded(id string) bool {
+	const byteOrderMark = "\ufeff"
+	return strings.TrimSpace(id) != id || strings.Trim(id, byteOrderMark) != id
 }
 
 // sourceQuery checks the type of the column, and returns a query that lists each id with its number of rows.
