@@ -2,8 +2,14 @@ package lease
 
 import "time"
 
-// lateAfter is the longest usual time between two heartbeats, which come once a second.
-const lateAfter = 3 * time.Second
+const (
+	// lateAfter is the longest usual time between two heartbeats, which come once a second.
+	lateAfter = 3 * time.Second
+
+	// maxGrace caps the wait of [Term.MayTakeExpired]. A live relay renews at its first heartbeat after an
+	// outage, however long its lease is.
+	maxGrace = 12 * time.Second
+)
 
 // Term decides when a relay renews its leases, and for how long. The relay asks it at each heartbeat:
 // a periodic statement that lists the live relays, and also renews the leases if that is due.
@@ -44,15 +50,27 @@ func (t *Term) IsDue(now time.Time) bool {
 }
 
 // Answered records a heartbeat that has renewed nothing. If that heartbeat is late, the next renewal is
-// a long one. If the lease was short until now, the wait of [Term.MayTakeExpired] also begins.
+// a long one. If the delay may have cost other relays their leases, the wait of [Term.MayTakeExpired] begins.
 func (t *Term) Answered(now time.Time) {
 	if t.isLate(now) {
 		t.wasLate = true
-		if t.length < t.long {
-			t.graceEnd = now.Add(t.short)
-		}
+	}
+	if t.othersMayHaveExpired(now) {
+		t.graceEnd = now.Add(min(t.short, maxGrace))
 	}
 	t.answered = now
+}
+
+// othersMayHaveExpired reports whether the time without an answer may have outlasted the leases of live relays.
+//
+// While the lease is short, any late heartbeat counts. A long or fixed lease needs a longer delay, or a relay
+// that is always late would never take over. At least half of a lease is left when an outage begins: its
+// renewal is due after a third, and the next heartbeat comes within a sixth.
+func (t *Term) othersMayHaveExpired(now time.Time) bool {
+	if t.length < t.long {
+		return t.isLate(now)
+	}
+	return now.Sub(t.answered) > t.length/2
 }
 
 // Renewed records a heartbeat that has renewed the leases for length. This renewal makes up for all earlier
@@ -68,8 +86,8 @@ func (t *Term) Renewed(length time.Duration, began, now time.Time) {
 func (t *Term) Left() { t.renewed = time.Time{} }
 
 // MayTakeExpired reports whether the relay may take the expired leases of other relays. During a
-// database outage, the short leases of all relays expire, although the relays are alive. So after a
-// late heartbeat, this relay gives the others one short lease's time to renew theirs.
+// database outage, the leases of all relays expire, although the relays are alive. So afterwards,
+// this relay gives the others one short lease's time to renew theirs, and at most maxGrace.
 func (t *Term) MayTakeExpired(now time.Time) bool { return !now.Before(t.graceEnd) }
 
 func (t *Term) isLate(now time.Time) bool { return now.Sub(t.answered) > lateAfter }

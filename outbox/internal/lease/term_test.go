@@ -53,3 +53,36 @@ func TestTerm_Fixed(t *testing.T) {
 	require.False(t, term.IsDue(late))
 	require.True(t, term.MayTakeExpired(late))
 }
+
+// An outage outlasted leases that were fixed or already long. The first relay to return took the
+// shards of the others, and sent their confirmed events again.
+func TestTerm_OutageOutlastsTheLease(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name                      string
+		short, long, outage, wait time.Duration
+	}{
+		{name: "Fixed", short: time.Minute, long: time.Minute, outage: 70 * time.Second, wait: 12 * time.Second},
+		{name: "RenewalWasDue", short: time.Minute, long: time.Minute, outage: 40 * time.Second, wait: 12 * time.Second},
+		{name: "AlreadyLong", short: 12 * time.Second, long: time.Minute, outage: time.Hour, wait: 12 * time.Second},
+		{name: "Brief", short: 2 * time.Second, long: 2 * time.Second, outage: 2500 * time.Millisecond, wait: 2 * time.Second},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			start := time.Now()
+			term, back := lease.NewTerm(tt.short, tt.long, start), start.Add(tt.outage)
+			term.Renewed(tt.long, start, start)
+
+			term.Renewed(tt.long, back, back)
+
+			for now := back; now.Before(back.Add(tt.wait)); now = now.Add(time.Second / 4) {
+				term.Answered(now)
+				require.False(t, term.MayTakeExpired(now))
+			}
+			require.True(t, term.MayTakeExpired(back.Add(tt.wait)), "the shards of a dead relay must be taken")
+		})
+	}
+}
