@@ -130,6 +130,8 @@
 //	no connection            the endpoint is unavailable
 //	timeout or disconnect    failed
 //
+// If a breaker in [PublisherConfig.Transport] holds a request back, the event waits and spends no attempt.
+//
 // Package httpbreaker lists the forms of Retry-After, and the headers of a quota that can replace it.
 //
 // Some failures may come from either the event or the endpoint: 429, 5xx

@@ -215,7 +215,8 @@ func (p *Publisher) send(ctx context.Context, r *http.Request, msg *handler.Mess
 	}
 
 	// If the request got no response, say which deadline has ended it: the caller's, or the request's own.
-	if lost, ok := asRequestError(err); ok {
+	// A request that the Transport held back until then keeps its error, which says that it was not sent.
+	if lost, ok := asRequestError(err); ok && !errors.Is(err, breaker.ErrOpen) {
 		switch {
 		case ctx.Err() != nil:
 			return handler.Unavailable(fmt.Errorf("%s: %w", lost.Target, context.Cause(ctx)))

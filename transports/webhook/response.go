@@ -75,7 +75,7 @@ func (p *Publisher) classify(msg *handler.Message, err error) error {
 		p.health.answered()
 		return nil
 	}
-	if errors.Is(err, breaker.ErrBudget) { // httpbreaker did not send the request: its budget for retries is spent
+	if errors.Is(err, breaker.ErrOpen) { // the retry budget, or a breaker in the Transport, has held the request back
 		return handler.BrokerDown(err)
 	}
 

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/breaker/httpbreaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -230,4 +232,50 @@ func TestPublisher_RateLimitedBy403(t *testing.T) {
 	}
 
 	require.Len(t, e.seen(), 3)
+}
+
+// The publisher's Transport had a breaker of its own, which held the requests back. Events that were
+// never sent spent their attempts.
+func TestPublisher_TransportHoldsBack(t *testing.T) {
+	t.Parallel()
+
+	for name, code := range map[string]int{"OpenBreaker": http.StatusServiceUnavailable, "RateLimit": http.StatusTooManyRequests} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			e := listen(t, func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Retry-After", "100")
+				w.WriteHeader(code)
+			})
+			transport := httpbreaker.New(httpbreaker.Config{Base: e.Client().Transport, Breaker: breaker.Config{Failures: 1}})
+			p := sender(t, e.URL, webhook.PublisherConfig{Transport: transport})
+			require.False(t, handler.IsBrokerDown(publish(t, p, numbered(1))), "this request was sent")
+
+			err := publish(t, p, numbered(2))
+
+			require.Len(t, e.seen(), 1)
+			require.ErrorIs(t, err, breaker.ErrOpen)
+			require.True(t, handler.IsBrokerDown(err))
+		})
+	}
+}
+
+// Another request held the only slot of the publisher's Transport, until the event's time was up.
+// The unsent event spent an attempt, as if the endpoint had not answered.
+func TestPublisher_TransportHasNoSlot(t *testing.T) {
+	t.Parallel()
+
+	e := listen(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("unread")) })
+	transport := httpbreaker.New(httpbreaker.Config{Base: e.Client().Transport, MaxConcurrent: 1, RequestTimeout: time.Hour})
+	other, err := http.NewRequestWithContext(t.Context(), http.MethodGet, e.URL, nil)
+	require.NoError(t, err)
+	resp, err := transport.RoundTrip(other)
+	require.NoError(t, err)
+	defer func() { _ = resp.Body.Close() }()
+	p := sender(t, e.URL, webhook.PublisherConfig{Transport: transport, RequestTimeout: 20 * time.Millisecond})
+
+	err = publish(t, p, numbered(1))
+
+	require.Len(t, e.seen(), 1)
+	require.True(t, handler.IsBrokerDown(err), "%v", err)
 }
