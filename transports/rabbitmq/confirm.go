@@ -250,8 +250,7 @@ func (w *window) finish(s *sentMessage) {
 	defer w.flight.done()
 	switch {
 	case s.returned != "":
-		s.result <- fmt.Errorf("%w (the broker says %s): add the binding or correct the routing key; "+
-			"if the event needs no subscriber, bind its key to a classic queue with x-max-length 0, which discards it", ErrUnroutable, s.returned)
+		s.result <- s.unroutable(s.returned)
 	case s.confirm.Acked():
 		w.safeSize = max(w.safeSize, len(s.message.Body)) // payloads up to this size need not be sent alone
 		s.result <- nil
@@ -262,6 +261,22 @@ func (w *window) finish(s *sentMessage) {
 		s.result <- ErrNotConfirmed
 	}
 }
+
+// unroutable returns the error for a message that the broker has returned with this reply.
+//
+// The delayed message exchange routes a message only after its x-delay. So it returns each such message, and
+// still delivers it. AMQP does not reveal an exchange's type, so the header is the only sign of that plugin.
+func (out *outgoing) unroutable(reply string) error {
+	advice := "add the binding or correct the routing key; " +
+		"if the event needs no subscriber, bind its key to a classic queue with x-max-length 0, which discards it"
+	if _, isDelayed := out.message.Headers["x-delay"]; isDelayed {
+		advice = "it has the header x-delay, but the plugin rabbitmq_delayed_message_exchange is not supported, " +
+			"and delivers a copy for each attempt: use a timer (inbox.Timers) instead; with any other exchange, add the binding"
+	}
+	return fmt.Errorf("%w (the broker says %s): %s", ErrUnroutable, reply, advice)
+}
+
+func replyOf(r amqp.Return) string { return fmt.Sprintf("%d %s", r.ReplyCode, r.ReplyText) }
 
 // collect processes the buffered returns without blocking.
 func (w *window) collect() {
@@ -284,7 +299,7 @@ func (w *window) markReturned(r amqp.Return, open bool) {
 	}
 	for _, s := range w.pending {
 		if s.returned == "" && s.matches(&r) {
-			s.returned = fmt.Sprintf("%d %s", r.ReplyCode, r.ReplyText)
+			s.returned = replyOf(r)
 			return
 		}
 	}

@@ -91,6 +91,25 @@ func TestPublisher_EventWithoutSubscriber(t *testing.T) {
 	require.False(t, kept)
 }
 
+// The delayed message exchange returns each delayed message, although it delivers it later. The error
+// advised a binding, which cannot help there.
+func TestPublisher_DelayedExchange(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	// The broker lacks that plugin. A missing binding causes the same return.
+	p := b.newPublisher(t, rabbitmq.PublisherConfig{RoutingKey: func(*handler.Message) string { return b.queue + "-unbound" }})
+
+	err := publishOne(t.Context(), p, &handler.Message{ID: "1", Headers: handler.Headers{{Name: "x-delay", Value: []byte("5000")}}})
+
+	require.ErrorIs(t, err, rabbitmq.ErrUnroutable)
+	require.ErrorContains(t, err, "rabbitmq_delayed_message_exchange is not supported")
+	require.ErrorContains(t, err, "use a timer")
+	require.False(t, handler.IsPermanent(err), "another exchange may only lack a binding")
+	require.NotContains(t, publishOne(t.Context(), p, &handler.Message{ID: "2"}).Error(), "timer")
+}
+
 // The broker nacks a message because the queue is full. The outcome is
 // unknown, and the error is not permanent.
 func TestPublisher_Nack(t *testing.T) {

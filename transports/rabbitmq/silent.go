@@ -156,7 +156,7 @@ func runTrial(conn *connection, out *outgoing) error {
 	case err != nil:
 		return fmt.Errorf("wait for the broker's confirm: %w", err)
 	case len(returns) > 0:
-		return ErrUnroutable
+		return out.unroutable(replyOf(<-returns))
 	case isAcked:
 		return nil
 	case ch.IsClosed():
