@@ -63,6 +63,9 @@ func (h *Handler) readWithin(ctx context.Context, w http.ResponseWriter, r *http
 		}
 		size := min(2*int64(len(body))+1, whole)
 		if !room.grow(size) {
+			if room.whole > 0 { // requests that waited a second time could wait for each other's memory
+				return nil, errNoRoom
+			}
 			if err := awaitRoom(ctx, w, room, whole, h.cfg.ReadTimeout-time.Since(began)); err != nil {
 				return nil, err
 			}

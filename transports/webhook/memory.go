@@ -39,16 +39,18 @@ type room struct {
 }
 
 // grow tries to raise the reservation to size bytes, and reports whether the request may go on. It never waits.
-// After awaitWhole it reserves nothing more, and returns true for any size.
+// After awaitWhole, only a body that is longer than declared needs more, and it may use either half.
 func (r *room) grow(size int64) bool {
-	if r.whole > 0 {
-		return true
+	switch missing := size - r.growing - r.whole; {
+	case missing <= 0:
+	case r.memory.growing.TryAcquire(missing):
+		r.growing += missing
+	case r.whole > 0 && r.memory.whole.TryAcquire(missing):
+		r.whole += missing
+	default:
+		return false
 	}
-	fits := r.memory.growing.TryAcquire(size - r.growing)
-	if fits {
-		r.growing = size
-	}
-	return fits
+	return true
 }
 
 // awaitWhole waits for size bytes in the second half, and then frees the request's earlier reservation.

@@ -78,3 +78,42 @@ func TestHandler_BoundsItsMemory(t *testing.T) {
 		})
 	}
 }
+
+// A middleware decompressed the bodies, and left their Content-Length. A request that had waited for
+// the declared length then read the rest without a reservation, so the memory had no bound.
+func TestHandler_BoundsBodiesLongerThanDeclared(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	synctest.Test(t, func(t *testing.T) {
+		// Each buffer has exactly 1 MiB, so the first half of the memory fills to its last byte.
+		p, payload := providers()[1], strings.Repeat(" ", 1<<20-1-len(body))+body
+		preset := p.preset(p.secrets[0])
+		b := setup(t, preset, webhook.Config{MaxBody: int64(len(payload))})
+		recovers := make(chan struct{})
+		b.store.fail = func(context.Context) error { <-recovers; return nil }
+		var serving sync.WaitGroup
+		var held atomic.Int64 // the bytes that the unanswered requests have read
+		signed, statuses := p.request(t, preset, payload, signedAt), make([]int, 70)
+		signed.ContentLength = 100 << 10
+		for i := range statuses {
+			r := signed.Clone(t.Context())
+			var read atomic.Int64
+			r.Body = io.NopCloser(countedBody{countedBody{strings.NewReader(payload), &read}, &held})
+			serving.Go(func() {
+				statuses[i] = b.serve(r).Code
+				held.Add(-read.Load())
+			})
+			synctest.Wait()
+		}
+		atPeak := held.Load()
+		close(recovers)
+		serving.Wait()
+
+		require.Less(t, atPeak, int64(65<<20))
+		require.Greater(t, atPeak, int64(60<<20), "both halves of the memory are used")
+		slices.Sort(statuses)
+		require.Equal(t, []int{http.StatusOK, http.StatusServiceUnavailable}, slices.Compact(statuses))
+		require.Equal(t, http.StatusOK, b.serve(signed).Code)
+	})
+}
