@@ -198,7 +198,10 @@ func checkReason(ctx context.Context, c *invocation, reason string) error {
 		n, err = store.Count(ctx, conn, dlq.Filter{Reason: dlq.Reason(reason)})
 		return err
 	})
-	if err != nil || n == 0 {
+	if err != nil {
+		return err
+	}
+	if n == 0 {
 		return c.usage("-reason %q: must be one of %s", input.Masked(reason), strings.Join(reasons(), ", "))
 	}
 	return nil

@@ -129,5 +129,24 @@ func TestDLQ_ListByAnOwnReason(t *testing.T) {
 
 	require.Regexp(t, `\n1 +own_reason `, mustRun(t, s.db, "dlq", "list", "-reason", "own_reason"))
 	require.Contains(t, mustRun(t, s.db, "dlq", "list", "-wide"), "ATTEMPTS")
-	require.Equal(t, 2, s.semel(t, "dlq", "list", "-reason", "own_reasn").code)
+	for _, command := range []string{"list", "replay"} {
+		typo := s.semel(t, "dlq", command, "-reason", "own_reasn")
+		require.Equal(t, 2, typo.code)
+		require.Contains(t, typo.stderr, `-reason "own_reasn": must be one of bad_id, undecodable`)
+	}
+}
+
+// An operator filtered by a reason of the application while the database could not answer.
+// The command called that reason invalid, and hid the database's error.
+func TestDLQ_OwnReasonWithDatabaseError(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	s.exec(t, `ALTER TABLE dead_letters RENAME TO elsewhere`)
+
+	for _, command := range []string{"list", "groups", "replay", "discard"} {
+		r := s.semel(t, "dlq", command, "-reason", "own_reason")
+		require.Equal(t, 1, r.code, r.stderr)
+		require.Contains(t, r.stderr, "dead_letters")
+	}
 }

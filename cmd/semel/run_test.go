@@ -39,8 +39,6 @@ func TestCommandLine_Refused(t *testing.T) {
 		{name: "ShowWithoutID", args: []string{"dlq", "show"}, code: 2, want: "needs one argument"},
 		{name: "ShowBadID", args: []string{"dlq", "show", "evt_1"}, code: 2, want: `invalid dead letter id "evt_1"`},
 		{name: "ListBadState", args: []string{"dlq", "list", "-state", "lost"}, code: 2, want: `-state "lost": must be one of open, replaying`},
-		{name: "ListBadReason", args: []string{"dlq", "list", "-reason", "exausted"}, code: 2, want: `-reason "exausted": must be one of bad_id, undecodable`},
-		{name: "ReplayBadReason", args: []string{"dlq", "replay", "-reason", "exausted"}, code: 2, want: `-reason "exausted": must be one of bad_id, undecodable`},
 		{name: "RemoveNothing", args: []string{"inbox", "remove", "-consumer", "shipping", "-key", "", "-yes"}, code: 2, want: "needs -consumer, and the ids of messages"},
 		{name: "RemoveBoth", args: []string{"inbox", "remove", "-consumer", "shipping", "evt_1", "-all"}, code: 2, want: "not both"},
 		{name: "ListBadLimit", args: []string{"dlq", "list", "-limit", "0"}, code: 2, want: "-limit must be at least 1"},
