@@ -16,8 +16,12 @@ var accessSQL string
 // role needs. The error wraps [ErrForbidden] and names the GRANT for each
 // missing privilege. It also names each table whose row security has no policy
 // for the role. Call [Check] first to verify that the tables exist.
+// For an unknown role, the error wraps [ErrRole].
 func CheckAccess(ctx context.Context, db DB, schemaName string, role Role) (err error) {
 	if err := CheckName(schemaName); err != nil {
+		return err
+	}
+	if err := role.check(); err != nil {
 		return err
 	}
 

@@ -33,9 +33,16 @@ const (
 	Writer Role = "writer"
 )
 
-// ErrRole is returned by [Grants] for an unknown [Role] or an invalid database
-// role name.
+// ErrRole is returned by [Grants] and [CheckAccess] for an unknown [Role], and by
+// Grants for an invalid database role name.
 var ErrRole = errors.New("invalid role")
+
+func (r Role) check() error {
+	if _, ok := grantsOf[r]; !ok {
+		return fmt.Errorf("%w %q: must be %s, %s, %s or %s", ErrRole, r, Application, Operator, Relay, Writer)
+	}
+	return nil
+}
 
 // Grants writes the GRANT statements that give the database role name the
 // privileges of role in a schema. The database role must exist, and may combine
@@ -50,15 +57,14 @@ func Grants(w io.Writer, schemaName string, role Role, name string) error {
 	if err := checkRoleName(name); err != nil {
 		return err
 	}
+	if err := role.check(); err != nil {
+		return err
+	}
 	quoted := pgx.Identifier{name}.Sanitize()
 	var b strings.Builder
 	fmt.Fprintf(&b, "-- Privileges of the %s, at schema version %d.\n", role, Version)
-	grants, ok := grantsOf[role]
-	if !ok {
-		return fmt.Errorf("%w %q: must be %s, %s, %s or %s", ErrRole, role, Application, Operator, Relay, Writer)
-	}
 	fmt.Fprintf(&b, "GRANT USAGE ON SCHEMA %s TO %s;\n", quote(schemaName), quoted)
-	for _, r := range grants {
+	for _, r := range grantsOf[role] {
 		fmt.Fprintf(&b, "GRANT %s ON %s TO %s;\n", r.privileges, Qualify(r.on(), schemaName), quoted)
 	}
 	_, err := io.WriteString(w, b.String())

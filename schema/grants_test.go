@@ -189,3 +189,14 @@ func TestGrants_Refused(t *testing.T) {
 		})
 	}
 }
+
+// A program passed a misspelled role. No privilege was checked, so the check passed for any database role.
+func TestCheckAccess_UnknownRole(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+
+	for _, role := range []schema.Role{"Application", ""} {
+		require.ErrorIs(t, schema.CheckAccess(t.Context(), b.pool, b.name, role), schema.ErrRole)
+	}
+}
