@@ -28,6 +28,7 @@ const (
 	childSchemaEnv = "SEMEL_INBOX_TEST_SCHEMA"
 	childStrictEnv = "SEMEL_INBOX_TEST_STRICT" // selects strict ordering for a process
 	childSingleEnv = "SEMEL_INBOX_TEST_SINGLE" // gives a process only one connection
+	childPollEnv   = "SEMEL_INBOX_TEST_POLL"   // holds the method, the crashing function and the number of earlier crashes
 )
 
 // Modes of the child process.
@@ -36,6 +37,7 @@ const (
 	childCopies   = "copies"   // handles 25 copies of one message at once
 	childFrozen   = "frozen"   // is stopped in the middle of a handler
 	childVersions = "versions" // handles the odd versions of one entity
+	childPolls    = "polls"    // reads records that crash it
 )
 
 // typeBlock is a message type that blocks a process's handler until the process
@@ -107,6 +109,8 @@ func childMain(ctx context.Context) error {
 	switch mode {
 	case childWorks:
 		return workAsChild(ctx, pool, schemaName)
+	case childPolls:
+		return pollAsChild(ctx, pool, schemaName)
 	case childCopies:
 		return processAsChild(ctx, pool, effect, inbox.Config{Schema: schemaName}, 25, step)
 	case childFrozen:

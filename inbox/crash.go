@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 )
@@ -21,8 +22,8 @@ import (
 
 // suspicion is the state of a suspect.
 type suspicion struct {
-	// id names the message in the journal. If finding the real id needs user code, which may be the cause of
-	// the crash, it is a surrogate: a hash of the message's position or content.
+	// id names the message in the journal. Finding the real id may need user code, which may be the cause of
+	// the crash. Until that code has returned, id is a surrogate: a hash of the message's position or content.
 	id dedup.ID
 
 	// crashes counts the crash marks that other processes have left in the journal.
@@ -30,6 +31,17 @@ type suspicion struct {
 
 	// hasCrashMark reports that this message has a crash mark in the journal now.
 	hasCrashMark bool
+}
+
+// hasCrashed reports whether another process has left a crash mark. s may be nil.
+func (s *suspicion) hasCrashed() bool { return s != nil && s.crashes > 0 }
+
+// rejection returns the error for the dead letter, if the message has crashed too many processes. s may be nil.
+func (s *suspicion) rejection() error {
+	if s == nil || s.crashes+1 < policy.MaxCrashes { // the first death left no crash mark
+		return nil
+	}
+	return fmt.Errorf("%w: it was in progress during %d crashes, the last time alone", result.ErrCrashed, s.crashes+1)
 }
 
 // isSuspect reports whether user code must run under a crash mark.
@@ -45,56 +57,110 @@ func (m *inflight) isSuspect() bool {
 }
 
 // identify sets the message's id and fingerprint (identify.go), unless it has them. That can run user code,
-// so for a suspect it reads the journal first, unless the caller only stores the message. After too many
-// crashes it sets Rejection, which makes the message a dead letter.
+// so for a suspect it reads the journal first. After too many crashes it sets Rejection, which makes the
+// message a dead letter.
 func (m *inflight) identify(ctx context.Context) (res result.Result) {
 	if m.Known {
 		return res
 	}
-	if m.suspect == nil && m.caller != policy.Store && m.isSuspect() {
+	if m.suspect == nil && m.isSuspect() && m.needsJournal() {
 		m.suspect, res = m.readJournal(ctx)
 		if res.Stops() {
 			return res
 		}
 	}
-	if s := m.suspect; s != nil && s.crashes+1 >= policy.MaxCrashes { // the first death left no crash mark
+	if err := m.suspect.rejection(); err != nil {
 		m.Identity = m.identityWithoutUserCode()
-		m.Rejection = fmt.Errorf("%w: it was in progress during %d crashes, the last time alone", result.ErrCrashed, s.crashes+1)
+		m.Rejection = err
 		return res
 	}
 
 	// User code runs here for a new delivery if Config.ID or Config.Fingerprint is set. It may also run for a
 	// replayed dead letter whose id must be computed again (mayHaveNewID).
-	return m.isolated(ctx, m.needsUserCode() || m.mayHaveNewID(), func() result.Result {
+	res = m.isolated(ctx, m.needsUserCode() || m.mayHaveNewID(), func() result.Result {
 		m.Identity, res = m.identity(ctx)
 		return res
 	})
+	if res.Stops() || m.suspect == nil || m.suspect.id == m.ID {
+		return res
+	}
+	res = m.suspectUnderRealID(ctx)
+	if res.Stops() {
+		m.Identity = attempt.Identity{} // the next attempt must read the journal before the handler runs
+	}
+	return res
 }
 
-// readJournal returns the message's record of crashes. It returns nil after a failure, and
-// for a message that has its outcome already: no handler will run for such a duplicate.
-func (m *inflight) readJournal(ctx context.Context) (*suspicion, result.Result) {
-	id := surrogateID(m.Message)
-	if !m.needsUserCode() {
-		item := m.Item
-		item.Identity = m.identityWithoutUserCode()
+// needsJournal reports whether the caller can run user code under a crash mark. Store runs no handler, only
+// Config.ID and Config.Fingerprint. StoreTx cannot commit a mark, because it may have no second connection.
+func (m *inflight) needsJournal() bool {
+	return m.caller != policy.Store || m.needsUserCode() && m.CallersTx == nil
+}
 
-		// A duplicate needs no journal. The result is dropped, because a later step answers the duplicate.
-		if m.findDuplicate(ctx, &item).Stops() {
-			return nil, result.Result{}
-		}
-		settled, res := m.in.runner.Settled(ctx, &item)
-		skipsHandler := settled && !m.in.cfg.Shadow // shadow mode runs the handler even for a duplicate
-		if skipsHandler || res.Stops() {
-			return nil, res
-		}
-		id = item.ID
+// readJournal returns the message's record of crashes, and runs no user code. It returns nil after a failure,
+// and for a message that has its outcome already: no user code will run for such a duplicate.
+func (m *inflight) readJournal(ctx context.Context) (*suspicion, result.Result) {
+	identity := m.identityWithoutUserCode()
+	if !m.needsUserCode() {
+		return m.readUnlessSettled(ctx, identity)
 	}
+
+	// A dead letter ends the marks of its message. But if the message comes again, Config.ID would run again
+	// before the claim finds that letter. So the letter stands for the marks.
+	id := surrogateID(m.Message)
+	switch isDead, res := m.in.runner.HasCrashedUnidentified(ctx, identity.ID); {
+	case res.Stops():
+		return nil, res
+	case isDead:
+		return &suspicion{id: id, crashes: policy.MaxCrashes - 1}, res
+	}
+	return m.readMarks(ctx, id)
+}
+
+// readUnlessSettled is [inflight.readJournal] for a message whose identity is known.
+func (m *inflight) readUnlessSettled(ctx context.Context, identity attempt.Identity) (*suspicion, result.Result) {
+	item := m.Item
+	item.Identity = identity
+
+	// A duplicate needs no journal. The result is dropped, because a later step answers the duplicate.
+	if m.findDuplicate(ctx, &item).Stops() {
+		return nil, result.Result{}
+	}
+	settled, res := m.in.runner.Settled(ctx, &item)
+	skipsHandler := settled && !m.in.cfg.Shadow // shadow mode runs the handler even for a duplicate
+	if skipsHandler || res.Stops() {
+		return nil, res
+	}
+	return m.readMarks(ctx, item.ID)
+}
+
+func (m *inflight) readMarks(ctx context.Context, id dedup.ID) (*suspicion, result.Result) {
 	crashes, err := m.in.journal.Crashes(ctx, id)
 	if err != nil {
 		return nil, result.Failure(ctx, result.EngineFailed, err)
 	}
 	return &suspicion{id: id, crashes: crashes}, result.Result{}
+}
+
+// suspectUnderRealID continues for a suspect that has survived Config.ID and Config.Fingerprint. The crashes of
+// its handler count under its real id, so that its dead letter has that id, and its copies are duplicates.
+func (m *inflight) suspectUnderRealID(ctx context.Context) result.Result {
+	next, res := m.readUnlessSettled(ctx, m.Identity)
+	if res.Stops() {
+		return res
+	}
+
+	// Earlier releases also count the handler's crashes under the surrogate, so a mark there makes the handler
+	// run alone. The counts are not added, because Config.ID did not run alone if only the real id had a mark.
+	if next != nil {
+		next.crashes = max(next.crashes, m.suspect.crashes)
+	}
+	m.forgetCrashes(ctx)
+	m.suspect = next
+	if err := next.rejection(); err != nil {
+		m.Rejection = err
+	}
+	return res
 }
 
 // isolated runs f. If f runs user code for a suspect with a recorded crash, it first waits until no
@@ -107,7 +173,7 @@ func (m *inflight) isolated(ctx context.Context, userCode bool, f func() result.
 	// alone is a table of locks by id. All suspects lock the zero id, so it acts as a single lock. take returns
 	// nil once m holds that lock. Otherwise m waits until the holder has released it, and tries again.
 	alone := &m.in.copies.alone
-	if m.suspect.crashes > 0 {
+	if m.suspect.hasCrashed() {
 		for end := alone.take(dedup.ID{}, m); end != nil; end = alone.take(dedup.ID{}, m) {
 			if err := m.rest(ctx, nil, end.done); err != nil {
 				return stopped(err)
@@ -143,14 +209,21 @@ func (m *inflight) underCrashMark(ctx context.Context, needed bool, f func() res
 // survived. The marks stay if the message is not admitted: see [inflight.admit], the step before an attempt.
 //
 // A message that joins a line (Plan.Place) keeps its marks, because a run that a breaker has cut short does
-// not prove it harmless. But marks under a surrogate id are removed, because its row has another id.
+// not prove it harmless. But marks under another id than that of its row are removed.
 func (m *inflight) endSuspicion(ctx context.Context) {
 	if m.suspect == nil || m.Plan.Place != nil && m.suspect.id == m.ID {
 		return
 	}
-	if m.suspect.crashes > 0 && m.admitted {
-		if err := m.in.journal.Forget(ctx, m.suspect.id); err != nil {
-			m.log().WarnContext(ctx, "journal mark not removed: it may later count as a crash", slog.Any("error", err))
-		}
+	if m.admitted {
+		m.forgetCrashes(ctx)
+	}
+}
+
+func (m *inflight) forgetCrashes(ctx context.Context) {
+	if !m.suspect.hasCrashed() {
+		return
+	}
+	if err := m.in.journal.Forget(ctx, m.suspect.id); err != nil {
+		m.log().WarnContext(ctx, "journal mark not removed: it may later count as a crash", slog.Any("error", err))
 	}
 }

@@ -27,6 +27,9 @@ const maxKeyLocks = 500
 // Duplicate, Mismatch or Dead. After an error, wait and repeat the message, as with [Inbox.Process].
 // The causes are the end of ctx, a failed start check, [ErrOutage] and [ErrFull].
 // A repeat does not cure [ErrTooOld]: an operator must correct the offsets.
+//
+// Set Origin.Redelivered as for [Inbox.Process]. A message that crashes the process in [Config.ID] or
+// [Config.Fingerprint] then becomes a dead letter. After a crash, it may wait for other such messages.
 func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error) {
 	if err := in.accept(ctx, "store", msg); err != nil {
 		return 0, err
@@ -222,6 +225,9 @@ func (m *inflight) storeDelivered(ctx context.Context) (handler.Outcome, error) 
 	if m.isSuspect() {
 		var res result.Result
 		m.suspect, res = m.readJournal(ctx)
+		if !res.Stops() && !m.suspect.hasCrashed() {
+			res = m.identify(ctx) // with Config.ID, this finds the marks of the handler
+		}
 		if res.Stops() {
 			return 0, res.Err
 		}
@@ -229,7 +235,7 @@ func (m *inflight) storeDelivered(ctx context.Context) (handler.Outcome, error) 
 
 	// A newly stored message is no suspect, so the poller would run it without a crash mark, next to other
 	// messages. It could then crash the process again.
-	if m.suspect != nil && m.suspect.crashes > 0 {
+	if m.suspect.hasCrashed() {
 		return 0, errors.New("the message may have crashed a process and must run alone first")
 	}
 	return m.settle(ctx)

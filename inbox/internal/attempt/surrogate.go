@@ -33,6 +33,18 @@ func SiblingID(surrogate dedup.ID) dedup.ID {
 	return surrogate
 }
 
+// HasCrashedUnidentified reports whether id has an open dead letter with the reason crashed, which the engine
+// wrote without running Config.ID and Config.Fingerprint.
+func (r *Runner) HasCrashedUnidentified(ctx context.Context, id dedup.ID) (bool, result.Result) {
+	var found bool
+	b := &pgx.Batch{}
+	b.Queue(r.sql("has_crashed_letter"), r.consumer, id).QueryRow(func(row pgx.Row) error { return row.Scan(&found) })
+	if err := r.send(ctx, r.cfg.Pool, b); err != nil {
+		return false, result.Failure(ctx, result.EngineFailed, fmt.Errorf("look for the message's dead letter: %w", err))
+	}
+	return found, result.Result{}
+}
+
 // findLetter decides whether a surrogate id is taken by this very delivery, by a copy, or by another
 // message. The first can happen after a COMMIT without an answer. The id's row in processed_messages
 // looks the same in all three cases, so findLetter compares the dead letter.
