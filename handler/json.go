@@ -8,9 +8,14 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/internal/jsonfit"
+	"github.com/semel-go/semel/internal/provider/twopass"
 )
 
 // ErrUndecodable is returned by a typed handler such as [JSON] for a payload
@@ -26,6 +31,11 @@ var ErrUndecodable = errors.New("payload cannot be decoded")
 // UTF-32, compressed payloads and those of a schema registry, the error names the
 // format. A Kafka tombstone fails too: handle a nil payload in a middleware.
 //
+// Two kinds of payloads decode although they were not understood: an object with no key
+// that fits the struct T, and text in an encoding such as Windows-1252, whose invalid bytes become
+// U+FFFD. h runs for both, and the inbox logs each cause once for each T. Keys are no longer
+// checked after one payload has fitted T. To refuse an empty value, use [Validated].
+//
 // A number that is decoded into an interface, as in map[string]any, becomes a
 // float64. Above 2^53 it silently loses digits, so an id of 19 digits changes. Use
 // a field of type int64, [json.Number] or [json.RawMessage] for such numbers.
@@ -35,19 +45,33 @@ func JSON[T any](h func(ctx context.Context, tx pgx.Tx, value T, msg *Message) e
 	if h == nil {
 		panic("handler: JSON handler is nil")
 	}
+	var decoder jsonDecoder[T]
 	return func(ctx context.Context, tx pgx.Tx, msg *Message) error {
 		var value T
-		if err := decodeJSON(msg, &value); err != nil {
+		if err := decoder.decode(ctx, msg, &value); err != nil {
 			return err
 		}
 		return h(ctx, tx, value, msg)
 	}
 }
 
-func decodeJSON[T any](msg *Message, value *T) error {
+// jsonDecoder decodes the payloads of one handler. Its zero value is ready to use.
+type jsonDecoder[T any] struct {
+	// keysAreChecked is the result of [jsonfit.Watch.Check]. It spares healthy payloads that call.
+	keysAreChecked atomic.Bool
+
+	// ownWatch serves outside an inbox, as in a unit test.
+	ownWatch jsonfit.Watch
+}
+
+func (d *jsonDecoder[T]) decode(ctx context.Context, msg *Message, value *T) error {
 	payload := withoutBOM(msg.Payload)
 	err := json.Unmarshal(payload, value)
 	if err == nil {
+		if !d.keysAreChecked.Load() || !utf8.Valid(payload) {
+			decoded := jsonfit.Decoded{MessageID: msg.ID, MessageType: msg.Type, Payload: payload, Into: value}
+			d.keysAreChecked.Store(d.watch(ctx).Check(ctx, decoded))
+		}
 		return nil
 	}
 	reason := whereJSONFails(err, int64(len(msg.Payload)-len(payload)))
@@ -55,6 +79,17 @@ func decodeJSON[T any](msg *Message, value *T) error {
 		reason += formatAdvice(msg)
 	}
 	return Permanent(fmt.Errorf("decode %d bytes of JSON into %s: %w: %s", len(msg.Payload), reflect.TypeFor[T](), ErrUndecodable, reason))
+}
+
+// watch prefers the inbox's watch, which has the consumer's logger and serves all of its routes.
+func (d *jsonDecoder[T]) watch(ctx context.Context) *jsonfit.Watch {
+	if ctx == nil { // a unit test may pass none
+		return &d.ownWatch
+	}
+	if pass := twopass.Running(ctx); pass != nil && pass.Payloads != nil {
+		return pass.Payloads
+	}
+	return &d.ownWatch
 }
 
 // whereJSONFails describes err and its position. It avoids the text of err,

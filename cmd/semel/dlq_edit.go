@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
 
@@ -72,19 +73,26 @@ func dlqEdit(c *invocation) runFunc {
 
 // warnOfPayload warns if a corrected payload is probably a mistake. It never quotes the payload.
 func warnOfPayload(stderr io.Writer, original *handler.Message, payload []byte) {
+	text := withoutBOM(payload)
 	var syntax *json.SyntaxError
 	switch {
-	case len(bytes.TrimSpace(payload)) == 0:
+	case len(bytes.TrimSpace(text)) == 0:
 		fmt.Fprintln(stderr, "warning: the new payload is empty")
-	case isMeantAsJSON(original) && errors.As(json.Unmarshal(payload, new(json.RawMessage)), &syntax):
-		fmt.Fprintf(stderr, "warning: the message is JSON, but the new payload is not valid JSON: see byte %d\n", syntax.Offset)
+	case isMeantAsJSON(original) && errors.As(json.Unmarshal(text, new(json.RawMessage)), &syntax):
+		at := syntax.Offset + int64(len(payload)-len(text))
+		fmt.Fprintf(stderr, "warning: the message is JSON, but the new payload is not valid JSON: see byte %d\n", at)
+	case !utf8.Valid(text) && json.Valid(text):
+		fmt.Fprintln(stderr, "warning: the new payload is JSON, but not UTF-8, so its invalid bytes would be replaced: save the file as UTF-8")
 	}
 }
+
+// withoutBOM removes a byte order mark, which some editors write and [handler.JSON] accepts.
+func withoutBOM(payload []byte) []byte { return bytes.TrimPrefix(payload, []byte("\ufeff")) }
 
 // isMeantAsJSON reports whether the payload of m looks like JSON. It also accepts damaged JSON, because
 // that is a common reason for an edit.
 func isMeantAsJSON(m *handler.Message) bool {
-	text := bytes.TrimSpace(m.Payload)
+	text := bytes.TrimSpace(withoutBOM(m.Payload))
 	return json.Valid(text) || bytes.HasPrefix(text, []byte("{")) || strings.Contains(strings.ToLower(m.ContentType), "json")
 }
 

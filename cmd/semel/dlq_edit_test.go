@@ -46,6 +46,7 @@ func TestDLQ_EditWarns(t *testing.T) {
 	services.Slow(t)
 
 	const notJSON = "warning: the message is JSON, but the new payload is not valid JSON: see byte 6\n"
+	const notUTF8 = "warning: the new payload is JSON, but not UTF-8, so its invalid bytes would be replaced: save the file as UTF-8\n"
 	s := newShop(t)
 	s.send(t, handler.Dead, "a", "a1")
 	tests := []struct{ original, edited, warning string }{
@@ -55,6 +56,10 @@ func TestDLQ_EditWarns(t *testing.T) {
 		{original: `[1]`, edited: `{"id"}`, warning: notJSON},
 		{original: `{"id": 1,}`, edited: `{"id"}`, warning: notJSON},
 		{original: `<id>1</id>`, edited: `<id>2</id>`},
+		{original: `<id>1</id>`, edited: "<id>M\xfcller</id>"},
+		{original: `{"id": 1}`, edited: "\ufeff" + `{"id": "Müller"}`},
+		{original: "\ufeff{}", edited: "\ufeff{1}", warning: strings.Replace(notJSON, "6", "5", 1)},
+		{original: `{"id": 1}`, edited: "{\"id\": \"M\xfcller\"}", warning: notUTF8},
 	}
 	for _, tt := range tests {
 		s.exec(t, `UPDATE dead_letters SET payload = $1`, []byte(tt.original))

@@ -2,6 +2,7 @@ package manual
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
 
@@ -37,6 +38,22 @@ func StripSchemaID(next handler.Func) handler.Func {
 			return handler.Permanent(errors.New("payload has no schema id"))
 		}
 		msg.Payload = msg.Payload[5:]
+		return next(ctx, tx, msg)
+	}
+}
+
+// UnwrapConnect removes the envelope that Kafka Connect's JsonConverter puts around a value.
+func UnwrapConnect(next handler.Func) handler.Func {
+	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		var envelope struct{ Schema, Payload json.RawMessage }
+		if json.Unmarshal(msg.Payload, &envelope) != nil || envelope.Schema == nil || envelope.Payload == nil {
+			return next(ctx, tx, msg) // it has no envelope
+		}
+		msg.Payload = envelope.Payload
+		var text string
+		if json.Unmarshal(envelope.Payload, &text) == nil { // the JSON comes from a text column
+			msg.Payload = []byte(text)
+		}
 		return next(ctx, tx, msg)
 	}
 }

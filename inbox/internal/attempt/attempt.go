@@ -183,6 +183,7 @@ func (tx *transaction) call(ctx context.Context, p *part, f handler.Func, view *
 	// A call through the ledger must wait for a later run if the message is in a batch, or if its position
 	// must be recorded first (see position.go).
 	view.closed, view.pass.PostponesCalls = tx.runner.closedTx, tx.unreserved || tx.isBatch()
+	view.pass.Payloads = tx.runner.cfg.Payloads
 	if p.Row.HasShortLease() {
 		view.pass.MissingLease = p.Row.Terms.Full
 	}
