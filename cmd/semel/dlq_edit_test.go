@@ -55,11 +55,11 @@ func TestDLQ_EditWarns(t *testing.T) {
 		{original: `plain`, edited: "\n", warning: "warning: the new payload is empty\n"},
 		{original: `[1]`, edited: `{"id"}`, warning: notJSON},
 		{original: `{"id": 1,}`, edited: `{"id"}`, warning: notJSON},
-		{original: `<id>1</id>`, edited: `<id>2</id>`},
-		{original: `<id>1</id>`, edited: "<id>M\xfcller</id>"},
 		{original: `{"id": 1}`, edited: "\ufeff" + `{"id": "Müller"}`},
 		{original: "\ufeff{}", edited: "\ufeff{1}", warning: strings.Replace(notJSON, "6", "5", 1)},
 		{original: `{"id": 1}`, edited: "{\"id\": \"M\xfcller\"}", warning: notUTF8},
+		{original: `<id>1</id>`, edited: `<id>2</id>`},
+		{original: `<id>1</id>`, edited: "<id>M\xfcller</id>"},
 	}
 	for _, tt := range tests {
 		s.exec(t, `UPDATE dead_letters SET payload = $1`, []byte(tt.original))
