@@ -105,9 +105,14 @@ func (m *inflight) readJournal(ctx context.Context) (*suspicion, result.Result) 
 		return m.readUnlessSettled(ctx, identity)
 	}
 
+	// Without a position, other messages with the same body have the same surrogate.
+	id := surrogateID(m.Message)
+	if m.Message.Origin.Position == "" && m.in.cfg.ID != nil {
+		return m.readMarks(ctx, id)
+	}
+
 	// A dead letter ends the marks of its message. But if the message comes again, Config.ID would run again
 	// before the claim finds that letter. So the letter stands for the marks.
-	id := surrogateID(m.Message)
 	switch isDead, res := m.in.runner.HasCrashedUnidentified(ctx, identity.ID); {
 	case res.Stops():
 		return nil, res

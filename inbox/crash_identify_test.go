@@ -177,3 +177,20 @@ func TestCrashMarks_SurviveADuplicate(t *testing.T) {
 
 	require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM attempt_journal`))
 }
+
+// Without a position, messages with the same body share a surrogate, although Config.ID tells them apart by a
+// header. The dead letter of one that crashes must not make dead letters of the others.
+func TestCrashMarks_SameBodyWithoutAPosition(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	in := b.Inbox(t, effect, inbox.Config{ID: func(msg *handler.Message) (string, error) { return msg.Type, nil }})
+	redelivered := func(event string) *handler.Message {
+		return &handler.Message{Type: event, Payload: []byte("{}"), Origin: handler.Origin{Transport: "rabbitmq", Topic: "q", Redelivered: true}}
+	}
+	surrogate := dedup.HashID([]byte("surrogate"), []byte("rabbitmq"), []byte("q"), nil, []byte("{}"))
+	b.Exec(t, `INSERT INTO attempt_journal (consumer_id, message_id, attempts) VALUES (consumer_id('shipping'), $1, 2)`, surrogate)
+	requireOutcome(t, in, redelivered("killer"), handler.Dead)
+
+	requireOutcome(t, in, redelivered("healthy"), handler.Processed)
+}
