@@ -198,6 +198,7 @@ func (m *member) resume(ctx context.Context, p partition, b logBounds, stored, s
 func awaitStart[T any](ctx context.Context, m *member, partitions []partition,
 	find func(context.Context, []partition) (map[partition]T, error),
 ) (map[partition]T, error) {
+	defer m.steps.findStart.set(nil)
 	delays := jitter.New(100*time.Millisecond, time.Second)
 	for {
 		found, err := find(ctx, partitions)
@@ -208,6 +209,7 @@ func awaitStart[T any](ctx context.Context, m *member, partitions []partition,
 		case err == nil || isFatal:
 			return found, err
 		}
+		m.steps.findStart.set(err)
 		m.report.warn("the start position is unknown; retrying", err)
 		select {
 		case <-ctx.Done():

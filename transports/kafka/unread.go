@@ -14,13 +14,16 @@ import (
 // This file finds out whether a member can read all that it should. The client retries most failures in
 // silence, and a partition that it cannot read looks like an idle one.
 //
-// Reading takes five steps: the member joins its group, loads the marks (checkpoints.go), reaches the
-// partition's leader, fetches, and commits. The rule is the same for each step, whatever its error: the
-// member cannot read if the step's last try has failed, and the member depends on that step now.
+// Reading takes six steps: the member joins its group, finds the start of new partitions, loads the marks
+// (checkpoints.go), reaches the partition's leader, fetches, and commits. The rule is the same for each step:
+// the member cannot read if the step's last try has failed, and the member depends on that step now.
+//
+// The client hides a fetch error that Kafka calls retriable, such as KAFKA_STORAGE_ERROR. The member notices
+// that only if the leader also fails to list its offsets.
 
 // steps holds the last results of the steps that all partitions share. It is safe for concurrent use.
 type steps struct {
-	join, loadMarks, commit lastError
+	join, findStart, loadMarks, commit lastError
 }
 
 // OnGroupManageError implements [kgo.HookGroupManageError]. A poll returns the same error, but may do so
@@ -96,6 +99,9 @@ func (m *member) findUnread(ctx context.Context) error {
 	}
 	if err := m.steps.join.get(); err != nil {
 		return fmt.Errorf("join the group: %w", err)
+	}
+	if err := m.steps.findStart.get(); err != nil {
+		return fmt.Errorf("find the start of new partitions: %w", err)
 	}
 	if err := m.steps.loadMarks.get(); err != nil {
 		return fmt.Errorf("load the marks of new partitions: %w", err)

@@ -201,24 +201,30 @@ func TestSource_MarksUnavailable(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	b := setup(t, 1)
-	b.produce(t, 0, "a")
-	var isFixed atomic.Bool
-	b.cluster.ControlKey(kmsg.OffsetFetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		b.cluster.KeepControl()
-		group := req.(*kmsg.OffsetFetchRequest).Groups[0].Group
-		resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
-		resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: group, ErrorCode: kerr.UnknownServerError.Code}}
-		return resp, nil, group != b.group && !isFixed.Load()
-	})
-	r := &running{source: b.source()}
-	r.source.SetWatchInterval(50 * time.Millisecond)
-	startSink(t, r.source, trackingSink{})
+	for want, start := range map[string]kgo.Offset{"load the marks": kgo.NewOffset().AtStart(), "find the start": kgo.NewOffset().AtEnd()} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
 
-	r.awaitDown(t, "load the marks")
+			b := setup(t, 1)
+			b.produce(t, 0, "a")
+			var isFixed atomic.Bool
+			b.cluster.ControlKey(kmsg.OffsetFetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				b.cluster.KeepControl()
+				group := req.(*kmsg.OffsetFetchRequest).Groups[0].Group
+				resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
+				resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: group, ErrorCode: kerr.UnknownServerError.Code}}
+				return resp, nil, group != b.group && !isFixed.Load()
+			})
+			r := &running{source: b.source(kgo.ConsumeStartOffset(start))}
+			r.source.SetWatchInterval(50 * time.Millisecond)
+			startSink(t, r.source, trackingSink{})
 
-	isFixed.Store(true)
-	r.awaitUp(t)
+			r.awaitDown(t, want)
+
+			isFixed.Store(true)
+			r.awaitUp(t)
+		})
+	}
 }
 
 // trackingSink makes a source load its marks. It allows no delivery, because it never gives a verdict.
@@ -230,6 +236,11 @@ func (trackingSink) Identity(context.Context) (string, error)                   
 func (trackingSink) ReportCheckpoints(error)                                    {}
 func (trackingSink) Bind(ctx context.Context, _ durable.Server) context.Context { return ctx }
 func (trackingSink) Close()                                                     {}
+
+// Stored returns a row, so that a start at the end loads the marks too.
+func (trackingSink) Stored(context.Context) (map[lostcommits.Partition]int64, error) {
+	return map[lostcommits.Partition]int64{{}: 0}, nil
+}
 
 func (trackingSink) Sync(context.Context, []lostcommits.Progress) ([]lostcommits.Verdict, error) {
 	return nil, errRetry
