@@ -100,18 +100,22 @@ func TestHandler_BoundsBodiesLongerThanDeclared(t *testing.T) {
 			r := signed.Clone(t.Context())
 			var read atomic.Int64
 			r.Body = io.NopCloser(countedBody{countedBody{strings.NewReader(payload), &read}, &held})
+			if i == 32 { // A small body begins the second half, so its last request can wait once, and then lacks room.
+				r = p.request(t, preset, payload[len(payload)-100<<10:], signedAt)
+			}
 			serving.Go(func() {
 				statuses[i] = b.serve(r).Code
 				held.Add(-read.Load())
 			})
 			synctest.Wait()
 		}
-		atPeak := held.Load()
+		atPeak, refused := held.Load(), slices.Contains(statuses, http.StatusServiceUnavailable)
 		close(recovers)
 		serving.Wait()
 
 		require.Less(t, atPeak, int64(65<<20))
 		require.Greater(t, atPeak, int64(60<<20), "both halves of the memory are used")
+		require.True(t, refused, "a request that lacks room after its wait gets 503")
 		slices.Sort(statuses)
 		require.Equal(t, []int{http.StatusOK, http.StatusServiceUnavailable}, slices.Compact(statuses))
 		require.Equal(t, http.StatusOK, b.serve(signed).Code)
