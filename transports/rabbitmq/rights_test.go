@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
@@ -122,10 +123,10 @@ func TestSource_ExclusiveThatMayNotRead(t *testing.T) {
 	r := run(t, config, transporttest.SinkConfig{})
 
 	var err error
-	require.Eventually(t, func() bool {
+	testkit.Await(t, "an outage of the source", func() bool {
 		_, err = r.source.Backlog(t.Context())
 		return handler.IsBrokerDown(err)
-	}, waitTimeout, tick, "the source should report an outage")
+	})
 	require.ErrorContains(t, err, "the read permission may be missing")
 	r.stop(t)
 }
