@@ -74,7 +74,7 @@ func (d *jsonDecoder[T]) decode(ctx context.Context, msg *Message, value *T) err
 		}
 		return nil
 	}
-	reason := whereJSONFails(err, int64(len(msg.Payload)-len(payload)))
+	reason := whereJSONFails(err, reflect.TypeFor[T](), int64(len(msg.Payload)-len(payload)))
 	if !json.Valid(payload) {
 		reason += formatAdvice(msg)
 	}
@@ -94,18 +94,40 @@ func (d *jsonDecoder[T]) watch(ctx context.Context) *jsonfit.Watch {
 
 // whereJSONFails describes err and its position. It avoids the text of err,
 // which may quote the payload.
-func whereJSONFails(err error, skipped int64) string {
+func whereJSONFails(err error, into reflect.Type, skipped int64) string {
 	var syntax *json.SyntaxError
 	var mistyped *json.UnmarshalTypeError
 	switch {
 	case errors.As(err, &syntax):
 		return fmt.Sprintf("not JSON at byte %d", skipped+syntax.Offset)
 	case errors.As(err, &mistyped):
-		kind, _, _ := strings.Cut(mistyped.Value, " ") // drop the value from "number 12.50"
-		return fmt.Sprintf("a JSON %s where %s has type %s, at byte %d", kind, fieldName(mistyped.Field), mistyped.Type, skipped+mistyped.Offset)
+		return whereMistyped(mistyped, into, skipped)
 	default:
 		return expectedForm(err)
 	}
+}
+
+const (
+	expectedBytes  = "bytes must be a string in standard base64, with padding"
+	expectedQuotes = "a field with the option string must hold a value of its type in quotes"
+	expectedNumber = "a json.Number must be a number, with or without quotes"
+)
+
+// whereMistyped describes a value of the wrong type. Since Go 1.27, that includes some values of the wrong form.
+func whereMistyped(e *json.UnmarshalTypeError, into reflect.Type, skipped int64) string {
+	kind, _, _ := strings.Cut(e.Value, " ") // drop the value from "number 12.50"
+	path, isQuoted := jsonfit.FieldPath(into, e.Field)
+	switch {
+	case e.Type == reflect.TypeFor[time.Time]():
+		return expectedTime(time.RFC3339)
+	case e.Type == reflect.TypeFor[[]byte]() && kind == "string":
+		return expectedBytes
+	case e.Type == reflect.TypeFor[json.Number]() && kind == "string":
+		return expectedNumber
+	case isQuoted:
+		return expectedQuotes
+	}
+	return fmt.Sprintf("a JSON %s where %s has type %s, at byte %d", kind, fieldName(path), e.Type, skipped+e.Offset)
 }
 
 // expectedForm describes the error of a type that decodes itself. Such an error has no position.
@@ -119,11 +141,11 @@ func expectedForm(err error) string {
 	case strings.HasPrefix(text, "Time.UnmarshalJSON:"):
 		return expectedTime(time.RFC3339)
 	case errors.As(err, &badBytes):
-		return "bytes must be a string in standard base64, with padding"
+		return expectedBytes
 	case strings.HasPrefix(text, "json: invalid use of ,string"):
-		return "a field with the option string must hold a value of its type in quotes"
+		return expectedQuotes
 	case strings.HasPrefix(text, "json: invalid number literal"):
-		return "a json.Number must be a number, with or without quotes"
+		return expectedNumber
 	default:
 		return fmt.Sprintf("refused by %T", err) // a custom unmarshaler's error may quote the payload
 	}
