@@ -133,6 +133,9 @@ func TestOutboxWrite_NonstandardStrings(t *testing.T) {
 	b := setup(t)
 	b.up(t)
 	b.pool.Reset() // the migrating session has compiled the function
+	if query[int](t, b, `SELECT current_setting('server_version_num')::int`) >= 190000 {
+		t.Skip("PostgreSQL 19 has no nonstandard strings")
+	}
 
 	b.exec(t, `SET LOCAL standard_conforming_strings = off;
 		SELECT semel.outbox_write('order', '1', 'Paid', '{}', '{"occurred-at": "2026-03-01T12:00:00.5Z"}')`)

@@ -34,6 +34,17 @@ func withSettings(t *testing.T, db *pgtest.DB, settings string) *pgtest.DB {
 	return other
 }
 
+// nonstandardStrings returns the setting for old string literals. It is empty from PostgreSQL 19 on, which refuses it.
+func nonstandardStrings(t *testing.T, db *pgtest.DB) string {
+	t.Helper()
+	var version int
+	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT current_setting('server_version_num')::int`).Scan(&version))
+	if version >= 190000 {
+		return ""
+	}
+	return " standard_conforming_strings=off"
+}
+
 // With a German date style nothing started, and other output settings left messages unhandled.
 // A message passes the inbox, the dead letters, the ledger, the relay and the archive unchanged, in every query mode.
 func TestSessionSettings(t *testing.T) {
@@ -44,13 +55,16 @@ func TestSessionSettings(t *testing.T) {
 		"cache_statement": "DateStyle=German IntervalStyle=sql_standard client_encoding=LATIN1",
 		"cache_describe":  "DateStyle=Postgres,MDY IntervalStyle=postgres_verbose",
 		"describe_exec":   "DateStyle=SQL,MDY TimeZone=Pacific/Chatham",
-		"exec":            "DateStyle=SQL,DMY IntervalStyle=iso_8601 TimeZone=Asia/Kolkata standard_conforming_strings=off",
+		"exec":            "DateStyle=SQL,DMY IntervalStyle=iso_8601 TimeZone=Asia/Kolkata",
 		"simple_protocol": "DateStyle=German IntervalStyle=sql_standard TimeZone=America/St_Johns",
 	} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 
 			s := newShop(t)
+			if mode == "exec" {
+				settings += nonstandardStrings(t, s.db)
+			}
 			db := withSettings(t, s.db, settings+" bytea_output=escape extra_float_digits=-15 default_query_exec_mode="+mode)
 			raw := []byte("\\x41'\"\x00\xff")
 			msg := &handler.Message{

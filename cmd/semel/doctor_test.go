@@ -353,10 +353,14 @@ func TestDoctor_Refused(t *testing.T) {
 func TestDoctor_SessionSettings(t *testing.T) {
 	t.Parallel()
 
-	db := withSettings(t, pgtest.New(t), "client_encoding=LATIN1 standard_conforming_strings=off")
+	db := pgtest.New(t)
+	oldStrings := nonstandardStrings(t, db)
+	db = withSettings(t, db, "client_encoding=LATIN1"+oldStrings)
 
 	out := semel(t, db.URL, "doctor", "-schema", db.Schema).stdout
 
 	require.Contains(t, out, "client_encoding is LATIN1")
-	require.Contains(t, out, "standard_conforming_strings is off")
+	if oldStrings != "" {
+		require.Contains(t, out, "standard_conforming_strings is off")
+	}
 }
