@@ -23,8 +23,8 @@ import (
 // answer for an unchecked call can charge a card twice. So the preview ends with GROUP:COUNT:HASH, which -yes
 // needs as the value of -group. The command then takes the first COUNT calls, and requires that HASH of them.
 
-// maxGroupCalls is the maximum number of calls in one run, which holds them in memory.
-const maxGroupCalls = 10 * bulkPage
+// maxGroupCalls is the maximum number of calls in one run, whose preview reads and prints each of them.
+const maxGroupCalls = bulkPage
 
 var previewedGroup = regexp.MustCompile(`^([0-9a-f]{12}):([1-9][0-9]{0,4}):[0-9a-f]{12}$`)
 

@@ -179,15 +179,15 @@ func TestCalls_ResolveGroupWithSeveralSteps(t *testing.T) {
 	require.Equal(t, 1, l.count(t, `calls WHERE state = 4`))
 }
 
-// A group has more calls than one run holds in memory. The first run takes the oldest
-// 10,000, and the next one finds the rest.
+// A group has more calls than one run takes. The first run takes the oldest
+// 1,000, and the next one finds the rest.
 func TestCalls_ResolveLargeGroup(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	l := newLostAnswers(t, 10_005)
-	require.Contains(t, l.preview(t), ":10000:")
-	l.exec(t, `UPDATE calls SET state = 3 WHERE state = 4 AND substr(message_text, 5)::int <= 10000`)
+	l := newLostAnswers(t, 1005)
+	require.Contains(t, l.preview(t), ":1000:")
+	l.exec(t, `UPDATE calls SET state = 3 WHERE state = 4 AND substr(message_text, 5)::int <= 1000`)
 
 	r := l.resolve(t, l.preview(t), "-yes")
 

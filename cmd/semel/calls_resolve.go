@@ -33,7 +33,7 @@ that is done without a result. The message continues when its dead letter is
 replayed.
 
 With -group, one answer applies to all unknown calls of a group of dead letters,
-up to 10,000 in one run. First run the command without -yes. The preview ends with
+up to 1,000 in one run. First run the command without -yes. The preview ends with
 a longer value for -group, which stands for exactly the calls shown. -yes needs
 that value, so that it resolves no call that has joined the group since.`
 
