@@ -76,8 +76,11 @@ type assignment struct {
 	// topicID is the topic id of the latest fetch.
 	topicID topicID
 
-	// failedFetch is zero until a fetch fails: see unread.go.
+	// failedFetch is zero until a fetch fails.
 	failedFetch failedFetch
+
+	// checkedAt is the next offset as [assignment.checkPosition] last saw it, or nil.
+	checkedAt *int64
 
 	// queue holds the fetched records that are not delivered yet.
 	queue []*entry

@@ -17,9 +17,6 @@ import (
 // Reading takes six steps: the member joins its group, finds the start of new partitions, loads the marks
 // (checkpoints.go), reaches the partition's leader, fetches, and commits. The rule is the same for each step:
 // the member cannot read if the step's last try has failed, and the member depends on that step now.
-//
-// The client hides a fetch error that Kafka calls retriable, such as KAFKA_STORAGE_ERROR. The member notices
-// that only if the leader also fails to list its offsets.
 
 // steps holds the last results of the steps that all partitions share. It is safe for concurrent use.
 type steps struct {
@@ -106,23 +103,21 @@ func (m *member) findUnread(ctx context.Context) error {
 	if err := m.steps.loadMarks.get(); err != nil {
 		return fmt.Errorf("load the marks of new partitions: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
-	defer cancel()
 	assignments := m.all()
 	if len(assignments) == 0 {
 		return m.reachCoordinator(ctx)
 	}
 
 	var fetched []partition
-	failed := map[partition]failedFetch{}
+	stalls := map[partition]stall{}
 	needsCommit := false
 	for _, a := range assignments {
 		a.mu.Lock()
 		needsCommit = needsCommit || a.waitsForCommit()
 		if !a.fetchPaused {
 			fetched = append(fetched, a.partition)
-			if a.failedFetch.err != nil && a.failedFetch.offset == a.tracker.next {
-				failed[a.partition] = a.failedFetch
+			if s, isStalled := a.checkPosition(); isStalled {
+				stalls[a.partition] = s
 			}
 		}
 		a.mu.Unlock()
@@ -130,7 +125,19 @@ func (m *member) findUnread(ctx context.Context) error {
 	if err := m.steps.commit.get(); err != nil && needsCommit {
 		return fmt.Errorf("commit offsets: %w", err)
 	}
-	return m.checkFetches(ctx, fetched, failed)
+	return checkStalls(ctx, m.client, fetched, stalls)
+}
+
+// checkPosition reports whether the partition is still where the last check found it, or where its last
+// fetch failed. The caller holds mu.
+func (a *assignment) checkPosition() (s stall, isStalled bool) {
+	s.offset = a.tracker.next
+	if a.failedFetch.offset == s.offset {
+		s.err = a.failedFetch.err
+	}
+	isStalled = s.err != nil || a.checkedAt != nil && *a.checkedAt == s.offset
+	a.checkedAt = new(s.offset)
+	return s, isStalled
 }
 
 // waitsForCommit reports whether only a commit lets the partition deliver or fetch again. The caller holds mu.
@@ -141,31 +148,11 @@ func (a *assignment) waitsForCommit() bool {
 // reachCoordinator tells a standby from a member that cannot join. Neither has partitions, and the client
 // may try to join for minutes before it reports an error.
 func (m *member) reachCoordinator(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
+	defer cancel()
 	_, err := kadm.NewClient(m.client).FetchOffsets(ctx, m.source.config.Group)
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return fmt.Errorf("reach the group's coordinator: %w", err)
-	}
-	return nil
-}
-
-// checkFetches returns an error if the leader of a partition does not answer, or if records wait behind a
-// failed fetch. Without such records, no later fetch could show that the failure has passed.
-func (m *member) checkFetches(ctx context.Context, partitions []partition, failed map[partition]failedFetch) error {
-	if len(partitions) == 0 {
-		return nil
-	}
-	ends, err := listOffsets(ctx, m.client, partitions, logEnd)
-	var starts map[partition]int64
-	if err == nil && len(failed) > 0 {
-		starts, err = listOffsets(ctx, m.client, partitions, logStart)
-	}
-	if err != nil {
-		return fmt.Errorf("reach the leaders of the assigned partitions: %w", err)
-	}
-	for p, f := range failed {
-		if ends[p] > max(f.offset, starts[p]) {
-			return fmt.Errorf("fetch %s/%d: %w", p.topic, p.id, f.err)
-		}
 	}
 	return nil
 }

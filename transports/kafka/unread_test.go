@@ -154,15 +154,7 @@ func TestSource_RefusedStep(t *testing.T) {
 			resp.ErrorCode = refusal.Code
 			return resp
 		}},
-		{name: "Fetch", key: kmsg.Fetch, want: "/0", refuse: func(req kmsg.Request) kmsg.Response {
-			resp := req.ResponseKind().(*kmsg.FetchResponse)
-			for _, topic := range req.(*kmsg.FetchRequest).Topics {
-				p := kmsg.NewFetchResponseTopicPartition()
-				p.ErrorCode = refusal.Code
-				resp.Topics = append(resp.Topics, kmsg.FetchResponseTopic{Topic: topic.Topic, TopicID: topic.TopicID, Partitions: []kmsg.FetchResponseTopicPartition{p}})
-			}
-			return resp
-		}},
+		{name: "Fetch", key: kmsg.Fetch, want: "/0", refuse: refuseFetch(refusal)},
 		{name: "Commit", key: kmsg.OffsetCommit, want: "/0", refuse: func(req kmsg.Request) kmsg.Response {
 			resp := req.ResponseKind().(*kmsg.OffsetCommitResponse)
 			for _, topic := range req.(*kmsg.OffsetCommitRequest).Topics {
@@ -193,6 +185,82 @@ func TestSource_RefusedStep(t *testing.T) {
 			r.awaitUp(t)
 		})
 	}
+}
+
+func refuseFetch(refusal *kerr.Error) func(kmsg.Request) kmsg.Response {
+	return func(req kmsg.Request) kmsg.Response {
+		resp := req.ResponseKind().(*kmsg.FetchResponse)
+		for _, topic := range req.(*kmsg.FetchRequest).Topics {
+			p := kmsg.NewFetchResponseTopicPartition()
+			p.ErrorCode = refusal.Code
+			resp.Topics = append(resp.Topics, kmsg.FetchResponseTopic{Topic: topic.Topic, TopicID: topic.TopicID, Partitions: []kmsg.FetchResponseTopicPartition{p}})
+		}
+		return resp
+	}
+}
+
+// The leader lists its offsets, but each fetch fails in a way that the client retries in silence. Only the
+// growing backlog used to show that.
+func TestSource_HiddenFetchFailure(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	tests := []struct {
+		name    string
+		refusal *kerr.Error // nil closes the connection
+		want    string
+	}{
+		{name: "BrokenDisk", refusal: kerr.KafkaStorageError, want: "/0: KAFKA_STORAGE_ERROR"},
+		{name: "CorruptLog", refusal: kerr.CorruptMessage, want: "/0: CORRUPT_MESSAGE"},
+		{name: "ClosedConnection", want: "fetch from broker"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t, 1)
+			b.produce(t, 0, "a")
+			var isFixed atomic.Bool
+			b.cluster.ControlKey(kmsg.Fetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				b.cluster.KeepControl()
+				if tt.refusal == nil {
+					return nil, net.ErrClosed, !isFixed.Load()
+				}
+				return refuseFetch(tt.refusal)(req), nil, !isFixed.Load()
+			})
+			r, logged := b.watched(t)
+
+			r.awaitDown(t, tt.want)
+			require.True(t, logged.Has(cannotRead, tt.want), logged.String())
+
+			isFixed.Store(true)
+			r.take(t, 1)
+			r.awaitUp(t)
+		})
+	}
+}
+
+// A partition's log ends with offsets that have no records, as after a compaction. Its position stands
+// still before the end, but it is healthy.
+func TestSource_EmptyEndOfLogIsHealthy(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t, 1)
+	b.cluster.ControlKey(kmsg.ListOffsets.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		b.cluster.KeepControl()
+		topic, p := req.(*kmsg.ListOffsetsRequest).Topics[0], kmsg.NewListOffsetsResponseTopicPartition()
+		p.Offset = 5
+		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
+		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: topic.Topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{p}}}
+		return resp, nil, topic.Partitions[0].Timestamp == -1 // the end of the log
+	})
+	asks := &requests{key: kmsg.ListOffsets}
+	_, logged := b.watched(t, kgo.WithHooks(asks))
+
+	testkit.Await(t, "several checks", func() bool { return asks.Load() > 20 })
+
+	require.NotContains(t, logged.String(), cannotRead)
 }
 
 // The brokers do not tell the marks of a new partition, which therefore delivers nothing. That used to be
