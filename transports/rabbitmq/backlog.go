@@ -4,16 +4,28 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync/atomic"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/pace"
 )
 
 var _ handler.BacklogSource = (*Source)(nil)
 
-var errNoCount = errors.New("the source is not connected, or the broker has refused or not answered an earlier request")
+var (
+	errNoCount = errors.New("the source is not connected, or the broker has refused or not answered an earlier request")
+
+	errNoLeader = errors.New("the broker does not count this consumer, so the queue probably has no leader: check that most of its nodes run")
+)
+
+// registration is a consumer that the broker has accepted.
+type registration struct {
+	log    *slog.Logger
+	logged pace.Throttle
+}
 
 // counter asks for the numbers of messages and consumers of a queue, on one connection.
 type counter struct {
@@ -26,16 +38,26 @@ type counter struct {
 
 // Backlog returns the number of ready messages, by the queue's name. It does not count
 // unacknowledged ones. It returns an error unless the source is connected. After the
-// broker has refused the request, it asks again only on a new connection.
+// broker has refused the request, it asks again only on a new connection. It returns a
+// [handler.BrokerDown] while the source cannot connect, or its quorum queue has no leader.
 //
 // The inbox records the result; see package story.
 func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	if stats := s.status.snapshot(); stats.State == Connecting && stats.LastError != nil {
 		return nil, handler.BrokerDown(fmt.Errorf("queue %q is not connected: %w", s.config.Queue, stats.LastError))
 	}
+	registered := s.registration.Load()
 	q, err := s.counter.Load().count(ctx, s.config.Queue)
 	if err != nil {
 		return nil, fmt.Errorf("count the messages of queue %q: %w", s.config.Queue, err)
+	}
+
+	// A quorum queue without a leader cancels no consumer, and answers that it has neither messages nor consumers.
+	if q.Consumers == 0 && registered != nil && registered == s.registration.Load() {
+		if registered.logged.Due() {
+			registered.log.WarnContext(ctx, "the queue cannot be read; waiting", slog.String("queue", s.config.Queue), slog.Any("error", errNoLeader))
+		}
+		return nil, handler.BrokerDown(fmt.Errorf("read queue %q: %w", s.config.Queue, errNoLeader))
 	}
 	return map[string]int64{s.config.Queue: int64(q.Messages)}, nil
 }

@@ -2,7 +2,6 @@ package clusters_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -172,13 +171,7 @@ func TestKafka_OneBrokerUnreachable(t *testing.T) {
 
 	k.consumersWall.block(address)
 	k.awaitLog("some records cannot be read", address)
-	k.await("an outage that needs a person if it lasts", func() bool {
-		state := k.status.read()
-		state.At = state.At.Add(5 * time.Minute)
-		return slices.ContainsFunc(health.Judge(state), func(c health.Concern) bool {
-			return c.Kind == health.Outage && c.Severity == health.NeedsPerson && strings.Contains(c.Error, address)
-		})
-	})
+	k.await("an outage that needs a person if it lasts", func() bool { return k.status.hasLastingOutage(address) })
 	processed := func() int64 { return k.total(func(s inbox.Stats) int64 { return s.Processed }) }
 	before := processed()
 	k.await("effects from the other partitions", func() bool { return processed() > before+100 })

@@ -146,6 +146,24 @@ func TestRabbitMQ_QuorumLost(t *testing.T) {
 	r.finish()
 }
 
+// The consumer stays connected to the remaining node, which says that the queue is empty. The consumer
+// used to look idle.
+func TestRabbitMQ_LeaderAndQuorumLost(t *testing.T) {
+	r := startOnRabbitMQCluster(t, 1, setup{})
+	status := watchStatus(t, r.consumerDB)
+
+	r.cluster.Kill(1)
+	r.cluster.Kill(2)
+	r.awaitLog("the queue cannot be read", "leader")
+	r.await("an outage that needs a person if it lasts", func() bool { return status.hasLastingOutage("leader") })
+	r.cluster.Start(t, 1, 2)
+
+	r.awaitResume(time.Now())
+	r.await("the end of the outage", func() bool { return !status.hasLastingOutage("leader") })
+	status.stop()
+	r.finish()
+}
+
 // The remaining node cannot serve the queue. The new consumer must not take that for a refusal.
 func TestRabbitMQ_ConsumerStartsWithoutQuorum(t *testing.T) {
 	r := startOnRabbitMQCluster(t, 0, setup{})

@@ -2,6 +2,8 @@ package clusters_test
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -52,4 +54,14 @@ func watchStatus(t *testing.T, d *database) *status {
 	}
 	t.Cleanup(func() { s.stop() })
 	return s
+}
+
+// hasLastingOutage reports whether a consumer has an outage whose error contains cause, and that would
+// need a person in five minutes.
+func (s *status) hasLastingOutage(cause string) bool {
+	state := s.read()
+	state.At = state.At.Add(5 * time.Minute)
+	return slices.ContainsFunc(health.Judge(state), func(c health.Concern) bool {
+		return c.Kind == health.Outage && c.Severity == health.NeedsPerson && strings.Contains(c.Error, cause)
+	})
 }
