@@ -53,7 +53,7 @@ linters:
           list-mode: lax
           files:
             - "${config-path}/internal/**.go"
-            - "!**/internal/{operator,tables,suite,testkit}/**.go"
+            - "!**/internal/{operator,tables,testkit}/**.go"
             - "!$test"
           allow:
             - github.com/semel-go/semel/breaker$
@@ -68,7 +68,7 @@ linters:
           files:
             - "${config-path}/internal/**.go"
             - "**/{handler,schema,breaker}/*.go"
-            - "!**/internal/{operator,tables,suite,testkit}/**.go"
+            - "!**/internal/{operator,tables,testkit}/**.go"
             - "!$test"
           deny:
             - pkg: github.com/semel-go/semel/internal/tables
@@ -78,7 +78,8 @@ linters:
           files:
             - "$all"
             - "!**/{cmd,console,telemetry,bench}/**.go"
-            - "!**/internal/{operator,suite,testkit}/**.go"
+            - "!${config-path}/suites/**.go"
+            - "!**/internal/{operator,testkit}/**.go"
             - "!$test"
           deny:
             - pkg: github.com/semel-go/semel/internal/operator
@@ -227,7 +228,7 @@ linters:
             - "$all"
             - "!$test"
             - "!**/cmd/**.go"
-            - "!**/internal/suite/**.go"
+            - "!${config-path}/suites/**.go"
             - "!**/examples/**.go"
             - "!**/bench/**.go"
           deny:
@@ -286,7 +287,7 @@ linters:
             - "!**/transports/kafka/*.go"
             - "!**/internal/operator/doctor/**.go"
             - "!**/internal/brokers/kafkaowner/*.go"
-            - "!**/internal/suite/**.go"
+            - "!${config-path}/suites/**.go"
             - "!**/internal/testkit/**.go"
             - "!**/cmd/**/*.go"
             - "!**/examples/**/*.go"
@@ -309,7 +310,7 @@ linters:
             - "$all"
             - "!$test"
             - "!**/transports/rabbitmq/*.go"
-            - "!**/internal/suite/**.go"
+            - "!${config-path}/suites/**.go"
             - "!**/internal/testkit/**.go"
             - "!**/cmd/**/*.go"
             - "!**/examples/**/*.go"
@@ -333,7 +334,7 @@ linters:
             - "$all"
             - "!$test"
             - "!**/*test/*.go"
-            - "!**/internal/suite/**.go"
+            - "!${config-path}/suites/**.go"
             - "!**/internal/testkit/**.go"
             - "!**/examples/**/*.go"
           deny:
@@ -350,14 +351,12 @@ linters:
           files:
             - "$all"
             - "!$test"
-            - "!**/internal/suite/**.go"
+            - "!${config-path}/suites/**.go"
             - "!**/internal/testkit/**.go"
             - "!**/internal/sqstest/*.go"
             - "!**/examples/**.go"
             - "!**/bench/**.go"
           deny:
-            - pkg: github.com/semel-go/semel/internal/suite
-              desc: "shipped code must not import a test suite"
             - pkg: github.com/semel-go/semel/internal/testkit
               desc: "shipped code must not import a test kit"
         require-only:

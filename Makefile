@@ -26,7 +26,7 @@ COVER ?=
 
 # make test-full has every package of the root module that make test-suites does not have.
 # The slowest packages come first, so that none of them runs alone at the end.
-SUITES  = ./internal/suite/systemtest ./internal/suite/... ./internal/testkit/...
+SUITES  = ./suites/systemtest ./suites/... ./internal/testkit/...
 SHIPPED = ./transports/rabbitmq ./inbox ./transports/kafka ./outbox ./cmd/semel \
 	$(shell GOWORK=off go list -e ./... | grep -vE '/internal/(suite|testkit)(/|$$)')
 
@@ -102,7 +102,7 @@ EMBEDDED := inbox/inboxtest/embedded
 
 # The module of the examples for other libraries, and that of the suites that need other projects' libraries.
 INTEGRATIONS := examples/integrations
-THIRD_PARTY  := internal/suite/thirdparty
+THIRD_PARTY  := suites/thirdparty
 
 # with_services runs the rest of its line with the addresses of the test services.
 SERVICES_ENV = ./.services/env
@@ -139,12 +139,12 @@ check: fmt ## before a pull request: format the code, and run the gate of CI; in
 test: SHELL := /bin/sh
 test: ## test the shipped packages on an embedded PostgreSQL and Kafka; needs only Go (PKG= RUN= PLANT= COVER=1)
 	@echo "Compiling. The first time, this takes a few minutes."
-	@exec env CGO_ENABLED=$${CGO_ENABLED:-0} go run ./internal/suite/quick -pkg '$(PKG)' -run '$(RUN)' -plant '$(PLANT)' $(if $(COVER),-cover)
+	@exec env CGO_ENABLED=$${CGO_ENABLED:-0} go run ./internal/testkit/quick -pkg '$(PKG)' -run '$(RUN)' -plant '$(PLANT)' $(if $(COVER),-cover)
 
 .PHONY: test-full
 test-full: test-setup ## run the quick and slow tests of the shipped packages, with -race and real brokers; installs software (PKG= RUN=)
 	@$(with_services) scripts/gotest.sh '$(or $(PKG),$(SHIPPED))' $(RACE_FLAGS) -run '$(RUN)'
-	@$(if $(PKG)$(RUN),,$(with_services) scripts/gotest.sh ./internal/suite/inboxmodel $(RACE_FLAGS) -run '^TestMixed$$')
+	@$(if $(PKG)$(RUN),,$(with_services) scripts/gotest.sh ./suites/inboxmodel $(RACE_FLAGS) -run '^TestMixed$$')
 	@$(if $(PKG)$(RUN),,$(with_services) $(call test_in,$(EMBEDDED)))
 
 .PHONY: test-suites
@@ -160,7 +160,7 @@ test-suites-root:
 # The fresh seeds use all processors for minutes. System tests beside them would time out.
 .PHONY: test-seeds
 test-seeds: services-up
-	@$(with_services) SEMEL_TEST_ALL=1 scripts/gotest.sh './internal/suite/inboxmodel ./internal/suite/relaymodel ./internal/suite/linemodel' \
+	@$(with_services) SEMEL_TEST_ALL=1 scripts/gotest.sh './suites/inboxmodel ./suites/relaymodel ./suites/linemodel' \
 		$(RACE_FLAGS) -p 1 -run '^Test(Mixed|Random)_FreshSeeds$$'
 
 # The examples start their own PostgreSQL and Kafka. Only RabbitMQ cannot be embedded.
@@ -245,7 +245,7 @@ test-telemetry: services-up tools ## test and lint the modules for Prometheus an
 .PHONY: test-alerts
 test-alerts: services-up ## stage incidents, and check their alerts in a real Prometheus
 	@scripts/prometheus.sh
-	@$(with_services) SEMEL_TEST_ALERTS=1 scripts/gotest.sh ./internal/suite/alerts -count=1 -timeout $(TIMEOUT)
+	@$(with_services) SEMEL_TEST_ALERTS=1 scripts/gotest.sh ./suites/alerts -count=1 -timeout $(TIMEOUT)
 
 # Not in make test-full or make lint: it would download ElasticMQ and compile the AWS SDK. Most of its tests wait.
 .PHONY: test-sqs
@@ -343,27 +343,27 @@ fmt: tools ## format all Go files
 
 .PHONY: plants
 plants: services-up ## plant known bugs one by one; fail unless a test catches each (PLANT=a,b BATCH=10 PROOFS=first)
-	@$(with_services) go run ./internal/suite/plants -proofs '$(PROOFS)' '$(PLANT)'
+	@$(with_services) go run ./suites/plants -proofs '$(PROOFS)' '$(PLANT)'
 
 .PHONY: mixed
 mixed: services-up ## play random mixes of the inbox's features until one breaks a promise (MIXED_FOR=5m PLANT=)
 	@$(with_services) SEMEL_TEST_ALL=1 SEMEL_TEST_MIXED='$(MIXED_FOR)' SEMEL_TEST_PLANT='$(PLANT)' \
-		go test -vet=off -v -count=1 -timeout 0 -run '^TestMixed_FreshSeeds$$' ./internal/suite/inboxmodel
+		go test -vet=off -v -count=1 -timeout 0 -run '^TestMixed_FreshSeeds$$' ./suites/inboxmodel
 
 .PHONY: lines
 lines: services-up ## compare waiting in lines with waiting in memory, in random histories (SEEDS=50 SEED=)
 	@$(with_services) SEMEL_TEST_ALL=1 SEMEL_TEST_SEEDS='$(SEEDS)' SEMEL_TEST_SEED='$(SEED)' \
-		go test -vet=off -v -count=1 -timeout 0 -run '^TestRandom_FreshSeeds$$' ./internal/suite/linemodel
+		go test -vet=off -v -count=1 -timeout 0 -run '^TestRandom_FreshSeeds$$' ./suites/linemodel
 
 .PHONY: chaos
 chaos: services-up ## kill consumers, callers, archivers and relays at every crash point (N=300 EVENTS=100000 POINT= BROKER= PLANT= OLD= BATCH= ENGINE=)
-	@$(with_services) go run ./internal/suite/chaos -n '$(N)' -relay-events '$(EVENTS)' -point '$(POINT)' -broker '$(BROKER)' -plant '$(PLANT)' -old '$(OLD)' -engine '$(ENGINE)'
+	@$(with_services) go run ./suites/chaos -n '$(N)' -relay-events '$(EVENTS)' -point '$(POINT)' -broker '$(BROKER)' -plant '$(PLANT)' -old '$(OLD)' -engine '$(ENGINE)'
 
 .PHONY: clusters
 clusters: services-up ## fail real servers over under load; fail on lost, doubled or reordered effects (RUN=)
 	@scripts/pgbouncer.sh
 	@scripts/versions.sh fetch 18
-	@$(with_services) SEMEL_TEST_CLUSTERS=1 go -C internal/suite/clusters test -vet=off -count=1 -timeout 2h -run '$(RUN)'
+	@$(with_services) SEMEL_TEST_CLUSTERS=1 go -C suites/clusters test -vet=off -count=1 -timeout 2h -run '$(RUN)'
 
 .PHONY: bench
 bench: services-up ## measure the overhead, as ratios (RUN= ROUNDS=5 FOR=5s OLD=; see bench/README.md)
@@ -386,14 +386,14 @@ fuzz: ## run each fuzz target for a minute (NAME= FUZZ_FOR=1m)
 .PHONY: soak
 soak: export SEMEL_TEST_ALL := 1
 soak: services-up ## run under load and faults for an hour; fail on lost or doubled effects, or on leaks (SOAK_FOR=1h)
-	@$(with_services) SEMEL_TEST_OUTAGE=60s SEMEL_TEST_CHURN=2m scripts/gotest.sh ./internal/suite/systemtest -count=1 -timeout 1h \
+	@$(with_services) SEMEL_TEST_OUTAGE=60s SEMEL_TEST_CHURN=2m scripts/gotest.sh ./suites/systemtest -count=1 -timeout 1h \
 		-run '^Test(Outage|Churn)_'
 	@$(with_services) SEMEL_TEST_PUBLISHED=5000000 scripts/gotest.sh ./outbox/... -count=1 -timeout 1h \
 		-run '^TestPlans_(BesidePublishedRows|OfTheStore)$$'
 	@$(with_services) SEMEL_TEST_WAITING=1000000 SEMEL_TEST_BEHIND=10000 scripts/gotest.sh ./inbox/... -count=1 -timeout 1h \
 		-run '^Test(Plans_BesideWaitingRows|Plans_BlockedKeys|Work_ManyWaitForTheirNextAttempt|Strict_ManyBehind)$$'
-	@$(with_services) SEMEL_TEST_MODEL=300 scripts/gotest.sh ./internal/suite/inboxmodel -count=1 -timeout 1h -run '^TestModel$$'
-	@$(with_services) go run ./internal/suite/soak -for '$(SOAK_FOR)' -rate '$(SOAK_RATE)' -plant '$(PLANT)'
+	@$(with_services) SEMEL_TEST_MODEL=300 scripts/gotest.sh ./suites/inboxmodel -count=1 -timeout 1h -run '^TestModel$$'
+	@$(with_services) go run ./suites/soak -for '$(SOAK_FOR)' -rate '$(SOAK_RATE)' -plant '$(PLANT)'
 
 .PHONY: services-up
 services-up: ## start PostgreSQL, Kafka and RabbitMQ, unless running or set in the environment

@@ -79,7 +79,7 @@ func TestUpgrade_RepeatedRequests(t *testing.T) {
 // buildSchema25 returns a function that passes a request to a process of that release.
 func buildSchema25(t *testing.T) func(b *testBundle, key, body string) string {
 	t.Helper()
-	binary := release.Schema25.Build(t, "../internal/suite/released/testdata/schema25/requests/main.go")
+	binary := release.Schema25.Build(t, "../internal/testkit/release/testdata/requests/main.go")
 
 	return func(b *testBundle, key, body string) string {
 		process := exec.CommandContext(t.Context(), binary, b.URL, b.Schema, key, body)

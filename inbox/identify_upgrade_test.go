@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	folderOfSchema18 = "../internal/suite/released/testdata/schema18/ids/"
+	folderOfSchema18 = "../internal/testkit/release/testdata/ids/"
 	rowsOfSchema18   = folderOfSchema18 + "rows.json"
 )
 

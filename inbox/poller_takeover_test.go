@@ -26,7 +26,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-const replicaSource = "../internal/suite/systemtest/testdata/replica/main.go"
+const replicaSource = "../internal/testkit/release/testdata/replica/main.go"
 
 // These tests run processes with default settings, in real time.
 func TestTakeover(t *testing.T) {

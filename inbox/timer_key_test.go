@@ -171,7 +171,7 @@ func TestUpgrade_KeyedTimers(t *testing.T) {
 
 	const (
 		each   = 100
-		source = "../internal/suite/systemtest/testdata/timers/main.go"
+		source = "../internal/testkit/release/testdata/timers/main.go"
 	)
 	old, current := release.Schema25.Build(t, source), release.BuildCurrent(t, source)
 	b := setup(t)

@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// The suite internal/suite/thirdparty/migrators runs the files with the real tools.
+// Package suites/thirdparty/migrators runs the files with the real tools.
 func TestTool_Files(t *testing.T) {
 	t.Parallel()
 

@@ -63,7 +63,7 @@ publish() {
 		git pack-objects -q --revs --stdout <<<HEAD | in_published index-pack --stdin >/dev/null
 		in_published update-ref HEAD "$(git rev-parse HEAD)"
 		copy_releases
-		mapfile -t releases < <(cd internal/suite/released/testdata && dirname -- */telemetry)
+		mapfile -t releases < <(cd suites/released/testdata && dirname -- */telemetry)
 	else
 		invent_history
 	fi
@@ -138,7 +138,7 @@ copy_programs() {
 
 # run_program runs test $1 of the manual, which builds its program in the current module.
 run_program() {
-	SEMEL_TEST_MODULE=$PWD quietly env -C "$checkout/internal/suite/docs" "$tmp/docs.test" -test.v -test.run "^$1\$"
+	SEMEL_TEST_MODULE=$PWD quietly env -C "$checkout/suites/docs" "$tmp/docs.test" -test.v -test.run "^$1\$"
 	grep -q "^--- PASS: $1 " "$tmp/log" || fail "$1 did not run: $(cat "$tmp/log")"
 }
 
@@ -172,8 +172,8 @@ check_together() {
 	import_packages inbox/inboxtest "${addons[@]}"
 	copy_programs "$published/README.md" "$published/docs/guides/service.md"
 	tidy_and_build "$newest"
-	[ ! -e "$(go list -m -f '{{.Dir}}' "$semel")/internal/suite/released/testdata" ] ||
-		fail "the module from $source contains the records of the releases, which users do not need"
+	[ ! -e "$(go list -m -f '{{.Dir}}' "$semel")/suites" ] ||
+		fail "the module from $source contains the test suites, which users do not need"
 
 	GOBIN=$PWD quietly go install "$semel/cmd/semel@latest"
 	[[ $(./semel version) == "semel $newest,"* ]] || fail "the command from $source is not at $newest: $(./semel version)"
@@ -215,7 +215,7 @@ check_source() {
 publish
 newest=$(version_of HEAD)
 required=$(required_version "${telemetry[@]}")
-go test -vet=off -c -o "$tmp/docs.test" ./internal/suite/docs
+go -C suites test -vet=off -c -o "$tmp/docs.test" ./docs
 
 # A private module cache neither holds nor leaves a version of Semel. Other modules come from the shared cache, if it has them.
 others=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)

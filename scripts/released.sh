@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the tree against each release in internal/suite/released/testdata.
+# Checks the tree against each release in suites/released/testdata.
 # It needs no git history. The README in that package describes the records.
 #
 #   released.sh [api] [cli] [routes] [data]   run these checks; the default is all
@@ -11,7 +11,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export LC_ALL=C GOWORK=off
 
 public_modules=(. inbox/inboxtest/embedded telemetry/otel telemetry/prometheus transports/sqs)
-suite=$PWD/internal/suite/released
+suite=$PWD/suites/released
 records=$suite/testdata
 apidiff=$PWD/bin/apidiff
 tmp=$(mktemp -d)
@@ -123,7 +123,7 @@ check_cli() {
 
 check_routes() {
 	local record
-	build routes "$suite/routes"
+	build routes "$suite"/routes/main.go
 	for record in "$records"/*/routes.txt; do
 		"$tmp/routes" <"$record" >"$tmp/served"
 		require_lines "$(basename "$(dirname "$record")") routes" "$record" "$tmp/served"

@@ -24,7 +24,7 @@ skip=
 if [ "${1:-}" = sql ]; then
 	skip=$repeating
 else
-	packages+=(./internal/suite/inboxmodel)
+	packages+=(./suites/inboxmodel)
 fi
 
 root=$PWD

@@ -40,7 +40,7 @@ func TestMigrateGrants(t *testing.T) {
 	requireGolden(t, "grants.txt", r.stdout)
 }
 
-// Package internal/suite/citus runs this SQL on a cluster.
+// Package suites/citus runs this SQL on a cluster.
 func TestMigrateCitus(t *testing.T) {
 	t.Parallel()
 

@@ -24,7 +24,7 @@ import (
 	"github.com/semel-go/semel/console"
 	"github.com/semel-go/semel/examples/internal/database"
 	"github.com/semel-go/semel/internal/operator/web"
-	"github.com/semel-go/semel/internal/suite/incidents/shop"
+	"github.com/semel-go/semel/internal/testkit/shop"
 	"github.com/semel-go/semel/schema"
 )
 

@@ -4,7 +4,7 @@ import (
 	"html/template"
 	"net/http"
 
-	"github.com/semel-go/semel/internal/suite/incidents/shop"
+	"github.com/semel-go/semel/internal/testkit/shop"
 )
 
 const outsidePage = `<!DOCTYPE html>

@@ -50,7 +50,7 @@ func respond(hook http.Handler, r *http.Request) *httptest.ResponseRecorder {
 	return w
 }
 
-// The other files run against a real inbox, in package internal/suite/providers.
+// The other files run against a real inbox, in package suites/providers.
 // These two need the certificate authority and the example of this package.
 func TestProviders_Vectors(t *testing.T) {
 	t.Parallel()

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/examples/internal/database"
-	"github.com/semel-go/semel/internal/suite/plants/overlay"
+	"github.com/semel-go/semel/internal/testkit/overlay"
 )
 
 // Package holds the binaries and the database that an example's tests share.

@@ -61,10 +61,11 @@ func (c Commit) BuildIn(tb testing.TB, module, source string) string {
 	return build(tb, filepath.Join(tree, module), source)
 }
 
-// BuildCurrent compiles the Go file source against the working tree, and returns the program's path.
+// BuildCurrent compiles source, a Go file or a folder, in its own module of the working tree. It returns
+// the program's path.
 func BuildCurrent(tb testing.TB, source string) string {
 	tb.Helper()
-	return build(tb, ".", source)
+	return build(tb, filepath.Dir(source), source)
 }
 
 // unpack returns the folder with the release's files. The folder stays, because Go's

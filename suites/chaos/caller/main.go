@@ -1,0 +1,108 @@
+// Command caller is the provider client that a chaos campaign kills. It runs
+// inbox.Work with the ledger of calls. The ledger's trace hook and the
+// provider's 102 response provide the crash points.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/provider"
+	"github.com/semel-go/semel/suites/chaos/wire"
+)
+
+func main() {
+	trap := &trap{reports: json.NewEncoder(os.Stdout)}
+	wire.Main(trap.arm, func(ctx context.Context, setup wire.Setup) error { return run(ctx, setup, trap) })
+}
+
+func run(ctx context.Context, setup wire.Setup, trap *trap) error {
+	pool, err := setup.Connect(wire.PoolConfig{MaxConns: 8, SearchPath: true})
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	ledger, err := calls.New(pool, calls.Config{Schema: setup.Schema, Grace: wire.CallGrace, Trace: trap.trace})
+	if err != nil {
+		return err
+	}
+	consumer := &consumer{ledger: ledger, client: newClient(setup.Provider, trap), trap: trap}
+	h := skipUnwanted(handler.Prepared(consumer.prepare, record))
+	in, err := inbox.New(pool, setup.Consumer, h, inbox.Config{
+		Schema:         setup.Schema,
+		Workers:        setup.Workers,
+		HandlerTimeout: 3 * time.Second, // a stopped process holds its claims for this time plus the grace
+		WatchdogGrace:  time.Second,
+		DrainTimeout:   10 * time.Second,
+		QuickAttempts:  2,
+		QuickDelay:     5 * time.Millisecond,
+		QuickMaxDelay:  50 * time.Millisecond,
+		Retry:          inbox.Retry{Attempts: 10_000, Delay: 5 * time.Millisecond, MaxDelay: 100 * time.Millisecond},
+		Lease:          2 * time.Second,
+		WorkAhead:      setup.WorkAhead,
+		Observer:       inbox.ObserverFunc(trap.observe),
+	})
+	if err != nil {
+		return err
+	}
+	return in.Work(ctx)
+}
+
+// consumer creates an invoice for each message, and records the receipt.
+type consumer struct {
+	ledger *calls.Ledger
+	client *client
+	trap   *trap
+}
+
+// invoice is the payload of a message.
+type invoice struct{ provider.Invoice }
+
+// Validate implements [handler.Validator].
+func (i invoice) Validate() error {
+	if i.Number == "" {
+		return errors.New("the invoice has no number")
+	}
+	return nil
+}
+
+// skipUnwanted is the middleware that must keep a message from making its call.
+func skipUnwanted(next handler.Func) handler.Func {
+	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if msg.Type == wire.Unwanted {
+			return handler.Skip(ctx, tx, msg)
+		}
+		return next(ctx, tx, msg)
+	}
+}
+
+// prepare makes the call. Its options depend on the message, so it does not use calls.Step.
+func (c *consumer) prepare(ctx context.Context, i invoice, msg *handler.Message) ([]byte, error) {
+	c.trap.report(wire.Delivered, wire.CopyOf(msg))
+	result, err := c.ledger.Do(ctx, msg, wire.CallStep, c.client.create(msg.Type, i.Invoice), c.client.options(msg.Type, i.Invoice))
+	if err != nil {
+		c.trap.report(wire.Returned, wire.CopyOf(msg))
+		return nil, err
+	}
+	c.trap.pass(wire.BeforeHandlerTx)
+	return result, nil
+}
+
+// record inserts one row. The table has no unique key on the message, so
+// duplicates stay visible.
+func record(ctx context.Context, tx pgx.Tx, _ invoice, result []byte, msg *handler.Message) error {
+	var receipt provider.Receipt
+	if err := json.Unmarshal(result, &receipt); err != nil {
+		return handler.Permanent(err)
+	}
+	_, err := tx.Exec(ctx, `INSERT INTO receipts (message, number, invoice) VALUES ($1, $2, $3)`, msg.ID, receipt.Number, receipt.ID)
+	return err
+}

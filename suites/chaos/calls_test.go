@@ -1,0 +1,21 @@
+package main_test
+
+import (
+	"testing"
+
+	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/suites/chaos/campaign"
+	"github.com/semel-go/semel/suites/chaos/wire"
+)
+
+// A provider client is killed twice at each point of a call. Meanwhile the
+// provider times out after its work, resets connections, responds twice, and
+// crashes. Only some messages use idempotency keys. For the others, each call
+// creates an invoice. CHAOS_KILLS, CHAOS_POINT and CHAOS_PLANT work as in
+// TestChaos.
+func TestChaos_Calls(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	runCampaign(t, campaign.Config{Brokers: []wire.Broker{wire.Calls}}, wire.CallPoints())
+}

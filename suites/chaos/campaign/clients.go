@@ -1,0 +1,253 @@
+package campaign
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testkit/provider"
+	"github.com/semel-go/semel/suites/chaos/wire"
+)
+
+const (
+	clientCount = 2
+
+	// callWave is the number of messages in a wave.
+	callWave = 16
+
+	// callers is how many calls a client makes at once, and how many messages it prefetches.
+	callers = 6
+)
+
+// faultFlags returns provider flags that inject each fault once, then randomly.
+func faultFlags(seed uint64) []string {
+	var script []string
+	for _, fault := range provider.AllFaults() {
+		script = append(script, string(fault))
+	}
+	return []string{
+		"-script", strings.Join(script, ","),
+		"-chance", "reset-before=0.05,unavailable=0.04,reset-after=0.05,silent=0.06,late=0.12,error-after=0.04,answer-twice=0.04,garbage-after=0.03,die=0.015",
+		"-late-by", wire.CallLate.String(),
+		"-patience", wire.CallMaxWait.String(),
+		"-seed", fmt.Sprint(seed),
+	}
+}
+
+// clients is the scenario that kills the clients of a provider at one point.
+type clients struct {
+	spec
+	processes *supervisor
+	provider  *provider.Keeper
+	store     store
+	log       func(format string, args ...any)
+
+	// ledger is the path of the provider's file.
+	ledger string
+
+	// inbox only stores the messages. The clients handle them.
+	inbox *inbox.Inbox
+
+	// repeatFaults says whether the provider injects faults into repeated calls.
+	repeatFaults bool
+
+	// unwanted says whether each wave has a message to skip. The callers of a release skip none.
+	unwanted bool
+
+	// sent holds the messages that must make a call.
+	sent []*handler.Message
+
+	// active holds the numbers of the messages that each client has in progress.
+	active map[*process]map[int]bool
+
+	// again holds the messages that a killed or stopped client had in progress.
+	again map[int]bool
+
+	// stopped is the client that waits for SIGCONT. It resumes at wakeAt. If wakeAt
+	// is zero, it resumes when the other clients have finished.
+	stopped *process
+	wakeAt  time.Time
+
+	// killsDone counts the kills and stops at the point.
+	killsDone   int
+	redelivered int
+
+	// backlog is the result of the last poll.
+	backlog backlog
+}
+
+// clients runs and checks the group of result.spec, which has a call point. The
+// schema's name is also that of the consumer.
+func (c *campaign) clients(ctx context.Context, db store, result *Result) error {
+	if _, err := c.pool.Exec(ctx, db.sql("receipts_table")); err != nil {
+		return err
+	}
+	noop := func(context.Context, pgx.Tx, *handler.Message) error { return nil }
+	in, err := inbox.New(c.pool, db.name, noop, inbox.Config{Schema: db.name})
+	if err != nil {
+		return err
+	}
+	g := &clients{
+		spec: result.spec, store: db, log: c.logOf(result.spec), inbox: in,
+		ledger:       filepath.Join(c.dir, db.name+".jsonl"),
+		repeatFaults: !c.old.misreadsRepeats,
+		unwanted:     c.config.Old == "",
+		active:       map[*process]map[int]bool{},
+		again:        map[int]bool{},
+	}
+	seed := rand.Uint64()
+	g.provider, err = provider.Keep(func(addr string) *exec.Cmd {
+		args := append([]string{"-addr", addr, "-ledger", g.ledger, "-attended"}, faultFlags(seed)...)
+		return exec.Command(c.binaries[providerProgram], args...)
+	})
+	if err != nil {
+		return err
+	}
+	g.processes = &supervisor{
+		scenario:     g,
+		role:         "client",
+		binary:       c.binaries[callerProgram],
+		versions:     versions{old: c.old.binaries[callerProgram]},
+		setup:        g.setup(),
+		queue:        stored{},
+		stallTimeout: c.config.StallTimeout,
+	}
+	err = g.processes.run(ctx, clientCount, g.play)
+	result.Work, result.Kills, result.Redelivered = g.processes.versions.work, g.killsDone, g.redelivered
+	g.provider.Close() // waits for late work
+	err = errors.Join(err, finally(ctx, func(ctx context.Context) error { return g.count(ctx, result) }))
+	if err == nil && g.repeatFaults {
+		return result.Repeats.err()
+	}
+	return err
+}
+
+// setup configures the clients. For [wire.Stopped] a client makes one call at a
+// time, so that its position is known. Another call could stop between its
+// deadline check and the send. Only an idempotency key could then prevent a
+// duplicate.
+func (g *clients) setup() wire.Setup {
+	setup := wire.Setup{Broker: g.broker, Schema: g.store.name, Consumer: g.store.name, Workers: callers, WorkAhead: callers, Provider: g.provider.URL()}
+	if g.point == wire.Stopped {
+		setup.Workers = 1
+	}
+	return setup
+}
+
+// play executes all rounds, and then replays the dead letters.
+func (g *clients) play(ctx context.Context) error {
+	for g.killsDone < g.processes.versions.kills(g.kills) {
+		if err := g.round(ctx); err != nil {
+			return err
+		}
+	}
+	return g.replayUnchecked(ctx)
+}
+
+// round kills or stops one client at the point, then waits until all messages
+// are settled. Otherwise a message could be in progress during three crashes,
+// and would correctly become a dead letter.
+func (g *clients) round(ctx context.Context) error {
+	redelivered, began := g.redelivered, time.Now()
+	if err := g.killAtPoint(ctx); err != nil {
+		return err
+	}
+	if err := g.publish(ctx); err != nil { // this wave queues behind the messages in flight
+		return err
+	}
+	if err := g.processes.await(ctx, "settle in-flight messages", func() (bool, error) { return g.settled(ctx) }); err != nil {
+		return err
+	}
+	g.log("kill %3d/%-3d redelivered %3d  all settled after %4.1fs", g.killsDone, g.kills, g.redelivered-redelivered, time.Since(began).Seconds())
+	return nil
+}
+
+// killAtPoint arms all clients and stores messages, until one was killed at the
+// point, or stopped there and woken.
+func (g *clients) killAtPoint(ctx context.Context) error {
+	before := g.killsDone
+	for range maxWaves {
+		g.armAll()
+		if err := g.publish(ctx); err != nil {
+			return err
+		}
+		err := g.processes.await(ctx, "reach the point", func() (bool, error) {
+			if g.killsDone > before && !g.processes.dying() && g.stopped == nil {
+				return true, nil
+			}
+			settled, err := g.settled(ctx)
+			if settled && g.stopped != nil { // the other clients have finished
+				g.wake()
+			}
+			return settled, err
+		})
+		if err != nil || g.killsDone > before {
+			return err
+		}
+	}
+	return fmt.Errorf("crash point not reached in %d waves", maxWaves)
+}
+
+// publish stores a wave of messages of all kinds.
+func (g *clients) publish(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, publishTime)
+	defer cancel()
+	wave := make([]*handler.Message, callWave)
+	for i := range wave {
+		n := len(g.sent) + i
+		kind, onRepeat := callKind(n)
+		if !g.repeatFaults {
+			kind, onRepeat = plainKind(n), ""
+		}
+		wave[i] = &handler.Message{
+			ID: fmt.Sprintf("%s-%06d", g.store.name, n), Type: kind,
+			Payload: fmt.Appendf(nil, `{"number":%q,"tax_number":"DE123456789","amount":%d,"on_repeat":%q}`, numberOf(n), n, onRepeat),
+			Headers: handler.Headers{wire.CopyHeader(n)},
+		}
+	}
+	g.sent = append(g.sent, wave...)
+	if g.unwanted {
+		wave = append(wave, unwantedMessage(len(g.sent)))
+	}
+	_, err := g.inbox.StoreAll(ctx, wave)
+	return err
+}
+
+// unwantedMessage is valid, so only middleware keeps it from making an invoice. The count
+// would find that invoice without a message.
+func unwantedMessage(n int) *handler.Message {
+	number := "unwanted-" + numberOf(n)
+	return &handler.Message{
+		ID: number, Type: wire.Unwanted,
+		Payload: fmt.Appendf(nil, `{"number":%q,"tax_number":"DE123456789","amount":1}`, number),
+	}
+}
+
+// numberOf is the business number of a message's invoice.
+func numberOf(n int) string { return fmt.Sprintf("I-%06d", n) }
+
+// settled reports whether all work is finished. It ignores a stopped client,
+// because other clients take over its messages.
+func (g *clients) settled(ctx context.Context) (bool, error) {
+	busy := slices.ContainsFunc(g.processes.children, func(p *process) bool { return p != g.stopped && len(g.active[p]) > 0 })
+	if busy || g.processes.dying() {
+		return false, nil
+	}
+	s, err := g.store.backlog(ctx)
+	if s != g.backlog {
+		g.backlog = s
+		g.processes.progressed()
+	}
+	s.undecided = 0 // the final count checks dead letters
+	return s == backlog{}, err
+}

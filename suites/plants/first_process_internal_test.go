@@ -1,0 +1,58 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/overlay"
+	"github.com/semel-go/semel/internal/testkit/services"
+)
+
+// replaceOnce is a script for "go test -exec". The first time, it runs another binary than the given one.
+const replaceOnce = `#!/bin/sh
+if mkdir "$0.used" 2>/dev/null; then
+	shift
+	exec %q "$@"
+fi
+exec "$@"
+`
+
+// A rare race shows in one process, and not in the next. The test script once ran a failed
+// test again, and so it passed with 241 of 300 messages out of order.
+func TestPlantInTheFirstProcess(t *testing.T) {
+	t.Parallel()
+	services.Long(t)
+
+	root, err := services.Root()
+	require.NoError(t, err)
+	b := &builder{root: root, dir: t.TempDir(), find: overlay.Find}
+	plants, err := choose(catalogue(), []string{"no-lanes", "record-before-work"}) // the second loses a message
+	require.NoError(t, err)
+	for _, pl := range plants {
+		t.Run(pl.name, func(t *testing.T) { // one after another, so that they share compiled packages
+			first := pl.proofs[0]
+			planted, err := b.binary(t.Context(), first.pkg, pl)
+			require.NoError(t, err)
+			script := filepath.Join(t.TempDir(), "exec.sh")
+			require.NoError(t, os.WriteFile(script, fmt.Appendf(nil, replaceOnce, planted), 0o700))
+			runTests := func() (string, error) {
+				cmd := exec.CommandContext(t.Context(), "scripts/gotest.sh", first.pkg, "-count=1", "-exec="+script, "-run=^"+first.test+"$")
+				cmd.Dir = root
+				out, err := cmd.CombinedOutput()
+				return string(out), err
+			}
+
+			out, err := runTests()
+			require.Error(t, err, out)
+			require.Contains(t, out, "--- FAIL: "+first.test)
+
+			out, err = runTests()
+			require.NoError(t, err, "only the first process has the plant:\n%s", out)
+		})
+	}
+}

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/semel-go/semel/internal/testkit/runpattern"
+	"github.com/semel-go/semel/internal/testkit/services"
+)
+
+// proof is a test that must fail with a plant and pass without.
+type proof struct {
+	pkg  string
+	test string // TestName or TestName/Subtest
+	env  []string
+
+	// plantEnv, if set, is the variable that selects the plant for child
+	// processes. Otherwise the test itself is built with the plant.
+	plantEnv string
+
+	// shows, if set, must match the output, which confirms that the test failed
+	// for the right reason.
+	shows string
+}
+
+// tries is the maximum number of runs to catch a plant. Kill timing and races
+// are random, so one run may miss it.
+const tries = 8
+
+// unit is a test that is built with the plant.
+func unit(pkg, test string) proof { return proof{pkg: pkg, test: test} }
+
+// chaos kills consumers that are built with the plant; afterwards counter must
+// not be 0.
+func chaos(broker, point string, kills int, counter string) proof {
+	return proof{
+		pkg: "./suites/chaos", test: "TestChaos", plantEnv: "CHAOS_PLANT",
+		env:   []string{"CHAOS_BROKER=" + broker, "CHAOS_POINT=" + point, "CHAOS_KILLS=" + strconv.Itoa(kills)},
+		shows: `(?m)CHAOS kills=.* ` + counter + `=[1-9]`,
+	}
+}
+
+// relays kills relays that are built with the plant; afterwards counter must not
+// be 0.
+func relays(point, counter string) proof {
+	return proof{
+		pkg: "./suites/chaos", test: "TestChaos_Relays", plantEnv: "CHAOS_PLANT",
+		env:   []string{"CHAOS_POINT=" + point},
+		shows: `(?m)CHAOS broker=.* ` + counter + `=[1-9]`,
+	}
+}
+
+// clients kills provider clients that are built with the plant. The provider
+// must then have a duplicate effect.
+func clients(point string, kills int) proof {
+	return proof{
+		pkg: "./suites/chaos", test: "TestChaos_Calls", plantEnv: "CHAOS_PLANT",
+		env:   []string{"CHAOS_POINT=" + point, "CHAOS_KILLS=" + strconv.Itoa(kills)},
+		shows: `(?m)CHAOS kills=.* doubled=[1-9]`,
+	}
+}
+
+// archives kills archiving purges that are built with the plant. An event must
+// then be lost.
+func archives(point string) proof {
+	return proof{
+		pkg: "./suites/chaos", test: "TestChaos_Archive", plantEnv: "CHAOS_PLANT",
+		env:   []string{"CHAOS_POINT=" + point},
+		shows: `(?m)CHAOS kills=.* lost=[1-9]`,
+	}
+}
+
+// String identifies the proof. Proofs with equal names share one run without a
+// plant.
+func (p proof) String() string { return strings.Join(append([]string{p.pkg, p.test}, p.env...), " ") }
+
+// passes returns an error unless the proof passes without a plant.
+func (p proof) passes(ctx context.Context, b *builder) error {
+	if out, err := p.run(ctx, b, plant{}, nil); err != nil {
+		return fmt.Errorf("%s fails without a plant too: %w\n%s", p.test, err, out)
+	}
+	return nil
+}
+
+// catches returns an error unless the proof catches the plant. A build error, a
+// skip, or a failure for another reason does not count.
+func (p proof) catches(ctx context.Context, b *builder, pl plant) error {
+	builtWith, env := pl, []string(nil)
+	if p.plantEnv != "" {
+		builtWith, env = plant{}, []string{p.plantEnv + "=" + pl.name}
+	}
+	failed := regexp.MustCompile(`(?m)^\s*--- FAIL: ` + p.test + `\b`)
+	var missed error
+	for range tries {
+		out, err := p.run(ctx, b, builtWith, env)
+		switch {
+		case err == nil:
+			missed = fmt.Errorf("%s passes with the plant", p.test)
+		case !failed.MatchString(out):
+			return fmt.Errorf("%s did not run: %w\n%s", p.test, err, out)
+		case p.shows != "" && !regexp.MustCompile(p.shows).MatchString(out):
+			missed = fmt.Errorf("%s failed, but not with %s\n%s", p.test, p.shows, out)
+		default:
+			return nil
+		}
+	}
+	return missed
+}
+
+// run runs the test with all services required, and checks that it was not
+// skipped.
+func (p proof) run(ctx context.Context, tests *builder, pl plant, env []string) (out string, err error) {
+	binary, err := tests.binary(ctx, p.pkg, pl)
+	if err != nil {
+		return "", err
+	}
+	pattern := "^" + strings.ReplaceAll(p.test, "/", "$/^") + "$"
+	cmd := exec.CommandContext(ctx, binary, "-test.v", "-test.failfast", "-test.timeout=3m", "-test.run="+pattern)
+	cmd.Dir = filepath.Join(tests.root, p.pkg)
+	cmd.Env = append(cmd.Environ(), "SEMEL_SERVICES=required", services.AllVariable+"=1")
+	cmd.Env = append(cmd.Env, services.BatchVariable+"="+strconv.Itoa(max(services.MaxBatch(), 1))) // one size for each run
+	cmd.Env = append(cmd.Env, p.env...)
+	cmd.Env = append(cmd.Env, env...)
+	var b bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &b, &b
+	err = cmd.Run()
+	if err == nil {
+		err = runpattern.Check(pattern, b.String())
+	}
+	return b.String(), err
+}
