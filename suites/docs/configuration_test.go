@@ -17,7 +17,7 @@ var (
 	configTable = regexp.MustCompile("(?m)^### `(.+)`\n((?:[^#\n].*\n|#### .*\n|\n)+)")
 
 	configType = regexp.MustCompile(`(Config|Options|^Retry)$`)
-	notPublic  = regexp.MustCompile(`^(bench|cmd|examples)/|(^|/)internal/|_test\.go$`)
+	notPublic  = regexp.MustCompile(`^(bench|cmd|examples|suites)/|(^|/)internal/|_test\.go$`)
 )
 
 func TestConfiguration_ListsEveryField(t *testing.T) {

@@ -16,7 +16,7 @@ func TestDesign_ListsEveryPackage(t *testing.T) {
 	for _, cells := range tableRows(section(t, read(t, "docs/contributing/design.md"), "Packages")) {
 		listed = append(listed, codeSpans(cells[0])...)
 	}
-	omitted := regexp.MustCompile(`^(bench|examples|internal)/|/testdata/|_test\.go$`)
+	omitted := regexp.MustCompile(`^(bench|examples|internal|suites)/|/testdata/|_test\.go$`)
 	for _, file := range goFiles(t, func(file string) bool { return !omitted.MatchString(file) }) {
 		packages = append(packages, path.Dir(file))
 	}

@@ -11,7 +11,7 @@ import (
 func TestFailures_SymptomsOccurInTheCode(t *testing.T) {
 	t.Parallel()
 
-	notShipped := regexp.MustCompile(`^(bench|examples|internal/(suite|testkit))/|_test\.go$`)
+	notShipped := regexp.MustCompile(`^(bench|examples|internal/testkit|suites)/|_test\.go$`)
 	var source strings.Builder
 	for _, file := range goFiles(t, func(path string) bool { return !notShipped.MatchString(path) }) {
 		source.WriteString(withoutComments(read(t, file)))
