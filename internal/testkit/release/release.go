@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -58,6 +59,13 @@ func (c Commit) BuildIn(tb testing.TB, module, source string) string {
 	}
 	tree, err := c.unpack(tb.Context(), root)
 	require.NoError(tb, err)
+
+	// Go's build cache does not join concurrent builds, so each test would compile its release and
+	// the old dependencies, which the releases share. A file lock also works between packages.
+	lock, err := os.Open(filepath.Dir(tree))
+	require.NoError(tb, err)
+	defer func() { _ = lock.Close() }()
+	require.NoError(tb, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
 	return build(tb, filepath.Join(tree, module), source)
 }
 
