@@ -8,7 +8,7 @@
 # Conditions can be combined. The time limits apply only without a condition.
 # They assume two cores, and a build cache that an earlier run has filled.
 # Memory is the proportional set size of make and its descendants, sampled every
-# second. It excludes the services, which must be running.
+# second. It excludes the services.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -23,6 +23,7 @@ clean_up() {
 }
 trap clean_up EXIT
 
+make services-up
 cp .services/env "$work/env"
 url=$(. "$work/env" && echo "$DATABASE_URL")
 sql() { psql -Xq "$url" -c "$1"; }

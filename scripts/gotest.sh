@@ -3,6 +3,7 @@
 #
 #   scripts/gotest.sh "./..." -race -count=1
 #
+# In the root folder, the packages may also include those of the module suites, such as ./suites/docs.
 # The run also fails if all its tests are skipped, or if an alternative of its -run pattern matches no test.
 # Its last lines say which prerequisites were missing, and for how many tests.
 set -euo pipefail
@@ -21,6 +22,16 @@ export GORACE="atexit_sleep_ms=0 ${GORACE:-}"
 GOFLAGS="-ldflags=-w $(go env GOFLAGS)"
 export GOFLAGS
 
+# One go command tests both modules, so that their packages share its limit -p. It cannot use
+# go.work, in which other modules raise the versions of dependencies.
+# The tests get the caller's GOWORK back, because they build programs in other modules.
+workspace=${GOWORK:-}
+if [[ " $packages" == *" ./suites/"* ]]; then
+	set -- -exec "env 'GOWORK=$workspace'" "$@"
+	workspace=$work/go.work
+	GOWORK=$workspace go work init "$root" "$root/suites"
+fi
+
 pattern='' previous=''
 for argument in "$@"; do
 	[ "$previous" != -run ] || pattern=$argument
@@ -30,7 +41,7 @@ done
 
 # "make lint" runs vet.
 status=0
-"$root/bin/gotestsum" --format pkgname-and-test-fails --hide-summary skipped --no-color \
+GOWORK=$workspace "$root/bin/gotestsum" --format pkgname-and-test-fails --hide-summary skipped --no-color \
 	--jsonfile "$work/events" --packages "$packages" -- -vet=off "$@" || status=$?
 [ -z "${SEMEL_TEST_EVENTS:-}" ] || cat "$work/events" >>"$SEMEL_TEST_EVENTS" # for scripts/budget.sh
 

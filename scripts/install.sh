@@ -8,9 +8,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export LC_ALL=C GOWORK=off
 
 semel=github.com/semel-go/semel
-telemetry=(telemetry/otel telemetry/prometheus)
-dependents=("${telemetry[@]}" transports/sqs) # they require the library
-addons=("${dependents[@]}" inbox/inboxtest/embedded)
+dependents=($(scripts/modules.sh list dependents)) # they require the library
+addons=($(scripts/modules.sh list addons))
+telemetry=(telemetry/otel telemetry/prometheus) # they must require one version of it
 
 checkout=$PWD
 tmp=$(mktemp -d)
@@ -206,8 +206,11 @@ check_older() {
 }
 
 check_source() {
+	local module
 	check_alone "$1-telemetry" "${telemetry[@]}"
-	check_alone "$1-sqs" transports/sqs
+	for module in "${dependents[@]}"; do
+		[[ " ${telemetry[*]} " == *" $module "* ]] || check_alone "$1-${module//\//-}" "$module"
+	done
 	check_together "$1"
 	echo "INSTALL $1 ok"
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Puts prometheus and promtool into .services/tools, unless they are in PATH. It
 # unpacks the distribution's packages without installing them, so no service starts.
+# Then it runs its arguments, if it has any.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -12,7 +13,7 @@ done
 
 found() { PATH=$tools:$PATH command -v "$1" >/dev/null; }
 if found prometheus && found promtool; then
-	exit 0
+	exec "${@:-true}"
 fi
 
 otherwise="put prometheus and promtool into PATH yourself"
@@ -20,7 +21,7 @@ command -v apt-get >/dev/null || fail "this system has no apt-get: $otherwise"
 say install "prometheus and promtool into .services/tools"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-cd "$work"
+pushd "$work" >/dev/null
 
 # Newer distributions have promtool in a package of its own.
 download() { apt-get -q download prometheus && { apt-get -q download promtool || true; }; }
@@ -33,3 +34,5 @@ for package in ./*.deb; do
 done
 mkdir -p "$tools"
 mv files/usr/bin/prometheus files/usr/bin/promtool "$tools/"
+popd >/dev/null
+"$@"

@@ -9,8 +9,8 @@ export LC_ALL=C GOWORK=off
 export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
 
 semel=github.com/semel-go/semel
-dependents=(telemetry/otel telemetry/prometheus transports/sqs) # they require the library
-addons=("${dependents[@]}" inbox/inboxtest/embedded)
+dependents=($(scripts/modules.sh list dependents)) # they require the library
+addons=($(scripts/modules.sh list addons))
 host=$(go env GOHOSTOS)/$(go env GOHOSTARCH)
 others=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
 

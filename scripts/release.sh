@@ -9,8 +9,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 semel=github.com/semel-go/semel
-dependents=(telemetry/otel telemetry/prometheus transports/sqs) # they require the library
-addons=("${dependents[@]}" inbox/inboxtest/embedded)
+dependents=($(scripts/modules.sh list dependents)) # they require the library
+addons=($(scripts/modules.sh list addons))
 platforms=${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64}
 
 # These values override the maintainer's settings, which could drop the version or need a newer processor.
@@ -67,7 +67,7 @@ commit_and_tag() {
 		go -C "$module" mod edit -require "$semel@$version"
 	done
 	git commit -q --all --allow-empty -m "release: prepare $version" \
-		-m "The modules for telemetry and SQS require the library of the same release."
+		-m "The other public modules require the library of the same release."
 	for tag in "${tags[@]}"; do
 		git tag -m "Semel $version" "$tag"
 	done

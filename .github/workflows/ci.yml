@@ -56,7 +56,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          # The stages upgrades and install need the history and the tags.
+          # The stages test-upgrades and test-install need the history and the tags.
           fetch-depth: 0
           persist-credentials: false
 
@@ -118,4 +118,4 @@ jobs:
           check-latest: true
           cache: false
 
-      - run: make test-newest
+      - run: scripts/newest.sh

@@ -1,5 +1,5 @@
 // Package orm shows how a handler writes through other libraries.
-// "make test-orm" runs all its folders on PostgreSQL.
+// "make test-integrations" runs all its folders on PostgreSQL.
 //
 // The folders gormtx, sqlxtx and pgxtx each hold a file that takes the handler's
 // transaction to a repository, see docs/guides/repositories.md.
