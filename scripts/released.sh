@@ -11,15 +11,22 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export LC_ALL=C GOWORK=off
 
 public_modules=(. inbox/inboxtest/embedded telemetry/otel telemetry/prometheus transports/sqs)
-suite=$PWD/suites/released
+root=$PWD
+suite=$root/suites/released
 records=$suite/testdata
-apidiff=$PWD/bin/apidiff
+apidiff=$root/bin/apidiff
 tmp=$(mktemp -d)
-database=
+work=$tmp # each background job has a folder of its own
+pids=()
 
 cleanup() {
+	local pid
+	for pid in $(jobs -pr); do
+		kill "$pid" 2>/dev/null || true
+	done
+	wait
+	[ ! -f "$tmp/drop.sql" ] || psql -Xq -d "$DATABASE_URL" -f "$tmp/drop.sql" || true
 	rm -rf "$tmp"
-	drop_database
 }
 trap cleanup EXIT
 
@@ -28,9 +35,27 @@ fail() {
 	exit 2
 }
 
-# releases prints the name of each recorded release.
-releases() {
-	basename -a "$records"/*/
+# releases_with prints the name of each release that has the record $1, the oldest first.
+releases_with() {
+	(cd "$records" && dirname -- */"$1") | sort -V
+}
+
+# in_background starts a job, and keeps its output for await_jobs.
+in_background() {
+	local work=$tmp/job-${#pids[@]}
+	mkdir "$work"
+	"$@" >"$work/report" 2>&1 &
+	pids+=($!)
+}
+
+# await_jobs prints the output of each job, and fails if one of them has failed.
+await_jobs() {
+	local i status=0
+	for i in "${!pids[@]}"; do
+		wait "${pids[i]}" || status=1
+		cat "$tmp/job-$i/report"
+	done
+	return $status
 }
 
 # verdict fails if check $1 has findings $2.
@@ -41,36 +66,46 @@ verdict() {
 
 # require_lines fails check $1 unless file $3 has each line of the record $2.
 require_lines() {
-	sort "$2" >"$tmp/recorded"
-	sort "$3" | comm -13 - "$tmp/recorded" >"$tmp/missing"
-	verdict "$1" "$(sed 's/^/missing: /' "$tmp/missing")"
+	sort "$2" >"$work/recorded"
+	sort "$3" | comm -13 - "$work/recorded" >"$work/missing"
+	verdict "$1" "$(sed 's/^/missing: /' "$work/missing")"
 }
 
-# build compiles binary $1 against the module in the current folder.
+# build compiles binary $1 against the module in the current folder, once.
 build() {
-	go build -buildvcs=false -o "$tmp/$1" "${@:2}"
+	[ -f "$tmp/$1" ] || go build -buildvcs=false -o "$tmp/$1" "${@:2}"
 }
 
-# step runs binary $2 on the database for check $1. It leaves the output in $tmp/out.
+# build_program compiles the program of release $1: its own, or else the parts of the shared program up to that release.
+build_program() {
+	local release files=()
+	if [ -d "$records/$1/program" ]; then
+		files=("$records/$1"/program/*.go)
+	else
+		for release in $({ releases_with seed.sql && echo "$1"; } | sort -uV); do
+			[ -d "$records/$release/program" ] || files+=("$records/program/$release"_*.go)
+			[ "$release" != "$1" ] || break
+		done
+	fi
+	build "program-$1" "${files[@]}"
+}
+
+# step runs binary $2 on the database for check $1. It leaves the output in $work/out.
 # A program finds the command semel in its PATH.
 step() {
-	PATH=$tmp:$PATH DATABASE_URL=$url "$tmp/$2" "${@:3}" >"$tmp/out" 2>"$tmp/log" || verdict "$1" "${*:2}: $(cat "$tmp/log")"
+	PATH=$tmp:$PATH DATABASE_URL=$url "$tmp/$2" "${@:3}" >"$work/out" 2>"$work/log" || verdict "$1" "${*:2}: $(cat "$work/log")"
 }
 
 # new_database sets url to an empty database. The programs use the default schema, so they cannot share one.
 new_database() {
-	drop_database
-	database=semel_released_$$_$RANDOM
+	local database=semel_released_${BASHPID}_$RANDOM
 	case $DATABASE_URL in
 	*://*\?*) url="$DATABASE_URL&dbname=$database" ;;
 	*://*) url="$DATABASE_URL?dbname=$database" ;;
 	*) url="$DATABASE_URL dbname=$database" ;;
 	esac
+	echo "DROP DATABASE IF EXISTS $database WITH (FORCE);" >>"$tmp/drop.sql"
 	psql -Xq -d "$DATABASE_URL" -c "CREATE DATABASE $database" -c "ALTER DATABASE $database SET search_path = semel"
-}
-
-drop_database() {
-	[ -z "$database" ] || psql -Xq -d "$DATABASE_URL" -c "DROP DATABASE IF EXISTS $database WITH (FORCE)"
 }
 
 load_dump() {
@@ -116,41 +151,49 @@ check_cli() {
 	local release
 	build semel ./cmd/semel
 	commands >"$tmp/commands"
-	for release in $(releases); do
+	for release in $(releases_with cli.txt); do
 		require_lines "$release cli" "$records/$release/cli.txt" "$tmp/commands"
 	done
 }
 
 check_routes() {
-	local record
+	local release
 	build routes "$suite"/routes/main.go
-	for record in "$records"/*/routes.txt; do
-		"$tmp/routes" <"$record" >"$tmp/served"
-		require_lines "$(basename "$(dirname "$record")") routes" "$record" "$tmp/served"
+	for release in $(releases_with routes.txt); do
+		"$tmp/routes" <"$records/$release/routes.txt" >"$tmp/served"
+		require_lines "$release routes" "$records/$release/routes.txt" "$tmp/served"
 	done
 }
 
+# The programs mostly wait for brokers and polls, so they run beside each other and beside the other checks.
+# The newest takes longest, and starts first.
 check_data() {
 	local release
 	build semel ./cmd/semel
-	for release in $(releases); do
-		build program "$records/$release"/program/*.go
-
-		load_dump "$records/$release/seed.sql"
-		step "$release dump" semel migrate up
-		if [ -f "$records/$release/contents.txt" ]; then
-			step "$release contents" program list
-			require_lines "$release contents" "$records/$release/contents.txt" "$tmp/out"
-		fi
-		step "$release dump" program verify
-		echo "RELEASED $release dump ok"
-
-		new_database
-		step "$release program" semel migrate up
-		step "$release program" program seed
-		step "$release program" program verify
-		echo "RELEASED $release program ok"
+	for release in $(releases_with seed.sql | sort -rV); do
+		build_program "$release"
+		in_background check_dump "$release"
+		in_background check_program "$release"
 	done
+}
+
+check_dump() {
+	load_dump "$records/$1/seed.sql"
+	step "$1 dump" semel migrate up
+	if [ -f "$records/$1/contents.txt" ]; then
+		step "$1 contents" "program-$1" list
+		require_lines "$1 contents" "$records/$1/contents.txt" "$work/out"
+	fi
+	step "$1 dump" "program-$1" verify
+	echo "RELEASED $1 dump ok"
+}
+
+check_program() {
+	new_database
+	step "$1 program" semel migrate up
+	step "$1 program" "program-$1" seed
+	step "$1 program" "program-$1" verify
+	echo "RELEASED $1 program ok"
 }
 
 # The record functions run in the tree of the release, and write into folder $1.
@@ -179,39 +222,55 @@ record_routes() {
 
 record_data() {
 	local release=$2
-	build program "$records/$release"/program/*.go
+	build_program "$release"
 	new_database
 	step "$release record" semel migrate up
-	step "$release record" program seed
+	step "$release record" "program-$release" seed
 	echo "-- made by 'released seed' at $release" >"$1/seed.sql"
 	# Older versions of psql and PostgreSQL reject the lines that are removed here.
 	pg_dump --no-owner -d "$url" | grep -vE '^(\\(un)?restrict |SET transaction_timeout )' >>"$1/seed.sql"
 
 	load_dump "$1/seed.sql"
-	step "$release record" program list
-	cp "$tmp/out" "$1/contents.txt"
-	step "$release record" program verify
+	step "$release record" "program-$release" list
+	cp "$work/out" "$1/contents.txt"
+	step "$release record" "program-$release" verify
+}
+
+# require_dumped_schema fails unless the last dump has the newest migration of release $1.
+require_dumped_schema() {
+	local last dumped migrations=(schema/migrations/*.up.sql)
+	local newest=${migrations[-1]##*/}
+	last=$(releases_with seed.sql | tail -n 1)
+	dumped=$(awk '/^\\\.$/ { rows = 0 } rows && $1 > max { max = $1 } /^COPY semel.schema_migrations / { rows = 1 } END { print max }' "$records/$last/seed.sql")
+	[ "$((10#${newest%%_*}))" -le "$dumped" ] || fail "no dump has migration $newest: add $records/program/$1_part.go for the data that it stores"
 }
 
 record() {
-	local release=$1 tree=$2 new=$tmp/new
-	[ -d "$records/$release/program" ] || fail "$records/$release/program is missing: copy the program of the last release and extend it"
-	[ "$(ls "$records/$release")" = program ] || fail "$release is recorded already, and its records never change"
-	[ -n "${DATABASE_URL:-}" ] || fail "set DATABASE_URL to a PostgreSQL server on which you may create a database"
-	scripts/tools.sh apidiff
-	mkdir "$new"
+	local release=$1 tree=$2 new=$tmp/new has_part=false
+	[ ! -e "$records/$release" ] || fail "$release is recorded already, and its records never change"
+	[ "$({ releases_with cli.txt && echo "$release"; } | sort -V | tail -n 1)" = "$release" ] || fail "the name $release must sort after those of all recorded releases"
+	! compgen -G "$records/program/${release}_*.go" >/dev/null || has_part=true
 	cd "$caller"
 	cd "$tree"
+	if $has_part; then
+		[ -n "${DATABASE_URL:-}" ] || fail "set DATABASE_URL to a PostgreSQL server on which you may create a database"
+	else
+		require_dumped_schema "$release"
+	fi
+	"$root/scripts/tools.sh" apidiff
+	mkdir "$new"
 	# Export data and the stacks of panics would otherwise hold the paths of this machine.
 	export GOFLAGS=-trimpath
 
 	build semel ./cmd/semel
 	commands | sort >"$new/cli.txt"
 	record_routes "$new"
-	record_data "$new" "$release"
+	if $has_part; then
+		record_data "$new" "$release"
+	fi
 	record_api "$new"
-	cp -R "$new/." "$records/$release"
-	echo "RELEASED $release recorded"
+	cp -R "$new" "$records/$release"
+	echo "RELEASED $release recorded: $(cd "$new" && echo *.*)"
 }
 
 if [ "${1:-}" = record ]; then
@@ -219,10 +278,11 @@ if [ "${1:-}" = record ]; then
 	record "$2" "$3"
 	exit
 fi
-[ $# -gt 0 ] || set -- api cli routes data
+[ $# -gt 0 ] || set -- data api cli routes
 for check in "$@"; do
 	case $check in
 	api | cli | routes | data) "check_$check" ;;
 	*) fail "unknown check $check" ;;
 	esac
 done
+await_jobs
