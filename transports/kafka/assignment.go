@@ -76,10 +76,7 @@ type assignment struct {
 	// topicID is the topic id of the latest fetch.
 	topicID topicID
 
-	// failedFetch is zero until a fetch fails.
-	failedFetch failedFetch
-
-	// checkedAt is the next offset as [assignment.checkPosition] last saw it, or nil.
+	// checkedAt is the next offset as [member.findUnread] last saw it, or nil.
 	checkedAt *int64
 
 	// queue holds the fetched records that are not delivered yet.

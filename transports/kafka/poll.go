@@ -39,7 +39,6 @@ func (m *member) routeFetch(ctx context.Context, topic *kgo.FetchTopic, f *kgo.F
 	p := partition{topic.Topic, f.Partition}
 	if f.Err != nil {
 		m.fetchFailed(p, f.Err)
-		m.noteFailedFetch(p, f)
 	}
 	if len(f.Records) == 0 {
 		return

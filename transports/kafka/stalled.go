@@ -3,6 +3,8 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,36 +12,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// stall is a partition whose position has not moved between two checks. That is no fault by itself: the
-// partition may be idle, or a compaction may have emptied the end of its log.
-type stall struct {
-	offset int64
+// A partition is stalled if its position has not moved between two checks, although its log goes on. That is
+// no fault by itself, because a compaction may have emptied the end of the log. And the client hides many
+// failed fetches, such as those with KAFKA_STORAGE_ERROR or a broken connection. So the member fetches at that
+// position once itself, and only a failure of that fetch counts.
 
-	// err is the error that the client has returned for a fetch at offset, or nil.
-	err error
-}
-
-// checkStalls returns an error if the leader of a partition does not answer, or if records wait behind a
-// fetch that fails. Without such records, no later fetch could show that a failure has passed.
-func checkStalls(ctx context.Context, client *kgo.Client, partitions []partition, stalls map[partition]stall) error {
+// checkFetches returns an error if the leader of a partition does not answer, or if a stalled partition cannot
+// be fetched. unmoved has the positions that have not moved since the last check.
+func checkFetches(ctx context.Context, client *kgo.Client, partitions []partition, unmoved map[partition]int64) error {
 	if len(partitions) == 0 {
 		return nil
 	}
-	waiting, err := findWaiting(ctx, client, partitions, stalls)
+	stalled, err := findStalled(ctx, client, partitions, unmoved)
 	if err != nil {
 		return fmt.Errorf("reach the leaders of the assigned partitions: %w", err)
 	}
-	for p := range waiting {
-		if err := stalls[p].err; err != nil {
-			return fmt.Errorf("fetch %s/%d: %w", p.topic, p.id, err)
+
+	// A fetch shares its connection with the client's own, and is answered after it.
+	ownWait, _ := client.OptValue(kgo.FetchMaxWait).(time.Duration)
+	ctx, cancel := context.WithTimeout(ctx, watchTimeout+ownWait)
+	defer cancel()
+	for _, name := range slices.Sorted(maps.Keys(stalled)) {
+		if err := tryTopic(ctx, client, name, stalled[name]); err != nil {
+			return err
 		}
 	}
-	return tryFetches(ctx, client, waiting)
+	return nil
 }
 
-// findWaiting asks the leaders of all partitions for their offsets. It returns the next offset of each
-// stalled partition whose log goes on after it.
-func findWaiting(ctx context.Context, client *kgo.Client, partitions []partition, stalls map[partition]stall) (map[partition]int64, error) {
+// findStalled asks the leaders of all partitions for their offsets. It returns the next offset of each
+// stalled partition, by topic and partition.
+func findStalled(ctx context.Context, client *kgo.Client, partitions []partition, unmoved map[partition]int64) (map[string]map[int32]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
 	ends, err := listOffsets(ctx, client, partitions, logEnd)
@@ -47,8 +50,8 @@ func findWaiting(ctx context.Context, client *kgo.Client, partitions []partition
 		return nil, err
 	}
 	var behind []partition
-	for p, s := range stalls {
-		if ends[p] > max(s.offset, 0) {
+	for p, position := range unmoved {
+		if ends[p] > max(position, 0) {
 			behind = append(behind, p)
 		}
 	}
@@ -59,75 +62,98 @@ func findWaiting(ctx context.Context, client *kgo.Client, partitions []partition
 	if err != nil {
 		return nil, err
 	}
-	waiting := map[partition]int64{}
+	stalled := map[string]map[int32]int64{}
 	for _, p := range behind {
-		if next := max(stalls[p].offset, starts[p]); next < ends[p] {
-			waiting[p] = next
+		next := max(unmoved[p], starts[p])
+		if next >= ends[p] {
+			continue
 		}
+		if stalled[p.topic] == nil {
+			stalled[p.topic] = map[int32]int64{}
+		}
+		stalled[p.topic][p.id] = next
 	}
-	return waiting, nil
+	return stalled, nil
 }
 
-// tryFetches fetches once at the given offsets, drops the records, and returns the first error. The client
-// hides the errors that Kafka calls retriable, such as KAFKA_STORAGE_ERROR, and those of the connection.
-func tryFetches(ctx context.Context, client *kgo.Client, offsets map[partition]int64) error {
-	if len(offsets) == 0 {
-		return nil
+// tryTopic fetches the partitions of a topic at the given offsets, from the brokers that the client would ask.
+func tryTopic(ctx context.Context, client *kgo.Client, name string, offsets map[int32]int64) error {
+	metadata, err := requestMetadata(ctx, client, []string{name})
+	if err != nil {
+		return fmt.Errorf("find the leaders of topic %q: %w", name, err)
 	}
-
-	// The request shares a connection with the client's own fetch, and is answered after it.
-	ownWait, _ := client.OptValue(kgo.FetchMaxWait).(time.Duration)
-	ctx, cancel := context.WithTimeout(ctx, watchTimeout+ownWait)
-	defer cancel()
-	topics := map[string]bool{}
-	for p := range offsets {
-		topics[p.topic] = true
-	}
-	for name := range topics {
-		metadata, err := requestMetadata(ctx, client, []string{name})
-		if err != nil {
-			return fmt.Errorf("find the leaders of topic %q: %w", name, err)
-		}
-		for i := range metadata.Topics {
-			if err := tryTopic(ctx, client, name, &metadata.Topics[i], offsets); err != nil {
-				return err
+	for i := range metadata.Topics {
+		topic := &metadata.Topics[i]
+		byLeader := map[int32][]int32{}
+		for _, p := range topic.Partitions {
+			if _, isStalled := offsets[p.Partition]; isStalled && p.Leader >= 0 { // findStalled reports a missing leader
+				byLeader[p.Leader] = append(byLeader[p.Leader], p.Partition)
 			}
+		}
+		f := trialFetch{client: client, topic: name, topicID: topic.TopicID, offsets: offsets}
+		byFollower, err := f.send(ctx, byLeader)
+		if err == nil {
+			_, err = f.send(ctx, byFollower)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// tryTopic sends one fetch to each leader of those partitions of a topic that have an offset in offsets.
-func tryTopic(ctx context.Context, client *kgo.Client, name string, topic *kmsg.MetadataResponseTopic, offsets map[partition]int64) error {
-	byLeader := map[int32][]kmsg.FetchRequestTopicPartition{}
-	for _, p := range topic.Partitions {
-		offset, isWanted := offsets[partition{name, p.Partition}]
-		if !isWanted || p.Leader < 0 { // the next check of the offsets reports a missing leader
-			continue
-		}
-		asked := kmsg.NewFetchRequestTopicPartition()
-		asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = p.Partition, offset, partitionBytes
-		byLeader[p.Leader] = append(byLeader[p.Leader], asked)
-	}
-	for leader, asked := range byLeader {
-		req := kmsg.NewPtrFetchRequest()
-		req.MaxBytes = partitionBytes
-		req.Topics = []kmsg.FetchRequestTopic{{Topic: name, TopicID: topic.TopicID, Partitions: asked}}
-		resp, err := req.RequestWith(ctx, client.Broker(int(leader)))
+// trialFetch fetches and decodes records as the client does, and drops them.
+type trialFetch struct {
+	client  *kgo.Client
+	topic   string
+	topicID [16]byte
+	offsets map[int32]int64
+}
+
+// send asks each broker for its partitions. With kgo.Rack, a leader may name a follower instead of answering.
+func (f trialFetch) send(ctx context.Context, byBroker map[int32][]int32) (byFollower map[int32][]int32, err error) {
+	byFollower = map[int32][]int32{}
+	for _, broker := range slices.Sorted(maps.Keys(byBroker)) {
+		resp, err := f.request(byBroker[broker]).RequestWith(ctx, f.client.Broker(int(broker)))
 		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
 		if err != nil {
-			return fmt.Errorf("fetch from broker %d: %w", leader, err)
+			return nil, fmt.Errorf("fetch from broker %d: %w", broker, err)
 		}
-		for _, answered := range resp.Topics {
-			for i := range answered.Partitions {
-				p := &answered.Partitions[i]
-				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					return fmt.Errorf("fetch %s/%d: %w", name, p.Partition, err)
+		for _, topic := range resp.Topics {
+			for i := range topic.Partitions {
+				p := &topic.Partitions[i]
+				if err := f.decode(p); err != nil {
+					return nil, fmt.Errorf("fetch %s/%d: %w", f.topic, p.Partition, err)
+				}
+				if follower := p.PreferredReadReplica; follower >= 0 {
+					byFollower[follower] = append(byFollower[follower], p.Partition)
 				}
 			}
 		}
 	}
-	return nil
+	return byFollower, nil
+}
+
+func (f trialFetch) request(partitions []int32) *kmsg.FetchRequest {
+	topic := kmsg.FetchRequestTopic{Topic: f.topic, TopicID: f.topicID}
+	for _, id := range partitions {
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.Partition, p.FetchOffset, p.PartitionMaxBytes = id, f.offsets[id], partitionBytes
+		topic.Partitions = append(topic.Partitions, p)
+	}
+	req := kmsg.NewPtrFetchRequest()
+	req.Topics, req.MaxBytes = []kmsg.FetchRequestTopic{topic}, partitionBytes
+	req.Rack, _ = f.client.OptValue(kgo.Rack).(string)
+	return req
+}
+
+// decode returns the broker's error for p, or that of records which the client cannot read.
+func (f trialFetch) decode(p *kmsg.FetchResponseTopicPartition) error {
+	decompressor, _ := f.client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
+	opts := kgo.ProcessFetchPartitionOpts{Topic: f.topic, Partition: p.Partition, Offset: f.offsets[p.Partition]}
+	opts.DisableCRCValidation, _ = f.client.OptValue(kgo.DisableFetchCRCValidation).(bool)
+	fetched, _ := kgo.ProcessFetchPartition(opts, p, decompressor, nil)
+	return fetched.Err
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // This file finds out whether a member can read all that it should. The client retries most failures in
@@ -43,31 +42,6 @@ func (l *lastError) get() error {
 		return *err
 	}
 	return nil
-}
-
-// failedFetch is a partition's last fetch error. It applies until the partition has moved past offset.
-type failedFetch struct {
-	err    error
-	offset int64
-}
-
-// noteFailedFetch keeps the error of f for [member.findUnread]. An error without a topic, such as that of an
-// oversized response, may concern any partition.
-func (m *member) noteFailedFetch(p partition, f *kgo.FetchPartition) {
-	if errors.Is(f.Err, context.Canceled) || errors.Is(f.Err, context.DeadlineExceeded) { // an interrupted poll
-		return
-	}
-	for _, a := range m.all() {
-		if p.topic != "" && a.partition != p {
-			continue
-		}
-		a.mu.Lock()
-		a.failedFetch = failedFetch{err: f.Err, offset: a.tracker.next}
-		if n := len(f.Records); n > 0 { // the error concerns the batch after these records
-			a.failedFetch.offset = f.Records[n-1].Offset + 1
-		}
-		a.mu.Unlock()
-	}
 }
 
 // checkReading logs and returns the reason why the member cannot read some of its records. It returns nil
@@ -109,35 +83,24 @@ func (m *member) findUnread(ctx context.Context) error {
 	}
 
 	var fetched []partition
-	stalls := map[partition]stall{}
+	unmoved := map[partition]int64{}
 	needsCommit := false
 	for _, a := range assignments {
 		a.mu.Lock()
 		needsCommit = needsCommit || a.waitsForCommit()
 		if !a.fetchPaused {
 			fetched = append(fetched, a.partition)
-			if s, isStalled := a.checkPosition(); isStalled {
-				stalls[a.partition] = s
+			if a.checkedAt != nil && *a.checkedAt == a.tracker.next {
+				unmoved[a.partition] = a.tracker.next
 			}
+			a.checkedAt = new(a.tracker.next)
 		}
 		a.mu.Unlock()
 	}
 	if err := m.steps.commit.get(); err != nil && needsCommit {
 		return fmt.Errorf("commit offsets: %w", err)
 	}
-	return checkStalls(ctx, m.client, fetched, stalls)
-}
-
-// checkPosition reports whether the partition is still where the last check found it, or where its last
-// fetch failed. The caller holds mu.
-func (a *assignment) checkPosition() (s stall, isStalled bool) {
-	s.offset = a.tracker.next
-	if a.failedFetch.offset == s.offset {
-		s.err = a.failedFetch.err
-	}
-	isStalled = s.err != nil || a.checkedAt != nil && *a.checkedAt == s.offset
-	a.checkedAt = new(s.offset)
-	return s, isStalled
+	return checkFetches(ctx, m.client, fetched, unmoved)
 }
 
 // waitsForCommit reports whether only a commit lets the partition deliver or fetch again. The caller holds mu.

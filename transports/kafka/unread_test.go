@@ -240,8 +240,58 @@ func TestSource_HiddenFetchFailure(t *testing.T) {
 	}
 }
 
+// A producer compresses with a codec that the source's decompressor refuses. The broker sees no error.
+func TestSource_UndecodableRecords(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t, 1)
+	record := &kgo.Record{Topic: b.topic, Value: []byte(strings.Repeat("a", 1000))}
+	require.NoError(t, b.producer(t, kgo.ProducerBatchCompression(kgo.GzipCompression())).ProduceSync(t.Context(), record).FirstErr())
+	r, _ := b.watched(t, kgo.WithDecompressor(noCodecs{}))
+
+	r.awaitDown(t, errors.ErrUnsupported.Error())
+}
+
+type noCodecs struct{}
+
+func (noCodecs) Decompress([]byte, kgo.CompressionCodecType) ([]byte, error) {
+	return nil, errors.ErrUnsupported
+}
+
+// The leader sends the source to a follower in its rack, which the source cannot reach. The client goes
+// back and forth between them in silence.
+func TestSource_UnreachableFollower(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t, 1)
+	leader := b.cluster.CoordinatorFor(b.group)
+	follower := 1 - leader
+	require.NoError(t, b.cluster.MoveTopicPartition(b.topic, 0, leader))
+	b.cluster.SetFollowers(b.topic, 0, []int32{follower})
+	b.produce(t, 0, "a")
+	b.cluster.ControlKey(kmsg.Fetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		b.cluster.KeepControl()
+		resp := refuseFetch(&kerr.Error{})(req).(*kmsg.FetchResponse)
+		for _, topic := range resp.Topics {
+			topic.Partitions[0].PreferredReadReplica = follower
+		}
+		return resp, nil, req.(*kmsg.FetchRequest).Rack != "" && b.cluster.CurrentNode() == leader
+	})
+	var n network
+	n.cut()
+	r, _ := b.watched(t, firewalled(&n, b.brokers[follower]), kgo.SeedBrokers(b.brokers[leader]), kgo.Rack("b"))
+
+	r.awaitDown(t, "does not answer at "+b.brokers[follower])
+
+	n.restore()
+	r.take(t, 1)
+	r.awaitUp(t)
+}
+
 // A partition's log ends with offsets that have no records, as after a compaction. Its position stands
-// still before the end, but it is healthy.
+// still before the end, but it is healthy, also after one failed fetch.
 func TestSource_EmptyEndOfLogIsHealthy(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -254,6 +304,9 @@ func TestSource_EmptyEndOfLogIsHealthy(t *testing.T) {
 		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
 		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Topic: topic.Topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{p}}}
 		return resp, nil, topic.Partitions[0].Timestamp == -1 // the end of the log
+	})
+	b.cluster.ControlKey(kmsg.Fetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		return refuseFetch(kerr.UnknownServerError)(req), nil, true
 	})
 	asks := &requests{key: kmsg.ListOffsets}
 	_, logged := b.watched(t, kgo.WithHooks(asks))
