@@ -25,6 +25,16 @@ var (
 type registration struct {
 	log    *slog.Logger
 	logged pace.Throttle
+
+	// wasUncounted is set if the broker's last answer had no consumers.
+	wasUncounted atomic.Bool
+}
+
+// lacksLeader notes the broker's count of consumers. A quorum queue without a leader cancels no consumer, and
+// answers that it has neither messages nor consumers. So does a busy leader, so only a second such answer counts.
+func (r *registration) lacksLeader(consumers int) bool {
+	wasUncounted := r.wasUncounted.Swap(consumers == 0)
+	return wasUncounted && consumers == 0
 }
 
 // counter asks for the numbers of messages and consumers of a queue, on one connection.
@@ -51,9 +61,7 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	if err != nil {
 		return nil, fmt.Errorf("count the messages of queue %q: %w", s.config.Queue, err)
 	}
-
-	// A quorum queue without a leader cancels no consumer, and answers that it has neither messages nor consumers.
-	if q.Consumers == 0 && registered != nil && registered == s.registration.Load() {
+	if registered != nil && registered == s.registration.Load() && registered.lacksLeader(q.Consumers) {
 		if registered.logged.Due() {
 			registered.log.WarnContext(ctx, "the queue cannot be read; waiting", slog.String("queue", s.config.Queue), slog.Any("error", errNoLeader))
 		}
