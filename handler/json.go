@@ -69,7 +69,7 @@ func (d *jsonDecoder[T]) decode(ctx context.Context, msg *Message, value *T) err
 	err := json.Unmarshal(payload, value)
 	if err == nil {
 		if !d.keysAreChecked.Load() || !utf8.Valid(payload) {
-			decoded := jsonfit.Decoded{MessageID: msg.ID, MessageType: msg.Type, Payload: payload, Into: value}
+			decoded := jsonfit.Decoded{MessageID: msg.ID, Position: msg.Origin.Position, MessageType: msg.Type, Payload: payload, Into: value}
 			d.keysAreChecked.Store(d.watch(ctx).Check(ctx, decoded))
 		}
 		return nil

@@ -53,6 +53,21 @@ func TestJSON_PassesValue(t *testing.T) {
 	require.Equal(t, errCause, h(t.Context(), nil, msg), "its error passes untouched")
 }
 
+// Two structs have a field of one name, and only the other one has the option string. The error must not ask for quotes.
+func TestJSON_SameNameWithAndWithoutQuotes(t *testing.T) {
+	t.Parallel()
+
+	type invoice struct {
+		ID       int64 `json:"id"`
+		Customer struct {
+			ID int64 `json:"id,string"`
+		} `json:"customer"`
+	}
+	h := handler.JSON(func(context.Context, pgx.Tx, invoice, *handler.Message) error { return nil })
+
+	require.ErrorContains(t, h(t.Context(), nil, &handler.Message{Payload: []byte(`{"id":"42"}`)}), "a JSON string where")
+}
+
 func TestJSON_NullIsTheZeroValue(t *testing.T) {
 	t.Parallel()
 

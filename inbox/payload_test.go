@@ -57,7 +57,7 @@ func TestJSON_PayloadIsNotUnderstood(t *testing.T) {
 		{name: "FittedBefore", h: twoRoutes, payloads: []string{`{"account_id":"Müller"}`, connect}},
 		{name: "EmptyStruct", h: decodes[struct{}](), payloads: []string{connect, latin}},
 		{name: "DecodesItself", h: decodes[selfDecoding](), payloads: []string{connect}},
-		{name: "Raw", h: decodes[json.RawMessage](), payloads: []string{connect}},
+		{name: "Raw", h: decodes[json.RawMessage](), payloads: []string{connect, latin}},
 	}
 	b := setup(t)
 	for _, tt := range tests {
@@ -72,4 +72,17 @@ func TestJSON_PayloadIsNotUnderstood(t *testing.T) {
 		require.Len(t, log.Lines("go_type="), tt.noKey+tt.notUTF8, tt.name)
 		require.NotContains(t, log.String(), "ller", "the log shows no payload")
 	}
+}
+
+// A Kafka record has no id header. The warning names its position, so that an operator can find it.
+func TestJSON_WarningForAMessageWithoutID(t *testing.T) {
+	t.Parallel()
+
+	var log testkit.Log
+	in := setup(t).Inbox(t, decodes[booking](), inbox.Config{Logger: log.Logger(slog.LevelWarn)})
+	msg := &handler.Message{Payload: []byte(`{"schema":{}}`), Origin: handler.Origin{Transport: "kafka", Position: "orders/0/7"}}
+
+	requireOutcome(t, in, msg, handler.Processed)
+
+	require.Len(t, log.Lines("no key of the payload fits", "position=orders/0/7"), 1)
 }

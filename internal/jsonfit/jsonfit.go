@@ -28,8 +28,11 @@ type Watch struct {
 
 // Decoded is a payload that encoding/json has accepted.
 type Decoded struct {
-	MessageID, MessageType string
-	Payload                []byte
+	// MessageID may be empty. Position, the place of the message in its broker, then identifies it.
+	MessageID, Position string
+
+	MessageType string
+	Payload     []byte
 
 	// Into is the pointer that json.Unmarshal has got.
 	Into any
@@ -43,7 +46,7 @@ func (w *Watch) Check(ctx context.Context, d Decoded) (keysAreChecked bool) {
 	if t.readsNothing {
 		return true
 	}
-	if !utf8.Valid(d.Payload) && !t.warnedOfText.Swap(true) {
+	if !t.decodesItself && !utf8.Valid(d.Payload) && !t.warnedOfText.Swap(true) {
 		w.log(d).WarnContext(ctx, "payload is not UTF-8: its invalid bytes are replaced")
 	}
 	if t.keysAreChecked.Load() {
@@ -68,8 +71,12 @@ func (w *Watch) targetOf(t reflect.Type) *target {
 }
 
 func (w *Watch) log(d Decoded) *slog.Logger {
-	return cmp.Or(w.Logger, slog.Default()).With(slog.String("go_type", reflect.TypeOf(d.Into).Elem().String()),
+	log := cmp.Or(w.Logger, slog.Default()).With(slog.String("go_type", reflect.TypeOf(d.Into).Elem().String()),
 		slog.String("message_id", fmt.Sprintf("%.255s", d.MessageID)), slog.String("message_type", fmt.Sprintf("%.255s", d.MessageType)))
+	if d.MessageID == "" && d.Position != "" {
+		return log.With(slog.String("position", fmt.Sprintf("%.255s", d.Position)))
+	}
+	return log
 }
 
 // target is the state of one Go type.
@@ -78,14 +85,17 @@ type target struct {
 	keys         []string
 	readsNothing bool
 
+	// decodesItself is set for a type that gets the bytes unchanged, such as json.RawMessage.
+	decodesItself bool
+
 	keysAreChecked, warnedOfText atomic.Bool
 }
 
 func newTarget(t reflect.Type) *target {
 	result := &target{}
 	t = withoutPointer(t)
-	decodesItself := reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]())
-	if t.Kind() != reflect.Struct || decodesItself {
+	result.decodesItself = reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]())
+	if t.Kind() != reflect.Struct || result.decodesItself {
 		result.keysAreChecked.Store(true)
 		return result
 	}

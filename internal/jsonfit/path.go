@@ -8,7 +8,7 @@ import (
 
 // FieldPath returns the path of a json.UnmarshalTypeError for a value of type t, with only the names of struct
 // fields. Since Go 1.27 that path also has the keys of maps, which are part of the payload and must not reach
-// a log. isQuoted reports that the last field has the option string.
+// a log. isQuoted reports that all fields with the path's last name have the option string.
 func FieldPath(t reflect.Type, path string) (_ string, isQuoted bool) {
 	f := fields{isQuoted: map[string]bool{}, seen: map[reflect.Type]bool{}}
 	f.collect(t)
@@ -39,7 +39,8 @@ func (f fields) collect(t reflect.Type) {
 		for field := range t.Fields() {
 			name, options, _ := strings.Cut(field.Tag.Get("json"), ",")
 			for part := range strings.SplitSeq(strings.ToLower(cmp.Or(name, field.Name)), ".") {
-				f.isQuoted[part] = strings.Contains(options, "string")
+				others, isShared := f.isQuoted[part]
+				f.isQuoted[part] = strings.Contains(options, "string") && (others || !isShared)
 			}
 			f.collect(field.Type)
 		}
