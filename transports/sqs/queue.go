@@ -3,6 +3,7 @@ package sqs
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -65,7 +66,7 @@ func (q queue) attributes(ctx context.Context, names ...types.QueueAttributeName
 	defer cancel()
 	out, err := q.client.GetQueueAttributes(ctx, &awssqs.GetQueueAttributesInput{QueueUrl: &q.url, AttributeNames: names})
 	if err != nil {
-		return nil, err
+		return nil, q.withAddress(err)
 	}
 	return out.Attributes, nil
 }
@@ -95,7 +96,7 @@ func (q queue) receive(ctx context.Context, attemptID string, n int, wait, visib
 	}
 	out, err := q.client.ReceiveMessage(ctx, in)
 	if err != nil {
-		return nil, err
+		return nil, q.withAddress(err)
 	}
 	return out.Messages, nil
 }
@@ -108,7 +109,7 @@ func (q queue) hide(ctx context.Context, handles []string, timeout time.Duration
 	}
 	out, err := q.client.ChangeMessageVisibilityBatch(ctx, &awssqs.ChangeMessageVisibilityBatchInput{QueueUrl: &q.url, Entries: entries})
 	if err != nil {
-		return slices.Repeat([]error{err}, len(entries))
+		return slices.Repeat([]error{q.withAddress(err)}, len(entries))
 	}
 	return entryResults(len(entries), out.Successful, func(e types.ChangeMessageVisibilityBatchResultEntry) *string { return e.Id }, out.Failed)
 }
@@ -122,7 +123,7 @@ func (q queue) delete(ctx context.Context, handles []string) []error {
 	}
 	out, err := q.client.DeleteMessageBatch(ctx, &awssqs.DeleteMessageBatchInput{QueueUrl: &q.url, Entries: entries})
 	if err != nil {
-		return slices.Repeat([]error{err}, len(entries))
+		return slices.Repeat([]error{q.withAddress(err)}, len(entries))
 	}
 	return entryResults(len(entries), out.Successful, func(e types.DeleteMessageBatchResultEntry) *string { return e.Id }, out.Failed)
 }
@@ -134,9 +135,17 @@ func (q queue) send(ctx context.Context, entries []types.SendMessageBatchRequest
 	}
 	out, err := q.client.SendMessageBatch(ctx, &awssqs.SendMessageBatchInput{QueueUrl: &q.url, Entries: entries})
 	if err != nil {
-		return nil, err
+		return nil, q.withAddress(err)
 	}
 	return entryResults(len(entries), out.Successful, func(e types.SendMessageBatchResultEntry) *string { return e.Id }, out.Failed), nil
+}
+
+// withAddress names the queue's URL in the error of a request that got no answer, because the SDK does not.
+func (q queue) withAddress(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("no answer for %s: %w", q.url, err)
+	}
+	return err
 }
 
 func seconds(d time.Duration) int32 { return int32(d / time.Second) }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	awssqs "github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
@@ -85,6 +86,21 @@ func TestSource_WaitsOutFailures(t *testing.T) {
 			await(t, "the recovery", func() bool { return outage(t, source) == nil && q.Len(t) == 0 })
 		})
 	}
+}
+
+// The endpoint accepts requests, and never answers. The error used to say only that a deadline was exceeded.
+func TestSource_NamesASilentEndpoint(t *testing.T) {
+	t.Parallel()
+
+	q := sqstest.NewQueue(t, sqstest.Spec{Visibility: hour})
+	silent := sqstest.Intercept(func(*awssqs.ReceiveMessageInput, func() (*awssqs.ReceiveMessageOutput, error)) (*awssqs.ReceiveMessageOutput, error) {
+		return nil, context.DeadlineExceeded
+	})
+	source := newSource(sqs.SourceConfig{QueueURL: q.URL}, silent)
+	consume(t, source)
+
+	await(t, "the outage", func() bool { return outage(t, source) != nil })
+	require.ErrorContains(t, outage(t, source), "no answer for "+q.URL)
 }
 
 func outage(t *testing.T, source *sqs.Source) error {
