@@ -10,7 +10,7 @@ caller=$PWD
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export LC_ALL=C GOWORK=off
 
-public_modules=(. inbox/inboxtest/embedded telemetry/otel telemetry/prometheus transports/sqs)
+mapfile -t public_modules < <(scripts/modules.sh list public)
 root=$PWD
 suite=$root/suites/released
 records=$suite/testdata
