@@ -67,7 +67,7 @@ func (in *Inbox) consumeOnly(ctx context.Context, src handler.Source) error {
 // consumer. [control.Inbox.Flush] lists the exceptions. It retries a failed read, because one broken
 // connection is no outage.
 func (in *Inbox) flush(ctx context.Context) error {
-	signal(in.poller.rowReady) // another process may have stored a message
+	in.queue.Wake() // another process may have stored a message
 	began := time.Now()
 	for {
 		pending, err := in.rows.HasPending(ctx, in.watched, time.Since(began), in.cfg.Lease)

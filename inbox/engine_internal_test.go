@@ -70,28 +70,6 @@ func TestCheckGates_AllocatesNothing(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// An operator has delayed a message beyond the longest duration. The poller polls as for an empty inbox.
-func TestPoll_DueInThousandsOfYears(t *testing.T) {
-	t.Parallel()
-
-	db := pgtest.New(t)
-	in, err := New(db.Pool, "shipping", func(context.Context, pgx.Tx, *handler.Message) error { return nil }, Config{Schema: db.Schema})
-	require.NoError(t, err)
-	for _, until := range []string{"9999-12-31", "20000-01-01", "294276-12-31", "2500-01-01"} {
-		_, err = db.Pool.Exec(t.Context(), `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES ($1, gen_random_uuid(), $2::text::timestamptz)`, dedup.ConsumerID("shipping"), until)
-		require.NoError(t, err)
-
-		p := newPoller(in)
-		p.nextTimers = time.Now().Add(time.Hour) // otherwise the next look at the timers decides
-
-		due, ok := p.poll(t.Context(), nil, 10)
-		require.True(t, ok)
-		require.Equal(t, idlePollDelay, due, until)
-		_, err = db.Pool.Exec(t.Context(), `DELETE FROM inbox_messages`)
-		require.NoError(t, err)
-	}
-}
-
 // The default retries ended after half a minute. The shortest of 10,000
 // drawn schedules outlasts an hour, and the longest ends within a day.
 func TestRetry_DrawnDefaultSchedules(t *testing.T) {
@@ -216,4 +194,23 @@ func TestRetry_MoreAttemptsNeverGiveUpSooner(t *testing.T) {
 	}
 	require.Less(t, lasts(Config{Retry: Retry{Attempts: 59}}, plain), 30*time.Minute, "the released schedule")
 	require.NoError(t, Config{Retry: Retry{Attempts: 100, Delay: time.Minute}}.withDefaults(4).validate(4))
+}
+
+// A message of StoreTx waited for the regular poll, half a second on average.
+func TestStoreTx_WakesTheWorker(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	in, err := New(db.Pool, "shipping", func(context.Context, pgx.Tx, *handler.Message) error { return nil }, Config{Schema: db.Schema})
+	require.NoError(t, err)
+
+	for range 2 {
+		require.NoError(t, pgx.BeginFunc(t.Context(), db.Pool, func(tx pgx.Tx) error {
+			_, err := in.StoreTx(t.Context(), tx, &handler.Message{ID: "evt_1"})
+			return err
+		}))
+	}
+
+	require.Len(t, in.queue.Wakeups, 1)
+	require.Equal(t, 1, in.queue.Expected(), "a duplicate adds no row")
 }

@@ -19,7 +19,7 @@ func BatchSize(in *Inbox) int {
 func TrustReadFor(in *Inbox, age time.Duration) { in.shortcut.trustFor = age }
 
 // FirstLease overrides the short lease of a row that has never failed.
-func FirstLease(in *Inbox, lease time.Duration) { in.poller.terms.First = lease }
+func FirstLease(in *Inbox, lease time.Duration) { in.queue.Terms.First = lease }
 
 // StallAge overrides the two minutes for which a message may stall.
 func StallAge(in *Inbox, age time.Duration) { in.policy.StallAge = age }

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/lanes"
 	"github.com/semel-go/semel/inbox/internal/lines"
 	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/poller"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/brokers/producers"
@@ -51,6 +52,9 @@ type inflight struct {
 
 	// line is the message's relation to the lines, in which stored messages wait for a breaker.
 	line lines.Member
+
+	// lease is set if the message has a Row.
+	lease poller.Lease
 
 	// requests is the context of the message's user code. Through it, the engine and that code's requests to
 	// providers share facts. It is a field, so that it needs no allocation.
@@ -169,6 +173,7 @@ func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *d
 	}
 	m := in.keyedInflight(in.cfg.formOf(msg), caller) // the row has its place under the stored key
 	m.Row, m.line.Row, m.Replay = row, row, letter
+	m.lease = in.queue.LeaseOf(row)
 	m.entry.Key = m.lane()
 	m.SentAt = time.Time{} // the age is checked only on the way into the inbox
 	m.entry.Passes = true  // it may pass a delivery that waits for its line, or for room in the inbox
@@ -197,7 +202,7 @@ func (m *inflight) withRequests(ctx context.Context) context.Context {
 	r.Context, r.Lines, r.WasRefused = ctx, &m.line, m.Row != nil && m.Row.RefusedFor > 0
 	r.IsCallers = m.caller != policy.Source
 	if m.Row.HasShortLease() {
-		r.ShortLease = m
+		r.ShortLease = &m.lease
 	}
 	return r
 }
@@ -324,14 +329,20 @@ func (m *inflight) tooOld() *atomic.Int64 {
 	return &m.in.intake.tooOld
 }
 
-// refundInRow lowers the failed attempts in the row of a stored message. The policy refunds attempts when
-// their breaker opens, because the dependency has then caused them.
-func (m *inflight) refundInRow(ctx context.Context, action policy.Action) {
-	if action.Refunded == 0 || m.Row == nil || m.Failures.Attempts >= m.Row.Attempts {
-		return
+// updateRow follows a decision on a stored message.
+func (m *inflight) updateRow(ctx context.Context, action policy.Action) {
+	// The policy refunds attempts when their breaker opens, because the dependency has then caused them.
+	if action.Refunded > 0 && m.Failures.Attempts < m.Row.Attempts {
+		if err := m.in.rows.SetAttempts(ctx, m.in.watched, m.Row, m.Failures.Attempts); err != nil && ctx.Err() == nil {
+			m.log().WarnContext(ctx, "refunded attempts are not written to the inbox yet", slog.Any("error", err))
+		}
 	}
-	if err := m.in.rows.SetAttempts(ctx, m.in.watched, m.Row, m.Failures.Attempts); err != nil && ctx.Err() == nil {
-		m.log().WarnContext(ctx, "refunded attempts are not written to the inbox yet", slog.Any("error", err))
+
+	// If a retry waits in memory, only this process has counted the failed attempt, so a takeover would lose the
+	// count. With AttemptNow, the engine goes on at once, for example to store the message with its count.
+	staysHere := action.Failed && action.Kind != policy.AttemptNow
+	if staysHere && m.Row.HasShortLease() {
+		m.lease.ExtendLease(ctx)
 	}
 }
 

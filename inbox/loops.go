@@ -1,6 +1,14 @@
 package inbox
 
-import "context"
+import (
+	"context"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/poller"
+	"github.com/semel-go/semel/inbox/internal/stored"
+)
 
 // This file lists the background loops of an inbox.
 //
@@ -14,9 +22,9 @@ import "context"
 //
 // An inbox has one poller in each process. [Inbox.runPoller] starts its loops:
 //
-//	poller.pollUntilEnd     takes ready rows and timers    every second, and when this process readies one
-//	poller.renewAll         renews their leases            three times in a first lease
-//	poller.checkDates       readies misdated rows          every minute, or less often
+//	Poller.pollUntilEnd     takes ready rows and timers    every second, and when this process readies one
+//	Poller.renewAll         renews their leases            three times in a first lease
+//	Queue.checkDates        readies misdated rows          every minute, or less often
 //	lines.Board.WatchKeys   checks the keys in lines       ten times a second, while keys wait in lines
 //	retention.Purge         deletes expired rows           every 6 hours, in one of the processes
 //	retention.CatchUp       records the settings           every StatementTimeout, if a write has failed
@@ -47,24 +55,35 @@ import "context"
 // The function draining receives the event [Draining] when the poller begins to shut down. [Inbox.Run] passes a
 // function that does nothing, because it reports that event for its source already.
 func (in *Inbox) runPoller(ctx context.Context, draining ObserverFunc) {
-	select {
-	case in.poller.running <- struct{}{}:
-		defer func() { <-in.poller.running }()
-	case <-ctx.Done():
-		return
-	}
-	defer in.activity.Attend(nil)() // the activity is written regularly until runPoller returns
-	p := newPoller(in)
-	in.serve(ctx, p, draining, func(r *run) {
-		r.helpers.Go(func() { in.retention.Purge(ctx) })
-		r.helpers.Go(func() { p.checkDates(ctx) })
-		r.helpers.Go(func() { in.lines.WatchKeys(ctx) })
-		r.helpers.Go(func() { in.retention.CatchUp(ctx) })
-		r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
-		r.helpers.Go(func() { in.scheduler.keepClockSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity) })
-		r.helpers.Go(func() { in.warnOfLeftTimers(ctx) })
-		p.run(ctx, r)
+	in.queue.WithPoller(ctx, func(p *poller.Poller) {
+		defer in.activity.Attend(nil)() // the activity is written regularly until the poller ends
+		in.serve(ctx, p, draining, func(r *run) {
+			r.helpers.Go(func() { in.retention.Purge(ctx) })
+			r.helpers.Go(func() { in.lines.WatchKeys(ctx) })
+			r.helpers.Go(func() { in.retention.CatchUp(ctx) })
+			r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
+			r.helpers.Go(func() { in.scheduler.keepClockSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity) })
+			r.helpers.Go(func() { in.warnOfLeftTimers(ctx) })
+			p.Run(ctx, rowSink{r})
+		})
 	})
+}
+
+// rowSink is the [poller.Sink] of the poller's run.
+type rowSink struct{ run *run }
+
+func (s rowSink) BeforePoll(ctx context.Context)   { s.run.in.checkBlocked(ctx) }
+func (s rowSink) Dispatch()                        { s.run.in.dispatcher.Dispatch() }
+func (s rowSink) NoticeOutage(ctx context.Context) { s.run.in.intake.noticeOutage(ctx) }
+
+func (s rowSink) Taken(ctx context.Context, rows int) {
+	s.run.in.observe(ctx, Event{Kind: Taken, Messages: rows})
+}
+
+func (s rowSink) Enqueue(ctx context.Context, d *handler.Delivery, row *stored.Row, letter *dlq.Letter) error {
+	m := s.run.in.storedInflight(row, d.Message, letter, policy.Source)
+	m.OnlyOn = row.Server // after a failover the row may be gone, or no longer the first of its key
+	return s.run.enqueue(ctx, d, m)
 }
 
 // startLoops starts the loops of one source. They have ended when helpers.Wait returns.

@@ -176,7 +176,7 @@ func (b *blockedKeys) snapshot() ([]BlockedKey, int) {
 
 // checkBlocked refreshes the blocked keys if that is due, and warns about them.
 func (in *Inbox) checkBlocked(ctx context.Context) {
-	b := &in.poller.blocked
+	b := &in.blocked
 	if in.cfg.Ordering == PerKey || time.Since(b.checked) < checkBlockedEvery {
 		return
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/lines"
 	"github.com/semel-go/semel/inbox/internal/losses"
 	"github.com/semel-go/semel/inbox/internal/pause"
+	"github.com/semel-go/semel/inbox/internal/poller"
 	"github.com/semel-go/semel/inbox/internal/retention"
 	"github.com/semel-go/semel/inbox/internal/startup"
 	"github.com/semel-go/semel/internal/tables/activity"
@@ -104,7 +105,7 @@ func (in *Inbox) newIntake(database *availability.Database) *intake {
 	return i
 }
 
-func (in *Inbox) newLines() *lines.Board {
+func (in *Inbox) newLines(wakePoller chan<- struct{}) *lines.Board {
 	return lines.NewBoard(lines.Config{
 		Rows:             in.rows,
 		DB:               in.watched,
@@ -114,8 +115,32 @@ func (in *Inbox) newLines() *lines.Board {
 		Gates:            in.cfg.Gates,
 		HeldInMemory:     in.cfg.Held == HeldInMemory,
 		Ordered:          in.cfg.Ordering != PerKey,
-		WakePoller:       in.poller.rowReady,
+		WakePoller:       wakePoller,
 		OnJoin:           func(b *breaker.Breaker) { in.intake.monitor.Notice(b) },
+	})
+}
+
+// newQueue builds the source of the stored messages. isDefaultLease reports that the user has not set
+// [Config.Lease].
+func (in *Inbox) newQueue(wakeups chan struct{}, isDefaultLease bool) *poller.Queue {
+	return poller.NewQueue(poller.Config{
+		Consumer: in.consumer,
+		DB:       in.watched,
+		Rows:     in.rows,
+		Letters:  in.store.t.letters,
+		Lines:    in.lines,
+		Wakeups:  wakeups,
+		Terms:    poller.Terms(in.cfg.Lease, isDefaultLease, in.cfg.HandlerTimeout),
+		Ordered:  in.cfg.Ordering != PerKey,
+		Codec:    in.cfg.Codec,
+		Logger:   in.log(),
+
+		WorkAhead:        in.cfg.WorkAhead,
+		MaxInFlightBytes: in.cfg.MaxInFlightBytes,
+		QuickDelay:       in.cfg.QuickDelay,
+		OutageMaxDelay:   in.cfg.OutageMaxDelay,
+		LockTimeout:      in.cfg.LockTimeout,
+		StatementTimeout: in.cfg.StatementTimeout,
 	})
 }
 

@@ -2,10 +2,7 @@ package inbox
 
 import (
 	"context"
-	"errors"
 	"fmt"
-
-	"github.com/semel-go/semel/internal/postgres/primary"
 )
 
 // Ready returns nil if the start checks have passed and the database accepts the engine's
@@ -26,13 +23,4 @@ func (in *Inbox) Ready(ctx context.Context) error {
 		return fmt.Errorf("check consumer %q: %w: %w", in.consumer, ErrOutage, err)
 	}
 	return nil
-}
-
-// suggestsOutage reports whether the poller must test the database after a poll has failed with err.
-// Usually it does so only if the server has stopped answering.
-//
-// If several schemas share the pool (IsLimited), it does so after every error. Their service stays ready
-// while one schema fails, so an operator learns of that failure only if it is reported as an outage.
-func (in *Inbox) suggestsOutage(ctx context.Context, err error) bool {
-	return errors.Is(err, primary.ErrSilent) || in.watched.IsLimited() && ctx.Err() == nil
 }

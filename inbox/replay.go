@@ -47,7 +47,7 @@ func (in *Inbox) Replay(ctx context.Context, deadLetterID int64) (handler.Outcom
 	}
 	outcome, err := in.process(ctx, m)
 	if err != nil {
-		in.release(ctx, m.Row.Owner, m.Row.ID)
+		m.lease.Release(ctx)
 	}
 	if errors.Is(err, pause.ErrPaused) {
 		return handler.Stored, nil
@@ -59,7 +59,7 @@ func (in *Inbox) Replay(ctx context.Context, deadLetterID int64) (handler.Outcom
 func (in *Inbox) beginReplay(ctx context.Context, id int64) (*inflight, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*in.cfg.StatementTimeout)
 	defer cancel()
-	letter, err := in.load(ctx, id)
+	letter, err := in.queue.LoadLetter(ctx, id)
 	switch {
 	case errors.Is(err, dlq.ErrNotFound):
 		return nil, fmt.Errorf("%w: there is none with this id", ErrNoDeadLetter)
@@ -78,9 +78,9 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*inflight, error) {
 
 	// An operator may have edited the payload since the first read (package repair). No edit can follow now,
 	// because the letter is no longer open.
-	letter, err = in.load(ctx, id)
+	letter, err = in.queue.LoadLetter(ctx, id)
 	if err != nil {
-		in.release(ctx, row.Owner, row.ID)
+		in.queue.LeaseOf(row).Release(ctx)
 
 		// err is not wrapped. It could be one of the errors after which Replay promises that nothing has changed,
 		// but the replay has begun.
@@ -99,32 +99,6 @@ func (in *Inbox) storeReplay(ctx context.Context, letter *dlq.Letter, row *store
 
 	// The empty argument is the operator's name, which Replay does not know.
 	return in.store.enqueue(ctx, conn, letter, "", row, in.cfg.Lease)
-}
-
-// load reads a dead letter whose message is to be handled. It fails if the payload cannot be decoded.
-func (in *Inbox) load(ctx context.Context, id int64) (*dlq.Letter, error) {
-	letter, err := in.store.t.letters.WithCodec(in.cfg.Codec).Load(ctx, in.watched, id)
-	if err == nil && letter.Encoded {
-		err = fmt.Errorf("%w: the payload of dead letter %d is encoded under key id %q: set Config.Codec to the codec that encoded it", handler.ErrCodec, id, letter.KeyID)
-	}
-	return letter, err
-}
-
-// loadAhead reads in one round trip the dead letters that the rows of a poll replay, if they are small. It
-// ignores errors. The poller reads each missing letter separately, and reports the error of that read.
-func (in *Inbox) loadAhead(ctx context.Context, rows []*stored.Row) (letters map[int64]*dlq.Letter) {
-	var ids []int64
-	for _, row := range rows {
-		if row.LetterID != 0 {
-			ids = append(ids, row.LetterID)
-		}
-	}
-	if len(ids) > 1 {
-		ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
-		defer cancel()
-		letters, _ = in.store.t.letters.LoadReplaying(ctx, in.watched, in.cfg.MaxInFlightBytes/len(rows), ids...)
-	}
-	return letters
 }
 
 // replayID is the id under which a dead letter is claimed again. A mismatch is a message that arrived with

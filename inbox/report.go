@@ -57,11 +57,8 @@ func (m *inflight) report(ctx context.Context, res result.Result, a policy.Actio
 	if res.HidDeadlock && in.logged.hiddenDeadlock.Due() {
 		m.log().WarnContext(ctx, "handler committed after a deadlock in a savepoint: its writes may be incomplete")
 	}
-
-	// Readied says that the attempt has made a stored message ready, at once or after Plan.Delay. If that may
-	// be before the next regular poll, the poller is woken.
-	if res.Readied && m.Plan.Delay < idlePollDelay {
-		signal(in.poller.rowReady)
+	if res.Readied {
+		in.queue.WakeFor(m.Plan.Delay)
 	}
 }
 

@@ -72,7 +72,7 @@ func (c *counters) handled() int64 {
 func (in *Inbox) Stats() Stats {
 	c := &in.counters
 	running, waiting := in.dispatcher.Counts()
-	blockedKeys, blocked := in.poller.blocked.snapshot()
+	blockedKeys, blocked := in.blocked.snapshot()
 	paused, pausedBy := in.intake.paused()
 	return Stats{
 		Processed:        c.outcomes[handler.Processed].Load(),

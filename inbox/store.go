@@ -71,9 +71,8 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 	m.CallersTx = tx
 	outcome, err := m.settle(ctx)
 	if outcome == handler.Stored {
-		m.resetTooOld()          // this message ends a series of messages that were too old (Config.TooOld)
-		in.poller.expected.add() // the poller cannot see the commit, so it polls more often for a while
-		signal(in.poller.rowReady)
+		m.resetTooOld() // this message ends a series of messages that were too old (Config.TooOld)
+		in.queue.Expect()
 	}
 	return outcome, in.wrap("store", msg, err)
 }
@@ -134,7 +133,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 			return 0, res.Err
 		case result.Committed:
 			copy(outcomes, committed)
-			signal(in.poller.rowReady)
+			in.queue.Wake()
 
 			// To notice a loss after a failover, the inbox remembers some committed messages, its witnesses.
 			// If another server has answered than before, Meet looks for their records there.

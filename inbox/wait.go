@@ -158,14 +158,6 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// signal sends on a channel of capacity 1 without blocking.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // outageMeanwhile returns [ErrOutage] for the message of a call such as Process, if a probe of the database
 // has failed since the message arrived. Otherwise the waiting calls would run into the same timeouts, one
 // after another.

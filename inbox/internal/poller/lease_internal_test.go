@@ -1,6 +1,7 @@
-package inbox
+package poller
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,17 +12,17 @@ import (
 	"github.com/semel-go/semel/inbox/internal/stored"
 )
 
-func defaultWorker() *poller {
-	cfg := Config{}.withDefaults(4)
-	return newPoller(&Inbox{cfg: cfg, poller: pollerState{terms: cfg.leaseTerms(true)}})
-}
+// defaultTerms are those of a default inbox.Config.
+func defaultTerms() stored.Terms { return Terms(time.Minute, true, 30*time.Second) }
+
+func defaultPoller() *Poller { return newPoller(NewQueue(Config{Terms: defaultTerms()})) }
 
 // An outage expires the leases of live pollers. They get 20 s to reconnect, and then takeovers are quick again.
 func TestLease_GraceAfterAnOutage(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		clock := &defaultWorker().leaseClock
+		clock := &defaultPoller().leaseClock
 		poll := func(seconds int, grace time.Duration) {
 			for range seconds {
 				require.Equal(t, grace, clock.termsOfPoll().Grace)
@@ -42,10 +43,11 @@ func TestLease_Renewals(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		p := defaultWorker()
+		const drainTimeout = 30 * time.Second // the default
+		p := defaultPoller()
 		require.Empty(t, p.dueForRenewal(), "an idle worker makes no statement")
-		healthy := &stored.Row{ID: dedup.ID{1}, Terms: p.in.poller.terms, TakenAt: time.Now()}
-		failed := &stored.Row{ID: dedup.ID{2}, Terms: p.in.poller.terms, TakenAt: time.Now(), Attempts: 1}
+		healthy := &stored.Row{ID: dedup.ID{1}, Terms: p.queue.Terms, TakenAt: time.Now()}
+		failed := &stored.Row{ID: dedup.ID{2}, Terms: p.queue.Terms, TakenAt: time.Now(), Attempts: 1}
 		p.hold([]*stored.Row{healthy, failed})
 		require.Empty(t, p.dueForRenewal(), "nor does one that keeps up")
 
@@ -53,11 +55,11 @@ func TestLease_Renewals(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		require.Equal(t, want, p.dueForRenewal())
 
-		p.end(healthy, ErrDraining)
-		time.Sleep(p.in.cfg.DrainTimeout)
+		p.end(healthy, context.Canceled)
+		time.Sleep(drainTimeout)
 		require.Equal(t, want, p.dueForRenewal())
 
-		time.Sleep(p.in.cfg.Lease)
+		time.Sleep(p.queue.Terms.Full)
 		require.NotContains(t, p.dueForRenewal(), shortLease, "a paused worker must not keep the row for ever")
 	})
 }
@@ -67,7 +69,7 @@ func TestLease_PollsBackOffFromALockedRow(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		p := defaultWorker()
+		p := defaultPoller()
 		p.nextTimers = time.Now().Add(time.Second)
 		for _, want := range []int64{20, 40, 80, 160, 320, 320} {
 			require.Equal(t, want, p.delayAfter(0, 16, -time.Second).Milliseconds())

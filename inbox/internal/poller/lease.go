@@ -1,4 +1,4 @@
-package inbox
+package poller
 
 import (
 	"context"
@@ -8,10 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgtype"
-
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/pace"
 )
@@ -34,13 +31,50 @@ const (
 	longHandler = time.Minute
 )
 
-// leaseTerms returns the durations of a first and a full lease. The Config must have its defaults.
-// defaultLease reports that the user has not set Lease.
-func (c Config) leaseTerms(defaultLease bool) stored.Terms {
-	if defaultLease && c.HandlerTimeout <= longHandler {
-		return stored.Terms{First: shortLease, Full: c.Lease}
+// Terms returns the durations of a first and a full lease. isDefault reports that the user has not chosen lease.
+func Terms(lease time.Duration, isDefault bool, handlerTimeout time.Duration) stored.Terms {
+	if isDefault && handlerTimeout <= longHandler {
+		return stored.Terms{First: shortLease, Full: lease}
 	}
-	return stored.Terms{First: c.Lease, Full: c.Lease}
+	return stored.Terms{First: lease, Full: lease}
+}
+
+// Lease is the lease of one row, for the goroutine that runs its message. Its methods log their failures,
+// because the lease then only expires.
+type Lease struct {
+	queue *Queue
+	row   *stored.Row
+}
+
+// LeaseOf returns the lease of a row that this process has taken.
+func (q *Queue) LeaseOf(row *stored.Row) Lease { return Lease{q, row} }
+
+// ExtendLease gives the row its full lease, and implements [request.Lease]. The extension commits before the
+// ledger records its call, so a failover that keeps that record keeps the lease too.
+func (l Lease) ExtendLease(ctx context.Context) (missing time.Duration) {
+	q := l.queue
+	timed, cancel := context.WithTimeout(ctx, q.LockTimeout)
+	defer cancel()
+	if err := q.Rows.Extend(timed, q.DB.ForLeases(), l.row); err != nil {
+		q.warnOfLease(ctx, err)
+		return l.row.Terms.Full
+	}
+	return 0
+}
+
+// Renew precedes a further attempt, because the poller cannot renew the lease while an attempt locks the row.
+func (l Lease) Renew(ctx context.Context, failedAttempts int) {
+	q, lease := l.queue, l.row.Lease()
+	if failedAttempts > 0 {
+		lease = l.row.Terms.Full
+	}
+	q.warnOfLease(ctx, q.Rows.Renew(ctx, q.DB.ForLeases(), l.row.Owner, lease, l.row.ID))
+}
+
+// Release ends the lease, so that any poller can take the row at once.
+func (l Lease) Release(ctx context.Context) {
+	q := l.queue
+	q.warnOfLease(context.WithoutCancel(ctx), q.Rows.Release(ctx, q.DB, l.row.Owner, l.row.ID))
 }
 
 // leaseClock decides whether an expired first lease is a sign of a crash. A gap is a time in which this
@@ -83,23 +117,23 @@ func (c *leaseClock) inGap() bool { return time.Since(c.reached) > c.terms.First
 
 // renewAll renews the leases until ctx ends, three times in each first lease. After a failure it tries again
 // sooner.
-func (p *poller) renewAll(ctx context.Context) {
-	first := p.in.poller.terms.First
+func (p *Poller) renewAll(ctx context.Context) {
+	first := p.queue.Terms.First
 	var logged pace.Throttle
 	for delay := first / 3; pace.Sleep(delay, ctx.Done()); {
 		delay = first / 3
 		if err := p.renew(ctx); err != nil {
 			delay = first / 10
 			if logged.Due() {
-				p.in.warnOfLease(ctx, err)
+				p.queue.warnOfLease(ctx, err)
 			}
 		}
 	}
 }
 
-func (p *poller) renew(ctx context.Context) error {
+func (p *Poller) renew(ctx context.Context) error {
 	for lease, ids := range p.dueForRenewal() {
-		if err := p.in.rows.Renew(ctx, p.in.watched.ForLeases(), p.owner, lease, ids...); err != nil {
+		if err := p.queue.Rows.Renew(ctx, p.queue.DB.ForLeases(), p.owner, lease, ids...); err != nil {
 			return err
 		}
 		p.leaseClock.noteSuccess()
@@ -110,10 +144,10 @@ func (p *poller) renew(ctx context.Context) error {
 // dueForRenewal returns the ids of the rows to renew, grouped by the duration of their lease. It returns
 // none if all rows were just taken, as under steady traffic. A renewal would then only disturb the batches
 // that remove them.
-func (p *poller) dueForRenewal() map[time.Duration][]dedup.ID {
+func (p *Poller) dueForRenewal() map[time.Duration][]dedup.ID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	first := p.in.poller.terms.First
+	first := p.queue.Terms.First
 	byLease, due := make(map[time.Duration][]dedup.ID), false
 	for id, row := range p.held {
 		byLease[row.Lease()] = append(byLease[row.Lease()], id)
@@ -134,44 +168,10 @@ func (p *poller) dueForRenewal() map[time.Duration][]dedup.ID {
 	return byLease
 }
 
-// extendLease gives a row the full lease if its attempt has failed and the retry waits in memory. Only this
-// process has counted that attempt so far, so a takeover would lose the count. It does nothing for a message
-// without a row.
-func (m *inflight) extendLease(ctx context.Context, action policy.Action) {
-	// With AttemptNow no retry waits: the engine goes on at once, for example to store the message with its count.
-	staysHere := action.Failed && action.Kind != policy.AttemptNow
-	if staysHere && m.Row.HasShortLease() {
-		m.ExtendLease(ctx)
-	}
-}
-
-// ExtendLease implements [request.Lease]. The extension commits before the ledger records its call, so a
-// failover that keeps that record keeps the lease too.
-func (m *inflight) ExtendLease(ctx context.Context) (missing time.Duration) {
-	in, row := m.in, m.Row
-	timed, cancel := context.WithTimeout(ctx, in.cfg.LockTimeout)
-	defer cancel()
-	if err := in.rows.Extend(timed, in.watched.ForLeases(), row); err != nil {
-		in.warnOfLease(ctx, err)
-		return row.Terms.Full
-	}
-	return 0
-}
-
-// renewLease renews the row's lease before a further attempt, because the poller cannot do so while an
-// attempt locks the row.
-func (m *inflight) renewLease(ctx context.Context) {
-	lease := m.Row.Lease()
-	if m.Failures.Attempts > 0 {
-		lease = m.Row.Terms.Full
-	}
-	m.in.warnOfLease(ctx, m.in.rows.Renew(ctx, m.in.watched.ForLeases(), m.Row.Owner, lease, m.Row.ID))
-}
-
 // releaseReturned ends the leases of the rows that came back unhandled. If that fails, the next poll
 // tries again. A failover returns rows and breaks connections at the same time, and their keys would
 // otherwise wait for the end of the lease.
-func (p *poller) releaseReturned(ctx context.Context) {
+func (p *Poller) releaseReturned(ctx context.Context) {
 	p.mu.Lock()
 	maps.DeleteFunc(p.returned, func(_ dedup.ID, end time.Time) bool { return time.Now().After(end) })
 	ids := slices.Collect(maps.Keys(p.returned))
@@ -179,9 +179,9 @@ func (p *poller) releaseReturned(ctx context.Context) {
 	if len(ids) == 0 {
 		return
 	}
-	if err := p.in.rows.Release(ctx, p.in.watched, p.owner, ids...); err != nil {
+	if err := p.queue.Rows.Release(ctx, p.queue.DB, p.owner, ids...); err != nil {
 		if ctx.Err() != nil || p.logged.Due() {
-			p.in.warnOfLease(context.WithoutCancel(ctx), err)
+			p.queue.warnOfLease(context.WithoutCancel(ctx), err)
 		}
 		return
 	}
@@ -192,15 +192,8 @@ func (p *poller) releaseReturned(ctx context.Context) {
 	}
 }
 
-// release ends the leases of rows, so that any poller can take them at once. A failure is only logged.
-func (in *Inbox) release(ctx context.Context, owner pgtype.UUID, ids ...dedup.ID) {
-	if len(ids) > 0 {
-		in.warnOfLease(context.WithoutCancel(ctx), in.rows.Release(ctx, in.watched, owner, ids...))
-	}
-}
-
-func (in *Inbox) warnOfLease(ctx context.Context, err error) {
+func (q *Queue) warnOfLease(ctx context.Context, err error) {
 	if err != nil && ctx.Err() == nil {
-		in.log().WarnContext(ctx, "inbox leases not updated: they will expire", slog.Any("error", err))
+		q.Logger.WarnContext(ctx, "inbox leases not updated: they will expire", slog.Any("error", err))
 	}
 }

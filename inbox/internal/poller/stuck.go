@@ -1,4 +1,4 @@
-package inbox
+package poller
 
 import (
 	"context"
@@ -34,11 +34,11 @@ const (
 
 // stuckRows readies the rows that wait for a predecessor that is gone. It belongs to the poller.
 //
-// That can happen in a rolling deploy that changes the [Ordering]. A process with [Strict] stores a row that
-// waits for an earlier row of its key. A process with [PerKey] then handles and removes the earlier row, but
+// That can happen in a rolling deploy that changes the ordering. A process with Strict stores a row that
+// waits for an earlier row of its key. A process with PerKey then handles and removes the earlier row, but
 // does not ready the next one. Without the search, that row could wait for ever.
 type stuckRows struct {
-	in                    *Inbox
+	queue                 *Queue
 	search                stored.Search
 	nextSearch, nextSweep time.Time
 	logged                pace.Throttle
@@ -47,8 +47,8 @@ type stuckRows struct {
 // resume sweeps and takes a step of the search, each if it is due. It reports whether
 // the step readied any rows. It ignores errors, because the next poll reports them.
 func (s *stuckRows) resume(ctx context.Context) bool {
-	in := s.in
-	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
+	q := s.queue
+	ctx, cancel := context.WithTimeout(ctx, q.StatementTimeout)
 	defer cancel()
 	if time.Now().After(s.nextSweep) {
 		s.sweep(ctx) // before the poll, so that later rows do not overtake those that it readies
@@ -58,7 +58,7 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 	if began.Before(s.nextSearch) {
 		return false
 	}
-	n, _ := in.rows.ResumeFirst(ctx, in.watched, &s.search)
+	n, _ := q.Rows.ResumeFirst(ctx, q.DB, &s.search)
 	if n == 0 {
 		delay := searchDelayFactor * time.Since(began)
 		if s.search.AtStart() {
@@ -70,37 +70,36 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 
 	// nextSearch stays as it is, so the next poll takes another step at once.
 	if s.logged.Due() {
-		in.log().WarnContext(ctx, "readied messages whose predecessor is gone", slog.Int64("messages", n))
+		q.Logger.WarnContext(ctx, "readied messages whose predecessor is gone", slog.Int64("messages", n))
 	}
 	return true
 }
 
-// sweep removes parked rows whose dead letter is closed or missing. With [PerKey], it also readies all
+// sweep removes parked rows whose dead letter is closed or missing. With PerKey, it also readies all
 // rows that wait behind another.
 // During a deploy, that undoes the order of the processes that still have a stricter ordering, so the sweep
 // is rare.
 func (s *stuckRows) sweep(ctx context.Context) {
-	in := s.in
-	if n, _ := in.rows.Unpark(ctx, in.watched); n > 0 {
-		in.log().WarnContext(ctx, "removed parked messages whose dead letter is closed or missing", slog.Int64("messages", n))
+	q := s.queue
+	if n, _ := q.Rows.Unpark(ctx, q.DB); n > 0 {
+		q.Logger.WarnContext(ctx, "removed parked messages whose dead letter is closed or missing", slog.Int64("messages", n))
 	}
-	if in.cfg.Ordering != PerKey {
+	if q.Ordered {
 		return
 	}
-	if n, _ := in.rows.ResumeAll(ctx, in.watched); n > 0 {
-		in.log().WarnContext(ctx, "readied messages whose ordering is off", slog.Int64("messages", n))
+	if n, _ := q.Rows.ResumeAll(ctx, q.DB); n > 0 {
+		q.Logger.WarnContext(ctx, "readied messages whose ordering is off", slog.Int64("messages", n))
 	}
 }
 
 // checkDates readies the rows that were written while the database's clock was fast, until ctx ends.
 // It reads all delayed rows. So it runs beside the polls, and less often if those rows are many.
-func (p *poller) checkDates(ctx context.Context) {
-	in := p.in
+func (q *Queue) checkDates(ctx context.Context) {
 	for {
 		began := time.Now()
-		if n, _ := in.rows.ResumeFuture(ctx, in.watched); n > 0 {
-			in.log().WarnContext(ctx, "readied messages that are dated in the future", slog.Int64("messages", n))
-			signal(in.poller.rowReady)
+		if n, _ := q.Rows.ResumeFuture(ctx, q.DB); n > 0 {
+			q.Logger.WarnContext(ctx, "readied messages that are dated in the future", slog.Int64("messages", n))
+			q.Wake()
 		}
 		if !pace.Sleep(max(checkDatesEvery, searchDelayFactor*time.Since(began)), ctx.Done()) {
 			return

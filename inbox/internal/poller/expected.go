@@ -1,11 +1,11 @@
-package inbox
+package poller
 
 import (
 	"sync"
 	"time"
 )
 
-// expectedRows makes the poller poll sooner after [Inbox.StoreTx], whose commit it cannot see.
+// expectedRows makes the poller poll sooner after Inbox.StoreTx, whose commit it cannot see.
 // A NOTIFY would serialise the callers' commits, and its listener would not work behind PgBouncer.
 //
 // The count is only a hint: if it is too low, a row waits for the regular poll. It is safe for concurrent use.
