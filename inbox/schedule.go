@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/calendar"
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
@@ -27,7 +28,7 @@ import (
 // previous run.
 //
 // Each process that has the schedule also repairs the clock regularly: it creates a missing one, or moves it
-// to an earlier time. schedule_calendar.go computes all times.
+// to an earlier time. Package calendar computes all times.
 
 const (
 	// repairEvery is how often each process checks the clock, and repairAgain how soon after an error.
@@ -51,7 +52,7 @@ type scheduler struct {
 	lockName string
 
 	// calendar is nil in a process without a schedule.
-	calendar *calendar
+	calendar *calendar.Calendar
 
 	log             *slog.Logger
 	warnedOfVarying sync.Once
@@ -81,12 +82,15 @@ func isClock(msg *handler.Message) bool {
 // setSchedule takes the Schedule of a semel.Consumer, or refuses it. It also checks that the timer of a run
 // would be valid: its id includes the consumer's name, and its time must not be too far ahead.
 func (s *scheduler) setSchedule(schedule func(time.Time) time.Time) (err error) {
-	s.calendar, err = newCalendar(schedule, time.Now().UTC())
+	s.calendar, err = calendar.New(func(after time.Time) (next time.Time, err error) {
+		if panicked := recovered(func() { next = schedule(after).UTC() }); panicked != nil {
+			return next, panicked
+		}
+		return next, nil
+	}, time.Now().UTC())
 	if err == nil {
 		longestID := producers.RunID(s.timers.consumer, time.Unix(0, 1)) // nanoseconds make the longest text
-
-		// firstAnswer is the first scheduled time, for which newCalendar has just asked the schedule.
-		err = (&Timer{ID: longestID, At: *s.calendar.firstAnswer.Load()}).check()
+		err = (&Timer{ID: longestID, At: s.calendar.First()}).check()
 	}
 	if err != nil {
 		return fmt.Errorf("check the Schedule of consumer %.64q: %w", s.timers.consumer, err)
@@ -98,7 +102,7 @@ func (s *scheduler) setSchedule(schedule func(time.Time) time.Time) (err error) 
 // argument, and warns once if so. The [calendar] treats such a schedule differently, so this test must
 // precede each of its decisions.
 func (s *scheduler) watchAnswers(ctx context.Context, from time.Time) {
-	if s.calendar.detectVarying(from) {
+	if s.calendar.DetectVarying(from) {
 		s.warnedOfVarying.Do(func() {
 			s.log.WarnContext(ctx, "the schedule gives different answers for one argument: it runs at its stored times")
 		})
@@ -133,7 +137,7 @@ func (s *scheduler) tick(ctx context.Context, tx pgx.Tx, state clockState, msg *
 	}
 	from, due := state.lastEnd(), state.nextDue()
 	s.watchAnswers(ctx, from)
-	to, next, err := s.calendar.periodEnd(from, due, now)
+	to, next, err := s.calendar.PeriodEnd(from, due, now)
 	if err != nil {
 		return fmt.Errorf("ask the Schedule: %w", err)
 	}
@@ -233,13 +237,13 @@ func (s *scheduler) repair(ctx context.Context, tx pgx.Tx) error {
 		return err
 	}
 	s.watchAnswers(ctx, state.lastEnd())
-	_, next, err := s.calendar.lastAndNext(state.lastEnd(), now)
+	_, next, err := s.calendar.LastAndNext(state.lastEnd(), now)
 	switch {
 	case err != nil:
 		return fmt.Errorf("ask the Schedule: %w", err)
 	case next.IsZero() && latest != "": // the schedule has ended, which the latest clock reports
 		return nil
-	case found == nil || s.calendar.replaces(next, state.nextDue()):
+	case found == nil || s.calendar.Replaces(next, state.nextDue()):
 		state = clockState{state.lastEnd(), next}
 		if err := unlessDue(s.setClock(ctx, tx, state)); err != nil {
 			return err
@@ -253,7 +257,7 @@ func (s *scheduler) repair(ctx context.Context, tx pgx.Tx) error {
 // now, because that tick can be weeks after the deploy.
 func (s *scheduler) announce(ctx context.Context, state clockState, now time.Time) {
 	from, due := state.lastEnd(), state.nextDue()
-	next := s.calendar.nextRun(from, due, now)
+	next := s.calendar.NextRun(from, due, now)
 	if next.IsZero() { // a dead letter reports the end
 		return
 	}

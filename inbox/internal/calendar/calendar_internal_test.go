@@ -1,4 +1,4 @@
-package inbox
+package calendar
 
 import (
 	"math/rand/v2"
@@ -16,28 +16,32 @@ func nightly(at time.Duration, t time.Time) time.Time {
 	return t.Add(-at).Truncate(oneDay).Add(oneDay + at)
 }
 
+func infallible(schedule func(time.Time) time.Time) Schedule {
+	return func(after time.Time) (time.Time, error) { return schedule(after).UTC(), nil }
+}
+
 // runsOf plays the ticks of a clock under synctest, with repairs between them, and returns the times of its runs.
 func runsOf(t *testing.T, days int, schedule func(time.Time) time.Time) (runs []time.Time) {
 	t.Helper()
 	from := time.Now().UTC()
 	end := from.AddDate(0, 0, days)
-	c, err := newCalendar(schedule, from)
+	c, err := New(infallible(schedule), from)
 	require.NoError(t, err)
 	due, err := c.next(from)
 	require.NoError(t, err)
 	for due.Before(end) {
 		for range 3 {
-			c.detectVarying(from)
-			_, next, err := c.lastAndNext(from, time.Now())
+			c.DetectVarying(from)
+			_, next, err := c.LastAndNext(from, time.Now())
 			require.NoError(t, err)
-			if c.replaces(next, due) {
+			if c.Replaces(next, due) {
 				due = next
 			}
 			time.Sleep(time.Until(due) * 9 / 10)
 		}
 		time.Sleep(time.Until(due))
-		c.detectVarying(from)
-		to, next, err := c.periodEnd(from, due, time.Now())
+		c.DetectVarying(from)
+		to, next, err := c.PeriodEnd(from, due, time.Now())
 		require.NoError(t, err)
 		if to.After(from) {
 			runs = append(runs, to)

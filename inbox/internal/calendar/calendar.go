@@ -1,4 +1,15 @@
-package inbox
+// Package calendar derives the times of a cron job from the user's schedule. It does no I/O.
+//
+// The clock is the timer that is due at the next scheduled time, and a tick is its handling. A tick starts a
+// run of the user's handler, for the period since the previous run.
+//
+// A deploy may change the schedule while the clock is set. So a tick starts no run for a stored time
+// that the current schedule does not return.
+//
+// But a schedule with jitter, or one that reads the present time, never returns the same time again.
+// Such a schedule varies: it gives different answers for one argument. The calendar then trusts the
+// stored time.
+package calendar
 
 import (
 	"fmt"
@@ -16,38 +27,31 @@ const (
 	repeatedAsks = 16
 )
 
-// calendar derives the times of a cron job from the user's schedule. It is safe for concurrent use.
-//
-// The clock is the timer that is due at the next scheduled time, and a tick is its handling. A tick starts a
-// run of the user's handler, for the period since the previous run. schedule.go has that mechanism.
-//
-// A deploy may change the schedule while the clock is set. So a tick starts no run for a stored time
-// that the current schedule does not return.
-//
-// But a schedule with jitter, or one that reads the present time, never returns the same time again.
-// Such a schedule varies: it gives different answers for one argument. The calendar then trusts the
-// stored time.
-type calendar struct {
-	schedule func(after time.Time) time.Time
+// Schedule returns the first scheduled time after its argument, in UTC, or zero at its end.
+type Schedule func(after time.Time) (time.Time, error)
+
+// Calendar asks one schedule. It is safe for concurrent use.
+type Calendar struct {
+	ask Schedule
 
 	varies atomic.Bool
 
 	// firstArgument is the time of the calendar's creation, and firstAnswer the schedule's latest answer for
-	// it. [calendar.followsThePresent] asks again, because some answers change only when their time has passed.
+	// it. [Calendar.followsThePresent] asks again, because some answers change only when their time has passed.
 	firstArgument time.Time
 	firstAnswer   atomic.Pointer[time.Time]
 }
 
-// newCalendar refuses a schedule that panics. Unless the schedule varies, its first two answers must also be
+// New refuses a schedule that fails. Unless the schedule varies, its first two answers must also be
 // later than their arguments, or zero.
-func newCalendar(schedule func(time.Time) time.Time, now time.Time) (*calendar, error) {
-	c := &calendar{schedule: schedule, firstArgument: now}
+func New(schedule Schedule, now time.Time) (*Calendar, error) {
+	c := &Calendar{ask: schedule, firstArgument: now}
 	first, err := c.ask(now)
 	if err != nil {
 		return nil, err
 	}
 	c.firstAnswer.Store(&first)
-	if first.IsZero() || c.detectVarying(first) {
+	if first.IsZero() || c.DetectVarying(first) {
 		return c, nil
 	}
 	for _, t := range []time.Time{now, first} {
@@ -58,16 +62,11 @@ func newCalendar(schedule func(time.Time) time.Time, now time.Time) (*calendar, 
 	return c, nil
 }
 
-// ask returns the schedule's answer, or its panic as an error.
-func (c *calendar) ask(t time.Time) (answer time.Time, err error) {
-	if panicked := recovered(func() { answer = c.schedule(t).UTC() }); panicked != nil {
-		return answer, panicked
-	}
-	return answer, nil
-}
+// First returns the first scheduled time after the calendar's creation.
+func (c *Calendar) First() time.Time { return *c.firstAnswer.Load() }
 
-// detectVarying asks about t and the first argument, and reports whether the schedule has ever varied.
-func (c *calendar) detectVarying(t time.Time) bool {
+// DetectVarying asks about t and the first argument, and reports whether the schedule has ever varied.
+func (c *Calendar) DetectVarying(t time.Time) bool {
 	answer, err := c.ask(t)
 	if err == nil && (c.contradicts(t, answer) || c.followsThePresent()) {
 		c.varies.Store(true)
@@ -82,7 +81,7 @@ func (c *calendar) detectVarying(t time.Time) bool {
 //
 // Any other change of the answer comes from new settings, such as a further holiday. It does not count as
 // varying, because the former time must then get no run.
-func (c *calendar) followsThePresent() bool {
+func (c *Calendar) followsThePresent() bool {
 	before := time.Now()
 	answer, err := c.ask(c.firstArgument)
 	if err != nil {
@@ -94,7 +93,7 @@ func (c *calendar) followsThePresent() bool {
 }
 
 // contradicts asks about t several times, and reports whether any result differs from answer.
-func (c *calendar) contradicts(t, answer time.Time) bool {
+func (c *Calendar) contradicts(t, answer time.Time) bool {
 	for range repeatedAsks {
 		if again, err := c.ask(t); err == nil && !again.Equal(answer) {
 			return true
@@ -104,10 +103,10 @@ func (c *calendar) contradicts(t, answer time.Time) bool {
 }
 
 // next returns the first scheduled time after t, or zero if the schedule has ended.
-func (c *calendar) next(t time.Time) (time.Time, error) {
+func (c *Calendar) next(t time.Time) (time.Time, error) {
 	ask := c.ask
 	if c.varies.Load() {
-		ask = c.draw // draw picks one of several answers at random: see schedule_jitter.go
+		ask = c.draw
 	}
 	next, err := ask(t)
 	if err == nil && !next.IsZero() && !next.After(t) {
@@ -116,13 +115,13 @@ func (c *calendar) next(t time.Time) (time.Time, error) {
 	return next, err
 }
 
-// lastAndNext returns the latest scheduled time after from and up to now. If there is none, last is from.
+// LastAndNext returns the latest scheduled time after from and up to now. If there is none, last is from.
 // The result next is the scheduled time after last, or zero if the schedule has ended.
-func (c *calendar) lastAndNext(from, now time.Time) (last, next time.Time, err error) {
+func (c *Calendar) LastAndNext(from, now time.Time) (last, next time.Time, err error) {
 	last = from
 	steps := maxMissed
 	if c.varies.Load() {
-		steps /= samples // each step then takes many samples of the schedule: see schedule_jitter.go
+		steps /= samples // each step then takes many samples of the schedule
 	}
 	for range steps {
 		next, err = c.next(last)
@@ -135,25 +134,25 @@ func (c *calendar) lastAndNext(from, now time.Time) (last, next time.Time, err e
 	return now, next, err
 }
 
-// periodEnd decides a tick of a clock that was set to due. It returns the end of the period that
+// PeriodEnd decides a tick of a clock that was set to due. It returns the end of the period that
 // began at from, and the clock's next time. If the tick starts no run, that end is from.
-func (c *calendar) periodEnd(from, due, now time.Time) (to, next time.Time, err error) {
+func (c *Calendar) PeriodEnd(from, due, now time.Time) (to, next time.Time, err error) {
 	switch {
 	case now.Before(due) && now.After(from): // an operator has run the clock early, so the period ends now
-		return c.lastAndNext(now, now)
+		return c.LastAndNext(now, now)
 	case c.varies.Load() && due.After(from) && !due.After(now): // the stored time counts as a scheduled one
-		return c.lastAndNext(due, now)
+		return c.LastAndNext(due, now)
 	}
-	to, next, err = c.lastAndNext(from, now)
+	to, next, err = c.LastAndNext(from, now)
 	if to.Before(due) { // another schedule has set due, so this tick starts no run
 		to = from
 	}
 	return to, next, err
 }
 
-// nextRun predicts the time of the next run, for the log. That is due, unless the tick at that time will
+// NextRun predicts the time of the next run, for the log. That is due, unless the tick at that time will
 // start no run. It is then the time to which that tick will set the clock.
-func (c *calendar) nextRun(from, due, now time.Time) time.Time {
+func (c *Calendar) NextRun(from, due, now time.Time) time.Time {
 	if c.varies.Load() {
 		return due
 	}
@@ -161,19 +160,19 @@ func (c *calendar) nextRun(from, due, now time.Time) time.Time {
 	if now.After(due) {
 		tick = now
 	}
-	to, next, err := c.periodEnd(from, due, tick)
+	to, next, err := c.PeriodEnd(from, due, tick)
 	if err != nil || to.After(from) { // the tick itself reports an error
 		return due
 	}
 	return next
 }
 
-// replaces reports whether the clock must move from its stored time to next. [scheduler.repair] asks this
+// Replaces reports whether the clock must move from its stored time to next. A repair asks this
 // whenever it compares the clock with the schedule, and moves the clock only to an earlier time.
 //
 // For a varying schedule, the time after next must also precede the stored time. Otherwise each comparison
 // would keep the earlier of two random times, until no jitter is left.
-func (c *calendar) replaces(next, stored time.Time) bool {
+func (c *Calendar) Replaces(next, stored time.Time) bool {
 	if !next.Before(stored) {
 		return false
 	}

@@ -1,4 +1,4 @@
-package inbox
+package calendar
 
 import (
 	"math/rand/v2"
@@ -9,7 +9,7 @@ import (
 // A schedule with jitter draws its time inside a window, such as a random minute between 02:00 and 03:00.
 // After a run at 02:16 it may answer 02:37, and the cron job would run twice in that night.
 // One answer cannot show that, but many can: some are in the same window, and the others in the next.
-// So for such a schedule, [calendar.next] takes many samples, and chooses one from the next window.
+// So for such a schedule, [Calendar.next] takes many samples, and chooses one from the next window.
 
 const (
 	// samples is the number of answers that show a window.
@@ -21,9 +21,9 @@ const (
 	earliestSamples = samples / 8
 )
 
-// draw replaces [calendar.ask] for a schedule that gives different answers for one argument. It returns a
+// draw replaces a single answer for a schedule that gives different answers for one argument. It returns a
 // random answer for t. If t is inside a window, the answer lies in the next one.
-func (c *calendar) draw(t time.Time) (time.Time, error) {
+func (c *Calendar) draw(t time.Time) (time.Time, error) {
 	answers, err := c.sample(t)
 	if err != nil {
 		return time.Time{}, err
@@ -38,7 +38,7 @@ func (c *calendar) draw(t time.Time) (time.Time, error) {
 }
 
 // sample returns many answers for t, in order.
-func (c *calendar) sample(t time.Time) (answers []time.Time, err error) {
+func (c *Calendar) sample(t time.Time) (answers []time.Time, err error) {
 	answers = make([]time.Time, samples)
 	for i := range answers {
 		answers[i], err = c.ask(t)
