@@ -123,8 +123,8 @@ func (in *Inbox) submit(ctx context.Context, inflights ...*inflight) []submitted
 
 		// A message that may join a batch gets its id and fingerprint now. Otherwise the batch would occupy its
 		// slot while it hashes the payloads.
-		if m.entry.Shares && !m.needsUserCode() {
-			m.Identity = m.identityWithoutUserCode()
+		if m.entry.Shares && !m.in.identity.NeedsUserCode(&m.Item) {
+			m.setIdentity(m.in.identity.WithoutUserCode(&m.Item))
 		}
 	}
 	in.dispatcher.Submit(entries, startInSlot)

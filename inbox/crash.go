@@ -7,6 +7,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/identity"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 )
@@ -52,11 +53,11 @@ func (m *inflight) isSuspect() bool {
 
 	// With the ordering ViaInbox, a delivery is only stored, and its handler runs later. So the delivery needs a
 	// crash mark only if the user's Config.ID or Config.Fingerprint runs for it.
-	onlyStored := m.in.cfg.Ordering == ViaInbox && !m.needsUserCode()
+	onlyStored := m.in.cfg.Ordering == ViaInbox && !m.in.identity.NeedsUserCode(&m.Item)
 	return m.Message.Origin.Redelivered && !onlyStored
 }
 
-// identify sets the message's id and fingerprint (identify.go), unless it has them. That can run user code,
+// identify sets the message's id and fingerprint, unless it has them. That can run user code,
 // so for a suspect it reads the journal first. After too many crashes it sets Rejection, which makes the
 // message a dead letter.
 func (m *inflight) identify(ctx context.Context) (res result.Result) {
@@ -70,17 +71,11 @@ func (m *inflight) identify(ctx context.Context) (res result.Result) {
 		}
 	}
 	if err := m.suspect.rejection(); err != nil {
-		m.Identity = m.identityWithoutUserCode()
+		m.setIdentity(m.in.identity.WithoutUserCode(&m.Item))
 		m.Rejection = err
 		return res
 	}
-
-	// User code runs here for a new delivery if Config.ID or Config.Fingerprint is set. It may also run for a
-	// replayed dead letter whose id must be computed again (mayHaveNewID).
-	res = m.isolated(ctx, m.needsUserCode() || m.mayHaveNewID(), func() result.Result {
-		m.Identity, res = m.identity(ctx)
-		return res
-	})
+	res = m.isolated(ctx, m.in.identity.RunsUserCode(&m.Item), func() result.Result { return m.findIdentity(ctx) })
 	if res.Stops() || m.suspect == nil || m.suspect.id == m.ID {
 		return res
 	}
@@ -94,26 +89,26 @@ func (m *inflight) identify(ctx context.Context) (res result.Result) {
 // needsJournal reports whether the caller can run user code under a crash mark. Store runs no handler, only
 // Config.ID and Config.Fingerprint. StoreTx cannot commit a mark, because it may have no second connection.
 func (m *inflight) needsJournal() bool {
-	return m.caller != policy.Store || m.needsUserCode() && m.CallersTx == nil
+	return m.caller != policy.Store || m.in.identity.NeedsUserCode(&m.Item) && m.CallersTx == nil
 }
 
 // readJournal returns the message's record of crashes, and runs no user code. It returns nil after a failure,
 // and for a message that has its outcome already: no user code will run for such a duplicate.
 func (m *inflight) readJournal(ctx context.Context) (*suspicion, result.Result) {
-	identity := m.identityWithoutUserCode()
-	if !m.needsUserCode() {
-		return m.readUnlessSettled(ctx, identity)
+	own := m.in.identity.WithoutUserCode(&m.Item)
+	if !m.in.identity.NeedsUserCode(&m.Item) {
+		return m.readUnlessSettled(ctx, own)
 	}
 
 	// Without a position, other messages with the same body have the same surrogate.
-	id := surrogateID(m.Message)
+	id := identity.Surrogate(m.Message)
 	if m.Message.Origin.Position == "" && m.in.cfg.ID != nil {
 		return m.readMarks(ctx, id)
 	}
 
 	// A dead letter ends the marks of its message. But if the message comes again, Config.ID would run again
 	// before the claim finds that letter. So the letter stands for the marks.
-	switch isDead, res := m.in.runner.HasCrashedUnidentified(ctx, identity.ID); {
+	switch isDead, res := m.in.runner.HasCrashedUnidentified(ctx, own.ID); {
 	case res.Stops():
 		return nil, res
 	case isDead:
@@ -123,9 +118,9 @@ func (m *inflight) readJournal(ctx context.Context) (*suspicion, result.Result) 
 }
 
 // readUnlessSettled is [inflight.readJournal] for a message whose identity is known.
-func (m *inflight) readUnlessSettled(ctx context.Context, identity attempt.Identity) (*suspicion, result.Result) {
+func (m *inflight) readUnlessSettled(ctx context.Context, known attempt.Identity) (*suspicion, result.Result) {
 	item := m.Item
-	item.Identity = identity
+	item.Identity = known
 
 	// A duplicate needs no journal. The result is dropped, because a later step answers the duplicate.
 	if m.findDuplicate(ctx, &item).Stops() {

@@ -8,11 +8,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/identity"
 	"github.com/semel-go/semel/inbox/internal/lanes"
 	"github.com/semel-go/semel/inbox/internal/lines"
 	"github.com/semel-go/semel/inbox/internal/policy"
@@ -119,10 +122,10 @@ type span struct {
 	endHandle func(handler.Outcome, error)
 }
 
-// newInflight prepares a message that has just arrived. It applies [Config.Key]. Before that, formOf chooses
+// newInflight prepares a message that has just arrived. It applies [Config.Key]. Before that, Form chooses
 // whether a CloudEvent is handled with or without its envelope.
 func (in *Inbox) newInflight(msg *handler.Message, caller policy.Caller) *inflight {
-	msg, err := in.cfg.withKey(in.cfg.formOf(msg))
+	msg, err := in.cfg.withKey(in.identity.Form(msg))
 	m := in.keyedInflight(msg, caller)
 	m.keyErr = err
 	return m
@@ -132,7 +135,7 @@ func (in *Inbox) newInflight(msg *handler.Message, caller policy.Caller) *inflig
 func (in *Inbox) keyedInflight(msg *handler.Message, caller policy.Caller) *inflight {
 	m := &inflight{in: in, caller: caller, earlierOutage: in.intake.database.Outage()}
 	m.Item = attempt.Item{
-		Message:   withUsableID(msg),
+		Message:   identity.WithUsableID(msg),
 		Ordered:   in.cfg.Ordering != PerKey && len(msg.Key) > 0,
 		ReadFirst: caller == policy.Store, // look for a record first, because a claim would wait for a running copy
 		Plan:      &m.history.Plan,
@@ -169,9 +172,9 @@ func mayBePurged(brokerTime time.Time) bool {
 // storedInflight prepares the message of a leased row. Letter is nil unless the row is a replay.
 func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *dlq.Letter, caller policy.Caller) *inflight {
 	if letter != nil {
-		msg = unwrapped(msg) // a dead letter may hold a CloudEvent that is still in its envelope
+		msg = identity.Unwrapped(msg) // a dead letter may hold a CloudEvent that is still in its envelope
 	}
-	m := in.keyedInflight(in.cfg.formOf(msg), caller) // the row has its place under the stored key
+	m := in.keyedInflight(in.identity.Form(msg), caller) // the row has its place under the stored key
 	m.Row, m.line.Row, m.Replay = row, row, letter
 	m.lease = in.queue.LeaseOf(row)
 	m.entry.Key = m.lane()
@@ -351,4 +354,43 @@ func yesOrNo(yes bool) policy.Answer {
 		return policy.Yes
 	}
 	return policy.No
+}
+
+// findIdentity sets the message's identity, and may run Config.ID and Config.Fingerprint for that.
+func (m *inflight) findIdentity(ctx context.Context) result.Result {
+	rules := &m.in.identity
+	if !rules.RunsUserCode(&m.Item) {
+		m.setIdentity(rules.WithoutUserCode(&m.Item))
+		return result.Result{}
+	}
+	names := identity.NewNames(m.Message)
+	res := m.Call(ctx, func(_ context.Context, _ pgx.Tx, msg *handler.Message) error { return rules.FindNames(msg, &names) }, nil, m.Message)
+	switch {
+	case ctx.Err() != nil:
+		return stopped(context.Cause(ctx))
+	case res.Kind == result.EngineFailed:
+		return res
+	case res.Abandoned: // the user's function is stuck and may still write to names, so they must not be read
+		m.setIdentity(rules.FromNames(&m.Item, identity.IDOnly(m.Message), res.Err))
+	default:
+		m.setIdentity(rules.FromNames(&m.Item, names, res.Err))
+	}
+	return result.Result{}
+}
+
+func (m *inflight) setIdentity(found attempt.Identity) {
+	m.Identity = found
+	if found.LacksID {
+		m.warnOfMissingID()
+	}
+}
+
+// runAnyway prepares a message that runs only because of [Config.Shadow], such as a duplicate.
+func (m *inflight) runAnyway(ctx context.Context, action policy.Action) {
+	if !m.overruled {
+		m.overruled = true
+		m.reportOverruled(ctx, action)
+	}
+	m.SentAt = time.Time{} // turns the check of the message's age off
+	m.Identity = identity.ForShadow(m.Message, m.Identity, action.Outcome, action.Err)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/internal/deadletters"
+	"github.com/semel-go/semel/inbox/internal/identity"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
@@ -45,7 +46,7 @@ func (s Store) Replay(ctx context.Context, db DB, id int64, by string) error {
 // replay is [Store.Replay], and also returns the id under which the message will be claimed.
 func (s Store) replay(ctx context.Context, db DB, id int64, by string) (claimed dedup.ID, err error) {
 	err = s.decide(ctx, db, id, "replay", func(ctx context.Context, letter *dlq.Letter) error {
-		claimed = replayID(letter)
+		claimed = identity.ReplayID(letter)
 		switch letter.State {
 		case dlq.Replaying: // queue the message again only if its row is missing
 			if waiting, err := s.waits(ctx, db, letter); waiting || err != nil {
@@ -77,7 +78,7 @@ func (s Store) IsReplaying(ctx context.Context, db DB, letter *dlq.Letter) (bool
 
 // waits reports whether the message of a dead letter is in the inbox.
 func (s Store) waits(ctx context.Context, db DB, letter *dlq.Letter) (bool, error) {
-	id := pgtype.UUID{Bytes: replayID(letter), Valid: true}
+	id := pgtype.UUID{Bytes: identity.ReplayID(letter), Valid: true}
 	return pgscan.One(ctx, db, pgx.RowTo[bool], s.tables().sql("is_waiting"), letter.ConsumerID, id)
 }
 
@@ -194,7 +195,7 @@ func (s Store) removeRecord(ctx context.Context, db DB, r *Record, by string) (l
 	// This letter is not stored. It only serves to derive two values, as for a real letter: the message's claim
 	// (entryOf), and for a mismatch the id under which it has arrived (reusedID).
 	letter := &dlq.Letter{ConsumerID: r.ConsumerID, MessageID: r.MessageID, Fingerprint: r.Fingerprint, Message: r.Message}
-	waiting := deadletters.Waiting{Claim: entryOf(letter), ReusedID: reusedID(letter), Key: r.Message.Key, Seq: r.Seq, Errors: r.Errors}
+	waiting := deadletters.Waiting{Claim: identity.EntryOf(letter), ReusedID: identity.ReusedID(letter), Key: r.Message.Key, Seq: r.Seq, Errors: r.Errors}
 	err = inDecisionTx(ctx, db, func(tx pgx.Tx) (err error) {
 		letterID, err = s.tables().decisions.Remove(ctx, tx, waiting, by, decisionLimits)
 		return err
@@ -206,7 +207,7 @@ func (s Store) removeRecord(ctx context.Context, db DB, r *Record, by string) (l
 }
 
 func toDecide(letter *dlq.Letter) deadletters.Letter {
-	return deadletters.Letter{ID: letter.ID, Claim: entryOf(letter), ReusedID: reusedID(letter), Key: letter.Message.Key}
+	return deadletters.Letter{ID: letter.ID, Claim: identity.EntryOf(letter), ReusedID: identity.ReusedID(letter), Key: letter.Message.Key}
 }
 
 // inDecisionTx runs f in a transaction, and translates the errors of package deadletters for

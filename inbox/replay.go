@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/jackc/pgx/v5/pgtype"
-
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/identity"
 	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
@@ -68,7 +66,7 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*inflight, error) {
 	case letter.ConsumerID != dedup.ConsumerID(in.consumer):
 		return nil, fmt.Errorf("%w: it belongs to consumer %q", ErrNoDeadLetter, letter.Consumer)
 	}
-	row := &stored.Row{Owner: stored.NewOwner(), ID: replayID(letter), Key: stored.KeyHash(letter.Message.Key), LetterID: letter.ID}
+	row := &stored.Row{Owner: stored.NewOwner(), ID: identity.ReplayID(letter), Key: stored.KeyHash(letter.Message.Key), LetterID: letter.ID}
 
 	// A row's first lease is usually short. This one has the full duration, because no poller renews it.
 	row.Terms = stored.Terms{First: in.cfg.Lease, Full: in.cfg.Lease}
@@ -99,33 +97,4 @@ func (in *Inbox) storeReplay(ctx context.Context, letter *dlq.Letter, row *store
 
 	// The empty argument is the operator's name, which Replay does not know.
 	return in.store.enqueue(ctx, conn, letter, "", row, in.cfg.Lease)
-}
-
-// replayID is the id under which a dead letter is claimed again. A mismatch is a message that arrived with
-// a known id but other content. It gets an id of its own, because the record of the known id belongs to the
-// other message.
-func replayID(letter *dlq.Letter) dedup.ID {
-	if letter.Reason != dlq.Mismatch {
-		return letter.MessageID
-	}
-	return attempt.MismatchID(letter.MessageID, *letter.Fingerprint) // a constraint ensures that a mismatch has one
-}
-
-// reusedID is the id under which a mismatch arrived. It is nil for other messages.
-func reusedID(letter *dlq.Letter) *dedup.ID {
-	if letter.Reason != dlq.Mismatch {
-		// It may still be a mismatch, which shadow mode has run under an id of its own.
-		return attempt.FindReusedID(letter.Message.ID, letter.MessageID, entryOf(letter).Fingerprint)
-	}
-	return new(dedup.ID(letter.MessageID))
-}
-
-// entryOf returns the record under which a dead letter is claimed again, without an outcome.
-func entryOf(letter *dlq.Letter) dedup.Entry {
-	e := dedup.Entry{ConsumerID: letter.ConsumerID, MessageID: replayID(letter)}
-	e.Text = textOf(letter.Message, e.MessageID)
-	if letter.Fingerprint != nil {
-		e.Fingerprint = pgtype.Int8{Int64: *letter.Fingerprint, Valid: true}
-	}
-	return e
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/identity"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/display"
@@ -43,7 +44,7 @@ func (m *inflight) report(ctx context.Context, res result.Result, a policy.Actio
 		// point to a common fault, so each message must count only once. In shadow mode each delivery of a
 		// copy gets a new ID, while lockedID keeps the original one. A message that has no id yet is counted
 		// under a hash of its position or content.
-		in.intake.stalled.count(in.counters.handled(), cmp.Or(m.lockedID, m.ID, surrogateID(m.Message)))
+		in.intake.stalled.count(in.counters.handled(), cmp.Or(m.lockedID, m.ID, identity.Surrogate(m.Message)))
 	}
 	if a.Stalled {
 		m.reportStall(ctx, res, a)
@@ -277,4 +278,41 @@ func (m *inflight) recordAction(ctx context.Context, a policy.Action) {
 	if a.Letter != nil {
 		m.in.activity.Died(ctx, m.subject(), m.Plan.Err, m.Replay != nil)
 	}
+}
+
+// loggedID returns the id for a log line: the producer's id, or else the claimed one.
+func (m *inflight) loggedID() string {
+	if m.Message.ID == "" && m.Known {
+		return m.ID.String()
+	}
+	return result.Printable(m.Message.ID)
+}
+
+// derivedID returns the readable result of Config.ID, for a message whose loggedID is only the hash of that
+// result. Otherwise it returns "". That includes a stored message, whose row lacks the text.
+func (m *inflight) derivedID() string {
+	if m.in.cfg.ID == nil || m.Message.ID != "" || !m.Text.Valid {
+		return ""
+	}
+	return result.Printable(m.Text.String)
+}
+
+// reportOverruled counts and logs a message that would not run without shadow mode.
+func (m *inflight) reportOverruled(ctx context.Context, action policy.Action) {
+	log, counter := m.log(), &m.in.counters.shadowRejected
+	if action.Outcome == handler.Duplicate {
+		counter = &m.in.counters.shadowDuplicates
+	} else if action.Err != nil {
+		log = log.With(slog.Any("error", action.Err))
+	}
+	counter.Add(1)
+	log.InfoContext(ctx, "shadow mode: message runs although it would be skipped", slog.String("would_be", action.Outcome.String()))
+}
+
+// warnOfMissingID warns once in a process of a message that is identified by its position.
+func (m *inflight) warnOfMissingID() {
+	m.in.logged.missingID.Do(func() {
+		m.in.log().Warn("messages without an id are identified by position: resent copies and mirrored topics count as new messages",
+			slog.String("topic", result.Printable(m.Message.Origin.Topic)))
+	})
 }

@@ -245,6 +245,9 @@ type Identity struct {
 	// Surrogate reports that the message has no usable id, so only its dead letter is claimed.
 	Surrogate bool
 
+	// LacksID reports that the producer has sent no id, so the message runs under its position.
+	LacksID bool
+
 	// Rejection, if set, is the reason why the message must not be handled or stored.
 	Rejection error
 

@@ -52,7 +52,7 @@ func plants() map[string]Plant {
 		"batch-with-changed-plan": {{"inbox/batch.go", " && m.mayShare()", " && m.Plan.Claim == nil"}},
 		"same-body-is-a-copy":     {{"inbox/internal/attempt/surrogate.go", `Position != ""`, `Position != "-"`}},
 		"release-shuffles":        {{"inbox/internal/stored/queries/release.sql", "attempts = 0", "false"}},
-		"shadow-under-random-id":  {{"inbox/shadow.go", "errors.Is(action.Err, result.ErrAmbiguousID)", "false"}},
+		"shadow-under-random-id":  {{"inbox/internal/identity/shadow.go", "errors.Is(cause, result.ErrAmbiguousID)", "false"}},
 		"missing-pause-resumes":   {{"inbox/internal/pause/pause.go", "if state.HasLost(w.known) {", "if false {"}},
 		"blind-while-paused":      {{"inbox/internal/losses/resend.go", "if w.witnesses.IsEmpty() {", "if w.witnesses.IsEmpty() || w.cfg.Monitor.Blocked() {"}},
 		"purge-forgets-mismatch": {

@@ -1,4 +1,4 @@
-package inbox
+package identity
 
 import (
 	"context"
@@ -10,10 +10,10 @@ import (
 	"github.com/semel-go/semel/internal/brokers/producers"
 )
 
-// withoutSpringQuotes removes the JSON quotes that Spring Kafka puts around header values, before next
+// WithoutSpringQuotes removes the JSON quotes that Spring Kafka puts around header values, before next
 // sees the message's fields. The rest of the inbox keeps the quotes, because ids and fingerprints are made
 // from the values as they arrived.
-func withoutSpringQuotes(next handler.Func) handler.Func {
+func WithoutSpringQuotes(next handler.Func) handler.Func {
 	return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if _, fromSpring := msg.Headers.First(producers.SpringMarker); !fromSpring {
 			return next(ctx, tx, msg)

@@ -1,61 +1,49 @@
-package inbox
+package identity
 
 import (
 	"bytes"
-	"slices"
+	"cmp"
 	"strings"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 )
 
-// Two kinds of headers need care when a message is identified (identify.go): an id header that occurs
-// several times with different values, and CloudEvents headers with "ce-" instead of "ce_".
+// A structured CloudEvent has its attributes in the payload, and a source unwraps it. A dashed event has
+// them in headers with the prefix "ce-". For both, Message.Envelope is the message as it arrived.
 
-// repeatedID reports whether the message's id comes from a header that occurs with different values. The id
-// has only the first value, so different messages may share it: see internal/attempt/repeated.go.
+// Form chooses the form in which the engine handles a CloudEvent. Other messages stay as they are.
 //
-// It returns the name of that header, and all values of the headers that form the id. For other messages
-// the name is empty.
-func repeatedID(msg *handler.Message) (header string, values [][]byte) {
-	// These are the sets of headers from which [handler.Message.ReadHeaders] makes an id.
-	for _, names := range [...][]string{
-		{handler.HeaderID},
-		{"ce_source", "ce_id"},
-		{"cloudEvents_source", "cloudEvents_id"},
-		{"cloudEvents:source", "cloudEvents:id"},
-		{"id"},
-	} {
-		i := slices.IndexFunc(names, func(name string) bool { return valuesDiffer(msg.Headers, name) })
-		if i < 0 {
-			continue
-		}
-		var firsts, all [][]byte
-		for _, name := range names {
-			given := slices.DeleteFunc(msg.Headers.All(name), func(value []byte) bool { return len(value) == 0 })
-			firsts = append(firsts, given[:min(len(given), 1)]...)
-			all = append(all, slices.CompactFunc(given, bytes.Equal)...) // a forwarder may repeat the last value
-		}
-		if string(bytes.Join(firsts, []byte(" "))) == msg.ID { // otherwise the id came from somewhere else
-			return names[i], all
-		}
+// A consumer needs no id from the event if it has Config.ID, or if it has BadIDPosition and the event has a
+// position. It then gets the event as it arrived, because its existing records and its code rely on that
+// form. Otherwise it gets the event with its attributes read.
+func (r *Rules) Form(msg *handler.Message) *handler.Message {
+	byPosition := r.PositionIfUnusable && msg.Origin.Position != ""
+	if r.ID != nil || byPosition {
+		return cmp.Or(msg.Envelope, msg)
 	}
-	return "", nil
+	return asDashedEvent(msg)
 }
 
-// valuesDiffer reports whether a header has two different values that are not empty.
-func valuesDiffer(headers handler.Headers, name string) bool {
-	var previous []byte
-	for _, h := range headers {
-		if h.Name != name || len(h.Value) == 0 {
-			continue
-		}
-		if previous != nil && !bytes.Equal(previous, h.Value) {
-			return true
-		}
-		previous = h.Value
+// formerID returns the surrogate under which release schema7 makes a structured CloudEvent a dead letter,
+// because that release does not unwrap it. It is zero for other messages.
+func formerID(msg *handler.Message) dedup.ID {
+	if msg.Envelope == nil || isDashedEvent(msg) {
+		return dedup.ID{}
 	}
-	return false
+	return Surrogate(&handler.Message{Origin: msg.Origin, Payload: msg.Envelope.Payload})
+}
+
+// Unwrapped returns the message of a dead letter as a source would deliver it. That changes only a
+// structured CloudEvent that is still in its envelope, as in the letters of release schema7.
+func Unwrapped(msg *handler.Message) *handler.Message {
+	event := *msg
+	event.ReadHeaders()
+	if event.Envelope == nil {
+		return msg
+	}
+	event.Key, event.Envelope = msg.Key, msg // its row has that key
+	return &event
 }
 
 // asDashedEvent reads a message without an id as a CloudEvent with the prefix "ce-", which Spring Cloud
