@@ -290,12 +290,12 @@ func (in *Inbox) runTransaction(ctx context.Context, items []*attempt.Item, resu
 		return
 	}
 	if len(items) > 1 {
-		in.counters.batches.Add(1)
-		in.counters.batched.Add(int64(len(items)))
+		in.reporter.counters.batches.Add(1)
+		in.reporter.counters.batched.Add(int64(len(items)))
 	}
 	undone := slices.IndexFunc(results, func(res result.Result) bool { return res.Kind == result.Undone })
 	if undone >= 0 {
-		in.counters.batchesUndone.Add(1)
+		in.reporter.counters.batchesUndone.Add(1)
 		in.log().DebugContext(ctx, "batch rolled back: its messages run alone", slog.Int("messages", len(items)), slog.Any("error", results[undone].Err))
 
 		// A member needs a prepare step, or its key waits in a line. That type or key joins no later

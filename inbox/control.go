@@ -34,8 +34,8 @@ func (in *Inbox) newHandle() controlled {
 		EndDrain:    sync.OnceFunc(func() { close(in.drainEnded) }),
 
 		AskRetention:    in.retention.Ask,
-		NoteWebhook:     in.noteWebhook,
-		RefusedWebhooks: in.noEffect.refusedWebhooks,
+		NoteWebhook:     in.reporter.noteWebhook,
+		RefusedWebhooks: in.reporter.noEffect.refusedWebhooks,
 		Gates:           in.cfg.Gates,
 		ReadPauseEvery:  in.intake.pause.ReadEvery,
 

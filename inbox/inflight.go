@@ -244,10 +244,10 @@ func (m *inflight) afterLastAttempt(ctx context.Context, outcome handler.Outcome
 		m.in.journal.CatchUp(ctx) // removes the crash marks that an outage has left
 	}
 	if m.Row == nil || outcome != handler.Stored { // a row was counted when it was inserted
-		m.countOutcome(ctx, outcome)
+		m.reportOutcome(ctx, outcome)
 	}
 	if m.caller != policy.Store {
-		m.in.observe(ctx, Event{Kind: Settled, Message: m.Message, Attempt: m.Failures.Attempts, Outcome: outcome, Took: took})
+		m.in.reporter.observe(ctx, Event{Kind: Settled, Message: m.Message, Attempt: m.Failures.Attempts, Outcome: outcome, Took: took})
 	}
 }
 
@@ -283,7 +283,7 @@ func (m *inflight) situation(ctx context.Context, res result.Result) policy.Situ
 	if res.Kind == result.Committed && len(m.history.FailedCalls) == 0 { // a healthy message needs no more facts
 		return s
 	}
-	s.Handled = m.in.counters.handled()
+	s.Handled = m.in.reporter.counters.handled()
 	s.StalledInARow = m.in.intake.stalled.count(s.Handled)
 	for _, call := range m.history.FailedCalls {
 		m.addBreaker(ctx, &s, call.Breaker)
@@ -316,7 +316,7 @@ func (m *inflight) addBreaker(ctx context.Context, s *policy.Situation, b *break
 // has the same name as b.
 func (m *inflight) lineOf(ctx context.Context, b *breaker.Breaker) string {
 	line, clashes := m.line.LineOf(b)
-	if clashes && m.in.logged.sameName.Due() {
+	if clashes && m.in.reporter.logged.sameName.Due() {
 		m.log().WarnContext(ctx, "two breakers have the same name, and share their metrics: add the host to the name",
 			slog.String("dependency", result.Printable(b.Name())), slog.String("line", line))
 	}
@@ -381,7 +381,7 @@ func (m *inflight) findIdentity(ctx context.Context) result.Result {
 func (m *inflight) setIdentity(found attempt.Identity) {
 	m.Identity = found
 	if found.LacksID {
-		m.warnOfMissingID()
+		m.in.reporter.warnOfMissingID(&m.Item)
 	}
 }
 
@@ -389,7 +389,7 @@ func (m *inflight) setIdentity(found attempt.Identity) {
 func (m *inflight) runAnyway(ctx context.Context, action policy.Action) {
 	if !m.overruled {
 		m.overruled = true
-		m.reportOverruled(ctx, action)
+		m.in.reporter.overruled(ctx, &m.Item, action)
 	}
 	m.SentAt = time.Time{} // turns the check of the message's age off
 	m.Identity = identity.ForShadow(m.Message, m.Identity, action.Outcome, action.Err)

@@ -36,14 +36,14 @@ func (r *run) interruptForStalls(ctx context.Context, cause error) {
 	if r.interruptions.byStall.Swap(true) {
 		return
 	}
-	in, began, handled := r.in, time.Now(), r.in.counters.handled()
+	in, began, handled := r.in, time.Now(), r.in.reporter.counters.handled()
 	in.intake.beginCause()
 	in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
 	r.helpers.Go(func() {
 		endRecord := in.activity.Pause(activity.Stalled, "", cause)
 		ended := in.intake.reportInterruption(ctx, cause, nil)
 		resume := in.intake.monitor.Interrupt(&r.source)
-		for in.counters.handled() == handled && time.Since(began) < in.policy.StallAge {
+		for in.reporter.counters.handled() == handled && time.Since(began) < in.policy.StallAge {
 			if !pace.Sleep(in.cfg.QuickMaxDelay, r.drain.ended) {
 				break
 			}

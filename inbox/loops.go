@@ -77,7 +77,7 @@ func (s rowSink) Dispatch()                        { s.run.in.dispatcher.Dispatc
 func (s rowSink) NoticeOutage(ctx context.Context) { s.run.in.intake.noticeOutage(ctx) }
 
 func (s rowSink) Taken(ctx context.Context, rows int) {
-	s.run.in.observe(ctx, Event{Kind: Taken, Messages: rows})
+	s.run.in.reporter.observe(ctx, Event{Kind: Taken, Messages: rows})
 }
 
 func (s rowSink) Enqueue(ctx context.Context, d *handler.Delivery, row *stored.Row, letter *dlq.Letter) error {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/tables/activity"
@@ -32,54 +33,54 @@ type noEffectWatch struct {
 
 // noteNoEffect records why a message had no effect, unless that is plainly intended, as for a type that a
 // [handler.Mux] routes to [handler.Skip].
-func (m *inflight) noteNoEffect(ctx context.Context, outcome handler.Outcome) {
+func (r *reporter) noteNoEffect(ctx context.Context, it *attempt.Item, outcome handler.Outcome) {
 	c := activity.Condition{Kind: activity.NoEffect}
 	switch {
-	case m.Replay != nil: // its operator sees the outcome
+	case it.Replay != nil: // its operator sees the outcome
 		return
-	case outcome == handler.Skipped && !m.Routing().ToSkip:
-		c = m.whySkipped()
-		m.logSkippedType(ctx)
+	case outcome == handler.Skipped && !it.Routing().ToSkip:
+		c = whySkipped(it)
+		r.logSkippedType(ctx, it)
 	case outcome == handler.Superseded:
 		c.Reason = "superseded by a higher version"
-	case outcome == handler.Mismatch && m.in.cfg.Mismatch == MismatchSkip:
+	case outcome == handler.Mismatch && r.cfg.Mismatch == MismatchSkip:
 		c.Reason = "dropped by MismatchSkip, because the id is recorded with another payload"
-	case outcome == handler.Duplicate && m.in.noEffect.reusesID(m.ID, m.Message):
+	case outcome == handler.Duplicate && r.noEffect.reusesID(it.ID, it.Message):
 		c.Reason = "taken for duplicates, because different messages have the same id"
 	default:
 		return
 	}
-	m.in.activity.Note(ctx, c, nil)
-	if c.Kind == activity.Untyped && m.in.logged.untyped.Due() {
-		m.log().ErrorContext(ctx, "message has no type: skipped")
+	r.activity.Note(ctx, c, nil)
+	if c.Kind == activity.Untyped && r.logged.untyped.Due() {
+		r.logOf(it).ErrorContext(ctx, "message has no type: skipped")
 	}
 }
 
 // logSkippedType logs each type that the fallback of a Mux skips. After a deploy is rolled back, it may
 // be a type that the consumer needs.
-func (m *inflight) logSkippedType(ctx context.Context) {
-	routing := m.Routing()
+func (r *reporter) logSkippedType(ctx context.Context, it *attempt.Item) {
+	routing := it.Routing()
 	if !routing.ToFallback || routing.Type == "" {
 		return
 	}
-	if kind, isFirst := m.in.logged.skippedTypes.First(routing.Type); isFirst {
-		m.in.log().WarnContext(ctx, "type has no route: its messages are skipped", slog.String("type", kind))
+	if kind, isFirst := r.logged.skippedTypes.First(routing.Type); isFirst {
+		r.log().WarnContext(ctx, "type has no route: its messages are skipped", slog.String("type", kind))
 	}
 }
 
 // whySkipped describes a skipped message for operators. Most skips are routine, which means that a healthy
 // consumer may have them all day. A message that reaches the fallback because it has no type is not.
-func (m *inflight) whySkipped() activity.Condition {
+func whySkipped(it *attempt.Item) activity.Condition {
 	c := activity.Condition{Kind: activity.NoEffect, Routine: true}
-	switch routing := m.Routing(); {
+	switch routing := it.Routing(); {
 	case routing.ToFallback && routing.Type != "":
 		c.Reason, c.Type = "skipped, because the Mux has no route for the type", routing.Type
-	case m.Message.Payload == nil: // a tombstone usually has no headers, and so no type
+	case it.Message.Payload == nil: // a tombstone usually has no headers, and so no type
 		c.Reason = "skipped tombstones"
 	case routing.ToFallback:
 		return activity.Condition{Kind: activity.Untyped, Reason: "skipped"}
 	default:
-		c.Reason, c.Type = "skipped by a middleware or a handler", m.Message.Type
+		c.Reason, c.Type = "skipped by a middleware or a handler", it.Message.Type
 	}
 	return c
 }
@@ -108,17 +109,17 @@ func (w *noEffectWatch) reusesID(id dedup.ID, msg *handler.Message) bool {
 
 // noteWebhook records how a webhook request has ended, for the alarms and the metrics. The webhook handler
 // calls it through [control.Inbox].
-func (in *Inbox) noteWebhook(ctx context.Context, w control.Webhook) {
+func (r *reporter) noteWebhook(ctx context.Context, w control.Webhook) {
 	c := activity.Condition{Kind: activity.NoEffect, Subject: w.Endpoint, Reason: w.Reason, Type: w.Type, Routine: w.Routine}
 	if w.RefusedWith != 0 {
 		c.Kind = activity.Refused
-		in.noEffect.countRefusal(w.RefusedWith)
+		r.noEffect.countRefusal(w.RefusedWith)
 	} else {
 		// Even a dropped event proves that the provider's requests are accepted. A condition without a reason
 		// stands for a success, and ends the endpoint's series of refusals.
-		in.activity.Note(ctx, activity.Condition{Kind: activity.Refused, Subject: w.Endpoint}, nil)
+		r.activity.Note(ctx, activity.Condition{Kind: activity.Refused, Subject: w.Endpoint}, nil)
 	}
-	in.activity.Note(ctx, c, nil) // if the request has produced a message, c has no reason and is a success too
+	r.activity.Note(ctx, c, nil) // if the request has produced a message, c has no reason and is a success too
 }
 
 func (w *noEffectWatch) countRefusal(status int) {

@@ -3,7 +3,6 @@ package inbox
 import (
 	"context"
 	"log/slog"
-	"runtime/debug"
 	"slices"
 	"time"
 
@@ -98,22 +97,6 @@ func (k EventKind) String() string {
 		return eventNames[k]
 	}
 	return "unknown"
-}
-
-// observe passes an event to [Config.Observer]. It recovers from a panic of the observer, which would leak
-// the connection of an open transaction.
-func (in *Inbox) observe(ctx context.Context, e Event) {
-	if in.cfg.Observer == nil {
-		return
-	}
-	defer func() {
-		if value := recover(); value != nil {
-			in.cfg.Logger.ErrorContext(ctx, "observer panicked", slog.String("consumer", in.consumer),
-				slog.String("event", e.Kind.String()), slog.Any("panic", value), slog.String("stack", string(debug.Stack())))
-		}
-	}()
-	e.Consumer = in.consumer
-	in.cfg.Observer.Observe(ctx, e)
 }
 
 // Observers returns an [Observer] that passes each event to all observers, in order. It

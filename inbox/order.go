@@ -7,10 +7,8 @@ import (
 	"log/slog"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/provider/twopass"
-	"github.com/semel-go/semel/internal/tables/activity"
 )
 
 // An ordering needs two things from outside: a source that keeps the order, and messages with keys.
@@ -49,7 +47,7 @@ func (m *inflight) withEntityCheck(ctx context.Context) context.Context {
 	in, group := m.in, msgrow.AsReceived(m.Message).Key
 	return twopass.WithEntityCheck(ctx, func(entity []byte) {
 		if bytes.Equal(entity, group) {
-			in.logged.groupAsEntity.Do(func() {
+			in.reporter.logged.groupAsEntity.Do(func() {
 				in.log().WarnContext(ctx, "a version guard takes the SQS group for its entity: messages of different keys supersede each other",
 					slog.String("todo", "set GuardConfig.Entity"))
 			})
@@ -83,33 +81,6 @@ func (in *Inbox) warnOfDisorder(ctx context.Context, src handler.Source) {
 	if err := ordered.KeepsOrder(); err != nil {
 		in.log().WarnContext(ctx, "the source keeps no order: messages of one key can overtake each other", slog.Any("error", err))
 	}
-}
-
-// noteKey records whether a processed message had a key, if the ordering needs one.
-func (m *inflight) noteKey(ctx context.Context) {
-	in := m.in
-	if in.cfg.Ordering == PerKey || m.Message.Origin.Transport == producers.Timer {
-		return
-	}
-
-	// allLack counts this message. It is true only once: when the first ManyKeyless messages have all had no key.
-	if in.logged.keys.allLack(m.Ordered, activity.ManyKeyless) {
-		in.log().WarnContext(ctx, "no message has a key: the ordering orders nothing", slog.String("ordering", in.cfg.Ordering.String()))
-	}
-
-	// Only Strict also reports missing keys to operators. A user may choose ViaInbox just to answer a source
-	// quickly, and then needs no keys.
-	if in.cfg.Ordering != Strict {
-		return
-	}
-
-	// A condition without a reason stands for a success, which ends a series of messages without a key.
-	// Routine says that a healthy consumer may also receive such messages all day.
-	c := activity.Condition{Kind: activity.Unordered}
-	if !m.Ordered {
-		c.Reason, c.Routine = activity.NoKey, true
-	}
-	in.activity.Note(ctx, c, nil)
 }
 
 // followsBacklog reports whether a webhook could overtake an earlier one of its key, which was stored during

@@ -79,7 +79,7 @@ func (in *Inbox) newRecorder(database *availability.Database) *activity.Recorder
 }
 
 func (in *Inbox) newIntake(database *availability.Database) *intake {
-	i := &intake{database: database, gates: in.cfg.Gates, activity: in.activity, log: in.log(), observe: in.observe}
+	i := &intake{database: database, gates: in.cfg.Gates, activity: in.activity, log: in.log(), observe: in.reporter.observe}
 	i.monitor = availability.New(availability.Config{
 		Dispatcher:   in.dispatcher,
 		Gates:        in.cfg.Gates,

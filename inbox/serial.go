@@ -114,7 +114,7 @@ var (
 // warnOfLostPlace warns that a serial consumer has stored a message, because later deliveries can
 // overtake it.
 func (m *inflight) warnOfLostPlace(ctx context.Context, cause error) {
-	if !m.keepsPlace() || !m.in.logged.lostPlace.Due() {
+	if !m.keepsPlace() || !m.in.reporter.logged.lostPlace.Due() {
 		return
 	}
 	m.log().WarnContext(ctx, "message of a serial consumer was stored: later ones can overtake it", slog.Any("cause", cause))

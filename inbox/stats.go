@@ -70,7 +70,7 @@ func (c *counters) handled() int64 {
 
 // Stats returns a snapshot. It is safe for concurrent use.
 func (in *Inbox) Stats() Stats {
-	c := &in.counters
+	c := &in.reporter.counters
 	running, waiting := in.dispatcher.Counts()
 	blockedKeys, blocked := in.blocked.snapshot()
 	paused, pausedBy := in.intake.paused()

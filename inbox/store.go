@@ -147,7 +147,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 	// A message whose outcome is still 0 was not settled by the shared transaction.
 	for i, m := range inflights {
 		if outcomes[i] != 0 {
-			m.countOutcome(m.Context, outcomes[i])
+			m.reportOutcome(m.Context, outcomes[i])
 			m.endSpan(outcomes[i], nil)
 			continue
 		}
@@ -195,7 +195,7 @@ func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, m *inflig
 	if outcome == handler.Stored {
 		m.warnOfLostPlace(ctx, errNearLimit)
 	}
-	r.in.observe(ctx, Event{Kind: Settled, Message: m.Message, Outcome: outcome, Took: time.Since(began)})
+	r.in.reporter.observe(ctx, Event{Kind: Settled, Message: m.Message, Outcome: outcome, Took: time.Since(began)})
 	d.Settled()
 	return true
 }

@@ -117,9 +117,9 @@ func (inv *invocation) guard() (res result.Result) {
 	inv.current.goroutines().do(inv.start)
 	res.Abandoned, res.Err = inv.wait(in.cfg.WatchdogGrace)
 	if res.Abandoned {
-		in.counters.stuck.Add(1)
+		in.reporter.counters.stuck.Add(1)
 		inv.current.log().ErrorContext(ctx, "handler is stuck: it ignores its cancelled context")
-		in.observe(context.WithoutCancel(ctx), Event{Kind: Stuck, Message: inv.current.Message, Err: res.Err})
+		in.reporter.observe(context.WithoutCancel(ctx), Event{Kind: Stuck, Message: inv.current.Message, Err: res.Err})
 	} else {
 		*inv = invocation{start: inv.start, done: inv.done}
 		in.invocations.Put(inv)
@@ -141,7 +141,7 @@ func (inv *invocation) run() {
 		abandoned := inv.abandoned
 		inv.mu.Unlock()
 		if abandoned {
-			inv.current.in.counters.stuck.Add(-1)
+			inv.current.in.reporter.counters.stuck.Add(-1)
 			inv.current.log().WarnContext(inv.ctx, "stuck handler returned")
 			return
 		}

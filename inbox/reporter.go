@@ -1,0 +1,243 @@
+package inbox
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/attempt"
+	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/pace"
+	"github.com/semel-go/semel/internal/tables/activity"
+)
+
+// reporter tells operators about messages. It writes to the log, the counters of [Stats], the [Observer], and
+// the activity: the tables that the console and semel show read. It changes no message, and decides nothing.
+// It is safe for concurrent use.
+type reporter struct {
+	consumer string
+	cfg      *Config
+	activity *activity.Recorder
+
+	counters counters
+	noEffect noEffectWatch
+	logged   logLimits
+}
+
+func (r *reporter) log() *slog.Logger { return r.cfg.Logger.With(slog.String("consumer", r.consumer)) }
+
+// logOf returns the logger for lines about one message.
+func (r *reporter) logOf(it *attempt.Item) *slog.Logger {
+	log := r.cfg.Logger.With(slog.String("consumer", r.consumer),
+		slog.String("message_id", loggedID(it)), slog.String("message_type", result.Printable(it.Message.Type)))
+	if id := r.derivedID(it); id != "" {
+		return log.With(slog.String("derived_id", id))
+	}
+	return log
+}
+
+// observe passes an event to [Config.Observer]. It recovers from a panic of the observer, which would leak
+// the connection of an open transaction.
+func (r *reporter) observe(ctx context.Context, e Event) {
+	if r.cfg.Observer == nil {
+		return
+	}
+	defer func() {
+		if value := recover(); value != nil {
+			r.cfg.Logger.ErrorContext(ctx, "observer panicked", slog.String("consumer", r.consumer),
+				slog.String("event", e.Kind.String()), slog.Any("panic", value), slog.String("stack", string(debug.Stack())))
+		}
+	}()
+	e.Consumer = r.consumer
+	r.cfg.Observer.Observe(ctx, e)
+}
+
+// countOutcome counts an outcome in the stats and in the activity.
+func (r *reporter) countOutcome(ctx context.Context, it *attempt.Item, outcome handler.Outcome) {
+	r.counters.outcomes[outcome].Add(1)
+	r.activity.Settled(ctx, subjectOf(it), outcome)
+	r.noteNoEffect(ctx, it, outcome)
+	if outcome == handler.Processed {
+		r.noteKey(ctx, it)
+		r.noteTxUse(ctx, it)
+	}
+}
+
+// countAction counts a failed attempt or a dead letter. In the activity, a first attempt that only asks for a
+// delay is not counted as a failure.
+func (r *reporter) countAction(ctx context.Context, it *attempt.Item, a policy.Action) {
+	if a.Failed {
+		r.counters.failedAttempts.Add(1)
+		record := r.activity.Failed
+		if _, asked := handler.RetryDelay(a.Err); asked && it.Failures.Attempts == 1 {
+			record = r.activity.AskedToWait
+		}
+		record(ctx, subjectOf(it), a.Err)
+	}
+	if a.Refunded > 0 { // a dependency's outage has turned out to explain this many earlier failures
+		r.counters.failedAttempts.Add(-int64(a.Refunded))
+	}
+	if a.Letter != nil {
+		r.activity.Died(ctx, subjectOf(it), it.Plan.Err, it.Replay != nil)
+	}
+}
+
+// note logs or counts the event that the policy has noted in an action.
+func (r *reporter) note(ctx context.Context, it *attempt.Item, a policy.Action) {
+	cause := slog.Any("error", a.Err)
+	switch a.Note {
+	case policy.AttemptFailed:
+		number, delay := slog.Int("attempt", it.Failures.Attempts), slog.Duration("retry_in", a.After)
+		switch a.Kind {
+		case policy.RetryHere:
+			r.logOf(it).WarnContext(ctx, "attempt failed", number, delay, cause)
+		case policy.RetryInPlace:
+			r.logOf(it).WarnContext(ctx, "attempt failed: all later messages wait for the next one",
+				number, delay, slog.Int("attempts_left", a.AttemptsLeft), failingFor(it), cause)
+		default:
+			r.logOf(it).WarnContext(ctx, "attempt failed: the message waits in the inbox for the next one",
+				number, delay, slog.Int("attempts_left", a.AttemptsLeft), failingFor(it), cause)
+		}
+		r.observe(ctx, Event{Kind: AttemptFailed, Message: it.Message, Attempt: it.Failures.Attempts, Err: a.Err, Delay: a.After})
+	case policy.Rerun:
+		r.counters.reruns.Add(1)
+	case policy.TooOld:
+		r.counters.tooOld.Add(1)
+	case policy.LeftToOthers:
+		r.logOf(it).WarnContext(ctx, "no handler here for this message of the inbox: left to other processes", cause)
+	case policy.InboxFull:
+		r.logOf(it).ErrorContext(ctx, "inbox is full: the message waits, and its source with it", cause)
+	case policy.HandlerCommitted: // the only trace, if the dead letter is never written
+		r.logOf(it).ErrorContext(ctx, "handler committed the engine's transaction")
+	case policy.Unrecordable:
+		r.logOf(it).ErrorContext(ctx, "message cannot be recorded although the database is available: it stays unacknowledged", cause)
+	case policy.CommonFault:
+		r.logOf(it).ErrorContext(ctx, "many messages in a row fail although the database is available", cause)
+	}
+}
+
+// deadLetter reports a committed dead letter.
+func (r *reporter) deadLetter(ctx context.Context, it *attempt.Item, letter *dlq.Letter) {
+	cause, id := it.Plan.Err, slog.Int64("dead_letter", letter.ID)
+	if letter.Reason == dlq.Mismatch {
+		cause = errors.New(letter.Errors[0])
+	}
+	r.logOf(it).ErrorContext(ctx, "message is dead: dead letter written",
+		id, slog.String("reason", string(letter.Reason)), slog.Int("attempts", it.Failures.Attempts), failingFor(it), slog.Any("error", cause))
+	r.observe(ctx, Event{Kind: DeadLettered, Message: it.Message, Attempt: it.Failures.Attempts, Reason: string(letter.Reason), Err: cause})
+	if notify := r.cfg.OnDeadLetter; notify != nil {
+		if err := recovered(func() { notify(ctx, letter) }); err != nil {
+			r.logOf(it).ErrorContext(ctx, "OnDeadLetter panicked: the dead letter stays written", id, slog.Any("error", err))
+		}
+	}
+}
+
+// overruled counts and logs a message that would not run without shadow mode.
+func (r *reporter) overruled(ctx context.Context, it *attempt.Item, action policy.Action) {
+	log, counter := r.logOf(it), &r.counters.shadowRejected
+	if action.Outcome == handler.Duplicate {
+		counter = &r.counters.shadowDuplicates
+	} else if action.Err != nil {
+		log = log.With(slog.Any("error", action.Err))
+	}
+	counter.Add(1)
+	log.InfoContext(ctx, "shadow mode: message runs although it would be skipped", slog.String("would_be", action.Outcome.String()))
+}
+
+// warnOfMissingID warns once in a process of a message that is identified by its position.
+func (r *reporter) warnOfMissingID(it *attempt.Item) {
+	r.logged.missingID.Do(func() {
+		r.log().Warn("messages without an id are identified by position: resent copies and mirrored topics count as new messages",
+			slog.String("topic", result.Printable(it.Message.Origin.Topic)))
+	})
+}
+
+// noteKey records whether a processed message had a key, if the ordering needs one.
+func (r *reporter) noteKey(ctx context.Context, it *attempt.Item) {
+	if r.cfg.Ordering == PerKey || it.Message.Origin.Transport == producers.Timer {
+		return
+	}
+
+	// allLack counts this message. It is true only once: when the first ManyKeyless messages have all had no key.
+	if r.logged.keys.allLack(it.Ordered, activity.ManyKeyless) {
+		r.log().WarnContext(ctx, "no message has a key: the ordering orders nothing", slog.String("ordering", r.cfg.Ordering.String()))
+	}
+
+	// Only Strict also reports missing keys to operators. A user may choose ViaInbox just to answer a source
+	// quickly, and then needs no keys.
+	if r.cfg.Ordering != Strict {
+		return
+	}
+
+	// A condition without a reason stands for a success, which ends a series of messages without a key.
+	// Routine says that a healthy consumer may also receive such messages all day.
+	c := activity.Condition{Kind: activity.Unordered}
+	if !it.Ordered {
+		c.Reason, c.Routine = activity.NoKey, true
+	}
+	r.activity.Note(ctx, c, nil)
+}
+
+// loggedID returns the id for a log line: the producer's id, or else the claimed one.
+func loggedID(it *attempt.Item) string {
+	if it.Message.ID == "" && it.Known {
+		return it.ID.String()
+	}
+	return result.Printable(it.Message.ID)
+}
+
+// derivedID returns the readable result of Config.ID, for a message whose loggedID is only the hash of that
+// result. Otherwise it returns "". That includes a stored message, whose row lacks the text.
+func (r *reporter) derivedID(it *attempt.Item) string {
+	if r.cfg.ID == nil || it.Message.ID != "" || !it.Text.Valid {
+		return ""
+	}
+	return result.Printable(it.Text.String)
+}
+
+func failingFor(it *attempt.Item) slog.Attr {
+	return slog.Duration("failing_for", it.Failures.Last.Sub(it.Failures.First).Round(time.Millisecond))
+}
+
+func subjectOf(it *attempt.Item) activity.Subject {
+	return activity.Subject{ID: it.ID, Message: it.Message, Attempt: it.Failures.Attempts}
+}
+
+// logLimits limits the log lines that every message could cause.
+type logLimits struct {
+	fullDisk, untyped, sameName pace.Throttle
+	hiddenDeadlock, lostPlace   pace.Throttle
+	missingID, groupAsEntity    sync.Once
+	skippedTypes                display.TypeLog
+
+	// keys watches for a message with a key, and txUses for one whose handler uses its transaction.
+	keys, txUses firstMessages
+}
+
+// firstMessages watches the first messages of a process for a property. It is safe for concurrent use.
+type firstMessages struct {
+	found   atomic.Bool
+	lacking atomic.Int64
+}
+
+// allLack counts a message. It reports true exactly once: at the n-th message, if none of them has had the
+// property.
+func (m *firstMessages) allLack(hasProperty bool, n int64) bool {
+	if m.found.Load() {
+		return false
+	}
+	if hasProperty {
+		m.found.Store(true)
+		return false
+	}
+	return m.lacking.Add(1) == n
+}
