@@ -220,7 +220,7 @@ func (m *inflight) joinBatch() bool {
 		m.owner.answerAndLeave(m, 0, err)
 		return false
 	}
-	ctx := m.beginSpan(m.Context)
+	ctx := m.begin(m.Context)
 	m.Context = ctx
 
 	// A result that Stops has already decided the attempt, so the remaining steps are skipped. Copies of a

@@ -8,6 +8,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/identity"
+	"github.com/semel-go/semel/inbox/internal/journal"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 )
@@ -21,8 +22,11 @@ import (
 // After the first crash, suspects run concurrently, because a Kafka consumer can leave thousands. After
 // the second, those with a crash mark run one at a time. After the third, the message is dead.
 
-// suspicion is the state of a suspect.
+// suspicion is the state of a suspect. It is nil for any other message.
 type suspicion struct {
+	journal *journal.Journal
+	log     func() *slog.Logger
+
 	// id names the message in the journal. Finding the real id may need user code, which may be the cause of
 	// the crash. Until that code has returned, id is a surrogate: a hash of the message's position or content.
 	id dedup.ID
@@ -34,15 +38,52 @@ type suspicion struct {
 	hasCrashMark bool
 }
 
-// hasCrashed reports whether another process has left a crash mark. s may be nil.
+// hasCrashed reports whether another process has left a crash mark.
 func (s *suspicion) hasCrashed() bool { return s != nil && s.crashes > 0 }
 
-// rejection returns the error for the dead letter, if the message has crashed too many processes. s may be nil.
+// rejection returns the error for the dead letter, if the message has crashed too many processes.
 func (s *suspicion) rejection() error {
 	if s == nil || s.crashes+1 < policy.MaxCrashes { // the first death left no crash mark
 		return nil
 	}
 	return fmt.Errorf("%w: it was in progress during %d crashes, the last time alone", result.ErrCrashed, s.crashes+1)
+}
+
+// underCrashMark runs f, for a suspect under a crash mark. A waiting message has none, because it cannot
+// have crashed the process.
+func (s *suspicion) underCrashMark(ctx context.Context, f func() result.Result) result.Result {
+	if s == nil || s.hasCrashMark {
+		return f()
+	}
+	if err := s.journal.Begin(ctx, s.id); err != nil {
+		return result.Failure(ctx, result.EngineFailed, err)
+	}
+	s.hasCrashMark = true
+	res := f()
+	s.hasCrashMark = false
+	if err := s.journal.End(ctx, s.id); err != nil {
+		s.log().WarnContext(ctx, "end of an attempt is not journaled yet", slog.Any("error", err))
+	}
+	return res
+}
+
+// survived follows the last attempt of a message that the process has survived.
+//
+// A message that joins a line keeps its marks, because a run that a breaker has cut short does not prove it
+// harmless. But marks under another id than that of its row are removed.
+func (s *suspicion) survived(ctx context.Context, it *attempt.Item) {
+	if s != nil && (it.Plan.Place == nil || s.id != it.ID) {
+		s.forgetCrashes(ctx)
+	}
+}
+
+func (s *suspicion) forgetCrashes(ctx context.Context) {
+	if !s.hasCrashed() {
+		return
+	}
+	if err := s.journal.Forget(ctx, s.id); err != nil {
+		s.log().WarnContext(ctx, "journal mark not removed: it may later count as a crash", slog.Any("error", err))
+	}
 }
 
 // isSuspect reports whether user code must run under a crash mark.
@@ -64,7 +105,11 @@ func (m *inflight) identify(ctx context.Context) (res result.Result) {
 	if m.Known {
 		return res
 	}
-	if m.suspect == nil && m.isSuspect() && m.needsJournal() {
+
+	// Store runs no handler, only Config.ID and Config.Fingerprint. StoreTx cannot commit a mark, because it may
+	// have no second connection.
+	usesJournal := m.caller != policy.Store || m.in.identity.NeedsUserCode(&m.Item) && m.CallersTx == nil
+	if m.suspect == nil && m.isSuspect() && usesJournal {
 		m.suspect, res = m.readJournal(ctx)
 		if res.Stops() {
 			return res
@@ -75,7 +120,7 @@ func (m *inflight) identify(ctx context.Context) (res result.Result) {
 		m.Rejection = err
 		return res
 	}
-	res = m.isolated(ctx, m.in.identity.RunsUserCode(&m.Item), func() result.Result { return m.findIdentity(ctx) })
+	res = m.aloneIfCrashed(ctx, m.in.identity.RunsUserCode(&m.Item), func() result.Result { return m.findIdentity(ctx) })
 	if res.Stops() || m.suspect == nil || m.suspect.id == m.ID {
 		return res
 	}
@@ -84,12 +129,6 @@ func (m *inflight) identify(ctx context.Context) (res result.Result) {
 		m.Identity = attempt.Identity{} // the next attempt must read the journal before the handler runs
 	}
 	return res
-}
-
-// needsJournal reports whether the caller can run user code under a crash mark. Store runs no handler, only
-// Config.ID and Config.Fingerprint. StoreTx cannot commit a mark, because it may have no second connection.
-func (m *inflight) needsJournal() bool {
-	return m.caller != policy.Store || m.in.identity.NeedsUserCode(&m.Item) && m.CallersTx == nil
 }
 
 // readJournal returns the message's record of crashes, and runs no user code. It returns nil after a failure,
@@ -112,7 +151,7 @@ func (m *inflight) readJournal(ctx context.Context) (*suspicion, result.Result) 
 	case res.Stops():
 		return nil, res
 	case isDead:
-		return &suspicion{id: id, crashes: policy.MaxCrashes - 1}, res
+		return &suspicion{journal: m.in.journal, log: m.log, id: id, crashes: policy.MaxCrashes - 1}, res
 	}
 	return m.readMarks(ctx, id)
 }
@@ -139,7 +178,7 @@ func (m *inflight) readMarks(ctx context.Context, id dedup.ID) (*suspicion, resu
 	if err != nil {
 		return nil, result.Failure(ctx, result.EngineFailed, err)
 	}
-	return &suspicion{id: id, crashes: crashes}, result.Result{}
+	return &suspicion{journal: m.in.journal, log: m.log, id: id, crashes: crashes}, result.Result{}
 }
 
 // suspectUnderRealID continues for a suspect that has survived Config.ID and Config.Fingerprint. The crashes of
@@ -155,7 +194,7 @@ func (m *inflight) suspectUnderRealID(ctx context.Context) result.Result {
 	if next != nil {
 		next.crashes = max(next.crashes, m.suspect.crashes)
 	}
-	m.forgetCrashes(ctx)
+	m.suspect.forgetCrashes(ctx)
 	m.suspect = next
 	if err := next.rejection(); err != nil {
 		m.Rejection = err
@@ -163,9 +202,9 @@ func (m *inflight) suspectUnderRealID(ctx context.Context) result.Result {
 	return res
 }
 
-// isolated runs f. If f runs user code for a suspect with a recorded crash, it first waits until no
+// aloneIfCrashed runs f. If f runs user code for a suspect with a recorded crash, it first waits until no
 // other such suspect runs in this process. So a further crash can be blamed on this message.
-func (m *inflight) isolated(ctx context.Context, userCode bool, f func() result.Result) result.Result {
+func (m *inflight) aloneIfCrashed(ctx context.Context, userCode bool, f func() result.Result) result.Result {
 	if m.suspect == nil || !userCode {
 		return f()
 	}
@@ -184,46 +223,8 @@ func (m *inflight) isolated(ctx context.Context, userCode bool, f func() result.
 
 	// Usually [inflight.Call] writes the crash mark just before the user code, on a second connection. If the
 	// pool has only one connection, the mark must be written now, before the transaction takes it.
-	return m.underCrashMark(ctx, m.in.pool.Config().MaxConns < 2, f)
-}
-
-// underCrashMark runs f, under a crash mark if that is needed. A waiting message has none,
-// because it cannot have crashed the process.
-func (m *inflight) underCrashMark(ctx context.Context, needed bool, f func() result.Result) result.Result {
-	if !needed || m.suspect.hasCrashMark {
-		return f()
+	if m.in.pool.Config().MaxConns < 2 {
+		return m.suspect.underCrashMark(ctx, f)
 	}
-	if err := m.in.journal.Begin(ctx, m.suspect.id); err != nil {
-		return result.Failure(ctx, result.EngineFailed, err)
-	}
-	m.suspect.hasCrashMark = true
-	res := f()
-	m.suspect.hasCrashMark = false
-	if err := m.in.journal.End(ctx, m.suspect.id); err != nil {
-		m.log().WarnContext(ctx, "end of an attempt is not journaled yet", slog.Any("error", err))
-	}
-	return res
-}
-
-// endSuspicion removes the marks of earlier crashes when a message has ended and the process has
-// survived. The marks stay if the message is not admitted: see [inflight.admit], the step before an attempt.
-//
-// A message that joins a line (Plan.Place) keeps its marks, because a run that a breaker has cut short does
-// not prove it harmless. But marks under another id than that of its row are removed.
-func (m *inflight) endSuspicion(ctx context.Context) {
-	if m.suspect == nil || m.Plan.Place != nil && m.suspect.id == m.ID {
-		return
-	}
-	if m.admitted {
-		m.forgetCrashes(ctx)
-	}
-}
-
-func (m *inflight) forgetCrashes(ctx context.Context) {
-	if !m.suspect.hasCrashed() {
-		return
-	}
-	if err := m.in.journal.Forget(ctx, m.suspect.id); err != nil {
-		m.log().WarnContext(ctx, "journal mark not removed: it may later count as a crash", slog.Any("error", err))
-	}
+	return f()
 }

@@ -69,7 +69,11 @@ type inflight struct {
 
 	// owner is set if the dispatcher starts the message in another goroutine.
 	owner owner
-	span  span
+
+	// began is the time at which the message got its first slot, the right to use a worker.
+	began time.Time
+
+	trace *trace
 
 	// keyErr is the panic of Config.Key. Without its key, the message must not be handled or stored.
 	keyErr error
@@ -108,20 +112,6 @@ type owner interface {
 	answerAndLeave(m *inflight, outcome handler.Outcome, err error)
 }
 
-// span is the time from a message's first slot to its outcome. A slot is the right to run, and stands for
-// one worker.
-type span struct {
-	began time.Time
-	end   func(handler.Outcome, error) // end is nil without a tracer, and after its call.
-
-	// group is the Kafka consumer group that delivered the message, for the tracer.
-	group string
-
-	// endHandle ends the tracer's StepHandle. A [handler.Prepared] runs twice, before and after its prepare
-	// function, and one step covers both passes. endHandle is set only between them.
-	endHandle func(handler.Outcome, error)
-}
-
 // newInflight prepares a message that has just arrived. It applies [Config.Key]. Before that, Form chooses
 // whether a CloudEvent is handled with or without its envelope.
 func (in *Inbox) newInflight(msg *handler.Message, caller policy.Caller) *inflight {
@@ -143,6 +133,9 @@ func (in *Inbox) keyedInflight(msg *handler.Message, caller policy.Caller) *infl
 		Hooks:     m,
 	}
 	m.entry.Value = m
+	if in.cfg.Tracer != nil {
+		m.trace = &trace{tracer: in.cfg.Tracer, reporter: &in.reporter, item: &m.Item}
+	}
 	m.line = lines.Member{Board: in.lines, Message: m.Message, FromSource: caller == policy.Source}
 	if len(msg.Key) > 0 {
 		// The lane is odd, because 0 means no lane and a serial consumer uses even numbers. Two keys with the
@@ -212,29 +205,21 @@ func (m *inflight) withRequests(ctx context.Context) context.Context {
 
 func inflightOf(e *lanes.Entry) *inflight { return e.Value.(*inflight) }
 
-// beginSpan starts the message's span and returns its context.
-func (m *inflight) beginSpan(ctx context.Context) context.Context {
-	if m.in.cfg.Tracer != nil {
-		ctx, m.span.end = m.traceMessage(ctx)
-	}
-	m.span.began = time.Now()
-	return m.withEntityCheck(ctx)
+// begin precedes the first attempt, and returns the context of all attempts.
+func (m *inflight) begin(ctx context.Context) context.Context {
+	ctx = m.trace.begin(ctx, m.run != nil)
+	m.began = time.Now()
+	return m.in.reporter.withEntityCheck(ctx, m.Message)
 }
 
-// endSpan tells the tracer the message's result. A second call does nothing.
-func (m *inflight) endSpan(outcome handler.Outcome, err error) {
-	if end := m.span.end; end != nil {
-		m.span.end = nil
-		end(outcome, err)
-	}
-}
-
-// afterLastAttempt releases the message's copies, counts its outcome and ends its span. After an
+// afterLastAttempt releases the message's copies, counts its outcome and ends its trace. After an
 // error the outcome is 0.
 func (m *inflight) afterLastAttempt(ctx context.Context, outcome handler.Outcome, err error) {
-	defer m.endSpan(outcome, err)
-	took := time.Since(m.span.began)
-	m.endSuspicion(ctx)
+	defer m.trace.end(outcome, err)
+	took := time.Since(m.began)
+	if m.admitted { // otherwise it has not run, and proves nothing
+		m.suspect.survived(ctx, &m.Item)
+	}
 	m.releaseCopies(outcome)
 	if outcome == 0 || m.CallersTx != nil { // the caller of StoreTx may still roll back
 		return

@@ -71,7 +71,7 @@ func (m *inflight) watchForLosses(ctx context.Context, res result.Result, a poli
 		return
 	}
 	if res.Kind == result.Committed { // after a commit in doubt, the record may be another copy's
-		m.witness(a.Outcome, m.span.began, res.Server)
+		m.witness(a.Outcome, m.began, res.Server)
 	}
 	m.in.losses.Meet(ctx, res.Server) // searches for lost commits if this server is new, or a search is due
 }

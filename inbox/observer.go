@@ -2,15 +2,10 @@ package inbox
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/attempt"
-	"github.com/semel-go/semel/internal/control"
 )
 
 // Observer receives the events of the engine, the code that handles the messages of an [Inbox]. Use it for
@@ -157,73 +152,3 @@ const (
 	// It is also the round trip that the [handler.Queued] handlers of a batch share.
 	StepBatch
 )
-
-// storedTraceKey is a context key. Its value points to the trace headers that a message gains if it is
-// stored. The module telemetry/otel sets them when StepDelivery or StepCall starts. The key is an alias of
-// an unnamed type, so that module can declare the identical key. Never change it.
-type storedTraceKey = struct{ SemelStoredTrace struct{} }
-
-// traceMessage starts the outermost step of a message.
-func (m *inflight) traceMessage(ctx context.Context) (context.Context, func(handler.Outcome, error)) {
-	ctx = control.WithGroup(ctx, m.span.group) // tells the tracer the Kafka consumer group
-	if m.Row != nil {
-		return m.startStep(ctx, StepStored, nil)
-	}
-	kind := StepCall
-	if m.run != nil {
-		kind = StepDelivery
-	}
-	return m.startStep(context.WithValue(ctx, storedTraceKey{}, &m.Trace), kind, nil)
-}
-
-// traceCall starts the step of a run of user code. Its arguments show which code that is: only a handler
-// or a batch function has a transaction. Of the others, only a prepare function runs after the message has
-// got its id, which m.admitted reports.
-func (m *inflight) traceCall(ctx context.Context, tx pgx.Tx) (context.Context, func(handler.Outcome, error)) {
-	cause := handler.CauseFrom(ctx)
-	switch batch := attempt.Collected(tx); {
-	case batch != nil:
-		return m.startStep(ctx, StepBatch, batch)
-	case tx != nil && m.span.endHandle != nil:
-		// The second pass of a handler.Prepared continues the step of the first, whose values ctx has already.
-		end := m.span.endHandle
-		m.span.endHandle = nil
-		return ctx, end
-	case tx != nil:
-		return m.startStep(ctx, StepHandle, []*handler.Cause{cause})
-	case m.admitted:
-		return m.startStep(ctx, StepPrepare, []*handler.Cause{cause})
-	}
-	return ctx, func(handler.Outcome, error) {} // Config.ID and Config.Fingerprint get no span
-}
-
-// endFirstPass ends the step of a [handler.Prepared] whose attempt had no second pass.
-func (m *inflight) endFirstPass(err error) {
-	if end := m.span.endHandle; end != nil {
-		m.span.endHandle = nil
-		end(0, err)
-	}
-}
-
-// startStep calls [Tracer.StartStep]. It recovers from panics of the tracer and of its end function, which
-// would leak the connection of an open transaction.
-func (m *inflight) startStep(ctx context.Context, kind StepKind, causes []*handler.Cause) (context.Context, func(handler.Outcome, error)) {
-	guard := func(f func()) {
-		if err := recovered(f); err != nil {
-			m.log().ErrorContext(ctx, "tracer panicked", slog.Any("panic", err.Value), slog.String("stack", string(err.Stack)))
-		}
-	}
-	var traced context.Context
-	var end func(handler.Outcome, error)
-	guard(func() {
-		traced, end = m.in.cfg.Tracer.StartStep(ctx, Step{Kind: kind, Consumer: m.in.consumer, Message: m.Message, Causes: causes})
-	})
-	if traced == nil {
-		traced = ctx
-	}
-	return traced, func(outcome handler.Outcome, err error) {
-		if end != nil {
-			guard(func() { end(outcome, err) })
-		}
-	}
-}

@@ -36,19 +36,19 @@ func (c *Config) withKey(msg *handler.Message) (*handler.Message, error) {
 // default entity is the key that the message arrived with, even if Config.Key gives another key. On SQS,
 // that can be the message group. EventBridge sends all events to one group, so unrelated orders would
 // supersede each other. The guard reports its entity to the context, which compares it with the group.
-func (m *inflight) withEntityCheck(ctx context.Context) context.Context {
+func (r *reporter) withEntityCheck(ctx context.Context, msg *handler.Message) context.Context {
 	// KeyHeaders is nil unless Config.Key has changed the key.
-	if m.Message.Origin.Transport != "sqs" || msgrow.KeyHeaders(m.Message) == nil {
+	if msg.Origin.Transport != "sqs" || msgrow.KeyHeaders(msg) == nil {
 		return ctx
 	}
-	if _, hasOwnKey := m.Message.Headers.First(handler.HeaderKey); hasOwnKey {
+	if _, hasOwnKey := msg.Headers.First(handler.HeaderKey); hasOwnKey {
 		return ctx
 	}
-	in, group := m.in, msgrow.AsReceived(m.Message).Key
+	group := msgrow.AsReceived(msg).Key
 	return twopass.WithEntityCheck(ctx, func(entity []byte) {
 		if bytes.Equal(entity, group) {
-			in.reporter.logged.groupAsEntity.Do(func() {
-				in.log().WarnContext(ctx, "a version guard takes the SQS group for its entity: messages of different keys supersede each other",
+			r.logged.groupAsEntity.Do(func() {
+				r.log().WarnContext(ctx, "a version guard takes the SQS group for its entity: messages of different keys supersede each other",
 					slog.String("todo", "set GuardConfig.Entity"))
 			})
 		}

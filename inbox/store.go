@@ -112,13 +112,13 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 	var items []*attempt.Item
 	defer func() {
 		for _, m := range inflights { // an error leaves some of them unfinished
-			m.endSpan(0, err)
+			m.trace.end(0, err)
 		}
 	}()
 	for _, msg := range msgs {
 		m := in.newInflight(msg, policy.Store)
 		inflights = append(inflights, m)
-		m.Context = m.beginSpan(ctx)
+		m.Context = m.begin(ctx)
 		res := m.identify(m.Context)
 		needsOwnTransaction := res.Stops() || cmp.Or(m.Rejection, m.keyErr) != nil || m.HasAliases() || in.cfg.Shadow
 		if needsOwnTransaction {
@@ -148,7 +148,7 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 	for i, m := range inflights {
 		if outcomes[i] != 0 {
 			m.reportOutcome(m.Context, outcomes[i])
-			m.endSpan(outcomes[i], nil)
+			m.trace.end(outcomes[i], nil)
 			continue
 		}
 		outcomes[i], err = m.attemptUntilSettled(m.Context, attemptAtOnce())

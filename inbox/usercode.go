@@ -30,21 +30,12 @@ var errNoReturn = errors.New("handler did not return")
 //
 // For a handler, tx is set. It is nil for a prepare step, and for Config.ID and Config.Fingerprint.
 func (m *inflight) Call(ctx context.Context, f handler.Func, tx pgx.Tx, msg *handler.Message) (res result.Result) {
-	if m.in.cfg.Tracer != nil {
-		var end func(handler.Outcome, error)
-		ctx, end = m.traceCall(ctx, tx)
-		defer func() {
-			// A handler.Prepared runs in two passes: the first only asks for its prepare step, and the second
-			// follows that step. Both share one span, so the span stays open after a successful first pass.
-			if !res.Stops() && attempt.IsFirstPass(tx) {
-				m.span.endHandle = end
-				return
-			}
-			end(0, res.Err) // a span of user code has no outcome
-		}()
+	if m.trace != nil {
+		var end endStep
+		ctx, end = m.trace.beginCall(ctx, tx, m.admitted)
+		defer func() { m.trace.endCall(end, tx, res) }()
 	}
-	// Only a suspect, a message that may have crashed a process before, needs a crash mark.
-	res = m.underCrashMark(ctx, m.suspect != nil, func() result.Result {
+	res = m.suspect.underCrashMark(ctx, func() result.Result {
 		timed, cancel := context.WithTimeoutCause(ctx, m.in.cfg.HandlerTimeout, ErrHandlerTimeout)
 		defer cancel()
 
@@ -162,9 +153,9 @@ func (inv *invocation) Call(ctx context.Context, it *attempt.Item, f handler.Fun
 		return result.Failure(ctx, result.HandlerFailed, context.Cause(ctx))
 	}
 	err := errNoReturn
-	if inv.current.in.cfg.Tracer != nil {
-		var end func(handler.Outcome, error)
-		ctx, end = inv.current.traceCall(ctx, tx)
+	if m := inv.current; m.trace != nil {
+		var end endStep
+		ctx, end = m.trace.beginCall(ctx, tx, m.admitted)
 		defer func() { end(0, err) }()
 	}
 	err = inv.runUserCode(ctx, f, tx, msg)
