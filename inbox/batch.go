@@ -2,17 +2,13 @@ package inbox
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/lanes"
 	"github.com/semel-go/semel/inbox/internal/policy"
@@ -23,8 +19,6 @@ import (
 // [Config.MaxBatch], the dispatcher gives one slot to several waiting messages of different keys.
 // They are the members of a batch, and make their first attempt in one transaction. If that is rolled
 // back ("undone"), each member continues alone.
-//
-// This file also has [Inbox.ProcessBatch], which queues many messages at once, with or without batches.
 
 const (
 	// maxBatch is the highest allowed [Config.MaxBatch].
@@ -34,158 +28,82 @@ const (
 	maxBatchedPayload = 256 << 10
 )
 
-// ErrNotStarted is the error of a message that [Inbox.ProcessBatch] did not start,
-// because an earlier message of the call is unsettled. It wraps that message's error.
-var ErrNotStarted = errors.New("an earlier message is unsettled")
+// batcher decides which messages may join a batch, and adapts the size of batches to their results. It is
+// safe for concurrent use.
+type batcher struct {
+	cfg        *Config
+	runner     *attempt.Runner
+	dispatcher *lanes.Dispatcher
+	reporter   *reporter
 
-// Result is the result of one message of [Inbox.ProcessBatch].
-type Result struct {
-	Outcome handler.Outcome
-	Err     error // nil: the caller may acknowledge the message
+	mu   sync.Mutex // guards size
+	size policy.BatchSize
 }
 
-// ProcessBatch is [Inbox.Process] for many messages, such as one poll of the caller's own
-// consumer. Messages of one key are handled in the order given. Others run concurrently,
-// and share transactions as [Config.MaxBatch] allows. With [Config.Serial], all run in the
-// order given. It is safe for concurrent use.
-//
-// It always returns a result for each message, and the first of their errors. With a nil
-// error the caller may acknowledge all messages. Otherwise it must wait, and repeat each
-// message with an error. No message overtakes an unsettled one of its key: it gets
-// [ErrNotStarted]. Once the database is found unavailable, the messages that still wait get
-// [ErrOutage] without an attempt.
-func (in *Inbox) ProcessBatch(ctx context.Context, msgs []*handler.Message) ([]Result, error) {
-	results := make([]Result, len(msgs))
-	err := in.accept(ctx, "handle", msgs...)
-	if err == nil {
-		err = in.intake.checkOpen(ctx)
+func newBatcher(cfg *Config, runner *attempt.Runner, dispatcher *lanes.Dispatcher, reporter *reporter) *batcher {
+	b := &batcher{
+		cfg: cfg, runner: runner, dispatcher: dispatcher, reporter: reporter,
+		size: policy.BatchSize{Size: cfg.MaxBatch, Max: cfg.MaxBatch},
 	}
-
-	// After an error no further chunk starts. rest has the results of the messages that have not started,
-	// and these get restErr.
-	rest, restErr := results, err
-	for chunk := range slices.Chunk(msgs, in.cfg.MaxInFlight) { // the chunks bound the number of goroutines
-		if err != nil {
-			break
-		}
-		if err = in.processChunk(ctx, chunk, rest[:len(chunk)]); err != nil {
-			restErr = fmt.Errorf("%w: %w", ErrNotStarted, err)
-		}
-		rest = rest[len(chunk):]
-	}
-	for i := range rest {
-		rest[i].Err = restErr
-	}
-	return results, err
+	dispatcher.SetGroupSize(cfg.MaxBatch)
+	runner.SetBatchLockTimeout(b.size.LockTimeout())
+	return b
 }
 
-// processChunk settles msgs and fills in their results. It returns the first of their errors.
-func (in *Inbox) processChunk(ctx context.Context, msgs []*handler.Message, results []Result) (err error) {
-	inflights := make([]*inflight, len(msgs))
-	for i, msg := range msgs {
-		inflights[i] = in.newInflight(msg, policy.Process)
-	}
-	for i, r := range in.submit(ctx, inflights...) {
-		results[i] = Result{r.Outcome, in.wrap("handle", msgs[i], r.Err)}
-		err = cmp.Or(err, results[i].Err)
-	}
-	return err
-}
-
-// submission tracks the messages of one call of Process or ProcessBatch. The dispatcher starts them in other
-// goroutines, while the caller waits in [Inbox.submit].
-type submission struct {
-	// unsettled maps the key of a lane to the first error among its messages. The later messages of that lane
-	// do not start, because they would overtake the one that the caller must repeat.
-	unsettled sync.Map
-
-	// open counts the messages without a result. The last one closes done.
-	open atomic.Int64
-	done chan struct{}
-}
-
-// submitted receives the result of one message of a submission. It is that message's [owner].
-type submitted struct {
-	Result
-	of *submission
-}
-
-// submit settles messages and returns their results in order. When ctx ends, it takes back the
-// messages that have not started, and waits for the others.
-func (in *Inbox) submit(ctx context.Context, inflights ...*inflight) []submitted {
-	s := &submission{done: make(chan struct{})}
-	s.open.Store(int64(len(inflights)))
-	owners, entries := make([]submitted, len(inflights)), make([]*lanes.Entry, len(inflights))
-	for i, m := range inflights {
-		owners[i].of, entries[i] = s, &m.entry
-		m.owner, m.Context = &owners[i], m.withRequests(ctx)
-		m.joinRead() // see duplicate_shortcut.go
-
-		// A message that may join a batch gets its id and fingerprint now. Otherwise the batch would occupy its
-		// slot while it hashes the payloads.
-		if m.entry.Shares && !m.in.identity.NeedsUserCode(&m.Item) {
-			m.setIdentity(m.in.identity.WithoutUserCode(&m.Item))
-		}
-	}
-	in.dispatcher.Submit(entries, startInSlot)
-	select {
-	case <-s.done:
-	case <-ctx.Done():
-		for _, e := range in.dispatcher.Recall(entries) {
-			inflightOf(e).owner.answerAndLeave(inflightOf(e), 0, context.Cause(ctx))
-		}
-		<-s.done
-	}
-	return owners
-}
-
-// checkBeforeStart keeps a message from overtaking an unsettled one of its key, and from starting in an outage or a pause.
-func (o *submitted) checkBeforeStart(m *inflight) error {
-	if m.Context.Err() != nil {
-		return context.Cause(m.Context)
-	}
-	if cause, ok := o.of.unsettled.Load(m.entry.Key); ok {
-		return fmt.Errorf("%w: %w", ErrNotStarted, cause.(error))
-	}
-	return m.mayStart(m.Context)
-}
-
-func (o *submitted) answerAndLeave(m *inflight, outcome handler.Outcome, err error) {
-	o.Result = Result{outcome, err}
-	if err != nil && m.entry.Key != 0 { // a message with the key 0 is in no lane, and has no order
-		o.of.unsettled.LoadOrStore(m.entry.Key, err)
-	}
-	m.in.dispatcher.Leave(&m.entry, nil)
-	if o.of.open.Add(-1) == 0 {
-		close(o.of.done)
-	}
-}
-
-// batchSize is the current size of batches, which all workers adapt together.
-type batchSize struct {
-	mu sync.Mutex // guards BatchSize
-	policy.BatchSize
-}
-
-// mayShare reports whether the message's first attempt may be part of a batch. Its plan and its
+// accepts reports whether the message's first attempt may be part of a batch. Its plan and its
 // history can change after its arrival, so [inflight.joinBatch] asks again.
-func (m *inflight) mayShare() bool {
+func (b *batcher) accepts(it *attempt.Item, isSuspect bool) bool {
 	// A prepare step runs outside the transaction, so a message that may need one cannot share a transaction.
-	usesBatches := m.in.cfg.MaxBatch > 1 && m.in.cfg.Prepare == nil
-	if !usesBatches || len(m.Message.Payload) > maxBatchedPayload || m.in.runner.MayAskForStep(m.Message.Type) {
+	usesBatches := b.cfg.MaxBatch > 1 && b.cfg.Prepare == nil
+	if !usesBatches || len(it.Message.Payload) > maxBatchedPayload || b.runner.MayAskForStep(it.Message.Type) {
 		return false
 	}
 	// A message that has failed before, or may have crashed a process, could undo the batch. A replay has
 	// failed before too. If the plan has a Claim, the next attempt must first check whether an earlier
 	// handler has committed that claim. [isNamedTimer] says why a timer with a name runs alone.
-	neverFailed := m.Failures.Attempts == 0 && m.Plan.Claim == nil && m.Replay == nil && !m.isSuspect()
-	return m.Plan.Work == result.Handle && neverFailed && !isNamedTimer(m.Message)
+	neverFailed := it.Failures.Attempts == 0 && it.Plan.Claim == nil && it.Replay == nil && !isSuspect
+	return it.Plan.Work == result.Handle && neverFailed && !isNamedTimer(it.Message)
 }
 
-// awaitsItsPoll reports whether a stored message waits for the other rows of the same poll, so that they
-// form a batch. With a codec it does not, because decoding each row may call a key service.
-func (m *inflight) awaitsItsPoll() bool {
-	return m.Row != nil && m.entry.Shares && m.in.cfg.Codec == nil
+// runTransaction makes the attempt of one message or of a batch, and sets results[i] for items[i]. Then it
+// adapts the size of later batches to the result.
+func (b *batcher) runTransaction(ctx context.Context, items []*attempt.Item, results []result.Result) {
+	began := time.Now()
+	b.runner.Run(ctx, items, results)
+	for i := range results {
+		results[i].Began = began
+	}
+	if b.cfg.MaxBatch == 1 {
+		return
+	}
+	if len(items) > 1 {
+		b.reporter.counters.batches.Add(1)
+		b.reporter.counters.batched.Add(int64(len(items)))
+	}
+	undone := slices.IndexFunc(results, func(res result.Result) bool { return res.Kind == result.Undone })
+	if undone >= 0 {
+		b.reporter.counters.batchesUndone.Add(1)
+		b.reporter.log().DebugContext(ctx, "batch rolled back: its messages run alone", slog.Int("messages", len(items)), slog.Any("error", results[undone].Err))
+
+		// A member needs a prepare step, or its key waits in a line. That type or key joins no later
+		// batch, so smaller batches would not help.
+		if cause := results[undone].Err; errors.Is(cause, result.ErrUnprepared) || errors.Is(cause, result.ErrMetLine) {
+			return
+		}
+	}
+
+	t := policy.Transaction{
+		Messages: len(items), Began: began, Ended: time.Now(),
+		Handlers: items[0].HandlerTime(), Started: items[0].HandlersStarted(), Undone: undone >= 0,
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	before := b.size.Size
+	b.size = b.size.After(t)
+	b.runner.SetBatchLockTimeout(b.size.LockTimeout())
+	if b.size.Size != before {
+		b.dispatcher.SetGroupSize(b.size.Size)
+	}
 }
 
 // settleAndAnswerBatch is [inflight.settleAndAnswer] for messages that share a slot. It makes their first attempt
@@ -206,7 +124,7 @@ func (in *Inbox) settleAndAnswerBatch(group []*lanes.Entry) {
 	for i, m := range batch {
 		items[i], m.batched = &m.Item, true
 	}
-	in.runTransaction(batch[0].Context, items, results)
+	in.batcher.runTransaction(batch[0].Context, items, results)
 	in.journal.CatchUp(batch[0].Context) // removes the crash marks that an outage has left
 	for i, m := range batch {
 		m.continueAlone(m.Context, results[i])
@@ -229,7 +147,7 @@ func (m *inflight) joinBatch() bool {
 	res := m.identify(ctx)
 	if !res.Stops() && m.copies().take(m.ID, m) == nil {
 		res = m.finishAdmission(ctx)
-		if !res.Stops() && m.mayShare() && !m.line.ForbidsBatch() {
+		if !res.Stops() && m.in.batcher.accepts(&m.Item, m.isSuspect()) && !m.line.ForbidsBatch() {
 			return true
 		}
 	}
@@ -276,46 +194,4 @@ func (m *inflight) leaveSharedSlot(ctx context.Context) error {
 		return nil
 	}
 	return m.rest(ctx, time.After(0), nil) // frees the slot, and at once queues for a new one
-}
-
-// runTransaction makes the attempt of one message or of a batch, and sets results[i] for items[i]. Then it
-// adapts the size of later batches to the result.
-func (in *Inbox) runTransaction(ctx context.Context, items []*attempt.Item, results []result.Result) {
-	began := time.Now()
-	in.runner.Run(ctx, items, results)
-	for i := range results {
-		results[i].Began = began
-	}
-	if in.cfg.MaxBatch == 1 {
-		return
-	}
-	if len(items) > 1 {
-		in.reporter.counters.batches.Add(1)
-		in.reporter.counters.batched.Add(int64(len(items)))
-	}
-	undone := slices.IndexFunc(results, func(res result.Result) bool { return res.Kind == result.Undone })
-	if undone >= 0 {
-		in.reporter.counters.batchesUndone.Add(1)
-		in.log().DebugContext(ctx, "batch rolled back: its messages run alone", slog.Int("messages", len(items)), slog.Any("error", results[undone].Err))
-
-		// A member needs a prepare step, or its key waits in a line. That type or key joins no later
-		// batch, so smaller batches would not help.
-		if cause := results[undone].Err; errors.Is(cause, result.ErrUnprepared) || errors.Is(cause, result.ErrMetLine) {
-			return
-		}
-	}
-
-	t := policy.Transaction{
-		Messages: len(items), Began: began, Ended: time.Now(),
-		Handlers: items[0].HandlerTime(), Started: items[0].HandlersStarted(), Undone: undone >= 0,
-	}
-	b := &in.batchSize
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	before := b.Size
-	b.BatchSize = b.After(t)
-	in.runner.SetBatchLockTimeout(b.LockTimeout())
-	if b.Size != before {
-		in.dispatcher.SetGroupSize(b.Size)
-	}
 }

@@ -162,7 +162,7 @@ func (m *inflight) readUnlessSettled(ctx context.Context, known attempt.Identity
 	item.Identity = known
 
 	// A duplicate needs no journal. The result is dropped, because a later step answers the duplicate.
-	if m.findDuplicate(ctx, &item).Stops() {
+	if m.in.shortcut.find(ctx, &item, &m.place, &m.entry).Stops() {
 		return nil, result.Result{}
 	}
 	settled, res := m.in.runner.Settled(ctx, &item)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/attempt"
-	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/inbox/internal/lanes"
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
@@ -48,6 +48,12 @@ type duplicateShortcut struct {
 	// taken counts the messages that needed no claim.
 	taken atomic.Int64
 
+	// isShadow and hasIDFunc report Config.Shadow and Config.ID.
+	isShadow, hasIDFunc bool
+
+	runner *attempt.Runner
+	log    *slog.Logger
+
 	// trustFor is trustReadFor, and always keeps the shortcut on. Tests change them before the first message.
 	trustFor time.Duration
 	always   bool
@@ -77,39 +83,37 @@ type readPlace struct {
 	missed bool
 }
 
-// mayTakeShortcut reports whether the message's first attempt would end as soon as its claim meets a matching record.
-func (m *inflight) mayTakeShortcut() bool {
+// applies reports whether the message's first attempt would end as soon as its claim meets a matching record.
+func (s *duplicateShortcut) applies(it *attempt.Item) bool {
 	// A stored message needs a transaction that removes its row. Plan.Claim is set if an earlier handler of this
 	// message may have executed COMMIT itself and then failed, so the record may be the message's own. Shadow
 	// mode runs the handler for duplicates too.
-	return m.Plan.Work == result.Handle && m.Row == nil && m.Plan.Claim == nil && !m.in.cfg.Shadow
+	return it.Plan.Work == result.Handle && it.Row == nil && it.Plan.Claim == nil && !s.isShadow
 }
 
-// joinRead adds the id of a message that has just arrived to the next read, while the shortcut is on.
-// With Config.ID, the id is known only once the message has a slot, so it joins in findDuplicate.
-func (m *inflight) joinRead() {
-	if s := &m.in.shortcut; s.isOn() && m.in.cfg.ID == nil && m.mayTakeShortcut() {
-		m.place = s.join(dedup.MessageID(m.Message.ID))
+// arrive adds the id of a message that has just arrived to the next read, while the shortcut is on.
+// With Config.ID, the id is known only once the message has a slot, so it joins in [duplicateShortcut.find].
+func (s *duplicateShortcut) arrive(it *attempt.Item, p *readPlace) {
+	if s.isOn() && !s.hasIDFunc && s.applies(it) {
+		*p = s.join(dedup.MessageID(it.Message.ID))
 	}
 }
 
-// findDuplicate stops the attempt if a read proves that the message is a duplicate. Otherwise it returns the
-// zero Result, which lets the attempt continue. The item is m.Item, or a copy of it that has the message's
-// identity.
-func (m *inflight) findDuplicate(ctx context.Context, it *attempt.Item) result.Result {
-	s, p := &m.in.shortcut, &m.place
-	if !m.mayTakeShortcut() || it.Rejection != nil {
+// find stops the attempt if a read proves that the message is a duplicate. Otherwise it returns the
+// zero Result, which lets the attempt continue.
+func (s *duplicateShortcut) find(ctx context.Context, it *attempt.Item, p *readPlace, e *lanes.Entry) result.Result {
+	if !s.applies(it) || it.Rejection != nil {
 		return result.Result{}
 	}
 	if p.read == nil || p.id != it.ID {
-		if !s.isOn() || m.entry.Group() != nil { // the members of a batch would read one after another
+		if !s.isOn() || e.Group() != nil { // the members of a batch would read one after another
 			return result.Result{}
 		}
 		*p = s.join(it.ID)
 	}
 	if !isClosed(p.read.done) && s.isWorthSending(p) {
-		if err := s.send(ctx, m.in.runner, p.read); err != nil {
-			m.in.log().DebugContext(ctx, "read of duplicates failed: its messages take the claim", slog.Any("error", err))
+		if err := s.send(ctx, p.read); err != nil {
+			s.log.DebugContext(ctx, "read of duplicates failed: its messages take the claim", slog.Any("error", err))
 		}
 	}
 	if !isClosed(p.read.done) {
@@ -123,19 +127,13 @@ func (m *inflight) findDuplicate(ctx context.Context, it *attempt.Item) result.R
 	return res
 }
 
-// noteDuplicate updates the recent share of duplicates. A duplicate that its read has missed does not
+// count updates the recent share of duplicates. A duplicate that its read has missed does not
 // count: if each copy follows its original at once, reads find nothing.
-func (m *inflight) noteDuplicate(res result.Result, a policy.Action) {
-	// A message counts once, when it has its outcome. Stored messages and those that Store writes to the inbox
-	// do not count, because they never take the shortcut.
-	if a.Kind != policy.Acknowledge || m.Row != nil || m.caller == policy.Store {
-		return
-	}
-	s := &m.in.shortcut
+func (s *duplicateShortcut) count(res result.Result, p *readPlace) {
 	switch share := s.share.Load(); {
 	case s.always:
 		s.share.Store(allDuplicates)
-	case res.Kind == result.Recorded && !res.Differs && !m.place.missed:
+	case res.Kind == result.Recorded && !res.Differs && !p.missed:
 		s.share.Store(share + (allDuplicates-share)/shareWindow)
 	case share > 0:
 		s.share.Store(share - share/shareWindow - 1) // without the -1, the integer division would never reach 0
@@ -173,7 +171,7 @@ func (s *duplicateShortcut) isWorthSending(p *readPlace) bool {
 // send waits for the reads before r, and sends r unless another member has. A failure turns the
 // shortcut off, so that the waiting reads do not run into the same timeout. The messages then take the
 // claim, which reports the database's failure if it persists.
-func (s *duplicateShortcut) send(ctx context.Context, runner *attempt.Runner, r *sharedRead) (err error) {
+func (s *duplicateShortcut) send(ctx context.Context, r *sharedRead) (err error) {
 	select {
 	case s.reading <- struct{}{}:
 		defer func() { <-s.reading }()
@@ -191,7 +189,7 @@ func (s *duplicateShortcut) send(ctx context.Context, runner *attempt.Runner, r 
 		s.next = nil
 	}
 	s.mu.Unlock()
-	r.records, err = runner.ReadRecords(ctx, r.ids)
+	r.records, err = s.runner.ReadRecords(ctx, r.ids)
 	r.ended = time.Now()
 	if err != nil {
 		s.share.Store(0)

@@ -14,7 +14,7 @@ import (
 )
 
 func taskWithoutDatabase() *inflight {
-	in := &Inbox{intake: &intake{database: &availability.Database{}}}
+	in := &Inbox{intake: &intake{database: &availability.Database{}}, batcher: &batcher{cfg: &Config{}}}
 	return in.newInflight(&handler.Message{ID: "evt_1"}, policy.Source)
 }
 
@@ -25,12 +25,12 @@ func TestShortcut_IdleAllocatesNothing(t *testing.T) { //nolint:paralleltest // 
 
 	allocs := testing.AllocsPerRun(1, func() {
 		for i := range 1000 {
-			m.joinRead()
-			res := m.findDuplicate(t.Context(), &m.Item)
+			m.in.shortcut.arrive(&m.Item, &m.place)
+			res := m.in.shortcut.find(t.Context(), &m.Item, &m.place, &m.entry)
 			if i%100 == 0 {
 				res.Kind = result.Recorded
 			}
-			m.noteDuplicate(res, policy.Action{Kind: policy.Acknowledge})
+			m.in.shortcut.count(res, &m.place)
 		}
 	})
 
@@ -47,7 +47,7 @@ func TestShortcut_MissedDuplicatesEndIt(t *testing.T) {
 	m.place.missed = true
 
 	for range 3 * shareWindow {
-		m.noteDuplicate(result.Result{Kind: result.Recorded}, policy.Action{Kind: policy.Acknowledge})
+		m.in.shortcut.count(result.Result{Kind: result.Recorded}, &m.place)
 	}
 
 	require.False(t, m.in.shortcut.isOn())
@@ -61,7 +61,7 @@ func TestShortcut_NoReadAfterAFailure(t *testing.T) {
 	s := &duplicateShortcut{reading: make(chan struct{}, 1)} // a failure leaves the share at 0
 	waiting := s.join(dedup.ID{}).read
 
-	require.NoError(t, s.send(t.Context(), nil, waiting))
+	require.NoError(t, s.send(t.Context(), waiting))
 
 	require.False(t, isClosed(waiting.done))
 }

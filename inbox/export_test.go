@@ -10,9 +10,9 @@ func BatchTime(in *Inbox, limit time.Duration) { in.runner.BatchTime = limit }
 
 // BatchSize returns the current size of batches.
 func BatchSize(in *Inbox) int {
-	in.batchSize.mu.Lock()
-	defer in.batchSize.mu.Unlock()
-	return in.batchSize.Size
+	in.batcher.mu.Lock()
+	defer in.batcher.mu.Unlock()
+	return in.batcher.size.Size
 }
 
 // TrustReadFor sets how long a shared read can prove a duplicate.

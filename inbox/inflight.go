@@ -95,7 +95,7 @@ type inflight struct {
 	batched bool
 
 	// place is set if the message takes part in a shared read: one query that looks up the records of many
-	// waiting messages, to find the duplicates among them. See duplicate_shortcut.go.
+	// waiting messages, to find the duplicates among them. See [duplicateShortcut].
 	place readPlace
 
 	// earlierOutage is the result of [availability.Database.Outage] when the message arrived. Each failed probe
@@ -152,7 +152,7 @@ func (in *Inbox) keyedInflight(msg *handler.Message, caller policy.Caller) *infl
 	if caller == policy.Store || in.cfg.Ordering == ViaInbox {
 		m.Plan.Work = result.Store
 	}
-	m.entry.Shares = m.mayShare() // the message may join a batch
+	m.entry.CanBatch = m.in.batcher.accepts(&m.Item, m.isSuspect())
 	return m
 }
 
@@ -181,12 +181,12 @@ func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *d
 	if row.Attempts > 0 {
 		m.history.Failures = result.Failures{Attempts: row.Attempts, First: first, Last: first, Tallies: row.Tallies}
 	}
-	m.entry.Shares = m.mayShare() && !m.line.ForbidsBatch()
+	m.entry.CanBatch = m.in.batcher.accepts(&m.Item, m.isSuspect()) && !m.line.ForbidsBatch()
 
 	// A message that leaves a line has waited already, and its provider's rate limit must not go
 	// unused. So it gets a slot before others, with two exceptions. A trial of an unavailable dependency will
 	// probably fail, and may hang. A batch needs the time in the queue to fill.
-	if row.InTurn && !row.IsTrial && !m.entry.Shares {
+	if row.InTurn && !row.IsTrial && !m.entry.CanBatch {
 		in.dispatcher.Prefer(&m.entry)
 	}
 	return m

@@ -9,9 +9,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/losses"
-	"github.com/semel-go/semel/inbox/internal/policy"
-	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/witness"
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/postgres/durable"
@@ -62,26 +61,12 @@ func publicLosses(open []lostcommits.Loss) []Loss {
 	return slices.Compact(all)
 }
 
-// watchForLosses runs before a message is acknowledged. So the first message that reaches a new database
-// server starts the search for lost commits there.
-func (m *inflight) watchForLosses(ctx context.Context, res result.Result, a policy.Action) {
-	// A message of StoreTx is left out. It is no witness, because the caller may still roll back. Nor may it
-	// start a search, which needs a connection, because such callers may hold the whole pool.
-	if a.Kind != policy.Acknowledge || m.CallersTx != nil {
-		return
-	}
-	if res.Kind == result.Committed { // after a commit in doubt, the record may be another copy's
-		m.witness(a.Outcome, m.began, res.Server)
-	}
-	m.in.losses.Meet(ctx, res.Server) // searches for lost commits if this server is new, or a search is due
-}
-
-// witness remembers an acknowledged message, if its record can reveal a loss.
+// sampleCommit remembers an acknowledged message, if its record can reveal a loss.
 // Its transaction began after began, and server has answered it.
-func (m *inflight) witness(outcome handler.Outcome, began time.Time, server durable.Server) {
+func (in *Inbox) sampleCommit(it *attempt.Item, outcome handler.Outcome, began time.Time, server durable.Server) {
 	// After a loss, a stored message is back in the inbox, and a Kafka source reads its messages again.
 	// OnlyOn is set for the messages of such a source.
-	comesAgain := m.Row != nil || !m.OnlyOn.Started.IsZero()
+	comesAgain := it.Row != nil || !it.OnlyOn.Started.IsZero()
 
 	// The record of a duplicate or a mismatch may be old enough for the next purge.
 	// StoreAll gives a mismatch the outcome 0.
@@ -92,12 +77,12 @@ func (m *inflight) witness(outcome handler.Outcome, began time.Time, server dura
 
 	// sent is the earliest known time of the message. It dates the span of messages to resend: see [Loss].
 	sent := began
-	for _, at := range [...]time.Time{m.Message.OccurredAt, m.Message.Origin.Time} {
+	for _, at := range [...]time.Time{it.Message.OccurredAt, it.Message.Origin.Time} {
 		if producers.PlausibleTime(at) && at.Before(sent) {
 			sent = at
 		}
 	}
-	m.in.losses.Witness(witness.Witness{ID: m.ID, Server: server, Began: began, Sent: sent})
+	in.losses.Witness(witness.Witness{ID: it.ID, Server: server, Began: began, Sent: sent})
 }
 
 var (

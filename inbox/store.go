@@ -134,11 +134,8 @@ func (in *Inbox) storeNext(ctx context.Context, msgs []*handler.Message, outcome
 		case result.Committed:
 			copy(outcomes, committed)
 			in.queue.Wake()
-
-			// To notice a loss after a failover, the inbox remembers some committed messages, its witnesses.
-			// If another server has answered than before, Meet looks for their records there.
 			for i, outcome := range committed {
-				inflights[i].witness(outcome, began, res.Server)
+				in.sampleCommit(items[i], outcome, began, res.Server)
 			}
 			in.losses.Meet(ctx, res.Server)
 		}

@@ -41,8 +41,8 @@ type Entry struct {
 	// engine sets it for stored messages.
 	Passes bool
 
-	// Shares lets the entry share its first slot, see [Dispatcher.SetGroupSize].
-	Shares bool
+	// CanBatch lets the entry share its first slot, see [Dispatcher.SetGroupSize].
+	CanBatch bool
 
 	// Dispatcher.mu guards the fields below.
 	state   state

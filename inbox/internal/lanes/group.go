@@ -66,10 +66,10 @@ func (d *Dispatcher) eachMember(head *Entry, visit func(*Entry)) {
 }
 
 // mayJoinGroup reports whether e may share the slot that it waits for. The engine must have allowed that
-// with [Entry.Shares]. The entry must not have run before, and it must not be a trial, which runs alone.
+// with [Entry.CanBatch]. The entry must not have run before, and it must not be a trial, which runs alone.
 func (e *Entry) mayJoinGroup() bool {
 	awaitsStart := e.start != nil && !e.started
-	return e.Shares && awaitsStart && e.trial == nil
+	return e.CanBatch && awaitsStart && e.trial == nil
 }
 
 // leaveGroup takes e out of its group, if it has one. It reports whether e was the last user of its slot.

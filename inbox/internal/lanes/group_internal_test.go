@@ -16,7 +16,7 @@ func (s *testBundle) release(list ...*Entry) {
 }
 
 func sharing() entries {
-	return entries{{Key: 1, Shares: true}, {Key: 2, Shares: true}, {Shares: true}, {Shares: true}}
+	return entries{{Key: 1, CanBatch: true}, {Key: 2, CanBatch: true}, {CanBatch: true}, {CanBatch: true}}
 }
 
 func TestGroup_Members(t *testing.T) {
@@ -30,7 +30,7 @@ func TestGroup_Members(t *testing.T) {
 		{name: "UpToTheSize", change: func(*testBundle, entries) {}, want: []int{0, 1, 2}},
 		{name: "OneOfAKey", change: func(_ *testBundle, e entries) { e[1].Key = 1 }, want: []int{0, 2, 3}},
 		{name: "OneIntake", change: func(s *testBundle, e entries) { e[2].Intake = s.other }, want: []int{0, 1, 3}},
-		{name: "NoOvertaking", change: func(_ *testBundle, e entries) { e[1].Shares = false }, want: []int{0}},
+		{name: "NoOvertaking", change: func(_ *testBundle, e entries) { e[1].CanBatch = false }, want: []int{0}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -124,12 +124,12 @@ func TestGroup_SearchIsBounded(t *testing.T) {
 	t.Parallel()
 
 	for between, want := range map[int]int{maxPassedOver: 2, maxPassedOver + 1: 1} {
-		s, queue := setup(1), entries{{Shares: true}}
+		s, queue := setup(1), entries{{CanBatch: true}}
 		for range between {
 			queue = append(queue, &Entry{Intake: s.other})
 		}
 
-		s.release(append(queue, &Entry{Shares: true})...)
+		s.release(append(queue, &Entry{CanBatch: true})...)
 
 		require.Len(t, s.started, want)
 	}

@@ -49,7 +49,7 @@ func plants() map[string]Plant {
 		"batch-without-guard":  {{"inbox/internal/attempt/queries/batch_guard.sql", "CURSOR WITH HOLD FOR", "CURSOR FOR"}},
 		"batch-func-not-run":   {{"inbox/internal/attempt/collect.go", "c == nil || c.called", "c == nil || !c.called"}},
 
-		"batch-with-changed-plan": {{"inbox/batch.go", " && m.mayShare()", " && m.Plan.Claim == nil"}},
+		"batch-with-changed-plan": {{"inbox/batch.go", " && m.in.batcher.accepts(&m.Item, m.isSuspect())", " && m.Plan.Claim == nil"}},
 		"same-body-is-a-copy":     {{"inbox/internal/attempt/surrogate.go", `Position != ""`, `Position != "-"`}},
 		"release-shuffles":        {{"inbox/internal/stored/queries/release.sql", "attempts = 0", "false"}},
 		"shadow-under-random-id":  {{"inbox/internal/identity/shadow.go", "errors.Is(cause, result.ErrAmbiguousID)", "false"}},
