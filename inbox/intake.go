@@ -24,18 +24,17 @@ var errLostCommits = errors.New("the database has lost commits")
 // concurrent use. An interruption is a time in which intake is paused, for one of these causes:
 //
 //	cause         stops        begins in               ends with
-//	database      all sources  reportOutage            a successful probe
-//	gate          all sources  reportOutage            its breaker's closing
+//	database      all sources  reportDatabase          a successful probe
+//	gate          all sources  reportGate              its breaker's closing
 //	operator      all sources  holdForOperator         a resume
 //	lost commits  one group    reportLoss              semel recover
 //	stalled       one source   run.interruptForStalls  a handled message, or some time
 //	too old       one source   run.halt                a restart
 //
-// A gate is a dependency that all messages need, and a group is a Kafka consumer group. intake_source.go
-// explains the last two causes.
+// A gate is a dependency that all messages need, and a group is a Kafka consumer group.
 //
 // The monitor pauses sources. It cannot pause a caller of Process, which asks [intake.checkOpen].
-// [Paused] and [Stats] report each interruption alike.
+// [intake.begin] reports each interruption alike.
 type intake struct {
 	database *availability.Database // database makes the probes: test writes that show whether it is available.
 	monitor  *availability.Monitor  // monitor waits for the end of each outage.
@@ -111,128 +110,149 @@ func (i *intake) noticeOutage(ctx context.Context) {
 	}
 }
 
-// reportOutage logs and records an outage. The monitor calls it when the outage begins, and calls the result
-// when its wait ends. The outage is of the database if o.Breaker is nil. Otherwise it is of a gate if
-// o.AffectsAll, or else of a dependency that delays only its own messages.
-func (i *intake) reportOutage(ctx context.Context, o availability.Outage) func(recovered bool) {
-	log, began := i.log, time.Now()
-	endRecord := i.recordOutage(o)
-	resumed := func(bool) {}
-	if o.Breaker != nil {
-		log, o.Err = log.With(slog.String("dependency", o.Breaker.Name())), gateError(o.Breaker)
+// interruption is the cause of a pause, and its lines in the log.
+type interruption struct {
+	kind  string           // kind is a cause of package activity, such as [activity.Database].
+	cause error            // cause is the Err of the event [Paused].
+	gate  *breaker.Breaker // gate is set if kind is [activity.Gate].
+
+	// logBegin and logRecovery may be nil. staysPaused reports that another cause still pauses a source.
+	logBegin    func()
+	logRecovery func(staysPaused bool)
+}
+
+// begin reports an interruption in all places: the activity, the log, [Stats] and the observer. The caller
+// stops the sources, and must call end. recovered is false if the wait has ended for another reason, such as
+// a shutdown.
+func (i *intake) begin(ctx context.Context, x interruption) (end func(recovered bool)) {
+	began := time.Now()
+	countsCause := x.kind != activity.Operator // [intake.holdForOperator] counts that one, even without a source
+	if countsCause {
+		i.causes.Add(1)
 	}
-	if o.AffectsAll {
-		i.beginCause()
+	var endRecord func()
+	resumed := Event{Kind: Resumed}
+	if x.gate != nil {
+		endRecord, resumed.Err = i.activity.PauseWithLatest(x.kind, x.gate.Name(), x.gate.Cause), x.cause
+	} else {
+		endRecord = i.activity.Pause(x.kind, "", x.cause)
 	}
-	switch {
-	case o.Breaker == nil:
-		log.ErrorContext(ctx, "database unavailable: intake paused", slog.Any("error", o.Err))
-		resumed = i.reportInterruption(ctx, o.Err, nil)
-	case o.AffectsAll:
-		log.ErrorContext(ctx, "dependency unavailable: intake paused", slog.Any("error", o.Err), slog.Any("seen_as", o.Breaker.Cause()))
-		resumed = i.reportInterruption(ctx, o.Err, o.Err)
-	default:
-		log.WarnContext(ctx, "dependency unavailable: its messages wait", slog.Any("seen_as", o.Breaker.Cause()))
+	if x.logBegin != nil {
+		x.logBegin()
 	}
+	if x.kind != activity.TooOld { // [Stats.Outages] is documented to count all causes except this one
+		i.outages.Add(1)
+	}
+	i.interruptions.Add(1)
+	i.observe(ctx, Event{Kind: Paused, Err: x.cause})
+
 	return func(recovered bool) {
-		staysPaused := false
-		if o.AffectsAll {
-			staysPaused = i.endCause()
-		}
-		switch after := slog.Duration("after", time.Since(began)); {
-		case !recovered: // the wait has ended for another reason, such as a shutdown
-		case staysPaused && o.Breaker == nil:
-			log.InfoContext(ctx, "database recovered: intake stays paused for another reason", after)
-		case staysPaused:
-			log.InfoContext(ctx, "dependency recovered: intake stays paused for another reason", after)
-		case o.Breaker == nil:
-			log.InfoContext(ctx, "database recovered: intake resumed", after)
-		case o.AffectsAll:
-			log.InfoContext(ctx, "dependency recovered: intake resumed", after)
-		default:
-			log.InfoContext(ctx, "dependency recovered: its messages resume", after)
+		staysPaused := countsCause && i.causes.Add(-1) > 0
+		if recovered && x.logRecovery != nil {
+			x.logRecovery(staysPaused)
 		}
 		endRecord()
-		resumed(recovered)
+		i.interruptions.Add(-1)
+		if recovered {
+			resumed.Took = time.Since(began)
+			i.observe(ctx, resumed)
+		}
 	}
 }
 
-func (i *intake) recordOutage(o availability.Outage) (end func()) {
+// reportOutage is the monitor's report of an outage. The monitor calls the result when its wait ends.
+func (i *intake) reportOutage(ctx context.Context, o availability.Outage) func(recovered bool) {
 	switch {
 	case o.Breaker == nil:
-		return i.activity.Pause(activity.Database, "", o.Err)
+		return i.reportDatabase(ctx, o.Err)
 	case o.AffectsAll:
-		return i.activity.PauseWithLatest(activity.Gate, o.Breaker.Name(), o.Breaker.Cause)
+		return i.reportGate(ctx, o.Breaker)
 	}
-	return i.activity.PauseWithLatest(activity.Dependency, o.Breaker.Name(), o.Breaker.Cause)
+	return i.reportDependency(ctx, o.Breaker)
 }
 
-// reportPause records an operator's pause. The monitor calls it as it calls [intake.reportOutage].
-func (i *intake) reportPause(ctx context.Context) func(lifted bool) {
-	endRecord := i.activity.Pause(activity.Operator, "", pause.ErrPaused)
-	ended := i.reportInterruption(ctx, pause.ErrPaused, nil)
-	return func(lifted bool) {
+func (i *intake) reportDatabase(ctx context.Context, cause error) func(recovered bool) {
+	began := time.Now()
+	return i.begin(ctx, interruption{
+		kind:     activity.Database,
+		cause:    cause,
+		logBegin: func() { i.log.ErrorContext(ctx, "database unavailable: intake paused", slog.Any("error", cause)) },
+		logRecovery: func(staysPaused bool) {
+			if after := slog.Duration("after", time.Since(began)); staysPaused {
+				i.log.InfoContext(ctx, "database recovered: intake stays paused for another reason", after)
+			} else {
+				i.log.InfoContext(ctx, "database recovered: intake resumed", after)
+			}
+		},
+	})
+}
+
+func (i *intake) reportGate(ctx context.Context, gate *breaker.Breaker) func(recovered bool) {
+	log, cause, began := i.log.With(slog.String("dependency", gate.Name())), gateError(gate), time.Now()
+	return i.begin(ctx, interruption{
+		kind:  activity.Gate,
+		cause: cause,
+		gate:  gate,
+		logBegin: func() {
+			log.ErrorContext(ctx, "dependency unavailable: intake paused", slog.Any("error", cause), slog.Any("seen_as", gate.Cause()))
+		},
+		logRecovery: func(staysPaused bool) {
+			if after := slog.Duration("after", time.Since(began)); staysPaused {
+				log.InfoContext(ctx, "dependency recovered: intake stays paused for another reason", after)
+			} else {
+				log.InfoContext(ctx, "dependency recovered: intake resumed", after)
+			}
+		},
+	})
+}
+
+// reportDependency reports an outage that delays only its own messages, and so is no interruption.
+func (i *intake) reportDependency(ctx context.Context, b *breaker.Breaker) func(recovered bool) {
+	log, began := i.log.With(slog.String("dependency", b.Name())), time.Now()
+	endRecord := i.activity.PauseWithLatest(activity.Dependency, b.Name(), b.Cause)
+	log.WarnContext(ctx, "dependency unavailable: its messages wait", slog.Any("seen_as", b.Cause()))
+	return func(recovered bool) {
+		if recovered {
+			log.InfoContext(ctx, "dependency recovered: its messages resume", slog.Duration("after", time.Since(began)))
+		}
 		endRecord()
-		ended(lifted)
 	}
+}
+
+// reportPause is the monitor's report of an operator's pause. The watcher of that pause logs it.
+func (i *intake) reportPause(ctx context.Context) func(lifted bool) {
+	return i.begin(ctx, interruption{kind: activity.Operator, cause: pause.ErrPaused})
 }
 
 // holdForOperator stops all sources when the watcher finds an operator's pause. The watcher calls lift after
 // the resume.
 func (i *intake) holdForOperator() (lift func() (staysPaused bool)) {
 	release := i.monitor.Pause()
-	i.beginCause()
+	i.causes.Add(1)
 	return func() bool {
 		release()
-		return i.endCause()
+		return i.causes.Add(-1) > 0
 	}
 }
 
 // reportLoss reports that the Kafka source of a group has stopped itself, and waits for a decision on lost commits.
 func (i *intake) reportLoss(ctx context.Context, l lostcommits.Loss) (end func(decided bool)) {
 	log := i.log.With(slog.String("group", l.Source))
-	i.beginCause()
-	cause := fmt.Errorf("%w since %s", errLostCommits, l.Since.UTC().Format(time.RFC3339))
+	x := interruption{
+		kind:     activity.LostCommits,
+		cause:    fmt.Errorf("%w since %s", errLostCommits, l.Since.UTC().Format(time.RFC3339)),
+		logBegin: func() { log.ErrorContext(ctx, "lost commits: intake paused; run semel recover") },
+		logRecovery: func(staysPaused bool) {
+			if staysPaused {
+				log.InfoContext(ctx, "lost commits are decided: intake stays paused for another reason")
+			} else {
+				log.InfoContext(ctx, "lost commits are decided: intake resumed")
+			}
+		},
+	}
 	if l.NewTopicID {
-		cause = fmt.Errorf("topic %q has a new id, and may have been recreated", l.Gap.Topic)
-		log.ErrorContext(ctx, "new topic id: intake paused; run semel recover")
-	} else {
-		log.ErrorContext(ctx, "lost commits: intake paused; run semel recover")
+		x.cause = fmt.Errorf("topic %q has a new id, and may have been recreated", l.Gap.Topic)
+		x.logBegin = func() { log.ErrorContext(ctx, "new topic id: intake paused; run semel recover") }
 	}
-	endRecord := i.activity.Pause(activity.LostCommits, "", cause)
-	ended := i.reportInterruption(context.WithoutCancel(ctx), cause, nil)
-	return func(decided bool) {
-		switch staysPaused := i.endCause(); {
-		case !decided:
-		case staysPaused:
-			log.InfoContext(ctx, "lost commits are decided: intake stays paused for another reason")
-		default:
-			log.InfoContext(ctx, "lost commits are decided: intake resumed")
-		}
-		endRecord()
-		ended(decided)
-	}
-}
-
-func (i *intake) beginCause() { i.causes.Add(1) }
-
-// endCause reports whether another cause still pauses a source of the consumer.
-func (i *intake) endCause() (staysPaused bool) { return i.causes.Add(-1) > 0 }
-
-// reportInterruption counts an interruption and sends the event [Paused]. The caller must call ended, which
-// sends [Resumed] after a recovery. The argument dependency is the Err of that event: the error of a gate,
-// or nil.
-func (i *intake) reportInterruption(ctx context.Context, cause, dependency error) (ended func(recovered bool)) {
-	began := time.Now()
-	if !errors.Is(cause, ErrTooOld) { // [Stats.Outages] is documented to count all causes except this one
-		i.outages.Add(1)
-	}
-	i.interruptions.Add(1)
-	i.observe(ctx, Event{Kind: Paused, Err: cause})
-	return func(recovered bool) {
-		i.interruptions.Add(-1)
-		if recovered {
-			i.observe(ctx, Event{Kind: Resumed, Err: dependency, Took: time.Since(began)})
-		}
-	}
+	return i.begin(context.WithoutCancel(ctx), x)
 }

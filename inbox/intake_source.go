@@ -37,20 +37,17 @@ func (r *run) interruptForStalls(ctx context.Context, cause error) {
 		return
 	}
 	in, began, handled := r.in, time.Now(), r.in.reporter.counters.handled()
-	in.intake.beginCause()
-	in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
+	end := in.intake.begin(ctx, interruption{kind: activity.Stalled, cause: cause, logBegin: func() {
+		in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
+	}})
 	r.helpers.Go(func() {
-		endRecord := in.activity.Pause(activity.Stalled, "", cause)
-		ended := in.intake.reportInterruption(ctx, cause, nil)
 		resume := in.intake.monitor.Interrupt(&r.source)
 		for in.reporter.counters.handled() == handled && time.Since(began) < in.policy.StallAge {
 			if !pace.Sleep(in.cfg.QuickMaxDelay, r.drain.ended) {
 				break
 			}
 		}
-		in.intake.endCause()
-		endRecord()
-		ended(!isClosed(r.drain.ended)) // sends the event Resumed, unless a shutdown has ended the pause
+		end(!isClosed(r.drain.ended))
 		resume()
 
 		// While byStall stays set, no new pause can begin. That gives new messages time to succeed, and so to
@@ -67,17 +64,14 @@ func (r *run) halt(ctx context.Context, cause error) {
 	if r.interruptions.halted.Swap(true) {
 		return
 	}
-	in.intake.beginCause()
-	in.log().ErrorContext(ctx, "too many expired messages in a row: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
-		slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
+	end := in.intake.begin(ctx, interruption{kind: activity.TooOld, cause: cause, logBegin: func() {
+		in.log().ErrorContext(ctx, "too many expired messages in a row: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
+			slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
+	}})
 	r.helpers.Go(func() {
-		defer in.intake.endCause()
-
-		// Each of these three lines begins its report or pause now, and defers the function that ends it.
-		// The argument false says that the source has not recovered, so no event Resumed is sent.
-		defer in.activity.Pause(activity.TooOld, "", cause)()
-		defer in.intake.reportInterruption(ctx, cause, nil)(false)
-		defer in.intake.monitor.Interrupt(&r.source)()
+		defer end(false)
+		resume := in.intake.monitor.Interrupt(&r.source)
+		defer resume()
 
 		// After Halt, the dispatcher lets no message of this source start another attempt. So a shutdown must
 		// not wait for these messages.
