@@ -37,14 +37,6 @@ func (in *Inbox) newHandle() controlled {
 		NoteWebhook:     in.reporter.noteWebhook,
 		RefusedWebhooks: in.reporter.noEffect.refusedWebhooks,
 		Gates:           in.cfg.Gates,
-		ReadPauseEvery:  in.intake.pause.ReadEvery,
-
-		PurgeEvery: in.retention.PurgeEvery,
-		Purge:      in.retention.Purge,
-		PurgeOnce:  in.retention.PurgeOnce,
-
-		ExpectDuplicates: in.shortcut.turnOn,
-		Shortcuts:        in.shortcut.taken.Load,
 	})
 }
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
@@ -26,11 +26,11 @@ import (
 
 // expectingDuplicates makes the inbox read before each claim.
 func expectingDuplicates(in *inbox.Inbox) *inbox.Inbox {
-	control.Of(in).ExpectDuplicates()
+	testhook.Of(in).ExpectDuplicates()
 	return in
 }
 
-func shortcuts(in *inbox.Inbox) int { return int(control.Of(in).Shortcuts()) }
+func shortcuts(in *inbox.Inbox) int { return int(testhook.Of(in).Shortcuts()) }
 
 // Two consumers get the same messages, and only one reads before it claims. A user cannot tell them apart.
 func TestShortcut_SameResults(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -98,7 +98,7 @@ func (b *testBundle) requireWholeEngine(t *testing.T, pool *pgxpool.Pool) {
 
 	b.InsertRecords(t, "shipping", "purged-", 10, "20 days")
 	b.MakePurgeDue(t)
-	control.Of(in).PurgeEvery(6*time.Hour, tick)
+	testhook.Of(in).PurgeEvery(6*time.Hour, tick)
 	queue := memory.NewQueue("payments")
 	require.NoError(t, errors.Join(queue.Publish(t.Context(), []*handler.Message{message("evt_3")})...))
 	ctx, cancel := context.WithCancel(t.Context())

@@ -62,25 +62,6 @@ type Inbox struct {
 	// APIs gives the metrics the request counts of the service's APIs with idempotency keys. It may be nil.
 	// Set it before the inbox is used.
 	APIs *APIs
-
-	// ReadPauseEvery sets how long the inbox relies on a read of the operator's pause. It is for
-	// tests that count statements. Call it before the inbox is used.
-	ReadPauseEvery func(time.Duration)
-
-	// PurgeEvery sets how often the inbox purges, and how often it checks whether a purge is due.
-	// It is for tests. Call it before the inbox is used.
-	PurgeEvery func(every, check time.Duration)
-
-	// Purge runs only the loop of purges, and PurgeOnce one purge, due or not. They are for tests.
-	Purge     func(context.Context)
-	PurgeOnce func(ctx context.Context, progress func(int64, float64)) (int64, error)
-
-	// ExpectDuplicates makes the inbox read before it claims, as if all recent messages were
-	// duplicates. It is for tests. Call it before the inbox is used.
-	ExpectDuplicates func()
-
-	// Shortcuts returns the number of duplicates that the inbox has recognised by a read, without a claim.
-	Shortcuts func() int64
 }
 
 // Relay holds the controls of a relay.

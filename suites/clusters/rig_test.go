@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/suites/clusters"
@@ -233,7 +233,7 @@ func (r *rig) total(of func(inbox.Stats) int64) (sum int64) {
 // shortcuts adds up the duplicates that a read has proved.
 func (r *rig) shortcuts() (sum int) {
 	for _, c := range r.consumers {
-		sum += int(control.Of(c.inbox).Shortcuts())
+		sum += int(testhook.Of(c.inbox).Shortcuts())
 	}
 	return sum
 }

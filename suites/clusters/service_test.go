@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/commitlog"
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/outbox/replication"
@@ -82,7 +82,7 @@ func (r *rig) startConsumerOn(d *database, from transport) *consumer {
 	in, err := inbox.New(pool, consumerName, handler.JSON(apply), config)
 	require.NoError(r.t, err)
 	if r.setup.copies {
-		control.Of(in).ExpectDuplicates()
+		testhook.Of(in).ExpectDuplicates()
 	}
 	c := &consumer{inbox: in, process: r.spawn(func(ctx context.Context) error {
 		defer pool.Close()

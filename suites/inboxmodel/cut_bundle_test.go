@@ -17,7 +17,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 )
@@ -66,7 +66,7 @@ func (b *cutBundle) open(t *testing.T, consumer string, cfg inbox.Config) {
 	t.Cleanup(b.pool.Close)
 	cfg.Activity = inbox.ActivityOff // so would its writes
 	b.in = b.InboxOn(t, b.pool, consumer, b.handle, cfg)
-	control.Of(b.in).ReadPauseEvery(24 * time.Hour) // and a read of the operator's pause
+	testhook.Of(b.in).ReadPauseEvery(24 * time.Hour) // and a read of the operator's pause
 }
 
 // Message types, which select the handler's result. The handler always writes

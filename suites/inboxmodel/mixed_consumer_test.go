@@ -24,7 +24,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/transports/memory"
 )
 
@@ -80,9 +80,9 @@ func (w *world) start(i int, settings features) (err error) {
 		return err
 	}
 	if w.History.Settings.has(shortcut) {
-		control.Of(c.Inbox).ExpectDuplicates()
+		testhook.Of(c.Inbox).ExpectDuplicates()
 	}
-	w.shortcuts = append(w.shortcuts, control.Of(c.Inbox).Shortcuts)
+	w.shortcuts = append(w.shortcuts, testhook.Of(c.Inbox).Shortcuts)
 	w.consumers[i], c.life = c, w.seen.begin(settings)
 	ways := slices.DeleteFunc(slices.Clone(loopWays), func(way feature) bool { return !settings.has(way) })
 	if len(ways) == 0 {

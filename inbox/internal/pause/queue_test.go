@@ -11,7 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -51,7 +51,7 @@ func TestPause_ReadHasItsOwnTimeout(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, inbox.Config{Activity: inbox.ActivityOff})
-	control.Of(in).ReadPauseEvery(0)
+	testhook.Of(in).ReadPauseEvery(0)
 
 	inboxkit.RequireOutcome(t, in, &handler.Message{ID: "evt_1"}, handler.Processed)
 

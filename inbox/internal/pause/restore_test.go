@@ -10,8 +10,8 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -90,7 +90,7 @@ func TestPause_IsWrittenBackAtShutdown(t *testing.T) {
 			b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{})
 			b.Pause(t)
 			in := b.Pausable(t, b.Pool, inboxkit.Effect, inbox.Config{})
-			control.Of(in).ReadPauseEvery(time.Hour)
+			testhook.Of(in).ReadPauseEvery(time.Hour)
 
 			if name == "Run" {
 				ctx, cancel := context.WithCancel(t.Context())

@@ -12,7 +12,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -30,7 +30,7 @@ func purging(t *testing.T, b *inboxkit.Bundle, pool *pgxpool.Pool, every time.Du
 	t.Helper()
 	cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
 	in := b.InboxOn(t, pool, "shipping", inboxkit.Effect, cfg)
-	control.Of(in).PurgeEvery(every, 20*time.Millisecond)
+	testhook.Of(in).PurgeEvery(every, 20*time.Millisecond)
 	return in
 }
 
@@ -164,7 +164,7 @@ func TestRun_KeepsForever(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), inboxkit.Deadline)
 	defer cancel()
 
-	control.Of(purging(t, b, b.Pool, time.Millisecond, &testkit.Log{}, inbox.Config{Retention: inbox.KeepForever})).Purge(ctx)
+	testhook.Of(purging(t, b, b.Pool, time.Millisecond, &testkit.Log{}, inbox.Config{Retention: inbox.KeepForever})).Purge(ctx)
 
 	require.NoError(t, ctx.Err(), "the purge loop returns immediately")
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -58,8 +58,8 @@ const Century = 100 * 365 * Day
 // Quiet postpones the first purge and the next read of the operator's pause. Now and
 // then they would fall into a test that counts statements or keeps old records.
 func Quiet(in *inbox.Inbox) {
-	control.Of(in).PurgeEvery(Century, Century)
-	control.Of(in).ReadPauseEvery(Century)
+	testhook.Of(in).PurgeEvery(Century, Century)
+	testhook.Of(in).ReadPauseEvery(Century)
 }
 
 // Inbox returns an inbox whose unset Config fields default to short delays.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit"
 )
 
@@ -19,7 +19,7 @@ import (
 func (b *Bundle) Pausable(t *testing.T, pool *pgxpool.Pool, h handler.Func, cfg inbox.Config) *inbox.Inbox {
 	t.Helper()
 	in := b.InboxOn(t, pool, "shipping", h, cfg)
-	control.Of(in).ReadPauseEvery(10 * time.Millisecond)
+	testhook.Of(in).ReadPauseEvery(10 * time.Millisecond)
 	require.NoError(t, in.Ready(t.Context()))
 	return in
 }

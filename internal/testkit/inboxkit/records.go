@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testhook"
 )
 
 // Day is the unit of retentions.
@@ -54,5 +54,5 @@ func (b *Bundle) PurgeRecords(t *testing.T) int {
 
 // PurgeOnce runs one purge, whether it is due or not.
 func PurgeOnce(ctx context.Context, in *inbox.Inbox) (int64, error) {
-	return control.Of(in).PurgeOnce(ctx, func(int64, float64) {})
+	return testhook.Of(in).PurgeOnce(ctx, func(int64, float64) {})
 }

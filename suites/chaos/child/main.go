@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/suites/chaos/wire"
 )
 
@@ -32,9 +32,9 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 	if err != nil {
 		return err
 	}
-	trap.shortcuts = control.Of(in).Shortcuts
+	trap.shortcuts = testhook.Of(in).Shortcuts
 	if rand.IntN(2) == 0 { // a child may be killed before it has met enough duplicates
-		control.Of(in).ExpectDuplicates()
+		testhook.Of(in).ExpectDuplicates()
 	}
 	src, err := source(setup)
 	if err != nil {
