@@ -125,7 +125,7 @@ func (in *Inbox) settleAndAnswerBatch(group []*lanes.Entry) {
 		items[i], m.batched = &m.Item, true
 	}
 	in.batcher.runTransaction(batch[0].Context, items, results)
-	in.journal.CatchUp(batch[0].Context) // removes the crash marks that an outage has left
+	in.journal.RemoveLeftoverMarks(batch[0].Context)
 	for i, m := range batch {
 		m.continueAlone(m.Context, results[i])
 	}

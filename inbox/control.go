@@ -45,7 +45,7 @@ func (in *Inbox) newHandle() controlled {
 // that needs no connection. Such a message later begins its transaction without waiting for the dispatcher,
 // so the runner must enforce the limit too.
 func (in *Inbox) limitTransactions(n int) {
-	in.dispatcher.LimitBusy(n)
+	in.dispatcher.LimitConnections(n)
 	in.runner.LimitTransactions(n)
 }
 

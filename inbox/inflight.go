@@ -226,7 +226,7 @@ func (m *inflight) afterLastAttempt(ctx context.Context, outcome handler.Outcome
 	}
 	m.line.End(outcome, m.Plan.Place)
 	if !m.batched { // settleAndAnswerBatch has done it for the whole batch
-		m.in.journal.CatchUp(ctx) // removes the crash marks that an outage has left
+		m.in.journal.RemoveLeftoverMarks(ctx)
 	}
 	if m.Row == nil || outcome != handler.Stored { // a row was counted when it was inserted
 		m.reportOutcome(ctx, outcome)

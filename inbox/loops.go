@@ -27,7 +27,7 @@ import (
 //	Queue.checkDates        readies misdated rows          every minute, or less often
 //	lines.Board.WatchKeys   checks the keys in lines       ten times a second, while keys wait in lines
 //	retention.Purge         deletes expired rows           every 6 hours, in one of the processes
-//	retention.CatchUp       records the settings           every StatementTimeout, if a write has failed
+//	retention.RetryWrite    records the settings           every StatementTimeout, if a write has failed
 //	scheduler.keepClockSet  repairs a schedule's timer     every minute
 //	losses.Run              checks for lost commits        every second
 //	Inbox.warnOfLeftTimers  warns of abandoned timers      every 15 seconds, at most 60 times
@@ -60,7 +60,7 @@ func (in *Inbox) runPoller(ctx context.Context, draining ObserverFunc) {
 		in.serve(ctx, p, draining, func(r *run) {
 			r.helpers.Go(func() { in.retention.Purge(ctx) })
 			r.helpers.Go(func() { in.lines.WatchKeys(ctx) })
-			r.helpers.Go(func() { in.retention.CatchUp(ctx) })
+			r.helpers.Go(func() { in.retention.RetryWrite(ctx) })
 			r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
 			r.helpers.Go(func() { in.scheduler.keepClockSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity) })
 			r.helpers.Go(func() { in.warnOfLeftTimers(ctx) })

@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/losses"
-	"github.com/semel-go/semel/inbox/internal/witness"
+	"github.com/semel-go/semel/inbox/internal/sampling"
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/tables/buckets"
@@ -20,7 +20,7 @@ import (
 
 // A failover or a restore can remove commits whose messages are acknowledged already. This file connects
 // the engine to internal/losses, which detects that. For Kafka it compares offsets. For other sources it
-// remembers some acknowledged messages, the witnesses, and checks that their records still exist.
+// remembers some acknowledged messages, the samples, and checks that their records still exist.
 
 // Loss describes acknowledged messages whose commits a failover or a restore has removed.
 //
@@ -82,7 +82,7 @@ func (in *Inbox) sampleCommit(it *attempt.Item, outcome handler.Outcome, began t
 			sent = at
 		}
 	}
-	in.losses.Witness(witness.Witness{ID: it.ID, Server: server, Began: began, Sent: sent})
+	in.losses.Remember(sampling.Sample{ID: it.ID, Server: server, Began: began, Sent: sent})
 }
 
 var (

@@ -12,8 +12,8 @@ import (
 
 // This file shows lines. A line is the stored messages that wait for one circuit breaker, or for its rate limit.
 
-// printLines prints a table for each consumer that has lines.
-func printLines(w io.Writer, o *health.Overview) error {
+// printWaitsForBreakers prints a table for each consumer that has lines.
+func printWaitsForBreakers(w io.Writer, o *health.Overview) error {
 	for _, c := range o.Consumers {
 		shown := c.Lines.Oldest()
 		if len(shown) == 0 {

@@ -116,7 +116,7 @@ func printOverview(w io.Writer, o *health.Overview, jobs []repair.Job) error {
 			return err
 		}
 	}
-	for _, section := range []func(io.Writer, *health.Overview) error{printCauses, printConsumers, printLines, printBacklog} {
+	for _, section := range []func(io.Writer, *health.Overview) error{printCauses, printConsumers, printWaitsForBreakers, printBacklog} {
 		if err := section(w, o); err != nil {
 			return err
 		}

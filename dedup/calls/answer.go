@@ -143,9 +143,9 @@ func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone ou
 		t.outcome = t.awaitDeadline()
 		t.outcome.keepLease = true
 		t.lastError = reason.Error()
-	case l.ask(ctx, t): // the provider answered No
+	case l.confirmsNotDone(ctx, t):
 		t.outcome = ifNotDone
-	case t.outcome.state == Unknown: // ask has left the call to an operator, who needs both reasons
+	case t.outcome.state == Unknown: // the question has left the call to an operator, who needs both reasons
 		t.outcome = t.unknown(fmt.Errorf("%w; %w", reason, t.outcome.reason))
 	default: // the provider answered Yes, or the question failed; ask has set the outcome
 		t.lastError = reason.Error()

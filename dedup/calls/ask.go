@@ -9,9 +9,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// ask asks the provider, through [Options.WasItDone], whether the call was done. It reports whether the
-// answer was No. Otherwise it sets the outcome of the try, which is one invocation of [Ledger.Do].
-func (l *Ledger) ask(ctx context.Context, t *try) (notDone bool) {
+// confirmsNotDone asks [Options.WasItDone]. After any answer but No, it sets the outcome of t.
+func (l *Ledger) confirmsNotDone(ctx context.Context, t *try) bool {
 	l.trace(ctx, BeforeAsk, t.call)
 	askCtx, cancel := context.WithDeadlineCause(ctx, t.began.Add(t.opts.Timeout), ErrTimeout)
 	defer cancel()

@@ -157,7 +157,7 @@ func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 				return err
 			}
 		}
-		if l.ask(ctx, t) { // the provider answered No
+		if l.confirmsNotDone(ctx, t) {
 			return l.intendAndSend(ctx, t, call)
 		}
 	case wait:

@@ -97,19 +97,19 @@ func (w *world) restore(ctx context.Context, s step) error {
 	if err := errors.Join(w.awaitKnownPause(), w.judgeFalseLoss(ctx)); err != nil {
 		return err
 	}
-	witnessed := w.seen.witnessedSince(w.backup.sent)
+	sampled := w.seen.sampledSince(w.backup.sent)
 	if err := w.whileCutOff(ctx, func() error { return w.loadBackup(ctx) }); err != nil {
 		return err
 	}
 	if s.Do == restoreAndDeploy {
-		if err := w.judgeShutdown(ctx, witnessed); err != nil {
+		if err := w.judgeShutdown(ctx, sampled); err != nil {
 			return err
 		}
 		return w.followManual(ctx)
 	}
-	err := w.judgeReaction(ctx, witnessed)
+	err := w.judgeReaction(ctx, sampled)
 	for began := time.Now(); err != nil && time.Since(began) < stallTimeout; time.Sleep(tick) {
-		err = w.judgeReaction(ctx, witnessed)
+		err = w.judgeReaction(ctx, sampled)
 	}
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func (w *world) loadBackup(ctx context.Context) error {
 }
 
 // judgeShutdown stops all processes at once, which leaves them only their last checks.
-func (w *world) judgeShutdown(ctx context.Context, witnessed map[*life]string) error {
+func (w *world) judgeShutdown(ctx context.Context, sampled map[*life]string) error {
 	began := time.Now()
 	for _, c := range w.consumers {
 		c.cancel()
@@ -166,11 +166,11 @@ func (w *world) judgeShutdown(ctx context.Context, witnessed map[*life]string) e
 	if err := w.stopService(); err != nil || time.Since(began) >= lastChecksLimit {
 		return err
 	}
-	return w.judgeReaction(ctx, witnessed)
+	return w.judgeReaction(ctx, sampled)
 }
 
 // judgeReaction requires the pause and the report of a loss from each process that has not crashed.
-func (w *world) judgeReaction(ctx context.Context, witnessed map[*life]string) error {
+func (w *world) judgeReaction(ctx context.Context, sampled map[*life]string) error {
 	state, err := consumerpause.NewStore(w.Schema).Load(ctx, w.pool, w.consumerName())
 	if err != nil {
 		return err
@@ -183,7 +183,7 @@ func (w *world) judgeReaction(ctx context.Context, witnessed map[*life]string) e
 		return l.Since.Before(w.backup.at) && l.Until.After(w.restoredAt)
 	})
 	for _, c := range w.consumers {
-		switch name := witnessed[c.life]; {
+		switch name := sampled[c.life]; {
 		case c.crashed.Load():
 		case w.paused && !state.Paused():
 			return &broken{verdict{pauseLost, "The last warnings:\n" + w.seen.lastWarnings()}}
@@ -224,9 +224,9 @@ func (w *world) losses(ctx context.Context) ([]lostcommits.Loss, error) {
 	return lostcommits.NewStore(w.Schema).List(ctx, w.pool, lostcommits.Filter{Closed: true})
 }
 
-// witnessedSince names, for each process, an acknowledged message whose loss it must notice. It skips
+// sampledSince names, for each process, an acknowledged message whose loss it must notice. It skips
 // the first n messages. StoreTx, a duplicate and a commit in doubt leave no proof.
-func (o *observations) witnessedSince(n int) map[*life]string {
+func (o *observations) sampledSince(n int) map[*life]string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	names := map[*life]string{}

@@ -22,7 +22,6 @@ import (
 // these terms:
 //
 //   - The window limits the records that are fetched but not committed (member.go).
-//   - A proof is the write of an offset to the sink's database, before its commit to Kafka (prover.go).
 //   - The owner state, in a commit's metadata, tells the next owner whether records may be in flight.
 //   - Suspects are the records that a crashed owner may have been handling (suspect.go).
 
@@ -64,7 +63,7 @@ type assignment struct {
 	mu       sync.Mutex
 	tracker  tracker
 	suspects suspectRange
-	proof    proof
+	written  writtenOffset
 
 	// ownerState is the owner state in the last commit, such as ownerRunning.
 	ownerState string
@@ -112,7 +111,7 @@ func newAssignment(m *member, p partition, stop context.CancelFunc) *assignment 
 		wake:      make(chan struct{}, 1),
 		stop:      stop,
 		tracker:   tracker{next: unknown},
-		proof:     proof{offset: unknown},
+		written:   writtenOffset{offset: unknown},
 		backoff:   jitter.New(redeliveryBase, redeliveryMax),
 	}
 }
@@ -124,7 +123,7 @@ func (a *assignment) deliverLoop(ctx context.Context) {
 	for ctx.Err() == nil {
 		d, wait := a.nextDelivery()
 		if d != nil {
-			if err := a.member.proofs.deliver(ctx, d.forSink(), d.server); err != nil {
+			if err := a.member.offsetWriter.deliver(ctx, d.forSink(), d.server); err != nil {
 				d.refused(err)
 			}
 			continue
@@ -163,7 +162,7 @@ func (a *assignment) nextDelivery() (d *delivery, wait time.Duration) {
 	*from = (*from)[1:]
 	a.inFlight++
 	a.member.inFlight.Add(1)
-	return &delivery{assignment: a, entry: e, topicID: a.topicID, server: a.proof.server}, 0
+	return &delivery{assignment: a, entry: e, topicID: a.topicID, server: a.written.server}, 0
 }
 
 // mayDeliver reports whether deliverLoop may start a delivery. The caller holds mu.
@@ -172,7 +171,7 @@ func (a *assignment) nextDelivery() (d *delivery, wait time.Duration) {
 // All records wait for a commit with ownerRunning, so that the next owner can detect a crash. All
 // records also wait for the check for lost commits.
 func (a *assignment) mayDeliver() bool {
-	isAdmitted := a.proof.admits() || a.member.proofs.isOff()
+	isAdmitted := a.written.admits() || a.member.offsetWriter.isOff()
 	return isAdmitted && !a.ended && !a.returning && a.ownerState == ownerRunning && !a.member.source.paused.Load()
 }
 
@@ -184,10 +183,10 @@ func (a *assignment) startAt(committed int64, ownerState string) (suspected bool
 	if a.tracker.next != unknown {
 		return false
 	}
-	a.tracker.next, a.proof.offset, a.ownerState = committed, committed, ownerState
+	a.tracker.next, a.written.offset, a.ownerState = committed, committed, ownerState
 
 	// Only a Semel source writes these two states. Any other commit comes from an operator or another client.
-	a.proof.resumes = ownerState == ownerRunning || ownerState == ownerDrained
+	a.written.resumes = ownerState == ownerRunning || ownerState == ownerDrained
 	if ownerState != ownerRunning {
 		return false
 	}
@@ -206,7 +205,7 @@ func (a *assignment) hasPosition() bool {
 func (a *assignment) pin(offset int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.tracker.next, a.proof.offset, a.pinned = offset, offset, true
+	a.tracker.next, a.written.offset, a.pinned = offset, offset, true
 }
 
 // enqueue queues the records of a non-empty fetch without blocking. It returns the expected offset and
@@ -228,22 +227,23 @@ func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) 
 	}
 	a.logStartsAt(min(first, f.LogStartOffset))
 
-	// The first fetch allows a commit of the start position. That commit passes no record, so it needs no proof.
+	// The first fetch allows a commit of the start position. That commit passes no record, so it needs no
+	// write to the database.
 	if a.tracker.taken.records == 0 {
-		a.proof.committable = commitPoint{offset: kgo.EpochOffset{Epoch: f.Records[0].LeaderEpoch, Offset: first}}
+		a.written.committable = commitPoint{offset: kgo.EpochOffset{Epoch: f.Records[0].LeaderEpoch, Offset: first}}
 		// If records before the first one are missing, the commit stays before that gap. The next owner must
 		// see the same gap until the database has recorded it.
 		if expected != unknown && expected < first {
-			a.proof.committable.offset = kgo.EpochOffset{Epoch: -1, Offset: expected} // -1: the epoch is unknown
+			a.written.committable.offset = kgo.EpochOffset{Epoch: -1, Offset: expected} // -1: the epoch is unknown
 		}
 	}
 	if expected == unknown { // the group has no commit, so the first record is the start
-		a.proof.offset = first
-		a.member.proofs.proveSoon()
+		a.written.offset = first
+		a.member.offsetWriter.writeSoon()
 	}
 	a.topicID = id
-	a.proof.landmarks.offer(f.Records[0]) // its hash may later reveal a recreated topic: see landmark.go
-	a.suspects.logEnds(f.HighWatermark)   // a crashed owner cannot have had records beyond the log's end
+	a.written.landmarks.offer(f.Records[0]) // its hash may later reveal a recreated topic: see landmark.go
+	a.suspects.logEnds(f.HighWatermark)     // a crashed owner cannot have had records beyond the log's end
 	for i, r := range f.Records {
 		if foreign != nil && foreign[i] {
 			a.tracker.skip(r, i == len(f.Records)-1)
@@ -278,7 +278,7 @@ func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) 
 func (a *assignment) proveHalfWindow() {
 	u, limit := a.tracker.readyToCommit(), a.member.share()
 	if 2*u.records >= limit.records || 2*u.bytes >= limit.bytes {
-		a.member.proofs.proveSoon()
+		a.member.offsetWriter.writeSoon()
 	}
 }
 
@@ -303,8 +303,8 @@ func (a *assignment) end() {
 	if !a.ended {
 		a.close()
 	}
-	a.proof.interrupted = false // cancels a pending restart: see restart.go
-	a.resumeFetching()          // the client would keep the pause for the next assignment
+	a.written.interrupted = false // cancels a pending restart: see restart.go
+	a.resumeFetching()            // the client would keep the pause for the next assignment
 }
 
 // close stops deliverLoop and revokes the deliveries. The caller holds mu.
@@ -319,14 +319,14 @@ func (a *assignment) close() {
 }
 
 // position returns the point to commit. If the sink keeps offsets, that is the last point that the
-// prover has allowed, which may be behind the tracker's. If the broker already has that point, ok is
+// offset writer has allowed, which may be behind the tracker's. If the broker already has that point, ok is
 // false unless all is true.
 func (a *assignment) position(all bool) (point commitPoint, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	point, ok = a.tracker.position()
-	if ok && !a.member.proofs.isOff() {
-		point = a.proof.committable
+	if ok && !a.member.offsetWriter.isOff() {
+		point = a.written.committable
 	}
 	point.owner = ownerRunning
 	switch {
@@ -353,7 +353,7 @@ func (a *assignment) committed(point commitPoint) {
 	}
 	w, limit := a.tracker.window(), a.member.share()
 	halfFree := w.records <= limit.records/2 && w.bytes <= limit.bytes/2
-	if halfFree && !a.proof.interrupted {
+	if halfFree && !a.written.interrupted {
 		a.resumeFetching()
 	}
 }
@@ -388,7 +388,7 @@ type delivery struct {
 	entry      *entry
 	topicID    topicID
 
-	// server is the database server that the prover has checked for this assignment: see [prover.deliver].
+	// server is the database server that the offset writer has checked for this assignment: see [offsetWriter.deliver].
 	server durable.Server
 
 	// ended is guarded by the assignment's mutex.
@@ -448,8 +448,8 @@ func (d *delivery) finish(apply func(*assignment)) {
 		if a.ended {
 			close(a.idle)
 		}
-		if a.proof.interrupted {
-			a.member.proofs.proveSoon()
+		if a.written.interrupted {
+			a.member.offsetWriter.writeSoon()
 		}
 	}
 	a.member.inFlight.Done()

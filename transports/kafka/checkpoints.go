@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// The source stores each partition's offset in a row of the table partition_offsets (see prover.go). A
+// The source stores each partition's offset in a row of the table partition_offsets (see offset_writer.go). A
 // failover or a restore can set that row back, and only a copy outside the database can reveal this.
 // This file keeps that copy, the checkpoint, in Kafka.
 
@@ -35,7 +35,7 @@ const (
 // The commits of the source's own group have no room for a checkpoint. Older versions recognize a
 // running owner only by its exact metadata, and take any addition for another consumer's name.
 //
-// It is not safe for concurrent use. Only the [prover], which writes the rows of partition_offsets, saves
+// It is not safe for concurrent use. Only the [offsetWriter], which writes the rows of partition_offsets, saves
 // checkpoints.
 type checkpoints struct {
 	client *kgo.Client
@@ -53,7 +53,7 @@ type checkpoints struct {
 	// checkpoints may exist.
 	hasLoaded bool
 
-	// failure is the last error of a request, until a save succeeds. While it is set, the prover also saves
+	// failure is the last error of a request, until a save succeeds. While it is set, the offset writer also saves
 	// the checkpoints of idle partitions, because their last save may have failed.
 	failure  error
 	failedAt time.Time

@@ -26,7 +26,7 @@ const (
 
 // committer commits settled offsets to Kafka, periodically and on demand. An offset is settled when
 // the sink, usually an inbox, has finished all earlier records. If the sink also keeps offsets in its
-// database, they must be written there first: see prover.go. The committer uses one goroutine, so commits
+// database, the [offsetWriter] writes them there first. The committer uses one goroutine, so commits
 // stay in order.
 type committer struct {
 	member *member

@@ -7,10 +7,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
-// This file finds the records that Kafka has deleted before they were fetched. The prover (prover.go)
+// This file finds the records that Kafka has deleted before they were fetched. The offset writer (offset_writer.go)
 // stores each partition's offset in the consumer's database. It reports deleted records in the transaction
 // that moves the stored offset past them, and so before the commit to Kafka passes them. If the consumer
-// stores no offsets, the prover is off, and this file notes nothing.
+// stores no offsets, the offset writer is off, and this file notes nothing.
 
 // deletions holds the deleted offsets of a partition that are not reported yet, in order.
 type deletions []lostcommits.Range
@@ -42,8 +42,8 @@ func (d *deletions) remove(reported []lostcommits.Range) {
 // the database has passed. The caller holds mu.
 func (a *assignment) logStartsAt(start int64) {
 	from := max(a.tracker.next, 0)
-	if from < start && !a.member.proofs.isOff() {
-		a.proof.deleted.add(from, start)
+	if from < start && !a.member.offsetWriter.isOff() {
+		a.written.deleted.add(from, start)
 	}
 }
 
@@ -51,7 +51,7 @@ func (a *assignment) logStartsAt(start int64) {
 // record is left. [member.watch] calls it periodically.
 func (m *member) checkLogStarts(ctx context.Context) {
 	assignments := slices.DeleteFunc(m.all(), func(a *assignment) bool { return !a.hasPosition() })
-	if len(assignments) == 0 || m.proofs.isOff() {
+	if len(assignments) == 0 || m.offsetWriter.isOff() {
 		return
 	}
 	partitions := make([]partition, len(assignments))

@@ -147,24 +147,24 @@ func findLeader(ctx context.Context, client *kgo.Client, p partition) (topicID, 
 // examineAll examines each partition for which the database has found a new topic id
 // ([lostcommits.Examine]). The next write of the offsets passes the evidence to the database. After a
 // failure, that write gives the same verdict again. The three slices have matching indexes.
-func (p *prover) examineAll(ctx context.Context, assignments []*assignment, partitions []lostcommits.Progress, verdicts []lostcommits.Verdict) {
+func (w *offsetWriter) examineAll(ctx context.Context, assignments []*assignment, partitions []lostcommits.Progress, verdicts []lostcommits.Verdict) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	for i, a := range assignments {
 		if verdicts[i].Step != lostcommits.Examine {
 			continue
 		}
-		evidence, err := examine(ctx, p.member.client, a.partition, partitions[i].Offset, verdicts[i])
+		evidence, err := examine(ctx, w.member.client, a.partition, partitions[i].Offset, verdicts[i])
 		if err != nil {
-			p.member.report.warn("a topic with a new id is not examined yet; retrying", err)
+			w.member.report.warn("a topic with a new id is not examined yet; retrying", err)
 			continue
 		}
 		a.mu.Lock()
-		a.proof.evidence = evidence
+		a.written.evidence = evidence
 		if evidence == lostcommits.SameLog { // keep the landmark, because an idle partition fetches no record for a new one
-			a.proof.landmarks.passed = verdicts[i].Landmark
+			a.written.landmarks.passed = verdicts[i].Landmark
 		}
 		a.mu.Unlock()
-		p.proveSoon()
+		w.writeSoon()
 	}
 }

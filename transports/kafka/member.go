@@ -16,7 +16,7 @@ import (
 
 // This file runs one member of a consumer group. A record passes four of its goroutines. The poll loop
 // fetches it (poll.go), and the assignment of its partition delivers it (assignment.go). Once the sink
-// has settled the record, the prover writes its offset to the database (prover.go). The committer then
+// has settled the record, the offset writer writes its offset to the database. The committer then
 // commits that offset to Kafka (commit.go).
 //
 // The sink is the receiver of the deliveries, usually an inbox. It settles a record once that record may be
@@ -78,7 +78,7 @@ type member struct {
 
 	deliverLoops sync.WaitGroup
 	commits      *committer
-	proofs       *prover
+	offsetWriter *offsetWriter
 	polls        pollSync // keeps rebalances and restarts apart from the poll loop
 	filter       filter   // finds the records of other databases, if the source has buckets
 
@@ -146,7 +146,7 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 	m.drain = config.DrainTimeout
 	m.revokeCommit = (rebalanceTimeout - m.drain) / 2
 	m.commits = newCommitter(m)
-	m.proofs = newProver(ctx, m)
+	m.offsetWriter = newOffsetWriter(ctx, m)
 	return m, nil
 }
 
@@ -154,11 +154,11 @@ func newMember(ctx context.Context, s *Source, sink handler.Sink, fail context.C
 func (m *member) run(ctx context.Context) {
 	var helpers sync.WaitGroup
 	watching, stopWatching := context.WithCancel(ctx)
-	// The committer and the prover outlive ctx, because the last offsets are written after the drain.
+	// The committer and the offset writer outlive ctx, because the last offsets are written after the drain.
 	committing, stopCommitting := context.WithCancel(context.WithoutCancel(ctx))
 	helpers.Go(func() { m.watch(watching) })
 	helpers.Go(func() { m.commits.run(committing) })
-	helpers.Go(func() { m.proofs.run(committing, ctx) })
+	helpers.Go(func() { m.offsetWriter.run(committing, ctx) })
 	defer helpers.Wait()
 	defer stopCommitting()
 	defer stopWatching()
@@ -177,7 +177,7 @@ func (m *member) run(ctx context.Context) {
 			a.end() // the last commit can then tell the next owner that no record is in flight
 		}
 	})
-	m.proofs.flush(shutdownTimeout)
+	m.offsetWriter.flush(shutdownTimeout)
 	m.leave(ctx, stopCommitting)
 }
 

@@ -142,25 +142,25 @@ func (m *member) pinStarts(ctx context.Context, offsets map[string]map[int32]kgo
 		}
 	}
 	m.commits.commitSoon()
-	m.proofs.proveSoon() // the prover writes offsets to the sink's database, to notice lost commits: see prover.go
+	m.offsetWriter.writeSoon()
 	return offsets, nil
 }
 
 // storedPositions returns the positions that the group had in those of partitions that it has read before.
 // It returns none unless the start is at the end, and the sink keeps offsets.
 func (m *member) storedPositions(ctx context.Context, partitions []partition) (map[partition]int64, error) {
-	if !m.startRule.isAtEnd() || m.proofs.isOff() || len(partitions) == 0 {
+	if !m.startRule.isAtEnd() || m.offsetWriter.isOff() || len(partitions) == 0 {
 		return nil, nil
 	}
-	rows, err := m.proofs.offsets.Stored(ctx)
+	rows, err := m.offsetWriter.offsets.Stored(ctx)
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
-	identity, err := m.proofs.offsets.Identity(ctx)
+	identity, err := m.offsetWriter.offsets.Identity(ctx)
 	if err != nil {
 		return nil, err
 	}
-	checkpoints := newCheckpoints(m) // those of the prover belong to its goroutine
+	checkpoints := newCheckpoints(m) // those of the offset writer belong to its goroutine
 	topicIDs, marks, err := checkpoints.load(ctx, identity, m.source.config.Topics)
 	if err != nil {
 		return nil, err
@@ -172,7 +172,7 @@ func (m *member) storedPositions(ctx context.Context, partitions []partition) (m
 			return nil, fmt.Errorf("fetch the id of topic %q: the topic is not available", p.topic)
 		}
 		// A checkpoint beyond the row means that the database has lost commits. A start at the row would hide
-		// that loss from the prover, and repeat events and calls without an operator's decision.
+		// that loss from the offset writer, and repeat events and calls without an operator's decision.
 		if offset, ok := rows[lostcommits.Partition{Topic: p.topic, TopicID: id, Number: p.id}]; ok {
 			positions[p] = max(offset, marks[p].own.Offset, marks[p].foreign)
 		}

@@ -56,9 +56,9 @@ func (m *member) offsetsFetched(ctx context.Context, _ *kgo.Client, fetched *kms
 		}
 	}
 
-	// A new assignment delivers only after it was checked for commits that the database has lost (prover.go).
+	// A new assignment delivers only after it was checked for commits that the database has lost (offset_writer.go).
 	// Ask for that check now, so that the assignment does not wait for the regular one.
-	m.proofs.proveSoon()
+	m.offsetWriter.writeSoon()
 	if suspected > 0 {
 		m.report.logger.InfoContext(ctx, "previous owner did not drain partitions; marking records as redelivered",
 			slog.Int("partitions", suspected), slog.Int("records_each_at_most", m.maxSuspects()))
@@ -94,12 +94,12 @@ func (m *member) revoked(partitions map[string][]int32) {
 			slog.Int("partitions", abandoned), slog.Duration("drain_timeout", m.drain))
 	}
 
-	// The offsets are written to the sink's database before they are committed (see prover.go). That write
+	// The offsets are written to the sink's database before they are committed (see offset_writer.go). That write
 	// gets at most half of the time, so that the commit can follow even if the database is unavailable.
 	if len(ended) > 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), m.revokeCommit)
 		defer cancel()
-		m.proofs.flush(min(shutdownTimeout, m.revokeCommit/2))
+		m.offsetWriter.flush(min(shutdownTimeout, m.revokeCommit/2))
 		m.commits.flush(ctx)
 	}
 	m.remove(ended)

@@ -18,7 +18,7 @@ func TestMember_RevokedDuringRewind(t *testing.T) {
 
 	ctx := t.Context()
 	m := &member{source: &Source{}, assignments: map[partition]*assignment{}, window: amount{100, 1 << 20}, drain: time.Minute}
-	m.commits, m.proofs = newCommitter(m), newProver(ctx, m)
+	m.commits, m.offsetWriter = newCommitter(m), newOffsetWriter(ctx, m)
 	t.Cleanup(m.deliverLoops.Wait)
 	p := partition{"payments", 0}
 	old := m.assign(ctx, p)

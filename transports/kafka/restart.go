@@ -7,23 +7,23 @@ import (
 )
 
 // After a failover or a restore, the consumer's database may lack the effects of records that were already
-// handled. The prover (prover.go) notices that, by writing each partition's offset to the database in
-// rounds. It keeps its state for a partition in the field proof.
+// handled. The [offsetWriter] notices that, by writing each partition's offset to the database in
+// rounds. It keeps its state for a partition in the field written.
 //
 // This file reads such a partition again without a rebalance. It interrupts the partition's assignment,
 // which is one period in which this member of the group owns the partition. It then waits for the deliveries
 // in flight, and starts a new assignment at an earlier offset.
 
 // interrupt ends the assignment, so that a new one can read the partition again from
-// a.proof.offset. The member keeps the partition. The caller holds mu.
+// a.written.offset. The member keeps the partition. The caller holds mu.
 func (a *assignment) interrupt() {
 	if a.ended {
 		return
 	}
 	a.close()
-	a.proof.interrupted = true
+	a.written.interrupted = true
 	a.pauseFetching()
-	a.member.proofs.proveSoon()
+	a.member.offsetWriter.writeSoon()
 }
 
 // restartOffset returns where an interrupted assignment restarts. The restart is due only when no delivery
@@ -32,7 +32,7 @@ func (a *assignment) interrupt() {
 func (a *assignment) restartOffset() (offset int64, isDue bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.proof.offset, a.proof.interrupted && a.inFlight == 0
+	return a.written.offset, a.written.interrupted && a.inFlight == 0
 }
 
 // dueRestarts returns the assignments that must restart now, and their offsets for the client.
@@ -53,7 +53,7 @@ func (m *member) dueRestarts() (due []*assignment, offsets map[string]map[int32]
 	return due, offsets
 }
 
-// restartInterrupted replaces the assignments that are due. The prover calls it in each round. A replacement
+// restartInterrupted replaces the assignments that are due. The offset writer calls it in each round. A replacement
 // interrupts the current poll, so restartInterrupted first checks whether any is due.
 func (m *member) restartInterrupted(ctx context.Context) {
 	if due, _ := m.dueRestarts(); len(due) == 0 {
@@ -78,14 +78,14 @@ func (m *member) restartInterrupted(ctx context.Context) {
 // continueFrom starts a new assignment where the interrupted one has left off.
 func (a *assignment) continueFrom(old *assignment) {
 	old.mu.Lock()
-	offset, known, topicID := old.proof.offset, old.proof.known, old.proof.topicID
+	offset, known, topicID := old.written.offset, old.written.known, old.written.topicID
 	hasSuspects := !old.suspects.over(offset)
 	old.mu.Unlock()
 
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.tracker.next, a.proof.offset, a.proof.known = offset, offset, known
-	a.proof.inheritedID = topicID
+	a.tracker.next, a.written.offset, a.written.known = offset, offset, known
+	a.written.inheritedID = topicID
 
 	// Suspects are the records that an earlier owner may have been handling when it crashed: see suspect.go.
 	// If some of them are at offset or after it, the new assignment must treat its first records as suspects too.

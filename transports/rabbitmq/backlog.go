@@ -41,9 +41,8 @@ func (r *registration) lacksLeader(consumers int) bool {
 type counter struct {
 	conn *connection
 
-	// busy is set while a request is unanswered, and makes further calls of count fail. It stays set after
-	// the broker has refused access, so that the counter does not ask again on this connection.
-	busy atomic.Bool
+	// count asks nothing while a request is unanswered, and nothing more once the broker has refused access.
+	isAsking, isRefused atomic.Bool
 }
 
 // Backlog returns the number of ready messages, by the queue's name. It does not count
@@ -73,7 +72,7 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 // count asks the broker for the queue's numbers. It avoids [connection.do], because a slow answer must
 // not close the consumer's connection. A nil counter returns errNoCount.
 func (c *counter) count(ctx context.Context, queue string) (amqp.Queue, error) {
-	acquired := c != nil && !c.busy.Swap(true)
+	acquired := c != nil && !c.isRefused.Load() && !c.isAsking.Swap(true)
 	if !acquired {
 		return amqp.Queue{}, errNoCount
 	}
@@ -84,7 +83,10 @@ func (c *counter) count(ctx context.Context, queue string) (amqp.Queue, error) {
 	answered := make(chan answer, 1) // the request may outlast ctx
 	go func() {
 		q, err := countQueue(c.conn, queue)
-		c.busy.Store(hasCode(err, amqp.AccessRefused))
+		if hasCode(err, amqp.AccessRefused) {
+			c.isRefused.Store(true)
+		}
+		c.isAsking.Store(false)
 		answered <- answer{q, err}
 	}()
 	select {

@@ -36,7 +36,7 @@ func (r *Runner) store(ctx context.Context, it *Item) result.Result {
 		if place := it.Plan.Place; place != nil {
 			return either(engineFailed(ctx, "put message into a line", r.rows.Join(ctx, r.cfg.Pool, it.Row, place, r.delay(it))), storedAndReady())
 		}
-		return either(engineFailed(ctx, "put message off", r.rows.PutOff(ctx, r.cfg.Pool, it.Row, r.delay(it))), storedAndReady())
+		return either(engineFailed(ctx, "put message off", r.rows.Postpone(ctx, r.cfg.Pool, it.Row, r.delay(it))), storedAndReady())
 	}
 
 	// One statement can claim and store the message if it need not keep a place in its key, has no second id

@@ -34,7 +34,7 @@ type Journal struct {
 	mu  sync.Mutex // guards the fields below
 	own map[dedup.ID]counts
 
-	// ended lists the marks of this process that could not be removed. CatchUp retries them.
+	// ended lists the marks of this process that could not be removed. RemoveLeftoverMarks retries them.
 	ended []dedup.ID
 }
 
@@ -73,7 +73,7 @@ func (j *Journal) Begin(ctx context.Context, id dedup.ID) error {
 	return err
 }
 
-// End removes a crash mark. After an error [Journal.CatchUp] removes it.
+// End removes a crash mark. After an error [Journal.RemoveLeftoverMarks] removes it.
 func (j *Journal) End(ctx context.Context, id dedup.ID) error {
 	for began := time.Now(); ; time.Sleep(endTimeout / 20) {
 		err := j.remove(ctx, id)
@@ -87,8 +87,8 @@ func (j *Journal) End(ctx context.Context, id dedup.ID) error {
 	}
 }
 
-// CatchUp removes the marks that an outage has left. After an error, the remaining ones wait for the next call.
-func (j *Journal) CatchUp(ctx context.Context) {
+// RemoveLeftoverMarks removes the marks that an outage has left. After an error, the remaining ones wait for the next call.
+func (j *Journal) RemoveLeftoverMarks(ctx context.Context) {
 	j.mu.Lock()
 	ids := j.ended
 	j.ended = nil

@@ -77,7 +77,7 @@ type Dispatcher struct {
 
 	mu             sync.Mutex // guards the fields below, entries, intakes and holds
 	running, total int        // running counts the used slots, and total the entries.
-	busy           busy
+	connections    connectionLimit
 	groupSize      int
 	entered        uint64 // entered is the number of the latest entry.
 	preferredRun   int    // preferredRun counts the latest slots that went to preferred entries in a row.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/inbox/internal/availability"
+	"github.com/semel-go/semel/inbox/internal/sampling"
 	"github.com/semel-go/semel/inbox/internal/stored"
-	"github.com/semel-go/semel/inbox/internal/witness"
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/tables/activity"
@@ -43,10 +43,10 @@ type Config struct {
 // them. It checks at a fixed interval, so neither a pause nor busy workers stop it. It also checks when a
 // message reaches another database server, and at shutdown. It is safe for concurrent use.
 type Watch struct {
-	cfg       Config
-	known     knownLosses
-	witnesses *witness.Book // witnesses are the acknowledged messages whose records a check looks for.
-	logged    pace.Throttle // logged limits the warnings about failed checks.
+	cfg     Config
+	known   knownLosses
+	samples *sampling.Book // samples are the acknowledged messages whose records a check looks for.
+	logged  pace.Throttle  // logged limits the warnings about failed checks.
 
 	// againAt is the time of the next check while a span is open, or after a failed check. Otherwise it is nil.
 	// It serves a process that calls neither Inbox.Run nor Inbox.Work, and so makes no periodic checks. The
@@ -60,9 +60,9 @@ type Watch struct {
 	alarm    unwatchedAlarm
 }
 
-// New returns a watch without witnesses. It does no I/O.
+// New returns a watch without samples. It does no I/O.
 func New(cfg Config) *Watch {
-	return &Watch{cfg: cfg, witnesses: witness.NewBook(cfg.Schema, cfg.Consumer), checking: make(chan struct{}, 1)}
+	return &Watch{cfg: cfg, samples: sampling.NewBook(cfg.Schema, cfg.Consumer), checking: make(chan struct{}, 1)}
 }
 
 // Open returns the open losses of the watch and of its trackers. A loss repeats if two trackers know it.

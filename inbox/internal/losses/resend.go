@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/inbox/internal/witness"
+	"github.com/semel-go/semel/inbox/internal/sampling"
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
@@ -22,8 +22,8 @@ import (
 // RabbitMQ and webhooks. The sender must repeat those messages, so pausing the source would gain nothing.
 // Kafka's losses are in kafka.go.
 //
-// A witness is an acknowledged message that this process remembers. If a new database server lacks its record,
-// commits were lost: package witness has the details. A span is the period whose messages must then be sent
+// A sample is an acknowledged message that this process remembers. If a new database server lacks its record,
+// commits were lost: package sampling has the details. A span is the period whose messages must then be sent
 // again. It stays open until an operator closes it.
 
 const (
@@ -37,8 +37,8 @@ const (
 // errRecord marks a check that has found a loss, but could not write its row.
 var errRecord = errors.New("record a span")
 
-// Witness remembers an acknowledged message whose record can reveal a loss.
-func (w *Watch) Witness(of witness.Witness) { w.witnesses.Add(of) }
+// Remember keeps an acknowledged message whose record can reveal a loss.
+func (w *Watch) Remember(of sampling.Sample) { w.samples.Add(of) }
 
 // Run checks until ctx ends, and once more when drained is closed.
 func (w *Watch) Run(ctx context.Context, drained <-chan struct{}) {
@@ -54,14 +54,14 @@ func (w *Watch) Run(ctx context.Context, drained <-chan struct{}) {
 }
 
 // Meet tells the watch which database server has answered for a message. It runs a check if the watch has
-// not yet looked for its witnesses there, or if againAt has passed. Otherwise it costs no round trip. The
+// not yet looked for its samples there, or if againAt has passed. Otherwise it costs no round trip. The
 // caller must hold no connection of the pool.
 func (w *Watch) Meet(ctx context.Context, server durable.Server) {
 	if server.Started.IsZero() { // no server has answered
 		return
 	}
 	again := w.againAt.Load()
-	isDue := w.witnesses.IsNew(server) || again != nil && time.Now().After(*again)
+	isDue := w.samples.IsNew(server) || again != nil && time.Now().After(*again)
 	if !isDue {
 		return
 	}
@@ -76,7 +76,7 @@ func (w *Watch) Meet(ctx context.Context, server durable.Server) {
 	}
 }
 
-// LastCheck is the check of a process whose witnesses are about to be forgotten. It tries once for
+// LastCheck is the check of a process whose samples are about to be forgotten. It tries once for
 // each connection of the pool, because after a restore all of them may be broken.
 func (w *Watch) LastCheck(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, min(lastCheckTimeout, w.cfg.Timeout))
@@ -128,10 +128,10 @@ func (w *Watch) warn(ctx context.Context, err error) {
 	}
 }
 
-// search looks for the witnesses if the server has changed. It reports a loss at once, because
+// search looks for the samples if the server has changed. It reports a loss at once, because
 // the database may refuse its row.
 func (w *Watch) search(ctx context.Context) error {
-	if w.witnesses.IsEmpty() {
+	if w.samples.IsEmpty() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.Timeout)
@@ -139,10 +139,10 @@ func (w *Watch) search(ctx context.Context) error {
 	var server durable.Server
 	b := &pgx.Batch{}
 	w.cfg.Rows.QueueServer(b, &server)
-	if err := w.cfg.Pool.SendBatch(ctx, b).Close(); err != nil || !w.witnesses.IsNew(server) {
+	if err := w.cfg.Pool.SendBatch(ctx, b).Close(); err != nil || !w.samples.IsNew(server) {
 		return err
 	}
-	since, lost, err := w.witnesses.Check(ctx, w.cfg.Pool)
+	since, lost, err := w.samples.Check(ctx, w.cfg.Pool)
 	if !lost {
 		return err
 	}

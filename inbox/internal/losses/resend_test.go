@@ -37,12 +37,12 @@ func migratedAt(t *testing.T, url string) *inboxkit.Bundle {
 func deadMessage() *handler.Message { return &handler.Message{ID: rand.Text(), Type: "dead"} }
 
 // ageRecords makes the consumer's records as old as the interval.
-func ageRecords(t *testing.T, w *inboxkit.Witnessed, interval string) {
+func ageRecords(t *testing.T, w *inboxkit.Sampled, interval string) {
 	t.Helper()
 	w.Bundle.Exec(t, `UPDATE processed_messages SET processed_at = now() - $2::text::interval WHERE consumer_id = consumer_id($1)`, w.Consumer(), interval)
 }
 
-func purge(t *testing.T, w *inboxkit.Witnessed) {
+func purge(t *testing.T, w *inboxkit.Sampled) {
 	t.Helper()
 	deleted, err := dedup.NewStore("").Purge(t.Context(), w.Bundle.Pool, dedup.MinRetention, dedup.PurgeConfig{Consumer: w.Consumer()})
 	require.NoError(t, err)
@@ -55,15 +55,15 @@ type resendCase struct {
 	cfg  inbox.Config
 
 	// kept runs before the snapshot. Lost runs after it, and loses a message if it is set.
-	kept, lost func(*testing.T, *inboxkit.Witnessed)
+	kept, lost func(*testing.T, *inboxkit.Sampled)
 
 	// sentAgo is the age of the oldest lost message.
 	sentAgo time.Duration
 }
 
 func resendCases() []resendCase {
-	processes := func(msg func() *handler.Message) func(*testing.T, *inboxkit.Witnessed) {
-		return func(t *testing.T, w *inboxkit.Witnessed) {
+	processes := func(msg func() *handler.Message) func(*testing.T, *inboxkit.Sampled) {
+		return func(t *testing.T, w *inboxkit.Sampled) {
 			t.Helper()
 			w.ProcessEach(t, msg())
 		}
@@ -77,7 +77,7 @@ func resendCases() []resendCase {
 		{name: "LostAfterABacklog", kept: one, sentAgo: 3 * time.Hour, lost: processes(func() *handler.Message {
 			return &handler.Message{ID: "late", OccurredAt: time.Now().Add(-3 * time.Hour)}
 		})},
-		{name: "LostAfterAPurge", lost: one, kept: func(t *testing.T, w *inboxkit.Witnessed) {
+		{name: "LostAfterAPurge", lost: one, kept: func(t *testing.T, w *inboxkit.Sampled) {
 			t.Helper()
 			one(t, w)
 			ageRecords(t, w, "2 days")
@@ -88,30 +88,30 @@ func resendCases() []resendCase {
 		{name: "Kept", kept: one},
 		{name: "KeptWithoutID", kept: processes(func() *handler.Message { return &handler.Message{Payload: []byte("x")} })},
 		{name: "KeptWithAlias", kept: processes(func() *handler.Message { return &handler.Message{ID: "a", AliasID: "b"} })},
-		{name: "KeptInShadowMode", cfg: inbox.Config{Shadow: true}, kept: func(t *testing.T, w *inboxkit.Witnessed) {
+		{name: "KeptInShadowMode", cfg: inbox.Config{Shadow: true}, kept: func(t *testing.T, w *inboxkit.Sampled) {
 			t.Helper()
 			w.ProcessEach(t, inboxkit.Message("a"), inboxkit.Message("a"), &handler.Message{ID: "a", Payload: []byte("other")})
 		}},
-		{name: "Purged", kept: func(t *testing.T, w *inboxkit.Witnessed) {
+		{name: "Purged", kept: func(t *testing.T, w *inboxkit.Sampled) {
 			t.Helper()
 			one(t, w)
 			ageRecords(t, w, "2 days")
 			purge(t, w)
 		}},
-		{name: "DuplicatePurged", kept: func(t *testing.T, w *inboxkit.Witnessed) {
+		{name: "DuplicatePurged", kept: func(t *testing.T, w *inboxkit.Sampled) {
 			t.Helper()
 			w.Bundle.Watch(t, w.Consumer(), inbox.Config{}).ProcessEach(t, inboxkit.Message("old"))
 			ageRecords(t, w, "2 days")
 			w.ProcessEach(t, inboxkit.Fresh(), inboxkit.Message("old"))
 			purge(t, w)
 		}},
-		{name: "Discarded", kept: func(t *testing.T, w *inboxkit.Witnessed) {
+		{name: "Discarded", kept: func(t *testing.T, w *inboxkit.Sampled) {
 			t.Helper()
 			w.ProcessEach(t, deadMessage())
 			id := w.Bundle.Count(t, `SELECT id FROM dead_letters WHERE consumer_id = consumer_id($1)`, w.Consumer())
 			require.NoError(t, inbox.NewStore("").Discard(t.Context(), w.Bundle.Pool, int64(id), "ann"))
 		}},
-		{name: "StoreTxRolledBack", kept: func(t *testing.T, w *inboxkit.Witnessed) {
+		{name: "StoreTxRolledBack", kept: func(t *testing.T, w *inboxkit.Sampled) {
 			t.Helper()
 			one(t, w)
 			tx, err := w.Bundle.Pool.Begin(t.Context())
@@ -121,7 +121,7 @@ func resendCases() []resendCase {
 		}},
 	}
 	for _, way := range []string{"ProcessBatch", "Store", "StoreAll"} {
-		accept := func(t *testing.T, w *inboxkit.Witnessed) {
+		accept := func(t *testing.T, w *inboxkit.Sampled) {
 			t.Helper()
 			inboxkit.WaysToAccept()[way](t, w.Bundle, w.Inbox, inboxkit.Fresh())
 		}
@@ -149,7 +149,7 @@ func TestResend_AfterRestore(t *testing.T) {
 		require.NoError(t, server.Start(t.Context()))
 	}
 	cases := resendCases()
-	consumers := make([]*inboxkit.Witnessed, len(cases))
+	consumers := make([]*inboxkit.Sampled, len(cases))
 	for i, c := range cases {
 		consumers[i] = b.Watch(t, c.name, c.cfg)
 		if c.kept != nil {

@@ -55,14 +55,14 @@ func TestLossWatch_WithoutWork(t *testing.T) {
 
 	var working sync.WaitGroup
 	t.Cleanup(working.Wait)
-	for _, w := range []*inboxkit.Witnessed{paused, gated, full} {
+	for _, w := range []*inboxkit.Sampled{paused, gated, full} {
 		working.Go(func() { _ = w.Work(t.Context()) })
 	}
 	ctx, drain := context.WithCancel(t.Context())
 	drained := make(chan error, 1)
 	working.Go(func() { drained <- draining.Work(ctx) })
 	lostAt := time.Now()
-	for _, w := range []*inboxkit.Witnessed{paused, gated, full, draining, storing} {
+	for _, w := range []*inboxkit.Sampled{paused, gated, full, draining, storing} {
 		_, err := w.Store(t.Context(), inboxkit.Fresh())
 		require.NoError(t, err)
 	}
@@ -76,7 +76,7 @@ func TestLossWatch_WithoutWork(t *testing.T) {
 	b.Pool.Reset()
 	require.NoError(t, server.Start(t.Context()))
 
-	for name, w := range map[string]*inboxkit.Witnessed{"Paused": paused, "GateClosed": gated, "WorkersFull": full} {
+	for name, w := range map[string]*inboxkit.Sampled{"Paused": paused, "GateClosed": gated, "WorkersFull": full} {
 		t.Run(name, func(t *testing.T) {
 			testkit.Await(t, "the report", func() bool { return len(w.Recorded(t)) > 0 })
 			w.RequireSpan(t, lostAt, lostAt)

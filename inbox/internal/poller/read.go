@@ -98,7 +98,7 @@ func (q *Queue) postponeUnreadable(ctx context.Context, row *stored.Row, cause e
 		q.warnOfLease(ctx, q.Rows.Join(context.WithoutCancel(ctx), q.DB, row, place, delay))
 		return
 	}
-	q.warnOfLease(ctx, q.Rows.PutOff(context.WithoutCancel(ctx), q.DB, row, delay))
+	q.warnOfLease(ctx, q.Rows.Postpone(context.WithoutCancel(ctx), q.DB, row, delay))
 }
 
 // needsOperator reports whether a row stays unreadable until an operator acts.

@@ -105,7 +105,7 @@ func (k *Keeper) asked() time.Duration { return time.Duration(k.longest.Load()) 
 func (k *Keeper) isStored() bool { return k.stored.Load() >= k.longest.Load() }
 
 // Record stores the retention and the settings when the consumer starts. It only logs a failure, and
-// [Keeper.CatchUp] tries again.
+// [Keeper.RetryWrite] tries again.
 func (k *Keeper) Record(ctx context.Context, db dedup.DB) {
 	k.warnOfSettings(ctx, k.noteSettings(ctx, db))
 }
@@ -134,8 +134,8 @@ func (k *Keeper) warnOfSettings(ctx context.Context, err error) {
 	}
 }
 
-// CatchUp repeats a failed write of the settings until ctx ends. Otherwise it does no I/O.
-func (k *Keeper) CatchUp(ctx context.Context) {
+// RetryWrite repeats a failed write of the settings until ctx ends. Otherwise it does no I/O.
+func (k *Keeper) RetryWrite(ctx context.Context) {
 	for pace.Sleep(k.cfg.StatementTimeout, ctx.Done()) {
 		_ = k.cfg.Startup.Repeat(ctx, k.noted.Load, k.noteSettings) // the first failure was logged
 	}

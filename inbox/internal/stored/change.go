@@ -13,9 +13,9 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// PutOff ends the lease of a row and sets the time of its next attempt.
-func (t *Table) PutOff(ctx context.Context, db DB, r *Row, d Delay) error {
-	_, err := t.exec(ctx, db, t.sql("retry"), r.ID, r.Owner, Interval(d.For), d.Attempts, d.failing(), d.errors())
+// Postpone ends the lease of a row and sets the time of its next attempt.
+func (t *Table) Postpone(ctx context.Context, db DB, r *Row, d Delay) error {
+	_, err := t.exec(ctx, db, t.sql("postpone"), r.ID, r.Owner, Interval(d.For), d.Attempts, d.failing(), d.errors())
 	return err
 }
 
@@ -25,17 +25,17 @@ func (t *Table) SetAttempts(ctx context.Context, db DB, r *Row, attempts int) er
 	return err
 }
 
-// Exists reports whether the row is still in the inbox as the poller took it: for example, its message has not
-// become a dead letter meanwhile. If the lease may have ended ([Row.MayBeLost]), Exists also checks that no
+// IsAsTaken reports whether the row is still in the inbox as the poller took it: for example, its message has not
+// become a dead letter meanwhile. If the lease may have ended ([Row.MayBeLost]), IsAsTaken also checks that no
 // other poller has taken the row.
-func (t *Table) Exists(ctx context.Context, db DB, r *Row) (bool, error) {
-	n, err := t.exec(ctx, db, t.sql("has_place"), r.ID, r.Seq, r.LetterID, r.replay, r.ownerToCheck(), r.Attempts)
+func (t *Table) IsAsTaken(ctx context.Context, db DB, r *Row) (bool, error) {
+	n, err := t.exec(ctx, db, t.sql("is_as_taken"), r.ID, r.Seq, r.LetterID, r.replay, r.ownerToCheck(), r.Attempts)
 	return n > 0, err
 }
 
-// QueueGone queues the check of [Table.Exists]. It sets gone if the row has changed or disappeared.
+// QueueGone queues the check of [Table.IsAsTaken]. It sets gone if the row has changed or disappeared.
 func (t *Table) QueueGone(b *pgx.Batch, r *Row, gone *bool) {
-	q := b.Queue(t.sql("has_place"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay, r.ownerToCheck(), r.Attempts)
+	q := b.Queue(t.sql("is_as_taken"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay, r.ownerToCheck(), r.Attempts)
 	q.Exec(func(tag pgconn.CommandTag) error {
 		*gone = tag.RowsAffected() == 0
 		return nil
@@ -59,7 +59,7 @@ func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row) {
 // QueueRemoveTaken queues the removal of a row that is still as it was taken, even if
 // another poller holds its lease.
 func (t *Table) QueueRemoveTaken(b *pgx.Batch, r *Row, removed *bool) {
-	setFound(b.Queue(t.sql("remove_place"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
+	setFound(b.Queue(t.sql("remove_taken"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
 }
 
 // QueueRemoveAllTaken is [Table.QueueRemoveTaken] for rows that replay no dead letter. It calls
@@ -70,7 +70,7 @@ func (t *Table) QueueRemoveAllTaken(b *pgx.Batch, rows []*Row, removed func()) {
 		ids[i], seqs[i] = pgtype.UUID{Bytes: r.ID, Valid: true}, r.Seq
 	}
 	QueueWithIndexes(b, func() {
-		b.Queue(t.sql("remove_places"), t.consumer, ids, seqs).Exec(func(tag pgconn.CommandTag) error {
+		b.Queue(t.sql("remove_all_taken"), t.consumer, ids, seqs).Exec(func(tag pgconn.CommandTag) error {
 			if tag.RowsAffected() == int64(len(rows)) {
 				removed()
 			}

@@ -51,8 +51,7 @@ type cursor struct {
 	restart time.Time
 	pause   time.Duration
 
-	// busy reports that the last poll took rows.
-	busy bool
+	lastPollTookRows bool
 }
 
 // writers describes the transactions at a time of the server.
@@ -93,7 +92,7 @@ func (c *cursor) begin(now time.Time) *poll {
 		return &poll{from: pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}}
 	}
 	ahead := idleAhead
-	if c.busy {
+	if c.lastPollTookRows {
 		ahead = busyAhead
 	}
 	return &poll{from: pgtype.Timestamptz{Time: c.floor, Valid: true}, ahead: Interval(ahead)}
@@ -111,7 +110,7 @@ func (c *cursor) end(p *poll, now time.Time) (valid bool) {
 	if p.writers.oldest >= c.mark.next { // all transactions of the mark have ended
 		c.settled, c.mark = c.mark.at, p.writers
 	}
-	c.floor, c.busy = c.settled, p.taken > 0
+	c.floor, c.lastPollTookRows = c.settled, p.taken > 0
 	c.lower(p.left)
 	if p.isFromStart() {
 		c.pause = 0

@@ -51,7 +51,7 @@ type Table struct {
 // makes. [Table.Of] selects the consumer.
 func New(schemaName string, timeout time.Duration) Table {
 	sql := sqlfiles.Load(queries, schemaName)
-	return Table{schema: schemaName, sql: sql, timeout: timeout, removeClaimed: sql("remove_place") + "\nRETURNING " + scansAsBefore}
+	return Table{schema: schemaName, sql: sql, timeout: timeout, removeClaimed: sql("remove_taken") + "\nRETURNING " + scansAsBefore}
 }
 
 // Of returns the inbox of a consumer.

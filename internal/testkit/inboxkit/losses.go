@@ -19,15 +19,15 @@ import (
 
 const lostCommits = "the database has lost commits"
 
-// Witnessed is a consumer whose reports of losses a test reads. Many share one private server.
-type Witnessed struct {
+// Sampled is a consumer whose reports of losses a test reads. Many share one private server.
+type Sampled struct {
 	*inbox.Inbox
 	Bundle *Bundle
 	log    *testkit.Log
 }
 
 // ProcessEach passes the messages to Process, one at a time.
-func (w *Witnessed) ProcessEach(t *testing.T, msgs ...*handler.Message) {
+func (w *Sampled) ProcessEach(t *testing.T, msgs ...*handler.Message) {
 	t.Helper()
 	for _, msg := range msgs {
 		_, err := w.Process(t.Context(), msg)
@@ -36,7 +36,7 @@ func (w *Witnessed) ProcessEach(t *testing.T, msgs ...*handler.Message) {
 }
 
 // Recorded returns the consumer's open losses in the database.
-func (w *Witnessed) Recorded(t *testing.T) []lostcommits.Loss {
+func (w *Sampled) Recorded(t *testing.T) []lostcommits.Loss {
 	t.Helper()
 	open, err := lostcommits.NewStore(w.Bundle.Schema).List(t.Context(), w.Bundle.Pool, lostcommits.Filter{Consumer: w.Consumer()})
 	require.NoError(t, err)
@@ -44,7 +44,7 @@ func (w *Witnessed) Recorded(t *testing.T) []lostcommits.Loss {
 }
 
 // RequireSpan requires one report in each place, whose span covers the times from first to last.
-func (w *Witnessed) RequireSpan(t *testing.T, first, last time.Time) lostcommits.Loss {
+func (w *Sampled) RequireSpan(t *testing.T, first, last time.Time) lostcommits.Loss {
 	t.Helper()
 	open, stats := w.Recorded(t), w.Stats()
 	require.Len(t, open, 1)
@@ -58,7 +58,7 @@ func (w *Witnessed) RequireSpan(t *testing.T, first, last time.Time) lostcommits
 }
 
 // RequireNoLoss requires that the log, the stats and the database report no loss.
-func (w *Witnessed) RequireNoLoss(t *testing.T) {
+func (w *Sampled) RequireNoLoss(t *testing.T) {
 	t.Helper()
 	require.Empty(t, w.log.Lines(lostCommits))
 	require.Empty(t, w.Stats().Losses)
@@ -66,9 +66,9 @@ func (w *Witnessed) RequireNoLoss(t *testing.T) {
 }
 
 // Watch returns a new process of a consumer. Its handler fails the messages of type "dead".
-func (b *Bundle) Watch(t *testing.T, consumer string, cfg inbox.Config) *Witnessed {
+func (b *Bundle) Watch(t *testing.T, consumer string, cfg inbox.Config) *Sampled {
 	t.Helper()
-	w := &Witnessed{Bundle: b, log: &testkit.Log{}}
+	w := &Sampled{Bundle: b, log: &testkit.Log{}}
 	cfg.Logger = w.log.Logger(slog.LevelError)
 	cfg.StatementTimeout = Deadline // a slow check would be repeated with a later message
 	w.Inbox = b.InboxOn(t, b.Pool, consumer, func(_ context.Context, _ pgx.Tx, msg *handler.Message) error {

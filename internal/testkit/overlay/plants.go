@@ -54,7 +54,7 @@ func plants() map[string]Plant {
 		"release-shuffles":        {{"inbox/internal/stored/queries/release.sql", "attempts = 0", "false"}},
 		"shadow-under-random-id":  {{"inbox/internal/identity/shadow.go", "errors.Is(cause, result.ErrAmbiguousID)", "false"}},
 		"missing-pause-resumes":   {{"inbox/internal/pause/pause.go", "if state.HasLost(w.known) {", "if false {"}},
-		"blind-while-paused":      {{"inbox/internal/losses/resend.go", "if w.witnesses.IsEmpty() {", "if w.witnesses.IsEmpty() || w.cfg.Monitor.Blocked() {"}},
+		"blind-while-paused":      {{"inbox/internal/losses/resend.go", "if w.samples.IsEmpty() {", "if w.samples.IsEmpty() || w.cfg.Monitor.Blocked() {"}},
 		"purge-forgets-mismatch": {
 			{"inbox/internal/stored/queries/keep_reused.sql", "= clock_timestamp()", "= processed_at"},
 			{"internal/postgres/heapwalk/purgeable.sql", "SELECT m.processed_at >= :cutoff", "SELECT false"},

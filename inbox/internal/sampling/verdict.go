@@ -1,4 +1,4 @@
-package witness
+package sampling
 
 import (
 	"slices"
@@ -11,8 +11,8 @@ import (
 // least twice that time.
 const clockSlack = dedup.MinRetention / 2
 
-// evidence holds the facts that a server has about the witnesses, which are acknowledged messages that this
-// process remembers. If the record of a witness is missing and was not purged, the server has lost commits.
+// evidence holds the facts that a server has about the samples, which are acknowledged messages that this
+// process remembers. If the record of a sample is missing and was not purged, the server has lost commits.
 type evidence struct {
 	// records maps the id of each record that exists to its time.
 	records map[dedup.ID]time.Time
@@ -26,18 +26,18 @@ type verdict struct {
 	// proven is the time before which all commits have survived. It is zero without a proof.
 	proven time.Time
 
-	// missing is the first witness after that time whose record is gone, or nil.
-	missing *Witness
+	// missing is the first sample after that time whose record is gone, or nil.
+	missing *Sample
 
-	// sent is the earliest [Witness.Sent] of the witnesses after that time. That is the time of the message
+	// sent is the earliest [Sample.Sent] of the samples after that time. That is the time of the message
 	// itself, such as that of its event, and so tells a sender from when to send again.
 	sent time.Time
 }
 
-// judge compares witnesses of other servers with the evidence. They are in the order of their ends.
-func judge(witnesses []Witness, e evidence) verdict {
-	v := verdict{proven: provenBy(witnesses, e)}
-	for i, w := range slices.Backward(witnesses) {
+// judge compares samples of other servers with the evidence. They are in the order of their ends.
+func judge(samples []Sample, e evidence) verdict {
+	v := verdict{proven: provenBy(samples, e)}
+	for i, w := range slices.Backward(samples) {
 		if w.Ended.Before(v.proven) {
 			break
 		}
@@ -47,7 +47,7 @@ func judge(witnesses []Witness, e evidence) verdict {
 			continue
 		}
 		if !exists {
-			v.missing = &witnesses[i]
+			v.missing = &samples[i]
 		}
 		if v.sent.IsZero() || w.Sent.Before(v.sent) {
 			v.sent = w.Sent
@@ -59,11 +59,11 @@ func judge(witnesses []Witness, e evidence) verdict {
 // provenBy returns the time before which all commits have survived, or zero if no record proves that. The
 // package comment explains the proof.
 //
-// A record that is newer than the last witness proves nothing. A redelivery may have
+// A record that is newer than the last sample proves nothing. A redelivery may have
 // written it on the new server, after the first one was lost.
-func provenBy(witnesses []Witness, e evidence) (proven time.Time) {
-	last := witnesses[len(witnesses)-1].Ended
-	for _, w := range witnesses {
+func provenBy(samples []Sample, e evidence) (proven time.Time) {
+	last := samples[len(samples)-1].Ended
+	for _, w := range samples {
 		written, exists := e.records[w.ID]
 		if exists && !written.After(last) && w.Began.After(proven) {
 			proven = w.Began

@@ -1,4 +1,4 @@
-package witness
+package sampling
 
 import (
 	"encoding/binary"
@@ -15,7 +15,7 @@ import (
 
 // commit is a message of a simulated history. Its transaction entered the log at logged.
 type commit struct {
-	Witness
+	Sample
 	logged time.Time
 }
 
@@ -38,7 +38,7 @@ func history(random *rand.Rand, n int) []commit {
 	return commits
 }
 
-// Wherever the log is cut, the few witnesses of a long history reveal it, and cover each lost message.
+// Wherever the log is cut, the few samples of a long history reveal it, and cover each lost message.
 func TestList_RevealsEveryCut(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -47,10 +47,10 @@ func TestList_RevealsEveryCut(t *testing.T) {
 		commits := history(rand.New(rand.NewPCG(seed, 0)), 5000)
 		var l list
 		for _, c := range commits {
-			l.add(c.Witness)
+			l.add(c.Sample)
 		}
 		l.thin()
-		require.Less(t, len(l.witnesses), 400)
+		require.Less(t, len(l.samples), 400)
 
 		slices.SortFunc(commits, func(a, b commit) int { return a.logged.Compare(b.logged) })
 		for _, lost := range []int{0, 1, 2, 50, 1000, len(commits)} {
@@ -60,7 +60,7 @@ func TestList_RevealsEveryCut(t *testing.T) {
 				e.records[c.ID] = c.Began
 			}
 
-			v := judge(l.witnesses, e)
+			v := judge(l.samples, e)
 
 			require.Equal(t, lost > 0, v.missing != nil, "seed %d, %d lost", seed, lost)
 			uncovered := slices.ContainsFunc(commits[cut:], func(c commit) bool { return c.Sent.Before(v.sent) })
@@ -74,7 +74,7 @@ func TestJudge(t *testing.T) {
 
 	at := func(second int) time.Time { return time.Date(2026, 1, 1, 0, 0, second, 0, time.UTC) }
 	first, second := dedup.ID{1}, dedup.ID{2}
-	witnesses := []Witness{{ID: first, Began: at(1), Ended: at(2)}, {ID: second, Began: at(3), Ended: at(4)}}
+	samples := []Sample{{ID: first, Began: at(1), Ended: at(2)}, {ID: second, Began: at(3), Ended: at(4)}}
 	tests := []struct {
 		name     string
 		evidence evidence
@@ -90,7 +90,7 @@ func TestJudge(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			require.Equal(t, tt.lost, judge(witnesses, tt.evidence).missing != nil)
+			require.Equal(t, tt.lost, judge(samples, tt.evidence).missing != nil)
 		})
 	}
 }

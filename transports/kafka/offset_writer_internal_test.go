@@ -15,7 +15,7 @@ func TestAssignment_EndedBeforeItsRestart(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	tests := map[string]proof{
+	tests := map[string]writtenOffset{
 		"EndedFirst":       {offset: 3},
 		"InterruptedFirst": {offset: 3, interrupted: true},
 	}
@@ -23,7 +23,7 @@ func TestAssignment_EndedBeforeItsRestart(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			a := &assignment{ended: true, proof: p}
+			a := &assignment{ended: true, written: p}
 
 			a.applyVerdict(lostcommits.Verdict{Step: lostcommits.Restart, Checkpoint: lostcommits.Checkpoint{Offset: 1}}, commitPoint{}, nil)
 			a.end()

@@ -17,22 +17,21 @@ import (
 // This file notices commits that the sink's database has lost (ADR 20). The terms sink, settled and
 // assignment are defined in member.go.
 //
-// The prover writes each settled offset to the partition's row in the table partition_offsets. That
-// write "proves" the offset: if the row survives a failover, so do the effects of all earlier records.
-// The prover then copies the offset to a checkpoint in Kafka (checkpoints.go), and only then lets the
-// committer commit it. So a row that is below its checkpoint reveals a loss.
+// The offset writer writes each settled offset to the partition's row in the table partition_offsets. If
+// the row survives a failover, so do the effects of all earlier records. The writer then copies the offset
+// to Kafka, as one of the [checkpoints], and only then lets the [committer] commit it. So a row that is below its checkpoint reveals a loss.
 //
 // An assignment delivers only after its row has been compared with that checkpoint, and only to the
-// database server that answered. If the server changes, the prover replaces the assignment. The new
+// database server that answered. If the server changes, the offset writer replaces the assignment. The new
 // one starts at the last written offset, or at the first lost record after a decision to go back.
 
-// idleProofInterval is the longest time between two checks of the database.
-const idleProofInterval = 2 * time.Second
+// idleCheckInterval is the longest time between two checks of the database.
+const idleCheckInterval = 2 * time.Second
 
-// prover writes settled offsets to the sink's database. Each write returns a [lostcommits.Verdict] for
-// each partition, such as to continue or to restart. The prover has its own goroutine, so an
+// offsetWriter writes settled offsets to the sink's database. Each write returns a [lostcommits.Verdict] for
+// each partition, such as to continue or to restart. The offset writer has its own goroutine, so an
 // unavailable database delays no commit of earlier offsets.
-type prover struct {
+type offsetWriter struct {
 	member *member
 
 	// offsets reads and writes the rows in the sink's database. It is nil if the sink keeps no offsets.
@@ -43,7 +42,7 @@ type prover struct {
 	// soon requests an early round. One pending signal is enough.
 	soon chan struct{}
 
-	// flushes requests a round. The prover closes the received channel after it.
+	// flushes requests a round. The offset writer closes the received channel after it.
 	flushes chan chan struct{}
 
 	// done is closed when run has returned.
@@ -53,8 +52,8 @@ type prover struct {
 	syncedAt time.Time
 }
 
-// proof is the prover's state of an assignment. The assignment's mutex guards it.
-type proof struct {
+// writtenOffset is the offset writer's state of an assignment. The assignment's mutex guards it.
+type writtenOffset struct {
 	// topicID is empty until the partition's checkpoint is loaded.
 	topicID string
 
@@ -89,23 +88,23 @@ type proof struct {
 	// partition is read again from there.
 	offset int64
 
-	// committable is the highest position that needs no further proof.
+	// committable is the highest position that may be committed without a further write.
 	committable commitPoint
 
 	// interrupted is set if the assignment has ended, and a new one must start at offset.
 	interrupted bool
 
-	// rewound is set once a verdict has moved offset back, and keeps the prover from writing this
+	// rewound is set once a verdict has moved offset back, and keeps the offset writer from writing this
 	// assignment's position. Unlike interrupted, it stays set if a shutdown or a rebalance cancels the
 	// restart. A write would then mark the lost records as read again, although they were not.
 	rewound bool
 }
 
 // admits reports whether a verdict has allowed the assignment to deliver.
-func (p *proof) admits() bool { return !p.server.Started.IsZero() || p.unwatched }
+func (o *writtenOffset) admits() bool { return !o.server.Started.IsZero() || o.unwatched }
 
-func newProver(ctx context.Context, m *member) *prover {
-	p := &prover{
+func newOffsetWriter(ctx context.Context, m *member) *offsetWriter {
+	w := &offsetWriter{
 		member:      m,
 		checkpoints: newCheckpoints(m),
 		soon:        make(chan struct{}, 1),
@@ -113,35 +112,35 @@ func newProver(ctx context.Context, m *member) *prover {
 		done:        make(chan struct{}),
 	}
 	if sink, ok := control.SinkAs[lostcommits.Sink](ctx, m.sink); ok {
-		p.offsets = sink.Track(lostcommits.Group{Name: m.source.config.Group, AutoRecover: m.source.config.AutoRecover, Buckets: m.source.config.Buckets.owned()})
+		w.offsets = sink.Track(lostcommits.Group{Name: m.source.config.Group, AutoRecover: m.source.config.AutoRecover, Buckets: m.source.config.Buckets.owned()})
 	}
-	return p
+	return w
 }
 
 // isOff reports whether the sink keeps no offsets. That never changes during a run.
-func (p *prover) isOff() bool { return p.offsets == nil }
+func (w *offsetWriter) isOff() bool { return w.offsets == nil }
 
 // deliver passes a delivery to the sink. The context tells the sink which database server the
 // assignment has checked. If the sink meets another one, it returns the delivery with
-// [lostcommits.ErrUnchecked]. Unlike the rounds of the prover, deliver runs in the assignment's
+// [lostcommits.ErrUnchecked]. Unlike the rounds of the offset writer, deliver runs in the assignment's
 // goroutine.
-func (p *prover) deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error {
-	if !p.isOff() {
-		ctx = p.offsets.Bind(ctx, server)
+func (w *offsetWriter) deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error {
+	if !w.isOff() {
+		ctx = w.offsets.Bind(ctx, server)
 	}
-	return p.member.sink.Deliver(ctx, d)
+	return w.member.sink.Deliver(ctx, d)
 }
 
 // run makes a round at each interval and on request, until ctx ends. A round loads missing checkpoints
 // and writes the settled offsets. The context consuming ends earlier than ctx, when the shutdown begins.
 // From then on, run restarts no interrupted assignment.
-func (p *prover) run(ctx, consuming context.Context) {
-	defer close(p.done)
-	if p.isOff() {
+func (w *offsetWriter) run(ctx, consuming context.Context) {
+	defer close(w.done)
+	if w.isOff() {
 		return
 	}
-	defer p.offsets.Close()
-	ticker := time.NewTicker(p.member.source.commitEvery)
+	defer w.offsets.Close()
+	ticker := time.NewTicker(w.member.source.commitEvery)
 	defer ticker.Stop()
 	for {
 		var flushed chan struct{}
@@ -149,25 +148,25 @@ func (p *prover) run(ctx, consuming context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-		case <-p.soon:
-		case flushed = <-p.flushes:
-			p.syncedAt = time.Time{} // idle partitions get a last check too
+		case <-w.soon:
+		case flushed = <-w.flushes:
+			w.syncedAt = time.Time{} // idle partitions get a last check too
 		}
-		p.member.restartInterrupted(consuming)
-		p.prove(ctx)
+		w.member.restartInterrupted(consuming)
+		w.round(ctx)
 		if flushed != nil {
 			close(flushed)
 		}
 	}
 }
 
-// flush tries once to prove all settled offsets, and waits at most for timeout.
-// After a failure the next owner reads the unproven records again.
-func (p *prover) flush(timeout time.Duration) {
+// flush tries once to write all settled offsets, and waits at most for timeout.
+// After a failure the next owner reads the records after the last write again.
+func (w *offsetWriter) flush(timeout time.Duration) {
 	expired, flushed := time.After(timeout), make(chan struct{})
 	select {
-	case p.flushes <- flushed:
-	case <-p.done:
+	case w.flushes <- flushed:
+	case <-w.done:
 		return
 	case <-expired:
 		return
@@ -178,24 +177,24 @@ func (p *prover) flush(timeout time.Duration) {
 	}
 }
 
-// proveSoon asks for a round, and so for a commit, before the interval is over.
-func (p *prover) proveSoon() {
-	if p.isOff() {
-		p.member.commits.commitSoon()
+// writeSoon asks for a round, and so for a commit, before the interval is over.
+func (w *offsetWriter) writeSoon() {
+	if w.isOff() {
+		w.member.commits.commitSoon()
 	}
 	select {
-	case p.soon <- struct{}{}:
+	case w.soon <- struct{}{}:
 	default:
 	}
 }
 
-// prove makes one round, and logs its failure.
-func (p *prover) prove(ctx context.Context) {
-	m := p.member
-	if err := p.load(ctx); err != nil && ctx.Err() == nil {
+// round writes once, and logs its failure.
+func (w *offsetWriter) round(ctx context.Context) {
+	m := w.member
+	if err := w.load(ctx); err != nil && ctx.Err() == nil {
 		m.report.warn("new partitions are not checked for lost commits yet; retrying", err)
 	}
-	err := p.writeOffsets(ctx)
+	err := w.writeOffsets(ctx)
 	switch {
 	case errors.Is(err, buckets.ErrRefused):
 		m.fail(err)
@@ -206,29 +205,29 @@ func (p *prover) prove(ctx context.Context) {
 	// A member without partitions reports no failure, because it saves no checkpoint whose success could end
 	// that report.
 	if m.shares.Load() > 0 {
-		failure = p.checkpoints.brokersError()
+		failure = w.checkpoints.brokersError()
 	}
-	p.offsets.ReportCheckpoints(failure)
+	w.offsets.ReportCheckpoints(failure)
 }
 
 // load gives new assignments their topic id and their checkpoint.
-func (p *prover) load(ctx context.Context) error {
+func (w *offsetWriter) load(ctx context.Context) error {
 	var assignments []*assignment
-	for _, a := range p.member.all() {
+	for _, a := range w.member.all() {
 		if progress, _, ok := a.progress(); ok && progress.TopicID == "" {
 			assignments = append(assignments, a)
 		}
 	}
 	if len(assignments) == 0 {
-		p.member.steps.loadMarks.set(nil)
+		w.member.steps.loadMarks.set(nil)
 		return nil
 	}
-	identity, err := p.offsets.Identity(ctx)
+	identity, err := w.offsets.Identity(ctx)
 	if err != nil {
 		return err
 	}
-	topicIDs, found, err := p.checkpoints.load(ctx, identity, p.member.source.config.Topics)
-	p.member.steps.loadMarks.set(err)
+	topicIDs, found, err := w.checkpoints.load(ctx, identity, w.member.source.config.Topics)
+	w.member.steps.loadMarks.set(err)
 	if err != nil {
 		return err
 	}
@@ -239,14 +238,14 @@ func (p *prover) load(ctx context.Context) error {
 }
 
 // writeOffsets writes the settled offsets and their checkpoints, and applies the verdicts.
-func (p *prover) writeOffsets(ctx context.Context) error {
+func (w *offsetWriter) writeOffsets(ctx context.Context) error {
 	var assignments []*assignment
 	var partitions []lostcommits.Progress
 	var positions []commitPoint
-	isDue := time.Since(p.syncedAt) >= idleProofInterval
-	for _, a := range p.member.all() {
+	isDue := time.Since(w.syncedAt) >= idleCheckInterval
+	for _, a := range w.member.all() {
 		if progress, position, ok := a.progress(); ok && progress.TopicID != "" {
-			progress.Cluster = p.checkpoints.cluster
+			progress.Cluster = w.checkpoints.cluster
 			assignments, partitions, positions = append(assignments, a), append(partitions, progress), append(positions, position)
 			isDue = isDue || progress.IsNew()
 		}
@@ -254,35 +253,35 @@ func (p *prover) writeOffsets(ctx context.Context) error {
 	if !isDue {
 		return nil
 	}
-	verdicts, err := p.offsets.Sync(ctx, partitions)
+	verdicts, err := w.offsets.Sync(ctx, partitions)
 	if err != nil {
 		return err
 	}
-	p.syncedAt = time.Now()
+	w.syncedAt = time.Now()
 
 	// After a failed request for checkpoints, those of idle partitions may be outdated too.
 	written := make(map[lostcommits.Partition]lostcommits.Checkpoint)
 	for i, v := range verdicts {
-		if v.Step == lostcommits.Continue && (partitions[i].IsNew() || p.checkpoints.failure != nil) {
+		if v.Step == lostcommits.Continue && (partitions[i].IsNew() || w.checkpoints.failure != nil) {
 			written[partitions[i].Partition] = v.Checkpoint
 		}
 	}
-	p.checkpoints.save(ctx, written)
+	w.checkpoints.save(ctx, written)
 	for i, a := range assignments {
 		if verdicts[i].Recreated {
-			p.reportRecreated(a.partition, partitions[i].Offset, verdicts[i].Step)
+			w.reportRecreated(a.partition, partitions[i].Offset, verdicts[i].Step)
 		}
 		a.applyVerdict(verdicts[i], positions[i], partitions[i].Deleted)
 	}
-	p.member.commits.commitSoon()
-	p.examineAll(ctx, assignments, partitions, verdicts)
+	w.member.commits.commitSoon()
+	w.examineAll(ctx, assignments, partitions, verdicts)
 	return nil
 }
 
 // reportRecreated logs that the group's commit belongs, or may belong, to a deleted topic of the same name:
 // see [lostcommits.Verdict.Recreated].
-func (p *prover) reportRecreated(at partition, committed int64, step lostcommits.Step) {
-	m, offset := p.member, slog.Int64("committed_offset", committed)
+func (w *offsetWriter) reportRecreated(at partition, committed int64, step lostcommits.Step) {
+	m, offset := w.member, slog.Int64("committed_offset", committed)
 	if step != lostcommits.Restart {
 		m.report.partition(at, "the topic is a mirror or was recreated; continuing at the committed offset", offset,
 			slog.String("todo", "if it was recreated, stop the group and move it to the start of this partition"))
@@ -298,25 +297,25 @@ func (a *assignment) progress() (p lostcommits.Progress, position commitPoint, o
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p = lostcommits.Progress{
-		Partition: lostcommits.Partition{Topic: a.partition.topic, TopicID: a.proof.topicID, Number: a.partition.id},
-		Resumes:   a.proof.resumes && !a.proof.admits(),
-		Evidence:  a.proof.evidence,
-		Known:     a.proof.known,
-		Foreign:   a.proof.foreign,
-		Server:    a.proof.server,
-		Offset:    a.proof.offset,
+		Partition: lostcommits.Partition{Topic: a.partition.topic, TopicID: a.written.topicID, Number: a.partition.id},
+		Resumes:   a.written.resumes && !a.written.admits(),
+		Evidence:  a.written.evidence,
+		Known:     a.written.known,
+		Foreign:   a.written.foreign,
+		Server:    a.written.server,
+		Offset:    a.written.offset,
 	}
 	// In a recreated topic, the group's commit may belong to the former topic. Records of other databases
 	// (see [Buckets]) settle without a delivery, but must not advance the row until the source has
 	// replaced that commit. So the row advances only once a verdict has allowed deliveries, and the last
 	// commit has an owner state: the note in its metadata that says whether the owner is still running.
-	hasBegun := a.proof.admits() && a.ownerState != ""
+	hasBegun := a.written.admits() && a.ownerState != ""
 	if settled, moved := a.tracker.position(); moved && hasBegun {
 		p.Offset, position = settled.offset.Offset, settled
 	}
-	p.Deleted = a.proof.deleted.reached(p.Offset)
-	p.Landmark = a.proof.landmarks.before(p.Offset)
-	return p, position, a.proof.offset != unknown && !a.proof.interrupted && !a.proof.rewound
+	p.Deleted = a.written.deleted.reached(p.Offset)
+	p.Landmark = a.written.landmarks.before(p.Offset)
+	return p, position, a.written.offset != unknown && !a.written.interrupted && !a.written.rewound
 }
 
 // loaded records the partition's checkpoint. A checkpoint counts only up to the assignment's start,
@@ -330,16 +329,16 @@ func (a *assignment) loaded(topicID string, found mark) {
 	// The argument topicID is the topic's present id. If the topic was recreated a moment ago, the
 	// assignment's offsets belong to the former id. So the id of its latest fetch, or else that of the
 	// assignment that it has replaced, takes precedence. A checkpoint under another id does not count.
-	a.proof.topicID = cmp.Or(a.topicID.String(), a.proof.inheritedID, topicID)
-	if a.proof.topicID != topicID {
+	a.written.topicID = cmp.Or(a.topicID.String(), a.written.inheritedID, topicID)
+	if a.written.topicID != topicID {
 		found = mark{}
 	}
-	a.proof.foreign = min(found.foreign, a.proof.offset)
-	if found.own.Offset > a.proof.known.Offset {
-		a.proof.known = found.own
+	a.written.foreign = min(found.foreign, a.written.offset)
+	if found.own.Offset > a.written.known.Offset {
+		a.written.known = found.own
 	}
-	a.proof.known.Offset = min(a.proof.known.Offset, a.proof.offset)
-	a.proof.known.First = min(a.proof.known.First, a.proof.offset)
+	a.written.known.Offset = min(a.written.known.Offset, a.written.offset)
+	a.written.known.First = min(a.written.known.First, a.written.offset)
 }
 
 // applyVerdict lets the assignment continue, wait or restart, as the database has decided. The arguments
@@ -349,29 +348,29 @@ func (a *assignment) applyVerdict(v lostcommits.Verdict, position commitPoint, d
 	defer a.mu.Unlock()
 	switch v.Step {
 	case lostcommits.Unwatched:
-		a.proof.unwatched = true
-		a.proof.deleted.remove(deleted)
+		a.written.unwatched = true
+		a.written.deleted.remove(deleted)
 		a.advance(v.Offset, position)
 		return
 	case lostcommits.Continue:
-		a.proof.known, a.proof.server = v.Checkpoint, v.Server
-		a.proof.deleted.remove(deleted)
+		a.written.known, a.written.server = v.Checkpoint, v.Server
+		a.written.deleted.remove(deleted)
 		a.advance(v.Offset, position)
 	case lostcommits.Restart:
-		a.proof.offset, a.proof.rewound = v.Offset, true
+		a.written.offset, a.written.rewound = v.Offset, true
 		a.interrupt()
 	case lostcommits.Wait, lostcommits.Examine:
 	}
-	if a.proof.unwatched { // checks have become possible, but the deliveries in flight began without one
+	if a.written.unwatched { // checks have become possible, but the deliveries in flight began without one
 		a.interrupt()
 	}
 }
 
 // advance lets the assignment commit position, and deliver. The caller holds mu.
 func (a *assignment) advance(offset int64, position commitPoint) {
-	a.proof.offset = offset
+	a.written.offset = offset
 	if position.passed.records > 0 { // otherwise no record is settled, and the start remains the point to commit
-		a.proof.committable = position
+		a.written.committable = position
 	}
 	a.signal()
 }

@@ -1,4 +1,4 @@
--- Deletes the rows of a batch that are unchanged since they were taken, as remove_place.sql does for one. It
+-- Deletes the rows of a batch that are unchanged since they were taken, as remove_taken.sql does for one. It
 -- leaves out rows that replay a dead letter.
 -- LIMIT forces one index lookup for each message, also while the statistics are stale.
 -- The delete finds its rows by ctid, for the reason given in take.sql.

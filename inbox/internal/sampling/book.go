@@ -1,4 +1,4 @@
-package witness
+package sampling
 
 import (
 	"context"
@@ -33,7 +33,7 @@ type DB interface {
 	SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults
 }
 
-// Book holds the witnesses of one consumer. A witness is an acknowledged message that the process remembers,
+// Book holds the samples of one consumer. A sample is an acknowledged message that the process remembers,
 // together with the server that has its record. If another server answers later, as after a failover, a
 // missing record reveals lost commits. A Book is safe for concurrent use.
 type Book struct {
@@ -50,60 +50,60 @@ func NewBook(schemaName, consumer string) *Book {
 }
 
 // Add remembers a commit that has just ended. It sets w.Ended.
-func (b *Book) Add(w Witness) {
+func (b *Book) Add(w Sample) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	w.Ended = time.Now()
 	b.list.add(w)
 }
 
-// IsEmpty reports whether the book has no witness, and so can reveal no loss.
+// IsEmpty reports whether the book has no sample, and so can reveal no loss.
 func (b *Book) IsEmpty() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return len(b.list.witnesses) == 0
+	return len(b.list.samples) == 0
 }
 
-// IsNew reports whether some witness is known only from another server. [Book.Check] is then due.
+// IsNew reports whether some sample is known only from another server. [Book.Check] is then due.
 func (b *Book) IsNew(server durable.Server) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	all := b.list.witnesses
-	// mixed means that the witnesses have several servers. Otherwise the first witness stands for all.
+	all := b.list.samples
+	// mixed means that the samples have several servers. Otherwise the first sample stands for all.
 	return len(all) > 0 && (b.list.mixed || !all[0].Server.Is(server))
 }
 
-// Check looks for the witnesses of other servers. If one is lost, it returns the time since
+// Check looks for the samples of other servers. If one is lost, it returns the time since
 // which messages must be sent again. It returns each loss once, and forgets nothing after an
 // error. Calls must not overlap.
 func (b *Book) Check(ctx context.Context, db DB) (since time.Time, lost bool, err error) {
 	b.mu.Lock()
-	witnesses := slices.Clone(b.list.witnesses)
+	samples := slices.Clone(b.list.samples)
 	b.mu.Unlock()
-	server, e, err := b.read(ctx, db, witnesses)
+	server, e, err := b.read(ctx, db, samples)
 	if err != nil {
 		return time.Time{}, false, fmt.Errorf("look for the records of acknowledged messages: %w", err)
 	}
-	witnesses = slices.DeleteFunc(witnesses, func(w Witness) bool { return w.Server.Is(server) })
-	if len(witnesses) == 0 {
+	samples = slices.DeleteFunc(samples, func(w Sample) bool { return w.Server.Is(server) })
+	if len(samples) == 0 {
 		return time.Time{}, false, nil
 	}
-	since, lost, err = b.span(ctx, db, witnesses, e)
+	since, lost, err = b.span(ctx, db, samples, e)
 	if err != nil {
 		return time.Time{}, false, err
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	// The witnesses that have survived now belong to this server, and the lost ones are forgotten.
-	b.list.moveTo(server, witnesses[len(witnesses)-1].Ended, e)
+	// The samples that have survived now belong to this server, and the lost ones are forgotten.
+	b.list.moveTo(server, samples[len(samples)-1].Ended, e)
 	return since, lost, nil
 }
 
-// read asks the database for its evidence on the witnesses. It uses one batch, so that all answers come from
+// read asks the database for its evidence on the samples. It uses one batch, so that all answers come from
 // one server.
-func (b *Book) read(ctx context.Context, db DB, witnesses []Witness) (server durable.Server, e evidence, err error) {
-	ids := make([]pgtype.UUID, len(witnesses))
-	for i, w := range witnesses {
+func (b *Book) read(ctx context.Context, db DB, samples []Sample) (server durable.Server, e evidence, err error) {
+	ids := make([]pgtype.UUID, len(samples))
+	for i, w := range samples {
 		ids[i] = pgtype.UUID{Bytes: w.ID, Valid: true}
 	}
 	e.records = make(map[dedup.ID]time.Time, len(ids))
@@ -131,14 +131,14 @@ func (b *Book) read(ctx context.Context, db DB, witnesses []Witness) (server dur
 }
 
 // span reports whether messages are lost, and returns the time since which they must be sent again.
-func (b *Book) span(ctx context.Context, db DB, witnesses []Witness, e evidence) (since time.Time, lost bool, err error) {
-	v := judge(witnesses, e)
+func (b *Book) span(ctx context.Context, db DB, samples []Sample, e evidence) (since time.Time, lost bool, err error) {
+	v := judge(samples, e)
 	if v.missing == nil {
 		return time.Time{}, false, nil
 	}
 
-	// If no witness proves a surviving commit, the loss may have begun before this process did. Its start is
-	// then dated by a sample of the consumer's records, or else by the last migration.
+	// If no sample proves a surviving commit, the loss may have begun before this process did. Its start is
+	// then dated by a few of the consumer's records, or else by the last migration.
 	if v.proven.IsZero() {
 		var record, migration pgtype.Timestamptz
 		err := db.QueryRow(ctx, b.sql("survivors"), b.consumer, v.missing.Began).Scan(pgscan.Time(&record), pgscan.Time(&migration))

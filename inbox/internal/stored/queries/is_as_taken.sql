@@ -1,4 +1,4 @@
--- Returns a row if the message is unchanged since a poller took it, as remove_place.sql defines that. If $6
+-- Returns a row if the message is unchanged since a poller took it, as remove_taken.sql defines that. If $6
 -- is set, that poller must still hold the lease.
 -- More than $7 attempts show that another poller has had the row meanwhile.
 -- Locks: nothing. Index: inbox_messages_pkey.

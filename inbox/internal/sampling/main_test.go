@@ -1,4 +1,4 @@
-package witness_test
+package sampling_test
 
 import (
 	"os"
