@@ -229,6 +229,7 @@ linters:
             - "!$test"
             - "!**/cmd/**.go"
             - "!${config-path}/suites/**.go"
+            - "!**/internal/testkit/shop/*.go"
             - "!**/examples/**.go"
             - "!**/bench/**.go"
           deny:

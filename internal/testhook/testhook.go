@@ -33,7 +33,7 @@ type Handle struct{ hooks *Inbox }
 // NewHandle returns a handle to embed.
 func NewHandle(hooks Inbox) Handle { return Handle{&hooks} }
 
-func (h Handle) testHooks() *Inbox { return h.hooks } //nolint:unused // Of calls it through an interface
+func (h Handle) testHooks() *Inbox { return h.hooks }
 
 // Of returns the hooks of an inbox.
 func Of(inbox interface{ testHooks() *Inbox }) *Inbox { return inbox.testHooks() }
