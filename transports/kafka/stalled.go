@@ -140,11 +140,13 @@ func (f trialFetch) request(partitions []int32) *kmsg.FetchRequest {
 	topic := kmsg.FetchRequestTopic{Topic: f.topic, TopicID: f.topicID}
 	for _, id := range partitions {
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = id, f.offsets[id], partitionBytes
+		p.Partition, p.FetchOffset = id, f.offsets[id]
+		p.PartitionMaxBytes, _ = f.client.OptValue(kgo.FetchMaxPartitionBytes).(int32)
 		topic.Partitions = append(topic.Partitions, p)
 	}
 	req := kmsg.NewPtrFetchRequest()
-	req.Topics, req.MaxBytes = []kmsg.FetchRequestTopic{topic}, partitionBytes
+	req.Topics = []kmsg.FetchRequestTopic{topic}
+	req.MaxBytes, _ = f.client.OptValue(kgo.FetchMaxBytes).(int32)
 	req.Rack, _ = f.client.OptValue(kgo.Rack).(string)
 	return req
 }

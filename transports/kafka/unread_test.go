@@ -259,6 +259,22 @@ func (noCodecs) Decompress([]byte, kgo.CompressionCodecType) ([]byte, error) {
 	return nil, errors.ErrUnsupported
 }
 
+// Each answer to a fetch is a little larger than the client may read, although each record would fit.
+func TestSource_OversizedAnswers(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	const record, limit = 200_000, 400_154 // the limit is the size of two batches
+	b := setup(t, 1)
+	producer := b.producer(t, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	for range 2 {
+		require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: b.topic, Value: make([]byte, record)}).FirstErr())
+	}
+	r, _ := b.watched(t, kgo.FetchMaxBytes(limit), kgo.FetchMaxPartitionBytes(limit), kgo.BrokerMaxReadBytes(limit))
+
+	r.awaitDown(t, "BrokerMaxReadBytes")
+}
+
 // The leader sends the source to a follower in its rack, which the source cannot reach. The client goes
 // back and forth between them in silence.
 func TestSource_UnreachableFollower(t *testing.T) {
