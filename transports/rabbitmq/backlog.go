@@ -23,6 +23,7 @@ var (
 
 // registration is a consumer that the broker has accepted.
 type registration struct {
+	queue  string
 	log    *slog.Logger
 	logged pace.Throttle
 
@@ -30,11 +31,20 @@ type registration struct {
 	wasUncounted atomic.Bool
 }
 
-// lacksLeader notes the broker's count of consumers. A quorum queue without a leader cancels no consumer, and
-// answers that it has neither messages nor consumers. So does a busy leader, so only a second such answer counts.
-func (r *registration) lacksLeader(consumers int) bool {
-	wasUncounted := r.wasUncounted.Swap(consumers == 0)
-	return wasUncounted && consumers == 0
+// checkCount returns an error if the broker has counted no consumers. A quorum queue without a leader cancels
+// no consumer, and answers that it has neither messages nor consumers. So does a busy leader, so only a second
+// such answer is an outage.
+func (r *registration) checkCount(ctx context.Context, consumers int) error {
+	switch wasUncounted := r.wasUncounted.Swap(consumers == 0); {
+	case consumers > 0:
+		return nil
+	case !wasUncounted:
+		return errNoLeader
+	}
+	if r.logged.Due() {
+		r.log.WarnContext(ctx, "the queue cannot be read; waiting", slog.String("queue", r.queue), slog.Any("error", errNoLeader))
+	}
+	return handler.BrokerDown(errNoLeader)
 }
 
 // counter asks for the numbers of messages and consumers of a queue, on one connection.
@@ -60,11 +70,10 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	if err != nil {
 		return nil, fmt.Errorf("count the messages of queue %q: %w", s.config.Queue, err)
 	}
-	if registered != nil && registered == s.registration.Load() && registered.lacksLeader(q.Consumers) {
-		if registered.logged.Due() {
-			registered.log.WarnContext(ctx, "the queue cannot be read; waiting", slog.String("queue", s.config.Queue), slog.Any("error", errNoLeader))
+	if registered != nil && registered == s.registration.Load() {
+		if err := registered.checkCount(ctx, q.Consumers); err != nil {
+			return nil, fmt.Errorf("read queue %q: %w", s.config.Queue, err)
 		}
-		return nil, handler.BrokerDown(fmt.Errorf("read queue %q: %w", s.config.Queue, errNoLeader))
 	}
 	return map[string]int64{s.config.Queue: int64(q.Messages)}, nil
 }
