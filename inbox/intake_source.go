@@ -37,10 +37,10 @@ func (r *run) interruptForStalls(ctx context.Context, cause error) {
 		return
 	}
 	in, began, handled := r.in, time.Now(), r.in.reporter.counters.handled()
-	end := in.intake.begin(ctx, interruption{kind: activity.Stalled, cause: cause, logBegin: func() {
-		in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
-	}})
 	r.helpers.Go(func() {
+		end := in.intake.begin(ctx, interruption{kind: activity.Stalled, cause: cause, logBegin: func() {
+			in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
+		}})
 		resume := in.intake.monitor.Interrupt(&r.source)
 		for in.reporter.counters.handled() == handled && time.Since(began) < in.policy.StallAge {
 			if !pace.Sleep(in.cfg.QuickMaxDelay, r.drain.ended) {
@@ -64,11 +64,11 @@ func (r *run) halt(ctx context.Context, cause error) {
 	if r.interruptions.halted.Swap(true) {
 		return
 	}
-	end := in.intake.begin(ctx, interruption{kind: activity.TooOld, cause: cause, logBegin: func() {
-		in.log().ErrorContext(ctx, "too many expired messages in a row: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
-			slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
-	}})
 	r.helpers.Go(func() {
+		end := in.intake.begin(ctx, interruption{kind: activity.TooOld, cause: cause, logBegin: func() {
+			in.log().ErrorContext(ctx, "too many expired messages in a row: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
+				slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
+		}})
 		defer end(false)
 		resume := in.intake.monitor.Interrupt(&r.source)
 		defer resume()
