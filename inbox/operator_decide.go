@@ -193,7 +193,7 @@ func (s Store) removeRecord(ctx context.Context, db DB, r *Record, by string) (l
 	}
 
 	// This letter is not stored. It only serves to derive two values, as for a real letter: the message's claim
-	// (entryOf), and for a mismatch the id under which it has arrived (reusedID).
+	// ([identity.EntryOf]), and for a mismatch the id under which it has arrived ([identity.ReusedID]).
 	letter := &dlq.Letter{ConsumerID: r.ConsumerID, MessageID: r.MessageID, Fingerprint: r.Fingerprint, Message: r.Message}
 	waiting := deadletters.Waiting{Claim: identity.EntryOf(letter), ReusedID: identity.ReusedID(letter), Key: r.Message.Key, Seq: r.Seq, Errors: r.Errors}
 	err = inDecisionTx(ctx, db, func(tx pgx.Tx) (err error) {

@@ -22,7 +22,7 @@ import (
 // The engine's goroutine waits for the result. If user code still runs WatchdogGrace after its context has
 // ended, the engine abandons it: the attempt fails, and the other goroutine exits whenever that code returns.
 
-// errNoReturn ends the span of a batch's handler that called runtime.Goexit or was abandoned.
+// errNoReturn ends the step of a batch's handler that called runtime.Goexit or was abandoned.
 var errNoReturn = errors.New("handler did not return")
 
 // Call implements [attempt.Hooks]. It runs user code in another goroutine, so that the

@@ -266,16 +266,16 @@ func (a *assignment) enqueue(f *kgo.FetchPartition, id topicID, foreign []bool) 
 		a.member.commits.commitSoon()
 	}
 	if foreign != nil {
-		a.proveHalfWindow() // skipped records settle without a delivery, and may fill the window alone
+		a.writeAtHalfWindow() // skipped records settle without a delivery, and may fill the window alone
 	}
 	a.signal()
 	return expected, lost, true
 }
 
-// proveHalfWindow asks for an early write and commit of the offset, if settled records fill half of
+// writeAtHalfWindow asks for an early write and commit of the offset, if settled records fill half of
 // the partition's window. Otherwise a fast partition would wait for the next interval. The caller
 // holds mu.
-func (a *assignment) proveHalfWindow() {
+func (a *assignment) writeAtHalfWindow() {
 	u, limit := a.tracker.readyToCommit(), a.member.share()
 	if 2*u.records >= limit.records || 2*u.bytes >= limit.bytes {
 		a.member.offsetWriter.writeSoon()
@@ -409,7 +409,7 @@ func (d *delivery) settled() {
 	d.finish(func(a *assignment) {
 		a.tracker.settle(d.entry)
 		a.backoff.Reset()
-		a.proveHalfWindow()
+		a.writeAtHalfWindow()
 	})
 }
 

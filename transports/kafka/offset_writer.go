@@ -19,7 +19,8 @@ import (
 //
 // The offset writer writes each settled offset to the partition's row in the table partition_offsets. If
 // the row survives a failover, so do the effects of all earlier records. The writer then copies the offset
-// to Kafka, as one of the [checkpoints], and only then lets the [committer] commit it. So a row that is below its checkpoint reveals a loss.
+// to Kafka, as one of the [checkpoints], and only then lets the [committer] commit it. So a row that is below
+// its checkpoint reveals a loss.
 //
 // An assignment delivers only after its row has been compared with that checkpoint, and only to the
 // database server that answered. If the server changes, the offset writer replaces the assignment. The new
@@ -161,7 +162,7 @@ func (w *offsetWriter) run(ctx, consuming context.Context) {
 }
 
 // flush tries once to write all settled offsets, and waits at most for timeout.
-// After a failure the next owner reads the records after the last write again.
+// After a failure, the next owner reads again from the last written offset.
 func (w *offsetWriter) flush(timeout time.Duration) {
 	expired, flushed := time.After(timeout), make(chan struct{})
 	select {

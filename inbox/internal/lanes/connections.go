@@ -1,8 +1,8 @@
 package lanes
 
-// connectionLimit limits the running entries that need a database connection. An [Entry] is one message in flight, and
-// it runs while it has a slot, which stands for one worker. A running entry that needs no connection for a
-// while, as during a call to a provider, is "away", and does not count. The zero value sets no limit.
+// connectionLimit limits the running entries that need a database connection. A running entry that
+// needs none for a while, as during a call to a provider, is "away", and does not count. The zero value sets
+// no limit.
 //
 // At the limit, further entries wait in the dispatcher, where a pause (see hold.go) or a shutdown can stop
 // them. Without the limit they would wait in the connection pool's queue. There they would count as running,
@@ -16,7 +16,7 @@ func (d *Dispatcher) LimitConnections(n int) { d.connections.limit = n }
 // StepAway notes that a running entry needs no connection until [Dispatcher.StepBack].
 func (d *Dispatcher) StepAway() { d.addAway(1) }
 
-// StepBack notes that the entry needs a connection again. It never waits, so the number of such entries can
+// StepBack notes that the entry needs a connection again. It never waits, so the entries that need one can
 // then exceed the limit.
 func (d *Dispatcher) StepBack() { d.addAway(-1) }
 

@@ -49,7 +49,7 @@ type Lease struct {
 // LeaseOf returns the lease of a row that this process has taken.
 func (q *Queue) LeaseOf(row *stored.Row) Lease { return Lease{q, row} }
 
-// ExtendLease gives the row its full lease, and implements [request.Lease]. The extension commits before the
+// ExtendLease gives the row its full lease, and implements request.Lease. The extension commits before the
 // ledger records its call, so a failover that keeps that record keeps the lease too.
 func (l Lease) ExtendLease(ctx context.Context) (missing time.Duration) {
 	q := l.queue

@@ -1,7 +1,7 @@
 -- Returns the times of two surviving commits before $2. The first is a late record of
 -- consumer $1, or NULL if it has none. The second is the last migration.
--- No index leads to the newest record, so a sample stands for it. Descending ids are a
--- random sample if they are hashes, and the newest if they are ordered by time.
+-- No index leads to the newest record, so a few records stand for it. Descending ids are a
+-- random choice if they are hashes, and the newest if they are ordered by time.
 -- Locks: nothing. Index: processed_messages_pkey.
 SELECT
     timestamptz_send(max(sample.processed_at)),

@@ -1,5 +1,5 @@
 // This program passes one Kafka record to a consumer of the release de8d662, and prints the outcome.
-// inbox/identify_upgrade_test.go builds it in the tree of that release.
+// inbox/identity_upgrade_test.go builds it in the tree of that release.
 //
 // Its arguments are the database's URL, the schema, an action and the record as JSON.
 package main
