@@ -3,6 +3,7 @@ package idempotency
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -22,6 +23,7 @@ type handlerTx struct {
 	pgx.Tx
 	cause     *handler.Cause // collects the handler's AfterCommit callbacks
 	deadlocks *deadlockWatch
+	returned  *atomic.Bool // set once the handler has returned
 }
 
 // Commit refuses.
@@ -32,17 +34,22 @@ func (*handlerTx) Rollback(context.Context) error { return errOwnsTx }
 
 // Begin implements [pgx.Tx].
 func (tx *handlerTx) Begin(ctx context.Context) (pgx.Tx, error) {
+	if tx.returned.Load() {
+		return nil, pgx.ErrTxClosed
+	}
 	nested, err := tx.Tx.Begin(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &savepointTx{handlerTx: handlerTx{Tx: nested, cause: tx.cause, deadlocks: tx.deadlocks}, before: *tx.cause}, nil
+	savepoint := &savepointTx{handlerTx: *tx, before: *tx.cause}
+	savepoint.Tx = nested
+	return savepoint, nil
 }
 
 // Exec implements [pgx.Tx].
 func (tx *handlerTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	if tx.hasEnded() {
-		return refusal().Exec()
+	if err := tx.checkOpen(); err != nil {
+		return refusal(err).Exec()
 	}
 	tag, err := tx.Tx.Exec(ctx, sql, args...)
 	return tag, tx.deadlocks.note(err)
@@ -50,8 +57,8 @@ func (tx *handlerTx) Exec(ctx context.Context, sql string, args ...any) (pgconn.
 
 // Query implements [pgx.Tx].
 func (tx *handlerTx) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	if tx.hasEnded() {
-		return refusal().Query()
+	if err := tx.checkOpen(); err != nil {
+		return refusal(err).Query()
 	}
 	rows, err := tx.Tx.Query(ctx, sql, args...)
 	return watchedRows{rows, tx.deadlocks}, tx.deadlocks.note(err)
@@ -59,34 +66,42 @@ func (tx *handlerTx) Query(ctx context.Context, sql string, args ...any) (pgx.Ro
 
 // QueryRow implements [pgx.Tx].
 func (tx *handlerTx) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	if tx.hasEnded() {
-		return refusal().QueryRow()
+	if err := tx.checkOpen(); err != nil {
+		return refusal(err).QueryRow()
 	}
 	return watchedRow{tx.Tx.QueryRow(ctx, sql, args...), tx.deadlocks}
 }
 
 // SendBatch implements [pgx.Tx].
 func (tx *handlerTx) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
-	if tx.hasEnded() {
-		return refusal()
+	if err := tx.checkOpen(); err != nil {
+		return refusal(err)
 	}
 	return watchedBatch{tx.Tx.SendBatch(ctx, b), tx.deadlocks}
 }
 
 // CopyFrom implements [pgx.Tx].
 func (tx *handlerTx) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
-	if tx.hasEnded() {
-		return 0, errEnded
+	if err := tx.checkOpen(); err != nil {
+		return 0, err
 	}
 	n, err := tx.Tx.CopyFrom(ctx, table, columns, rows)
 	return n, tx.deadlocks.note(err)
 }
 
-// hasEnded reports whether the connection is outside any transaction. The server's status for that is 'I'.
-func (tx *handlerTx) hasEnded() bool { return tx.Conn().PgConn().TxStatus() == 'I' }
+// checkOpen returns an error if the transaction may take no more statements.
+func (tx *handlerTx) checkOpen() error {
+	switch {
+	case tx.returned.Load(): // another request may have the connection by now
+		return pgx.ErrTxClosed
+	case tx.Conn().PgConn().TxStatus() == 'I': // the server's status outside any transaction
+		return errEnded
+	}
+	return nil
+}
 
 // refusal returns the results of a statement that was not sent.
-func refusal() pgx.BatchResults { return pgx.FailedBatchResults(&pgx.Batch{}, errEnded) }
+func refusal(err error) pgx.BatchResults { return pgx.FailedBatchResults(&pgx.Batch{}, err) }
 
 // savepointTx is a savepoint of the handler, which the handler ends itself.
 type savepointTx struct {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -46,6 +47,9 @@ type transaction struct {
 
 	// deadlocks notes a deadlock in the handler's statements, so that an ignored one can be logged.
 	deadlocks deadlockWatch
+
+	// returned is set once the handler has returned.
+	returned atomic.Bool
 }
 
 // run claims the key, runs the handler and stores its response, all in one transaction. So the handler's
@@ -145,7 +149,7 @@ func (t *transaction) load(ctx context.Context) (*record, error) {
 func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error) {
 	w := &recorder{header: http.Header{}, limit: t.keys.cfg.MaxResponse}
 	t.txEnd.Context = ctx
-	err := h(w, t.req.copy(handler.WithCause(&t.txEnd, &t.cause)), &handlerTx{Tx: t.tx, cause: &t.cause, deadlocks: &t.deadlocks})
+	err := t.call(w, h)
 	resp, tooLarge := w.finish()
 	// Count the response towards MaxBuffered now, before a waiting request can start in this one's place.
 	t.req.reserved.holdResponse(resp.size())
@@ -167,6 +171,13 @@ func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error
 		return nil, errors.New("the handler ignored a failed statement: return its error, or guard it with a savepoint (tx.Begin)")
 	}
 	return resp, nil
+}
+
+// call runs the handler. Afterwards its transaction refuses statements, also after a panic.
+func (t *transaction) call(w http.ResponseWriter, h handlerFunc) error {
+	defer t.returned.Store(true)
+	tx := &handlerTx{Tx: t.tx, cause: &t.cause, deadlocks: &t.deadlocks, returned: &t.returned}
+	return h(w, t.req.copy(handler.WithCause(&t.txEnd, &t.cause)), tx)
 }
 
 // store adds the response to the row of the claim. It also closes the cursor that claim has opened, which
