@@ -122,7 +122,7 @@ linters:
             - "**/transports/**/*.go"
             - "!**/transports/webhook/*.go"
             - "**/breaker/httpbreaker/*.go"
-            - "**/handler/sqltx/*.go"
+            - "**/handler/*/*.go"
             - "!$test"
           allow:
             - github.com/semel-go/semel/breaker$

@@ -72,12 +72,12 @@ func (c *Cause) Outcome() Outcome {
 // wait for a synchronous standby is cancelled. Call it from the handler's goroutine
 // while the handler runs. f must return quickly.
 //
-// The rollback of a savepoint from tx.Begin drops the functions registered since that savepoint. A
-// savepoint in SQL, such as that of GORM's Transaction, drops none. So register f after such a
-// savepoint has succeeded.
+// A failed Run of sqltx or pgxtx drops the functions that were registered in it, and so does the
+// rollback of a savepoint from tx.Begin. A savepoint in SQL, such as that of GORM's Transaction,
+// drops none. So register f after such a savepoint has succeeded.
 //
-// Outside a handler, [CauseFrom] returns nil, and AfterCommit then calls f at once. So code that
-// follows its own commit can serve both handlers and HTTP requests. In a handler, pass its
+// Outside a handler and Run, [CauseFrom] returns nil, and AfterCommit then calls f at once. So
+// code that follows its own commit can serve both handlers and HTTP requests. In a handler, pass its
 // context on, or f runs before the commit.
 func (c *Cause) AfterCommit(f func()) {
 	if c == nil {

@@ -1,8 +1,8 @@
-// Package sqltx runs handlers that write through database/sql.
+// Package sqltx runs handlers that write through database/sql, and takes their transaction to repositories.
 //
 // The handler's *sql.Tx is the transaction of the claim. Writes through GORM,
 // ent, bun, sqlx or sqlc therefore take effect once, if they use it. Writes
-// through the service's own *sql.DB do not. See examples/integrations/orm for each library.
+// through the service's own *sql.DB do not.
 //
 //	h := sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, msg *handler.Message) error {
 //		if _, err := tx.ExecContext(ctx, `INSERT INTO shipments VALUES ($1)`, o.ID); err != nil {
@@ -10,6 +10,15 @@
 //		}
 //		return outbox.WriteSQL(ctx, tx, shipped(o))
 //	})
+//
+// # Repositories
+//
+// The handler puts its transaction into the context with [With]. A repository runs its statements
+// on [From], and its own transactions through [Run]. Outside a handler both use the repository's
+// pool, so the same code serves HTTP requests. The modules gormtx and sqlxtx do this for GORM and sqlx.
+//
+//	ctx = sqltx.With(ctx, db, tx)                          // in the handler
+//	_, err := sqltx.From(ctx, db).ExecContext(ctx, query)  // in the repository
 //
 // # Differences from pgx's stdlib
 //

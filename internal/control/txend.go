@@ -52,3 +52,9 @@ func AtTxEnd(ctx context.Context, f *func()) {
 		e.Reach()
 	}
 }
+
+// InTx reports whether ctx belongs to a transaction that has not yet ended.
+func InTx(ctx context.Context) bool {
+	e, ok := ctx.Value(txEndKey{}).(*TxEnd)
+	return ok && !e.reached.Load()
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/txscope"
 )
 
 // handlerTx is the transaction as a handler sees it. It refuses Commit and
@@ -240,17 +241,12 @@ func (tx *savepointTx) remember() {
 	}
 }
 
-// restore drops the failures and callbacks that were added since the savepoint. The trace, kept value
-// and outcome of a cause stay, because they do not describe a write that was rolled back.
+// restore drops the failures and callbacks that were added since the savepoint.
 func (tx *savepointTx) restore() {
 	tx.unsent = tx.unsentBefore
 	for i, cause := range tx.causes {
 		if cause != nil {
-			before := tx.causesBefore[i]
-			before.Trace = cause.Trace
-			before.Keep(cause.Kept())
-			before.End(cause.Outcome()) // Keep and End only set the kept value and the outcome
-			*cause = before
+			txscope.RestoreCallbacks(cause, tx.causesBefore[i])
 		}
 	}
 }

@@ -1,0 +1,48 @@
+package pgxtx_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler/pgxtx"
+	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/repotest"
+)
+
+func TestRepository(t *testing.T) {
+	t.Parallel()
+
+	repotest.Run(t, repotest.OpenPgx, repotest.OpenSQL)
+}
+
+// The error of a Begin was ignored. The statements must neither panic nor reach the pool.
+func TestWith_NilTransaction(t *testing.T) {
+	t.Parallel()
+	pool := &pgxpool.Pool{}
+	ctx := pgxtx.With(t.Context(), pool, nil)
+	q, batch := pgxtx.From(ctx, pool), &pgx.Batch{}
+	batch.Queue(`SELECT 1`)
+
+	_, err := q.CopyFrom(ctx, pgx.Identifier{"shipments"}, nil, pgx.CopyFromRows(nil))
+
+	const want = "the transaction that was passed to pgxtx.With is nil"
+	require.EqualError(t, err, want)
+	require.EqualError(t, q.SendBatch(ctx, batch).Close(), want)
+}
+
+// A BeginQuery may set a role or a tenant. A savepoint must not run without it.
+func TestRun_OwnQueriesInSavepoint(t *testing.T) {
+	t.Parallel()
+	pool := pgtest.New(t).Pool
+	opts := pgx.TxOptions{BeginQuery: `BEGIN; SET LOCAL app.tenant = 'a'`}
+
+	err := pgxtx.Run(t.Context(), pool, opts, func(ctx context.Context, _ pgx.Tx) error {
+		return pgxtx.Run(ctx, pool, opts, func(context.Context, pgx.Tx) error { return nil })
+	})
+
+	require.ErrorContains(t, err, "a savepoint cannot run the BeginQuery")
+}

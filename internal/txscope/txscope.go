@@ -1,0 +1,89 @@
+// Package txscope carries a transaction in a context, for packages sqltx and pgxtx.
+//
+// It has one rule. Code that runs inside a transaction gets that transaction or an error. It gets
+// its pool only after [Without], because a write through the pool would survive a rollback.
+package txscope
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/semel-go/semel/internal/control"
+)
+
+var errInRun = errors.New("the transaction is in use by a call of Run: pass on the context that Run provides, and use it in one goroutine at a time")
+
+// Driver joins pools of type P with their transactions of type T.
+type Driver[P, T comparable] struct {
+	// Package is the name of the public package, for errors.
+	Package string
+
+	// ErrEnded is the driver's own error for an ended transaction.
+	ErrEnded error
+}
+
+// Scope is a context in which Tx takes the place of one pool.
+type Scope[T comparable] struct {
+	Tx T
+
+	// ended is set once the Run that has opened the scope returns. After With, Tx reports its own end.
+	ended atomic.Bool
+
+	// inRun is set while a Run has a savepoint in this scope. Its rollback would also
+	// undo the statements that another goroutine has sent meanwhile.
+	inRun atomic.Bool
+}
+
+// poolKey leads to the *Scope of a pool, which is nil after Without.
+type poolKey[P comparable] struct{ pool P }
+
+// packageKey leads to the Package of the innermost scope of any pool.
+type packageKey struct{}
+
+// With returns a context in which tx takes the place of pool.
+func (d Driver[P, T]) With(ctx context.Context, pool P, tx T) context.Context {
+	return d.enter(ctx, pool, &Scope[T]{Tx: tx})
+}
+
+// Without returns a context in which pool has no transaction.
+func (Driver[P, T]) Without(ctx context.Context, pool P) context.Context {
+	return context.WithValue(ctx, poolKey[P]{pool}, (*Scope[T])(nil))
+}
+
+// Find returns the scope of pool. It returns nil and no error if the caller may use pool itself.
+func (d Driver[P, T]) Find(ctx context.Context, pool P) (*Scope[T], error) {
+	scope, known := ctx.Value(poolKey[P]{pool}).(*Scope[T])
+	var none T
+	switch {
+	case !known:
+		return nil, d.checkOutside(ctx)
+	case scope == nil:
+		return nil, nil //nolint:nilnil // no scope is a result
+	case scope.Tx == none:
+		return nil, fmt.Errorf("the transaction that was passed to %s.With is nil", d.Package)
+	case scope.ended.Load():
+		return nil, fmt.Errorf("the context has outlived its call of Run: %w", d.ErrEnded)
+	case scope.inRun.Load():
+		return nil, errInRun
+	}
+	return scope, nil
+}
+
+// checkOutside returns an error if ctx belongs to a transaction, although it has none for the pool.
+func (d Driver[P, T]) checkOutside(ctx context.Context) error {
+	switch other, _ := ctx.Value(packageKey{}).(string); {
+	case other == d.Package:
+		return fmt.Errorf("the context has a transaction for another pool: pass this pool to %[1]s.With too, or to %[1]s.Without if it leads to another database", d.Package)
+	case other != "":
+		return fmt.Errorf("the context has a transaction of %s, but this code needs one of %s: pass that to %[2]s.With, or pass this pool to %[2]s.Without", other, d.Package)
+	case control.InTx(ctx):
+		return fmt.Errorf("the handler has not passed its transaction on: call %s.With, and use the context that it returns", d.Package)
+	}
+	return nil
+}
+
+func (d Driver[P, T]) enter(ctx context.Context, pool P, scope *Scope[T]) context.Context {
+	return context.WithValue(context.WithValue(ctx, packageKey{}, d.Package), poolKey[P]{pool}, scope)
+}
