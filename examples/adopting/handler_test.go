@@ -15,7 +15,6 @@ import (
 
 	"github.com/semel-go/semel/examples/adopting/after"
 	"github.com/semel-go/semel/examples/adopting/before"
-	"github.com/semel-go/semel/examples/adopting/dbtx"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
@@ -68,7 +67,7 @@ func TestHandler_Refusal(t *testing.T) {
 
 	returnsEveryError := func(accounts after.Accounts) handler.Func {
 		return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, transfer after.Transfer, _ *handler.Message) error {
-			return accounts.Move(dbtx.With(ctx, tx), transfer)
+			return accounts.Move(sqltx.With(ctx, accounts.DB, tx), transfer)
 		})
 	}
 	overdraft := before.Transfer{ID: "t1", From: "a0", To: "a1", Cents: 150}

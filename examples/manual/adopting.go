@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel"
-	"github.com/semel-go/semel/examples/adopting/dbtx"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/transports/kafka"
@@ -34,11 +33,11 @@ func OldQueue(url, queue, exchange string) (*rabbitmq.Source, *rabbitmq.Publishe
 
 // StripeEndpoint returns a service that runs your server, and the new handler of your route.
 // handle is the old endpoint's code after its check of the signature.
-func StripeEndpoint(pool *pgxpool.Pool, server *http.Server, secret string,
+func StripeEndpoint(pool *pgxpool.Pool, db *sql.DB, server *http.Server, secret string,
 	handle func(ctx context.Context, body []byte) error,
 ) (*semel.Service, http.Handler, error) {
 	h := sqltx.Func(func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error {
-		return handle(dbtx.With(ctx, tx), msg.Payload)
+		return handle(sqltx.With(ctx, db, tx), msg.Payload)
 	})
 	service, err := semel.New(pool, semel.Config{
 		Consumers: []semel.Consumer{{Name: "billing", Handler: h}},

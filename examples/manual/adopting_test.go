@@ -9,13 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/semel-go/semel/examples/adopting/dbtx"
 	"github.com/semel-go/semel/examples/manual"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/internal/testkit"
@@ -74,8 +75,10 @@ func TestStripeEndpoint(t *testing.T) {
 
 	const secret, body = "whsec_only_for_tests", `{"id": "evt_7", "type": "invoice.paid"}`
 	db := inboxtest.Database(t, `CREATE TABLE credits (event jsonb)`)
-	service, hook, err := manual.StripeEndpoint(db.Pool, &http.Server{Addr: "127.0.0.1:0"}, secret, func(ctx context.Context, body []byte) error {
-		_, err := dbtx.From(ctx, nil).ExecContext(ctx, `INSERT INTO credits VALUES ($1)`, body)
+	sqlDB := stdlib.OpenDBFromPool(db.Pool)
+	t.Cleanup(func() { _ = sqlDB.Close() })
+	service, hook, err := manual.StripeEndpoint(db.Pool, sqlDB, &http.Server{Addr: "127.0.0.1:0"}, secret, func(ctx context.Context, body []byte) error {
+		_, err := sqltx.From(ctx, sqlDB).ExecContext(ctx, `INSERT INTO credits VALUES ($1)`, body)
 		return err
 	})
 	require.NoError(t, err)

@@ -86,8 +86,8 @@ func TestAdopting_DifferencesAreTheExample(t *testing.T) {
 	t.Parallel()
 
 	differences := blocks(read(t, "docs/guides/adopting.md"), "diff")
-	require.Len(t, differences, 2)
-	for i, file := range []string{"handler.go", "accounts.go"} {
+	require.Len(t, differences, 1)
+	for i, file := range []string{"handler.go"} {
 		for version, mark := range map[string]byte{"before": '-', "after": '+'} {
 			var side strings.Builder
 			for line := range strings.Lines(differences[i]) {

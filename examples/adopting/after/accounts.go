@@ -5,7 +5,7 @@ import (
 	"database/sql"
 	"errors"
 
-	"github.com/semel-go/semel/examples/adopting/dbtx"
+	"github.com/semel-go/semel/handler/sqltx"
 )
 
 // The reasons for which [Accounts.Move] refuses a transfer.
@@ -25,8 +25,7 @@ type Accounts struct{ DB *sql.DB }
 
 // Move changes both balances, or neither.
 func (a Accounts) Move(ctx context.Context, t Transfer) error {
-	return dbtx.Run(ctx, a.DB, func(ctx context.Context) error {
-		tx := dbtx.From(ctx, a.DB)
+	return sqltx.Run(ctx, a.DB, nil, func(ctx context.Context, tx *sql.Tx) error {
 		if err := add(ctx, tx, t.From, -t.Cents); err != nil {
 			return err
 		}
@@ -36,11 +35,11 @@ func (a Accounts) Move(ctx context.Context, t Transfer) error {
 
 // Refuse records that a transfer was refused.
 func (a Accounts) Refuse(ctx context.Context, t Transfer) error {
-	_, err := dbtx.From(ctx, a.DB).ExecContext(ctx, `INSERT INTO refusals VALUES ($1)`, t.ID)
+	_, err := sqltx.From(ctx, a.DB).ExecContext(ctx, `INSERT INTO refusals VALUES ($1)`, t.ID)
 	return err
 }
 
-func add(ctx context.Context, tx dbtx.Querier, account string, cents int64) error {
+func add(ctx context.Context, tx *sql.Tx, account string, cents int64) error {
 	var balance int64
 	err := tx.QueryRowContext(ctx, `SELECT balance FROM accounts WHERE name = $1`, account).Scan(&balance)
 	switch {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 
-	"github.com/semel-go/semel/examples/adopting/dbtx"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/outbox"
@@ -15,7 +14,7 @@ import (
 // Handler passes the transaction of each message to the repository, in the context.
 func Handler(accounts Accounts) handler.Func {
 	return sqltx.Func(func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error {
-		return handle(dbtx.With(ctx, tx), accounts, tx, msg.Payload)
+		return handle(sqltx.With(ctx, accounts.DB, tx), accounts, tx, msg.Payload)
 	})
 }
 

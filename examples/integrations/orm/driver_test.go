@@ -51,3 +51,37 @@ func TestDriver_DiffersFromPq(t *testing.T) {
 		})
 	}
 }
+
+// The guide lists the errors of these statements.
+func TestDriver_Refusals(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+	prepared, err := b.db.PrepareContext(t.Context(), `INSERT INTO shipments (order_id) VALUES ($1)`)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = prepared.Close() })
+
+	tests := []struct {
+		name, want string
+		work       func(context.Context, *sql.Tx) (sql.Result, error)
+	}{
+		{"PreparedAtStart", "cannot share prepared statements", func(ctx context.Context, tx *sql.Tx) (sql.Result, error) {
+			return tx.StmtContext(ctx, prepared).ExecContext(ctx, "a")
+		}},
+		{"PqCopyIn", "mismatched param and argument count", func(ctx context.Context, tx *sql.Tx) (sql.Result, error) {
+			return tx.ExecContext(ctx, `COPY shipments (order_id) FROM STDIN`, "a")
+		}},
+		{"IsolationLevel", "must be called before any query", func(ctx context.Context, tx *sql.Tx) (sql.Result, error) {
+			return tx.ExecContext(ctx, `SET TRANSACTION ISOLATION LEVEL SERIALIZABLE`)
+		}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			require.Contains(t, b.failure(t, sqltx.Func(func(ctx context.Context, tx *sql.Tx, _ *handler.Message) error {
+				_, err := tt.work(ctx, tx)
+				return err
+			})), tt.want)
+		})
+	}
+}

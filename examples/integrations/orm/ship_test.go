@@ -14,19 +14,16 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/pgdialect"
-	"gorm.io/driver/postgres"
-	"gorm.io/gorm"
-	"gorm.io/gorm/logger"
 
 	withbun "github.com/semel-go/semel/examples/integrations/orm/bun"
 	withent "github.com/semel-go/semel/examples/integrations/orm/ent"
-	"github.com/semel-go/semel/examples/integrations/orm/gormtx"
 	"github.com/semel-go/semel/examples/integrations/orm/shipping"
 	"github.com/semel-go/semel/examples/integrations/orm/sqlcpgx"
 	"github.com/semel-go/semel/examples/integrations/orm/sqlcsql"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/internal/testkit/exampledb"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -49,13 +46,6 @@ func setup(t *testing.T) *testBundle {
 	db := stdlib.OpenDB(*pool.Config().ConnConfig)
 	t.Cleanup(func() { require.NoError(t, db.Close()) })
 	return &testBundle{pool: pool, db: db}
-}
-
-func (b *testBundle) gorm(t *testing.T, config *gorm.Config) *gorm.DB {
-	t.Helper()
-	db, err := gorm.Open(postgres.New(postgres.Config{Conn: b.db}), config)
-	require.NoError(t, err)
-	return db
 }
 
 // process delivers an order whose id is the name of the test.
@@ -89,21 +79,26 @@ func (b *testBundle) effects(t *testing.T) (e effects) {
 	return e
 }
 
+type recipe struct {
+	name string
+	ship handler.Func
+}
+
+func (b *testBundle) recipes() []recipe {
+	return []recipe{
+		{"Repository", shipping.Ship(shipping.Shipments{DB: b.db})},
+		{"Ent", withent.Ship()},
+		{"Bun", withbun.Ship(bun.NewDB(b.db, pgdialect.New()))},
+		{"SqlcPgx", sqlcpgx.Ship(b.pool)},
+		{"SqlcSQL", sqlcsql.Ship(b.db)},
+	}
+}
+
 func TestShip(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 
-	tests := []struct {
-		name string
-		ship handler.Func
-	}{
-		{"Repository", shipping.Ship(shipping.Shipments{DB: b.db})},
-		{"Ent", withent.Ship()},
-		{"Bun", withbun.Ship(bun.NewDB(b.db, pgdialect.New()))},
-		{"SqlcPgx", sqlcpgx.Ship()},
-		{"SqlcSQL", sqlcsql.Ship()},
-	}
-	for _, tt := range tests {
+	for _, tt := range b.recipes() {
 		t.Run(tt.name+"/Duplicate", func(t *testing.T) {
 			t.Parallel()
 
@@ -127,81 +122,39 @@ func TestShip(t *testing.T) {
 	}
 }
 
-// A handler used a GORM session with PrepareStmt. GORM cached a statement of that
-// handler's transaction, which broke later messages and the service's own transactions.
-func TestGORM_SessionWithPrepareStmt(t *testing.T) {
+func TestShip_Check(t *testing.T) {
 	t.Parallel()
-	b := setup(t)
+	db := inboxtest.DatabaseOn(t, services.Postgres(t), tables)
+	b := &testBundle{pool: db.Pool, db: stdlib.OpenDBFromPool(db.Pool)}
+	t.Cleanup(func() { require.NoError(t, b.db.Close()) })
 
-	create := func(db *gorm.DB) error { return db.Create(&shipment{OrderID: "prepared"}).Error }
-	tests := []struct {
-		name         string
-		serviceFirst bool
-		work         func(*gorm.DB) error
-	}{
-		{name: "Create", work: create},
-		{name: "ServiceHasTheStatement", serviceFirst: true, work: create},
-		{name: "Exec", work: func(db *gorm.DB) error { return db.Exec(`SELECT 1`).Error }},
-		{name: "Row", work: func(db *gorm.DB) error { return db.Raw(`SELECT 1`).Row().Scan(new(int)) }},
-		{name: "IgnoredError", work: func(db *gorm.DB) error { _ = create(db); return nil }},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			db, prepared := b.gorm(t, &gorm.Config{Logger: logger.Discard}), &gorm.Session{PrepareStmt: true}
-			inService := func() error { return db.Session(prepared).Transaction(tt.work) }
-			h := sqltx.Func(func(ctx context.Context, tx *sql.Tx, _ *handler.Message) error {
-				db := gormtx.From(gormtx.With(ctx, tx), db)
-				return tt.work(db.Session(prepared))
-			})
-			if tt.serviceFirst {
-				require.NoError(t, inService())
-			}
-
-			err := pgx.BeginFunc(t.Context(), b.pool, func(tx pgx.Tx) error { return h(t.Context(), tx, nil) })
-
-			require.NoError(t, inService())
-			require.ErrorContains(t, err, "remove PrepareStmt")
+	for _, recipe := range b.recipes() {
+		t.Run(recipe.name, func(t *testing.T) { // checks of one database cannot run in parallel
+			inboxtest.Check(t, db, recipe.ship,
+				inboxtest.Messages(map[string]string{"id": "1"}, map[string]string{"id": "2"}),
+				inboxtest.Effect(`SELECT order_id FROM shipments`))
 		})
 	}
 }
 
-// Each handler rolls one nested transaction back, and commits another.
-func TestNestedTransactions(t *testing.T) {
+// The handler rolls one nested transaction back, and commits another.
+func TestEnt_NestedTransactions(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 
-	t.Run("GORM", func(t *testing.T) {
-		t.Parallel()
-		db := b.gorm(t, &gorm.Config{})
+	b.process(t, sqltx.Func(func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error {
+		client := withent.Client(tx)
+		nested, err := client.Tx(ctx)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = nested.Rollback() }() // a second end must be harmless
+		nested.Shipment.Create().SetOrderID(msg.ID).ExecX(ctx)
+		if err := nested.Rollback(); err != nil {
+			return err
+		}
+		return client.Shipment.Create().SetOrderID("").SaveX(ctx).Update().SetOrderID(msg.ID).Exec(ctx)
+	}), handler.Processed)
 
-		b.process(t, sqltx.Func(func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error {
-			db := gormtx.From(gormtx.With(ctx, tx), db)
-			create := func(db *gorm.DB) error { return db.Create(&shipment{OrderID: msg.ID}).Error }
-			_ = db.Transaction(func(db *gorm.DB) error { return errors.Join(create(db), errors.New("undo")) })
-			return db.Transaction(create)
-		}), handler.Processed)
-
-		require.Equal(t, effects{shipments: 1}, b.effects(t))
-		require.NoError(t, db.First(&shipment{}).Error, "the service's db keeps its own connections")
-	})
-	t.Run("Ent", func(t *testing.T) {
-		t.Parallel()
-
-		b.process(t, sqltx.Func(func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error {
-			client := withent.Client(tx)
-			nested, err := client.Tx(ctx)
-			if err != nil {
-				return err
-			}
-			defer func() { _ = nested.Rollback() }() // a second end must be harmless
-			nested.Shipment.Create().SetOrderID(msg.ID).ExecX(ctx)
-			if err := nested.Rollback(); err != nil {
-				return err
-			}
-			return client.Shipment.Create().SetOrderID("").SaveX(ctx).Update().SetOrderID(msg.ID).Exec(ctx)
-		}), handler.Processed)
-
-		require.Equal(t, effects{shipments: 1}, b.effects(t))
-	})
+	require.Equal(t, effects{shipments: 1}, b.effects(t))
 }

@@ -20,12 +20,17 @@ type shipment struct {
 }
 
 // Ship returns a handler that stores a shipment and its event.
-// Every query needs Conn(tx). Without it, bun writes outside the transaction.
 func Ship(db *bun.DB) handler.Func {
 	return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, _ *handler.Message) error {
-		if _, err := db.NewInsert().Conn(tx).Model(&shipment{OrderID: o.ID}).Exec(ctx); err != nil {
+		if err := add(sqltx.With(ctx, db.DB, tx), db, shipment{OrderID: o.ID}); err != nil {
 			return err
 		}
 		return outbox.WriteSQL(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: o.ID, Type: "order.shipped"})
 	})
+}
+
+// add is a repository's method. Every query needs Conn. Without it, bun writes outside the transaction.
+func add(ctx context.Context, db *bun.DB, s shipment) error {
+	_, err := db.NewInsert().Conn(sqltx.From(ctx, db.DB)).Model(&s).Exec(ctx)
+	return err
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"database/sql"
 
-	"github.com/semel-go/semel/examples/adopting/dbtx"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/outbox"
@@ -14,15 +13,19 @@ import (
 // Shipments is a repository for both handlers and HTTP code.
 type Shipments struct{ DB *sql.DB }
 
+// Add stores a shipment.
+func (s Shipments) Add(ctx context.Context, orderID string) error {
+	_, err := sqltx.From(ctx, s.DB).ExecContext(ctx, `INSERT INTO shipments (order_id) VALUES ($1)`, orderID) // was s.DB
+	return err
+}
+
 // Replace gives an order a new shipment.
 func (s Shipments) Replace(ctx context.Context, orderID string) error {
-	return dbtx.Run(ctx, s.DB, func(ctx context.Context) error { // was BeginTx, Rollback and Commit
-		q := dbtx.From(ctx, s.DB) // was tx, or s.DB
-		if _, err := q.ExecContext(ctx, `DELETE FROM shipments WHERE order_id = $1`, orderID); err != nil {
+	return sqltx.Run(ctx, s.DB, nil, func(ctx context.Context, tx *sql.Tx) error { // was BeginTx, Rollback and Commit
+		if _, err := tx.ExecContext(ctx, `DELETE FROM shipments WHERE order_id = $1`, orderID); err != nil {
 			return err
 		}
-		_, err := q.ExecContext(ctx, `INSERT INTO shipments (order_id) VALUES ($1)`, orderID)
-		return err
+		return s.Add(ctx, orderID)
 	})
 }
 
@@ -31,7 +34,7 @@ type order struct{ ID string }
 // Ship returns a handler that stores a shipment and its event.
 func Ship(shipments Shipments) handler.Func {
 	return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, _ *handler.Message) error {
-		ctx = dbtx.With(ctx, tx)
+		ctx = sqltx.With(ctx, shipments.DB, tx)
 		if err := shipments.Replace(ctx, o.ID); err != nil {
 			return err
 		}

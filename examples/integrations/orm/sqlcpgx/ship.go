@@ -5,18 +5,21 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/examples/integrations/orm/sqlcpgx/store"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/handler/pgxtx"
 	"github.com/semel-go/semel/outbox"
 )
 
 type order struct{ ID string }
 
 // Ship returns a handler that stores a shipment and its event.
-func Ship() handler.Func {
+func Ship(pool *pgxpool.Pool) handler.Func {
 	return handler.JSON(func(ctx context.Context, tx pgx.Tx, o order, _ *handler.Message) error {
-		if _, err := store.New(tx).CreateShipment(ctx, o.ID); err != nil {
+		ctx = pgxtx.With(ctx, pool, tx)
+		if _, err := store.New(pgxtx.From(ctx, pool)).CreateShipment(ctx, o.ID); err != nil {
 			return err
 		}
 		return outbox.Write(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: o.ID, Type: "order.shipped"})

@@ -14,9 +14,10 @@ import (
 type order struct{ ID string }
 
 // Ship returns a handler that stores a shipment and its event.
-func Ship() handler.Func {
+func Ship(db *sql.DB) handler.Func {
 	return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, _ *handler.Message) error {
-		if _, err := store.New(tx).CreateShipment(ctx, o.ID); err != nil {
+		ctx = sqltx.With(ctx, db, tx)
+		if _, err := store.New(sqltx.From(ctx, db)).CreateShipment(ctx, o.ID); err != nil {
 			return err
 		}
 		return outbox.WriteSQL(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: o.ID, Type: "order.shipped"})
