@@ -18,7 +18,7 @@ func ExampleFrom() {
 	pool, done := exampledb.Open()
 	defer done()
 	db := stdlib.OpenDBFromPool(pool)
-	defer db.Close()
+	defer func() { _ = db.Close() }()
 
 	// HTTP code can call this repository too.
 	markPaid := func(ctx context.Context, order int64) error {

@@ -20,7 +20,7 @@ func ExampleFrom() {
 	pool, done := exampledb.Open()
 	defer done()
 	db := sqlx.NewDb(stdlib.OpenDBFromPool(pool), "pgx")
-	defer db.Close()
+	defer func() { _ = db.Close() }()
 
 	type order struct {
 		ID     int64

@@ -67,7 +67,7 @@ func TestRun_KeepsSettings(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			defer insert.Close()
+			defer func() { _ = insert.Close() }()
 			return insert.Get(&got, shipment{OrderID: "a"})
 		})
 	})

@@ -81,22 +81,20 @@ func TestStart_AddAndRemove(t *testing.T) {
 	require.Equal(t, 2, count(`SELECT count(*) FROM handled_events`))
 }
 
-// The two sides of each difference in the guide are the code of the example's two versions.
+// The two sides of the difference in the guide are the code of the example's two versions.
 func TestAdopting_DifferencesAreTheExample(t *testing.T) {
 	t.Parallel()
 
 	differences := blocks(read(t, "docs/guides/adopting.md"), "diff")
 	require.Len(t, differences, 1)
-	for i, file := range []string{"handler.go"} {
-		for version, mark := range map[string]byte{"before": '-', "after": '+'} {
-			var side strings.Builder
-			for line := range strings.Lines(differences[i]) {
-				if line[0] == ' ' || line[0] == mark {
-					side.WriteString(line[1:])
-				}
+	for version, mark := range map[string]byte{"before": '-', "after": '+'} {
+		var side strings.Builder
+		for line := range strings.Lines(differences[0]) {
+			if line[0] == ' ' || line[0] == mark {
+				side.WriteString(line[1:])
 			}
-			require.Contains(t, withoutComments(read(t, "examples/adopting/"+version+"/"+file)), withoutComments(side.String()))
 		}
+		require.Contains(t, withoutComments(read(t, "examples/adopting/"+version+"/handler.go")), withoutComments(side.String()))
 	}
 }
 
