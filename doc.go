@@ -52,17 +52,14 @@
 //	func runOrders(ctx context.Context, pool *pgxpool.Pool, brokers []string) error {
 //		seeds := kgo.SeedBrokers(brokers...)
 //		source := kafka.NewSource(kafka.SourceConfig{Group: "orders", Topics: []string{"payments"}}, seeds)
-//
-//		// WithinAttempt ends the client's own retries within one attempt of the relay.
-//		client, err := kgo.NewClient(append(kafka.WithinAttempt(5*time.Second), seeds)...)
+//		publisher, err := kafka.OpenPublisher(seeds)
 //		if err != nil {
 //			return err
 //		}
-//		defer client.Close()
 //
 //		service, err := semel.New(pool, semel.Config{
 //			Consumers: []semel.Consumer{{Name: "orders", Handler: handler.JSON(markPaid), Source: source}},
-//			Relays:    []semel.Relay{{Publisher: kafka.NewPublisher(client).Route(outbox.AggregateType)}},
+//			Relays:    []semel.Relay{{Publisher: publisher.Route(outbox.AggregateType)}},
 //			Migrate:   true, // creates Semel's tables
 //		})
 //		if err != nil {

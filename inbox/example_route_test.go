@@ -47,12 +47,12 @@ func ExampleConfig_deadLetterRoute() {
 		defer stop()
 		printDeadLetter(ctx, cluster.ListenAddrs())
 	}()
-	client, err := kgo.NewClient(append(kafka.WithinAttempt(5*time.Second), kgo.SeedBrokers(cluster.ListenAddrs()...))...)
+	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers(cluster.ListenAddrs()...))
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer client.Close()
-	relay, err := outbox.NewRelay(pool, kafka.NewPublisher(client).Route(outbox.AggregateType), outbox.RelayConfig{})
+	defer publisher.Close()
+	relay, err := outbox.NewRelay(pool, publisher.Route(outbox.AggregateType), outbox.RelayConfig{})
 	if err != nil {
 		log.Fatal(err)
 	}

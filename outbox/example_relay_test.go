@@ -38,13 +38,12 @@ func ExampleNewRelay() {
 		printOne(ctx, brokers)
 	}()
 
-	client, err := kgo.NewClient(append(kafka.WithinAttempt(5*time.Second), kgo.SeedBrokers(brokers...))...)
+	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers(brokers...))
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer client.Close()
-	publisher := kafka.NewPublisher(client).Route(outbox.AggregateType)
-	relay, err := outbox.NewRelay(pool, publisher, outbox.RelayConfig{})
+	defer publisher.Close()
+	relay, err := outbox.NewRelay(pool, publisher.Route(outbox.AggregateType), outbox.RelayConfig{})
 	if err != nil {
 		log.Fatal(err)
 	}

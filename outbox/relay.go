@@ -190,5 +190,5 @@ func (c RelayConfig) forInner(shortLease time.Duration, purge func(context.Conte
 }
 
 // AggregateType returns the aggregate type of a message that a relay publishes.
-// Use it for routing: kafka.NewPublisher(client).Route(outbox.AggregateType).
+// Use it for routing, as in publisher.Route(outbox.AggregateType) on Kafka.
 func AggregateType(msg *handler.Message) string { return msg.Origin.Topic }

@@ -103,13 +103,13 @@ func relay(ctx context.Context, c childConfig) error {
 		return err
 	}
 	defer pool.Close()
-	client, err := kgo.NewClient(append(kafka.WithinAttempt(lease/4), kgo.SeedBrokers(c.Brokers...))...)
+	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers(c.Brokers...))
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	publisher := killPublisher{kafka.NewPublisher(client).To(c.Topic), c.killPoint(confirmedPoint)}
-	relay, err := outbox.NewRelay(pool, publisher, outbox.RelayConfig{
+	defer publisher.Close()
+	killing := killPublisher{publisher.To(c.Topic), c.killPoint(confirmedPoint)}
+	relay, err := outbox.NewRelay(pool, killing, outbox.RelayConfig{
 		Schema: c.Schema, Name: c.Name, AttemptTimeout: lease / 4, Lease: lease, Logger: c.Logger(),
 	})
 	if err != nil {

@@ -27,13 +27,12 @@ func relay(ctx context.Context, c example.Services) error {
 		return err
 	}
 	defer pool.Close()
-	client, err := kgo.NewClient(append(kafka.WithinAttempt(attemptTimeout), kgo.SeedBrokers(c.Brokers...))...)
+	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers(c.Brokers...))
 	if err != nil {
 		return err
 	}
-	defer client.Close()
 	service, err := semel.New(pool, semel.Config{ShutdownTimeout: 5 * time.Second, Logger: c.Logger(), Relays: []semel.Relay{{
-		Publisher: kafka.NewPublisher(client).To(c.Topic),
+		Publisher: publisher.To(c.Topic),
 		Config:    outbox.RelayConfig{Schema: c.Schema, Name: c.Name, AttemptTimeout: attemptTimeout, Lease: lease},
 	}}})
 	if err != nil {

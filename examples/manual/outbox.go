@@ -3,7 +3,6 @@ package manual
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -33,13 +32,11 @@ func Pay(ctx context.Context, pool *pgxpool.Pool, orderID string, payload []byte
 
 // Publish runs a relay until ctx ends. Events of the aggregate type "order" go to the topic "order".
 func Publish(ctx context.Context, pool *pgxpool.Pool, brokers []string) error {
-	client, err := kgo.NewClient(append(kafka.WithinAttempt(5*time.Second), kgo.SeedBrokers(brokers...))...)
+	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers(brokers...))
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	publisher := kafka.NewPublisher(client).Route(outbox.AggregateType)
-	service, err := semel.New(pool, semel.Config{Relays: []semel.Relay{{Publisher: publisher}}})
+	service, err := semel.New(pool, semel.Config{Relays: []semel.Relay{{Publisher: publisher.Route(outbox.AggregateType)}}})
 	if err != nil {
 		return err
 	}

@@ -72,12 +72,12 @@ func runRelay(ctx context.Context, c childConfig) error {
 		return err
 	}
 	defer pool.Close()
-	client, err := kgo.NewClient(append(kafka.WithinAttempt(attemptTimeout), kgo.SeedBrokers(c.Brokers...))...)
+	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers(c.Brokers...))
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	relay, err := outbox.NewRelay(pool, kafka.NewPublisher(client).To(c.Topic), outbox.RelayConfig{
+	defer publisher.Close()
+	relay, err := outbox.NewRelay(pool, publisher.To(c.Topic), outbox.RelayConfig{
 		Schema: c.Schema, Name: c.Name, AttemptTimeout: attemptTimeout, Lease: lease, Poll: 200 * time.Millisecond, Logger: c.Logger(),
 	})
 	if err != nil {

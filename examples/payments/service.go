@@ -46,11 +46,10 @@ type settings struct {
 
 // serve runs the service until ctx ends, and then shuts it down in order.
 func serve(ctx context.Context, pool *pgxpool.Pool, server *http.Server, s settings) error {
-	client, err := kgo.NewClient(append(kafka.WithinAttempt(lease/4), kgo.SeedBrokers(s.Brokers...))...)
+	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers(s.Brokers...))
 	if err != nil {
 		return err
 	}
-	defer client.Close()
 
 	notifier := outbox.NewNotifier(pool, s.Schema)
 	h := newHandler(s.Schema, outbox.NewWriter(s.Schema).AfterCommit(notifier.Wake), s.Fallback)
@@ -61,7 +60,7 @@ func serve(ctx context.Context, pool *pgxpool.Pool, server *http.Server, s setti
 			{Name: expiry, Handler: expireOrder, Config: config},
 		},
 		Relays: []semel.Relay{{
-			Publisher: kafka.NewPublisher(client).To(s.Topic),
+			Publisher: publisher.To(s.Topic),
 			Config:    outbox.RelayConfig{Schema: s.Schema, Name: s.Name, AttemptTimeout: lease / 4, Lease: lease},
 		}},
 		Servers: []*http.Server{server}, ShutdownTimeout: 5 * time.Second, Logger: s.Logger,

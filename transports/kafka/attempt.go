@@ -9,8 +9,9 @@ import (
 // minDeliveryTimeout is the lowest value that the client accepts.
 const minDeliveryTimeout = time.Second
 
-// WithinAttempt returns client options for a publisher whose attempts have the
-// given timeout, such as a relay's AttemptTimeout (5 s). With these options:
+// WithinAttempt returns options for the client of [NewPublisher], whose attempts have the
+// given timeout, such as a relay's AttemptTimeout (5 s). [OpenPublisher] sets them by
+// itself. With these options:
 //
 //   - The client's retries end within the attempt. Otherwise it could write a
 //     record later, in addition to the next attempt's copy.

@@ -15,7 +15,7 @@ func isOneTopic(topics []string) bool {
 // publishApart publishes messages that have several topics. If the messages of one key go to different
 // topics, each change of topic must wait for a confirmation. Each such key gets its own goroutine, so
 // that it does not also wait for the unavailable topic of another key.
-func (p *Publisher) publishApart(ctx context.Context, msgs []*handler.Message, topics []string) []error {
+func (p *producer) publishApart(ctx context.Context, msgs []*handler.Message, topics []string) []error {
 	errs := make([]error, len(msgs))
 	var groups sync.WaitGroup
 	for _, indexes := range groupByChangingKey(msgs, topics) {

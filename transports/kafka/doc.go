@@ -5,11 +5,12 @@
 //		kgo.SeedBrokers("localhost:9092"))
 //	err := in.Run(ctx, source)
 //
-//	publisher := kafka.NewPublisher(client).To("payments")
+//	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers("localhost:9092"))
+//	relay := semel.Relay{Publisher: publisher.Route(outbox.AggregateType)}
 //
-// Here, in is an inbox.Inbox, and client is your own producing client. Package semel
-// shows a whole service. A record's id is its header message-id, or one of the
-// alternatives in [handler.Message.ReadHeaders].
+// Here, in is an inbox.Inbox. Source and publisher own their clients, and a semel.Service
+// closes both. Package semel shows a whole service. A record's id is its header message-id,
+// or one of the alternatives in [handler.Message.ReadHeaders].
 //
 // # Guarantees of the source
 //

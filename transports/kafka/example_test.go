@@ -44,7 +44,30 @@ func ExampleNewSource() {
 	// evt_1 order.paid from payments
 }
 
-// A publisher takes a client that the user built and closes.
+// A publisher owns its client. In a semel.Service, leave the Close to the service.
+func ExampleOpenPublisher() {
+	cluster, err := kfake.NewCluster(kfake.SeedTopics(1, "payments"))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer cluster.Close()
+
+	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers(cluster.ListenAddrs()...))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer publisher.Close()
+	errs := publisher.To("payments").Publish(context.Background(), []*handler.Message{
+		{ID: "evt_1", Type: "order.paid", Key: []byte("order-42"), Payload: []byte(`{"id": 42}`)},
+	})
+	fmt.Println(errs) // one result for each message
+	// Output:
+	// [<nil>]
+}
+
+// A publisher can also take a client that the user built and closes.
 func ExampleNewPublisher() {
 	cluster, err := kfake.NewCluster(kfake.SeedTopics(1, "payments"))
 	if err != nil {
@@ -71,10 +94,10 @@ func ExampleNewPublisher() {
 
 // send publishes a message to a broker.
 func send(brokers []string, topic string, msg *handler.Message) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...))
+	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers(brokers...))
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	return kafka.NewPublisher(client).To(topic).Publish(context.Background(), []*handler.Message{msg})[0]
+	defer publisher.Close()
+	return publisher.To(topic).Publish(context.Background(), []*handler.Message{msg})[0]
 }

@@ -36,7 +36,7 @@ func (p *producerID) obtain(ctx context.Context) error {
 	if p.obtained.Load() {
 		return nil
 	}
-	if transactionalID, _ := p.client.OptValue(kgo.TransactionalID).(string); transactionalID != "" {
+	if isTransactional(p.client) {
 		p.obtained.Store(true) // The caller's BeginTransaction has obtained the id.
 		return nil
 	}
@@ -64,6 +64,11 @@ func (p *producerID) obtain(ctx context.Context) error {
 	}
 	p.obtained.Store(true) // The client retries other errors while it has records.
 	return nil
+}
+
+func isTransactional(client *kgo.Client) bool {
+	id, _ := client.OptValue(kgo.TransactionalID).(string)
+	return id != ""
 }
 
 // awaitBroker waits until a broker answers, as the client does for a record.

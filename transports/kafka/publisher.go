@@ -37,36 +37,41 @@ var (
 // error is not permanent.
 var ErrBehindFailed = errors.New("an earlier message of its key failed")
 
-// Publisher publishes messages with a client that the caller owns and closes.
-// Create one with [NewPublisher]. It is safe for concurrent use.
+// Publisher publishes messages to Kafka. Create one with [OpenPublisher], or with [NewPublisher]
+// for a client of your own. It is safe for concurrent use.
 //
 // Each record has the message's key, its payload as the value (nil is a
 // tombstone), and the headers from [handler.Message.WriteHeaders].
 type Publisher struct {
 	described
 
-	client *kgo.Client
-	route  func(*handler.Message) string
+	seeds []string
+	route func(*handler.Message) string
 
-	// unsafe is set if the client is not idempotent, or does not wait for all
-	// in-sync replicas.
-	unsafe bool
-
-	limits sizeLimits
-
-	// All publishers that stem from one NewPublisher share these fields.
-	locks       *topicLocks            // lets a call send one record alone
-	lateAnswers *relayhint.Unconfirmed // the records that were unanswered when their call ended
-	producerID  *producerID            // obtains the client's id before the first record
-	refusals    *refusals              // the topics that have recently refused a batch
-	leaders     *leaders               // the partitions that have no leader
-	diagnosis   *lastDiagnosis         // the likely cause of an outage
+	// clients is shared with the results of To and Route.
+	clients clients
 }
+
+// clients supplies the client for a call of Publish. It is a [borrowedClient] or [ownedClients].
+type clients interface {
+	producerFor(ctx context.Context) (*producer, error)
+	close()
+}
+
+// borrowedClient is the client of [NewPublisher], which the user closes.
+type borrowedClient struct{ producer *producer }
+
+func (b borrowedClient) producerFor(context.Context) (*producer, error) { return b.producer, nil }
+
+func (borrowedClient) close() {}
 
 // described tells a relay the publisher's destination.
 type described = relayhint.Description
 
-// NewPublisher returns a publisher to the client's kgo.DefaultProduceTopic. Use
+// NewPublisher returns a publisher with a client that you own and close. Prefer [OpenPublisher],
+// unless other code shares that client.
+//
+// It publishes to the client's kgo.DefaultProduceTopic. Use
 // [Publisher.To] or [Publisher.Route] for other topics. The client must write
 // idempotently with the acknowledgement of all in-sync replicas, as it does by
 // default. For a relay, build it with [WithinAttempt] too. The publisher calls the
@@ -76,40 +81,50 @@ type described = relayhint.Description
 // published once you grant the ACL. But if other code produces with the same client before that,
 // the client remembers the refusal. The log then asks for a restart.
 func NewPublisher(client *kgo.Client) *Publisher {
-	topic, _ := client.OptValue(kgo.DefaultProduceTopic).(string)
-	unsafe := client.OptValue(kgo.DisableIdempotentWrite) == true || client.OptValue(kgo.RequiredAcks) != kgo.AllISRAcks()
-	p := &Publisher{
-		client: client, unsafe: unsafe, limits: sizeLimitsOf(client),
-		locks: &topicLocks{}, lateAnswers: &relayhint.Unconfirmed{}, producerID: &producerID{client: client}, refusals: &refusals{},
-		leaders: &leaders{client: client, byTopic: map[string]topicLeaders{}}, diagnosis: &lastDiagnosis{client: client},
-	}
-	return p.To(topic)
+	return newPublisher(client, borrowedClient{newProducer(client)})
 }
 
-// To returns a publisher to topic.
+// newPublisher reads the seeds and the default topic from the options of model.
+func newPublisher(model *kgo.Client, clients clients) *Publisher {
+	seeds, _ := model.OptValue(kgo.SeedBrokers).([]string)
+	topic, _ := model.OptValue(kgo.DefaultProduceTopic).(string)
+	return (&Publisher{seeds: seeds, clients: clients}).To(topic)
+}
+
+// To returns a publisher to topic, which shares the client of p.
 func (p *Publisher) To(topic string) *Publisher {
 	return p.routed(topic, func(*handler.Message) string { return topic })
 }
 
-// Route returns a publisher to the topic that route names for each message. It
-// must be safe for concurrent use and must not change the message.
+// Route returns a publisher to the topic that route names for each message. It shares the
+// client of p. route must be safe for concurrent use and must not change the message.
 func (p *Publisher) Route(route func(*handler.Message) string) *Publisher {
 	return p.routed("", route)
 }
 
 // routed returns a copy of p with another route. topic is set if it is the route's only result.
 func (p *Publisher) routed(topic string, route func(*handler.Message) string) *Publisher {
-	seeds, _ := p.client.OptValue(kgo.SeedBrokers).([]string)
 	routed := *p
 	routed.route = route
 	routed.described = relayhint.Describe(relayhint.KnownDestination{
-		Name: relayhint.Destination{System: "kafka", Addresses: seeds, Target: topic}, Place: route, OnePlace: topic != "",
+		Name: relayhint.Destination{System: "kafka", Addresses: p.seeds, Target: topic}, Place: route, OnePlace: topic != "",
 	})
 	return &routed
 }
 
 // KeepsOrder implements [handler.OrderedPublisher].
 func (p *Publisher) KeepsOrder() bool { return true }
+
+// Close closes the client of a publisher from [OpenPublisher], without waiting for unconfirmed records.
+// That also ends all other results of To and Route that share the client. Their pending and later calls
+// of Publish fail with kgo.ErrClientClosed, which a relay treats as an outage.
+//
+// For a publisher from [NewPublisher], Close does nothing. It may be called several times, and always
+// returns nil.
+func (p *Publisher) Close() error {
+	p.clients.close()
+	return nil
+}
 
 // Publish sends msgs and waits for the brokers' confirmations until ctx ends.
 // Messages with the same key are written in the order of msgs. If one fails, the later
@@ -137,6 +152,10 @@ func (p *Publisher) KeepsOrder() bool { return true }
 // for that record's confirmation, and writes no copy. If the publisher has sent
 // another record of the key since, the retry is written again, so that it comes last.
 func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
+	producer, err := p.clients.producerFor(ctx)
+	if err != nil {
+		return slices.Repeat([]error{handler.BrokerDown(fmt.Errorf("publish to Kafka: %w", err))}, len(msgs))
+	}
 	topics := make([]string, len(msgs))
 	for i, msg := range msgs {
 		if msg != nil {
@@ -144,14 +163,41 @@ func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []erro
 		}
 	}
 	if isOneTopic(topics) {
-		return p.publish(ctx, msgs, topics)
+		return producer.publish(ctx, msgs, topics)
 	}
-	return p.publishApart(ctx, msgs, topics)
+	return producer.publishApart(ctx, msgs, topics)
+}
+
+// producer is a client, with the state that all calls on that client share.
+type producer struct {
+	client *kgo.Client
+	unsafe bool // see isUnsafe
+	limits sizeLimits
+
+	locks       *topicLocks            // lets a call send one record alone
+	lateAnswers *relayhint.Unconfirmed // the records that were unanswered when their call ended
+	producerID  *producerID            // obtains the client's id before the first record
+	refusals    *refusals              // the topics that have recently refused a batch
+	leaders     *leaders               // the partitions that have no leader
+	diagnosis   *lastDiagnosis         // the likely cause of an outage
+}
+
+func newProducer(client *kgo.Client) *producer {
+	return &producer{
+		client: client, unsafe: isUnsafe(client), limits: sizeLimitsOf(client),
+		locks: &topicLocks{}, lateAnswers: &relayhint.Unconfirmed{}, producerID: &producerID{client: client}, refusals: &refusals{},
+		leaders: &leaders{client: client, byTopic: map[string]topicLeaders{}}, diagnosis: &lastDiagnosis{client: client},
+	}
+}
+
+// isUnsafe reports whether the client is not idempotent, or does not wait for all in-sync replicas.
+func isUnsafe(client *kgo.Client) bool {
+	return client.OptValue(kgo.DisableIdempotentWrite) == true || client.OptValue(kgo.RequiredAcks) != kgo.AllISRAcks()
 }
 
 // publish sends each of msgs to the topic at the same index, and returns the error of each.
-func (p *Publisher) publish(ctx context.Context, msgs []*handler.Message, topics []string) []error {
-	c := &publishing{Publisher: p, msgs: msgs, topics: topics, errs: make([]error, len(msgs)), failed: make(map[string]bool)}
+func (p *producer) publish(ctx context.Context, msgs []*handler.Message, topics []string) []error {
+	c := &publishing{producer: p, msgs: msgs, topics: topics, errs: make([]error, len(msgs)), failed: make(map[string]bool)}
 	c.earlier = make([]*relayhint.Sent, len(msgs))
 	for i, msg := range msgs {
 		if msg != nil {
@@ -182,9 +228,9 @@ func (p *Publisher) publish(ctx context.Context, msgs []*handler.Message, topics
 	return c.errs
 }
 
-// publishing is one call of Publish, or one group of [Publisher.publishApart].
+// publishing is one call of Publish, or one group of [producer.publishApart].
 type publishing struct {
-	*Publisher
+	*producer
 	msgs []*handler.Message
 
 	// These slices have one element for each of msgs. An element of earlier is nil, unless the message is a
@@ -389,7 +435,7 @@ func (c *publishing) fail(i int, err error) {
 // errUnanswered marks a message whose confirmation is pending.
 var errUnanswered = errors.New("unanswered")
 
-func (p *Publisher) record(msg *handler.Message, topic string) (*kgo.Record, error) {
+func (p *producer) record(msg *handler.Message, topic string) (*kgo.Record, error) {
 	if msg == nil {
 		return nil, handler.Permanent(fmt.Errorf("publish to Kafka: %w", ErrNoMessage))
 	}

@@ -5,7 +5,6 @@ package after
 import (
 	"context"
 	"encoding/json"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,17 +23,15 @@ func Run(ctx context.Context, accounts Accounts, databaseURL string, brokers []s
 		return err
 	}
 	defer pool.Close()
-	client, err := kgo.NewClient(append(kafka.WithinAttempt(5*time.Second), kgo.SeedBrokers(brokers...))...)
+	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers(brokers...))
 	if err != nil {
 		return err
 	}
-	defer client.Close()
 	source := kafka.NewSource(kafka.SourceConfig{Group: "bank", Topics: []string{"transfers"}}, kgo.SeedBrokers(brokers...))
-	publisher := kafka.NewPublisher(client).Route(outbox.AggregateType)
 
 	service, err := semel.New(pool, semel.Config{
 		Consumers: []semel.Consumer{{Name: "transfers", Source: source, Handler: Handler(accounts), Config: Config()}},
-		Relays:    []semel.Relay{{Publisher: publisher}},
+		Relays:    []semel.Relay{{Publisher: publisher.Route(outbox.AggregateType)}},
 	})
 	if err != nil {
 		return err

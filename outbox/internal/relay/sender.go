@@ -220,7 +220,7 @@ func (s *sender) send(batch []*event) []error {
 	if len(msgs) == 0 {
 		return answers
 	}
-	published := s.publisher.Publish(ctx, msgs)
+	published := s.publisher.Publish(relayhint.WithAttemptTimeout(ctx, s.cfg.AttemptTimeout), msgs)
 
 	// published has an answer only for each event that was sent, in the same order.
 	for i := range answers {
