@@ -163,7 +163,7 @@ func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 	case wait:
 		t.outcome = t.awaitDeadline()
 	case giveUp:
-		t.outcome = t.unknown(errNoKey)
+		t.outcome = t.unknown(t.whyNoRepeat())
 	}
 	return nil
 }

@@ -14,14 +14,29 @@ import (
 const (
 	lastErrorLabel = "; last error of the call: "
 
-	// noLastError stands for the error of an attempt whose process died.
-	noLastError = "none was recorded"
+	// noLastError stands for the error of an attempt that never recorded its outcome. The rarer causes are
+	// a panic, a frozen process and an outage of the database.
+	noLastError = "none was recorded, probably because the process died during the call"
+
+	// overwritten is the text that an older release wrote over the request's error.
+	overwritten = "the idempotency key is expired or unsupported, and WasItDone is not set"
 
 	// maxPreface bounds the recorded text before the label, so that lists and pages still show the last error.
 	maxPreface = 300
 )
 
-var errNoKey = errors.New("the idempotency key is expired or unsupported, and WasItDone is not set")
+// These errors say why the ledger does not repeat a call with an unknown outcome.
+var (
+	errNoKeys     = errors.New("a repeat is unsafe, because the provider has no idempotency keys, and WasItDone is not set")
+	errKeyExpired = errors.New("a repeat is unsafe, because the provider may have forgotten the idempotency key, and WasItDone is not set")
+)
+
+func (t *try) whyNoRepeat() error {
+	if t.opts.KeyTTL < 0 {
+		return errNoKeys
+	}
+	return errKeyExpired
+}
 
 // lastErrorIn returns the error of the last request from the recorded text, or "" if no request was made.
 func (t *try) lastErrorIn(recorded string) string {
@@ -31,8 +46,8 @@ func (t *try) lastErrorIn(recorded string) string {
 		return last
 	case t.fresh || t.before.neverSent(): // this try has inserted the call's row, or no earlier try has sent the call
 		return ""
-	case recorded == errNoKey.Error(): // an older release wrote this text over the request's error
-		return noLastError
+	case recorded == overwritten:
+		return "none was recorded"
 	}
 	return cmp.Or(recorded, noLastError)
 }

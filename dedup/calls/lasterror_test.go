@@ -26,7 +26,7 @@ func TestLastError_Kept(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	const noKey, unclear = "the idempotency key is expired or unsupported", "the provider's answer is unclear"
+	const noKey, unclear = "the provider has no idempotency keys", "the provider's answer is unclear"
 	errLookup, open := errors.New("lookup is unavailable"), &breaker.OpenError{Breaker: breaker.New("provider", breaker.Config{})}
 	failing := func(err error) calls.Options { return calls.Options{KeyTTL: -1, WasItDone: (&lookup{err: err}).ask} }
 	tests := []struct {
@@ -36,6 +36,7 @@ func TestLastError_Kept(t *testing.T) {
 		want  string
 	}{
 		{name: "NoKeys", o: calls.Options{KeyTTL: -1}, fails: []error{errReset}, want: noKey},
+		{name: "KeyExpired", o: calls.Options{KeyTTL: hour}, fails: []error{errReset}, want: "may have forgotten the idempotency key"},
 		{name: "InProgress", o: calls.Options{KeyTTL: -1}, fails: []error{handler.InFlight(errReset)}, want: noKey},
 		{name: "LeftToAnOperator", o: calls.Options{KeyTTL: -1}, fails: []error{errors.Join(handler.ErrCallUnknown, errReset)}, want: noKey},
 		{name: "AnswerUnclear", o: failing(nil), fails: []error{errReset}, want: unclear},
@@ -86,7 +87,26 @@ func TestLastError_NotOfAnEarlierKey(t *testing.T) {
 	_, err = b.do(t, o)
 
 	require.ErrorIs(t, err, handler.ErrCallUnknown)
-	require.True(t, strings.HasSuffix(b.recordedError(t), "is not set; last error of the call: none was recorded"), b.recordedError(t))
+	require.Regexp(t, `is not set; last error of the call: none was recorded, probably because the process died during the call$`, b.recordedError(t))
+}
+
+// An older release wrote its reason over the provider's error. That reason is no error of the call, and no
+// sign of a crash.
+func TestLastError_OverwrittenByAnOlderRelease(t *testing.T) {
+	t.Parallel()
+
+	b, o := setup(t), calls.Options{KeyTTL: -1}
+	b.provider.fails = []error{errReset}
+	_, err := b.do(t, o)
+	require.ErrorIs(t, err, errReset)
+	_, err = b.Pool.Exec(t.Context(), `UPDATE calls SET error = 'the idempotency key is expired or unsupported, and WasItDone is not set'`)
+	require.NoError(t, err)
+	b.age(t, hour)
+
+	_, err = b.do(t, o)
+
+	require.ErrorIs(t, err, handler.ErrCallUnknown)
+	require.Regexp(t, `last error of the call: none was recorded$`, b.recordedError(t))
 }
 
 func TestLastError_InDeadLetter(t *testing.T) {
@@ -102,5 +122,5 @@ func TestLastError_InDeadLetter(t *testing.T) {
 	letters, err := dlq.NewStore(b.Schema).List(t.Context(), b.Pool, dlq.Filter{Reason: dlq.CallUnknown})
 	require.NoError(t, err)
 	require.Len(t, letters, 1)
-	require.Regexp(t, `expired or unsupported.*last error of the call: connection reset by peer$`, letters[0].Errors[0])
+	require.Regexp(t, `has no idempotency keys.*last error of the call: connection reset by peer$`, letters[0].Errors[0])
 }
