@@ -12,7 +12,8 @@ import (
 )
 
 // Log returns a middleware that logs each run of a handler at debug level, with
-// message id, type, duration and error. It never logs the payload. A nil logger
+// message id, type, duration and error. For a record without an id, it adds
+// topic, partition and offset. It never logs the payload. A nil logger
 // means [slog.Default]. The engine separately logs the consequence of a
 // failure. The first pass of a [Prepared] handler is not logged.
 func Log(logger *slog.Logger) Middleware {
@@ -33,6 +34,9 @@ func Log(logger *slog.Logger) Middleware {
 			id := msg.ID
 			if cause := CauseFrom(ctx); id == "" && cause != nil {
 				id = pgtype.UUID{Bytes: cause.MessageID, Valid: cause.MessageID != [16]byte{}}.String()
+			}
+			if from := msg.Origin; msg.ID == "" && from.Position != "" { // id is only a hash then
+				l = l.With(slog.String("topic", from.Topic), slog.Int("partition", int(from.Partition)), slog.Int64("offset", from.Offset))
 			}
 			l.LogAttrs(ctx, slog.LevelDebug, "handler ran",
 				slog.String("message_id", id), slog.String("message_type", msg.Type),

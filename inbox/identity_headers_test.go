@@ -148,7 +148,8 @@ func TestMissingID_CallsHaveTheClaimedID(t *testing.T) {
 	}
 }
 
-// The log named no message if its producer had sent no id. It has the claimed id.
+// The log named no message if its producer had sent no id. It has the claimed id. That is a hash, so
+// it also has the place of the record.
 func TestMissingID_LogsHaveTheClaimedID(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -157,12 +158,15 @@ func TestMissingID_LogsHaveTheClaimedID(t *testing.T) {
 	var ofEngine, ofHandler bytes.Buffer
 	h := handler.Log(slog.New(slog.NewTextHandler(&ofHandler, &slog.HandlerOptions{Level: slog.LevelDebug})))(refuseForGood)
 	in := b.Inbox(t, h, inbox.Config{Logger: slog.New(slog.NewTextHandler(&ofEngine, nil))})
+	record := recordAt(41)
+	record.Origin.Topic, record.Origin.Partition, record.Origin.Offset = "orders", 3, 41
 
-	requireProcessedAs(t, in, recordAt(1), handler.Dead)
+	requireProcessedAs(t, in, record, handler.Dead)
 
-	want := "message_id=" + dedup.ID(b.Letters(t)[0].MessageID).String()
-	require.Contains(t, ofEngine.String(), want)
-	require.Contains(t, ofHandler.String(), want)
+	for _, want := range []string{"message_id=" + dedup.ID(b.Letters(t)[0].MessageID).String(), "topic=orders partition=3 offset=41"} {
+		require.Contains(t, ofEngine.String(), want)
+		require.Contains(t, ofHandler.String(), want)
+	}
 }
 
 // The events of a record without an id named no cause. They name the claimed id.

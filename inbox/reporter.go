@@ -40,7 +40,13 @@ func (r *reporter) logOf(it *attempt.Item) *slog.Logger {
 	log := r.cfg.Logger.With(slog.String("consumer", r.consumer),
 		slog.String("message_id", loggedID(it)), slog.String("message_type", result.Printable(it.Message.Type)))
 	if id := r.derivedID(it); id != "" {
-		return log.With(slog.String("derived_id", id))
+		log = log.With(slog.String("derived_id", id))
+	}
+
+	// Without a producer's id, message_id is a hash, by which an operator cannot find the record in the broker.
+	if from := it.Message.Origin; it.Message.ID == "" && from.Position != "" {
+		log = log.With(slog.String("topic", result.Printable(from.Topic)),
+			slog.Int("partition", int(from.Partition)), slog.Int64("offset", from.Offset))
 	}
 	return log
 }
