@@ -3,6 +3,7 @@ package inboxtest_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -97,4 +98,33 @@ func TestCheck_NamesVariants(t *testing.T) {
 		{"NoEffect", "no visible effect", func(payment) error { return nil }},
 		{"Panics", "handler panicked: broken", func(payment) error { panic("broken") }},
 	})
+}
+
+// A handler switched on the topic, and its test passed bare payloads. The failure did not name the remedy.
+func TestCheck_HintsAtTheTopic(t *testing.T) {
+	t.Parallel()
+
+	const hint = "if the handler reads Origin.Topic or Type"
+	bare := inboxtest.Messages(30)
+	withTopic := inboxtest.Messages(handler.Message{Origin: handler.Origin{Topic: "other"}, Payload: []byte("30")})
+	tests := []struct {
+		name     string
+		messages inboxtest.Option
+		result   error
+		wantHint bool
+	}{
+		{name: "Ignored", messages: bare, wantHint: true},
+		{name: "Fails", messages: bare, result: errors.New("unknown topic"), wantHint: true},
+		{name: "HasATopic", messages: withTopic},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			failure := setup(t).check(t, func(payment) error { return tt.result }, tt.messages)
+
+			require.NotEmpty(t, failure)
+			require.Equal(t, tt.wantHint, strings.Contains(failure, hint))
+		})
+	}
 }

@@ -15,8 +15,8 @@ import (
 type Option func(*settings)
 
 // Messages adds messages. A [handler.Message], or a pointer to one, keeps its
-// type and key. A []byte is a raw payload, and any other value is encoded as
-// JSON. A message without an id gets one.
+// fields, such as Type, Key and Origin.Topic. A []byte is a raw payload, and any other
+// value is encoded as JSON. A message without an id gets one.
 func Messages[T any](values ...T) Option {
 	return func(s *settings) {
 		for _, value := range values {
@@ -114,6 +114,15 @@ func (s *settings) validate() error {
 		return errors.Join(s.err, errors.New("a check needs Messages and an Effect"))
 	}
 	return s.err
+}
+
+// withRoutingHint adds a likely cause to the failure of messages that met no fault: a handler that chooses
+// its work by topic or type does nothing for a bare payload, or refuses it.
+func (s *settings) withRoutingHint(err error) error {
+	if slices.ContainsFunc(s.messages, func(msg *handler.Message) bool { return msg.Origin.Topic != "" || msg.Type != "" }) {
+		return err
+	}
+	return fmt.Errorf("%w\n  hint: if the handler reads Origin.Topic or Type, pass values of handler.Message with those fields to Messages", err)
 }
 
 // calls returns the sum of the counters that were passed to [Calls].

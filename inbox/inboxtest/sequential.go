@@ -41,12 +41,12 @@ func (s *scenario) baseline(ctx context.Context) error {
 	s.wantCalls = s.calls() - atStart
 	for _, letter := range s.deadLetters() {
 		if letter.Reason != dlq.Permanent {
-			return fmt.Errorf("a message fails without any injected fault%s", describe(letter))
+			return s.withRoutingHint(fmt.Errorf("a message fails without any injected fault%s", describe(letter)))
 		}
 		s.logf("inboxtest: the handler rejects a message%s", describe(letter))
 	}
 	if slices.Equal(initial, s.want) {
-		return errNoEffect
+		return s.withRoutingHint(errNoEffect)
 	}
 	return nil
 }
