@@ -67,7 +67,11 @@ func TestPublisher_KafkaOwnsItsClient(t *testing.T) {
 
 	require.NoError(t, err)
 	require.Equal(t, 2.0, a.total(t, "messaging.client.sent.messages"))
-	require.EqualValues(t, 2, service.Relay(a.Schema).Stats().Kinds["order"].Published+service.Relay(b.Schema).Stats().Kinds["order"].Published)
+	for _, tenant := range []*testBundle{a, b} {
+		var published bool
+		require.NoError(t, tenant.Pool.QueryRow(t.Context(), `SELECT published_at IS NOT NULL FROM outbox`).Scan(&published))
+		require.True(t, published)
+	}
 	for _, timeout := range []time.Duration{16 * time.Second, 24 * time.Second} {
 		_, found := watch.timeouts.Load(timeout)
 		require.True(t, found, "a client with the timeout %s", timeout)
