@@ -51,7 +51,7 @@ func ExampleConfig_deadLetterRoute() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer publisher.Close()
+	defer func() { _ = publisher.Close() }()
 	relay, err := outbox.NewRelay(pool, publisher.Route(outbox.AggregateType), outbox.RelayConfig{})
 	if err != nil {
 		log.Fatal(err)

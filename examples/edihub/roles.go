@@ -107,7 +107,7 @@ func relay(ctx context.Context, c childConfig) error {
 	if err != nil {
 		return err
 	}
-	defer publisher.Close()
+	defer func() { _ = publisher.Close() }()
 	killing := killPublisher{publisher.To(c.Topic), c.killPoint(confirmedPoint)}
 	relay, err := outbox.NewRelay(pool, killing, outbox.RelayConfig{
 		Schema: c.Schema, Name: c.Name, AttemptTimeout: lease / 4, Lease: lease, Logger: c.Logger(),

@@ -52,7 +52,7 @@ func runRelay(ctx context.Context, c childConfig) error {
 	if err != nil {
 		return err
 	}
-	defer publisher.Close()
+	defer func() { _ = publisher.Close() }()
 	relay, err := outbox.NewRelay(pool, publisher.To(c.Topic), outbox.RelayConfig{
 		Schema:         c.Schema,
 		Name:           c.Name,

@@ -58,7 +58,7 @@ func ExampleOpenPublisher() {
 		fmt.Println(err)
 		return
 	}
-	defer publisher.Close()
+	defer func() { _ = publisher.Close() }()
 	errs := publisher.To("payments").Publish(context.Background(), []*handler.Message{
 		{ID: "evt_1", Type: "order.paid", Key: []byte("order-42"), Payload: []byte(`{"id": 42}`)},
 	})
@@ -98,6 +98,6 @@ func send(brokers []string, topic string, msg *handler.Message) error {
 	if err != nil {
 		return err
 	}
-	defer publisher.Close()
+	defer func() { _ = publisher.Close() }()
 	return publisher.To(topic).Publish(context.Background(), []*handler.Message{msg})[0]
 }
