@@ -311,6 +311,7 @@ linters:
             - "$all"
             - "!$test"
             - "!**/transports/rabbitmq/*.go"
+            - "!**/inbox/semelmill/amqp.go"
             - "!${config-path}/suites/**.go"
             - "!**/internal/testkit/**.go"
             - "!**/cmd/**/*.go"
@@ -318,7 +319,7 @@ linters:
             - "!**/bench/**.go"
           deny:
             - pkg: github.com/rabbitmq/amqp091-go
-              desc: "only transports/rabbitmq imports the RabbitMQ client"
+              desc: "only transports/rabbitmq and the marshaler for Watermill import the RabbitMQ client"
         prometheus-client:
           list-mode: lax
           files:

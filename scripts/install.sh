@@ -159,6 +159,9 @@ check_alone() {
 	quietly go get "${modules[@]/#/$semel/}"
 	import_packages "${modules[@]}"
 	tidy_and_build "$version"
+	quietly go mod graph
+	! grep -E ' github.com/(ThreeDotsLabs/watermill-|nats-io/nats-server)' "$tmp/log" ||
+		fail "${modules[*]} must not require a backend of Watermill or the NATS server, which only our tests need"
 }
 
 # check_together installs all modules by their addresses, and runs the programs of the manual.

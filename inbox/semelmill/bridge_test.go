@@ -1,0 +1,200 @@
+package semelmill_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ThreeDotsLabs/watermill"
+	"github.com/ThreeDotsLabs/watermill/message"
+	"github.com/ThreeDotsLabs/watermill/message/router/middleware"
+	"github.com/ThreeDotsLabs/watermill/pubsub/gochannel"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/inbox/inboxtest"
+	"github.com/semel-go/semel/inbox/semelmill"
+	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/inboxkit"
+)
+
+func TestGuide_Run(t *testing.T) {
+	t.Parallel()
+
+	db := inboxtest.Database(t, `CREATE TABLE shipments (body text)`)
+	sqlDB := stdlib.OpenDBFromPool(db.Pool)
+	t.Cleanup(func() { _ = sqlDB.Close() })
+	broker := gochannel.NewGoChannel(gochannel.Config{Persistent: true, BlockPublishUntilSubscriberAck: true}, watermill.NopLogger{})
+	t.Cleanup(func() { _ = broker.Close() })
+	shipments := func() (n int) {
+		require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT count(*) FROM shipments`).Scan(&n))
+		return n
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	require.NoError(t, broker.Publish("orders", newMessage("a", nil)))
+
+	ended := inBackground(func() error { return Run(ctx, db.Pool, sqlDB, broker, semelmill.Config{}) })
+	testkit.Await(t, "the first shipment", func() bool { return shipments() > 0 })
+	require.NoError(t, broker.Publish("orders", newMessage("a", nil), newMessage("b", nil)))
+	stop()
+
+	require.NoError(t, await(t, ended))
+	require.Equal(t, 2, shipments())
+}
+
+func TestHandle_Results(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name        string
+		then        message.HandlerFunc
+		wantEffects int
+		wantReasons []string
+	}{
+		{name: "Ack", wantEffects: 1, then: func(m *message.Message) ([]*message.Message, error) { m.Ack(); return nil, nil }},
+		{name: "Nack", wantReasons: []string{"exhausted"}, then: func(m *message.Message) ([]*message.Message, error) { m.Nack(); return nil, nil }},
+		{name: "Error", wantReasons: []string{"exhausted"}, then: func(*message.Message) ([]*message.Message, error) { return nil, errors.New("no stock") }},
+		{name: "ReturnedMessages", wantReasons: []string{"permanent"}, then: message.PassthroughHandler},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t, semelmill.Config{}, inbox.Config{})
+			b.wrap(tt.then)
+			b.run()
+
+			b.requireAcknowledged(newMessage("a", nil))
+
+			require.Equal(t, tt.wantEffects, b.Effects(t, "a"))
+			require.Equal(t, tt.wantReasons, b.reasons())
+			require.Empty(t, b.log.String())
+		})
+	}
+}
+
+// A stored retry and a replay have no delivery. The handler must still get the message as it arrived.
+func TestHandle_WithoutDelivery(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, semelmill.Config{}, inbox.Config{
+		QuickAttempts: 1, Retry: inbox.Retry{Attempts: 2, Delay: time.Millisecond},
+		Key: func(*handler.Message) []byte { return []byte("derived") },
+	})
+	sent := newMessage("a", message.Metadata{"tenant": "acme"})
+	var attempts atomic.Int32
+	b.wrap(func(m *message.Message) ([]*message.Message, error) {
+		if !m.Equals(sent) {
+			t.Errorf("the handler got %+v", m)
+		}
+		if attempts.Add(1) <= 2 {
+			return nil, errors.New("no stock")
+		}
+		return nil, nil
+	})
+	b.run()
+
+	b.requireAcknowledged(sent.Copy())
+	inboxkit.Works(t, b.in)
+	testkit.Await(t, "a dead letter", func() bool { return len(b.Letters(t)) == 1 })
+	inboxkit.RequireReplayed(t, b.in, b.Letters(t)[0].ID, handler.Processed)
+
+	require.Equal(t, 1, b.Effects(t, "a"))
+}
+
+// A service handles stored messages from its start, while its router still connects to the broker.
+func TestHandle_WaitsForTheRouter(t *testing.T) {
+	t.Parallel()
+
+	bridge := semelmill.New(semelmill.Config{})
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.ErrorContains(t, bridge.Handle(ended, &handler.Message{}), "wait until a router starts the handler")
+
+	result := inBackground(func() error { return bridge.Handle(t.Context(), &handler.Message{}) })
+	requireUnanswered(t, result)
+	errRan := errors.New("the handler ran")
+	bridge.Middleware(func(*message.Message) ([]*message.Message, error) { return nil, errRan })
+
+	require.ErrorIs(t, await(t, result), errRan)
+}
+
+// Added to a router, the middleware wraps all handlers. With one consumer, only one of them would get each event.
+func TestMiddleware_TwoHandlers(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, semelmill.Config{}, inbox.Config{})
+	b.wrap(nil)
+	b.wrap(nil)
+	answer, giveUp := b.deliver(newMessage("a", nil))
+
+	require.ErrorContains(t, await(t, inBackground(func() error { return b.bridge.Run(t.Context(), b.in) })), "more than one handler")
+
+	require.ErrorContains(t, b.bridge.Handle(t.Context(), &handler.Message{}), "more than one handler")
+	requireUnanswered(t, answer)
+	giveUp()
+	require.ErrorIs(t, await(t, answer), context.Canceled)
+}
+
+func TestMiddleware_ReportsInstantAck(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, semelmill.Config{}, inbox.Config{})
+	b.wrap(nil)
+	b.wrapped = middleware.InstantAck(b.wrapped)
+	b.run()
+
+	b.requireAcknowledged(newMessage("a", nil))
+
+	require.True(t, b.log.Has("ERROR", "another middleware acknowledges messages"), b.log.String())
+	require.Equal(t, 1, b.Effects(t, "a"))
+}
+
+func TestMiddleware_WaitsForRun(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, semelmill.Config{}, inbox.Config{})
+	b.wrap(nil)
+	answer, _ := b.deliver(newMessage("a", nil))
+	requireUnanswered(t, answer)
+
+	b.run()
+
+	require.NoError(t, await(t, answer))
+	require.Equal(t, 1, b.Effects(t, "a"))
+}
+
+func TestMiddleware_ReportsMissingRun(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		var log testkit.Log
+		bridge := semelmill.New(semelmill.Config{Logger: log.Logger(slog.LevelWarn)})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+
+		_, err := bridge.Middleware(message.PassthroughHandler)(message.NewMessageWithContext(ctx, "a", nil))
+
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.Len(t, log.Lines("message waits for a call of Bridge.Run"), 1)
+	})
+}
+
+func TestRun_Refusals(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, semelmill.Config{}, inbox.Config{})
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	require.ErrorContains(t, b.bridge.Run(ended, nil), "inbox is nil")
+	require.ErrorContains(t, semelmill.New(semelmill.Config{DrainTimeout: -1}).Run(ended, b.in), "DrainTimeout is -1ns")
+	require.NoError(t, b.bridge.Run(ended, b.in))
+	require.ErrorContains(t, b.bridge.Run(ended, b.in), "Run was called before")
+}

@@ -1,0 +1,98 @@
+package semelmill
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
+)
+
+// The wait before a held message is repeated doubles from firstWait to longestWait.
+const (
+	firstWait   = 100 * time.Millisecond
+	longestWait = 5 * time.Second
+)
+
+// run is the state of the one call of [Bridge.Run]. It is safe for concurrent use.
+type run struct {
+	in  *inbox.Inbox
+	log *slog.Logger
+
+	// handlers ends when the drain has no more time.
+	handlers context.Context //nolint:containedctx // the messages outlive the contexts of their deliveries
+	cancel   context.CancelCauseFunc
+
+	// ended is closed with the context of Run, shortly before draining. NATS can deliver its next message in between.
+	ended <-chan struct{}
+
+	mu       sync.Mutex // guards the closing of draining, so that settling does not grow afterwards
+	draining chan struct{}
+	settling sync.WaitGroup
+}
+
+func newRun(in *inbox.Inbox, log *slog.Logger, ended <-chan struct{}) *run {
+	r := &run{in: in, log: log.With(slog.String("consumer", in.Consumer())), ended: ended, draining: make(chan struct{})}
+	r.handlers, r.cancel = context.WithCancelCause(context.Background())
+	return r
+}
+
+// settle repeats msg until it is settled. It reports false if the drain comes first.
+//
+// It ignores the end of the delivery's context, which means only that the subscriber has stopped waiting.
+// NATS does so after 30 s. A cancelled attempt does not count, so a handler that hangs would never make a dead
+// letter. And without ManualAck, that client has now acknowledged the message, so this is its only copy.
+func (r *run) settle(delivery context.Context, msg *handler.Message) bool {
+	if !r.enter() {
+		return false
+	}
+	defer r.settling.Done()
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(delivery))
+	defer cancel(nil)
+	defer context.AfterFunc(r.handlers, func() { cancel(context.Cause(r.handlers)) })()
+
+	for wait := firstWait; ; wait = min(2*wait, longestWait) {
+		_, err := r.in.Process(ctx, msg)
+		if err == nil {
+			return true
+		}
+		if isClosed(r.draining) {
+			return false
+		}
+		if wait == firstWait {
+			r.log.WarnContext(ctx, "middleware holds an unsettled message and repeats it", idOf(msg), slog.Any("error", err))
+		}
+		select {
+		case <-r.draining:
+			return false
+		case <-time.After(wait):
+		}
+	}
+}
+
+// enter counts a message in settling, unless the drain has begun.
+func (r *run) enter() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if isClosed(r.ended) || isClosed(r.draining) {
+		return false
+	}
+	r.settling.Add(1)
+	return true
+}
+
+// drain waits for all calls of settle, and cancels their handlers after timeout.
+func (r *run) drain(ctx context.Context, timeout time.Duration) {
+	r.mu.Lock()
+	close(r.draining)
+	r.mu.Unlock()
+
+	limit := time.AfterFunc(timeout, func() {
+		r.log.WarnContext(ctx, "drain timeout expired: cancelling running handlers")
+		r.cancel(inbox.ErrDraining)
+	})
+	defer limit.Stop()
+	r.settling.Wait()
+}
