@@ -104,6 +104,7 @@
 // For further tasks:
 //
 //   - handler/sqltx: handlers that use database/sql, GORM, ent, bun or sqlx.
+//   - inbox/semelmill: a middleware for Watermill's router, in a separate module.
 //   - dedup: deduplication and the version guard, for your own transactions.
 //   - dedup/calls: the ledger, which repeats an external call only when that is safe.
 //   - breaker, breaker/httpbreaker: circuit breakers and retry budgets.
