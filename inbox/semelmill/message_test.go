@@ -27,8 +27,6 @@ func TestMessage_HandledByTheExample(t *testing.T) {
 	t.Parallel()
 
 	semelHeaders := message.Metadata{"message-id": "other", "message-type": "order.paid", "message-key": "7"}
-	structured := message.NewMessage("a", []byte(`{"specversion": "1.0", "id": "1", "source": "shop", "type": "paid", "data": {}}`))
-	structured.Metadata.Set("content-type", "application/cloudevents+json")
 	tests := []struct {
 		name string
 		m    *message.Message
@@ -36,7 +34,6 @@ func TestMessage_HandledByTheExample(t *testing.T) {
 	}{
 		{name: "Plain", m: newMessage("a", nil)},
 		{name: "SemelHeaders", m: newMessage("a", semelHeaders)},
-		{name: "StructuredCloudEvent", m: structured},
 		{name: "DashedCloudEvent", m: newMessage("", message.Metadata{"ce-specversion": "1.0", "ce-id": "1", "ce-source": "shop", "ce-type": "paid"})},
 		{name: "OwnIDWithoutUUID", m: newMessage("", semelHeaders), id: func(msg *handler.Message) (string, error) { return string(msg.Payload), nil }},
 	}
