@@ -46,9 +46,7 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 	err := decode(msg) // undoes the wire format of Semel's publisher: see the package comment
 	msg.Key = keyOf(msg.Headers, s.groupOf(m))
 	if err != nil { // leave the id empty, so that the inbox does not pass the undecoded bytes to the handler
-		if s.health.formatLog.allow() {
-			s.health.log.WarnContext(ctx, "message has an unreadable encoding: delivered without an id", slog.Any("error", err))
-		}
+		s.health.Warn(ctx, "message has an unreadable encoding: delivered without an id", err)
 		return msg
 	}
 	if s.config.UnwrapEventBridge {
@@ -74,8 +72,8 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 // only if a message has no id. These ids are stored, so their precedence cannot change.
 func (s *Source) warnOfIgnoredID(ctx context.Context, msg *handler.Message) {
 	if _, ok := msg.Headers.First("ce-id"); ok {
-		s.health.ignoredIDLog.Do(func() {
-			s.health.log.WarnContext(ctx, "AWS's id wins over the attribute ce-id: a producer's retry takes effect again",
+		s.ignoredIDLog.Do(func() {
+			s.log.WarnContext(ctx, "AWS's id wins over the attribute ce-id: a producer's retry takes effect again",
 				slog.String("todo", "name the attributes with an underscore: ce_specversion, ce_id, ce_source and ce_type"))
 		})
 	}

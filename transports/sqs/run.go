@@ -8,18 +8,19 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/leasing"
+	"github.com/semel-go/semel/internal/pace"
 )
 
 // longVisibility is the queue's visibility timeout above which the source warns. After a crash, messages stay
 // hidden for that timeout.
 const longVisibility = 5 * time.Minute
 
-// run is one call of [Source.Run]. It receives messages, and gives those of each receive to a [lease], which
+// run is one call of [Source.Run]. It receives messages, and gives those of each receive to its holder, which
 // delivers them and keeps them hidden in the queue until each is deleted or released.
 type run struct {
 	source *Source
-	sink   handler.Sink
+	holder *leasing.Holder
 
 	// settings is read before the first receive, and then never changes.
 	settings settings
@@ -27,39 +28,34 @@ type run struct {
 	// batch is the number of messages that a receive asks for.
 	batch int
 
-	// room lets the run hold at most SourceConfig.Prefetch messages. A lease frees a message's room in
-	// [lease.drop]. helpers limits the goroutines of [run.help].
+	// room lets the run hold at most SourceConfig.Prefetch messages. The holder frees a message's room.
+	// helpers limits the goroutines of [run.help].
 	room, helpers *semaphore.Weighted
 
-	// helping and leasing count the goroutines of help and of the leases.
-	helping, leasing sync.WaitGroup
+	// helping counts the goroutines of help.
+	helping sync.WaitGroup
 
 	// failed holds the receives whose answer may have been lost. Each has an id, and a repeat under that id
 	// gets the same messages from SQS: see attempt.go.
 	failed unansweredReceives
-
-	// pollsEnded is closed after the run's last receive.
-	pollsEnded chan struct{}
 }
 
 // drain waits for all goroutines, after poll has returned.
 func (r *run) drain() {
 	r.helping.Wait()
-	close(r.pollsEnded)
-	r.leasing.Wait()
+	r.holder.Drain()
 }
 
 // poll receives until ctx ends. It returns an error only if SQS refuses a request before the first
 // successful receive.
 func (r *run) poll(ctx context.Context) error {
-	tries := &retry{health: &r.source.health}
-	defer tries.reset()
+	tries := r.source.health.NewRetry()
+	defer tries.Reset()
 	started := false
 	for {
-		// pause only reads: its result is nil unless the source is paused. A paused source makes no receive
-		// whose success could end the report of an outage, so that report ends here.
-		if r.source.pause() != nil {
-			tries.reset()
+		// A paused source makes no receive whose success could end the report of an outage, so that report ends here.
+		if r.source.gate.IsPaused() {
+			tries.Reset()
 		}
 		err := r.readSettings(ctx)
 		if err == nil {
@@ -70,21 +66,21 @@ func (r *run) poll(ctx context.Context) error {
 			return nil
 		case err == nil:
 			started = true
-			tries.reset()
+			tries.Reset()
 		case !started && (classify(err) == refused || classify(err) == invalid):
 			return err
 		default:
-			sleep(ctx, tries.fail(ctx, err))
+			pace.Sleep(tries.Fail(ctx, err), ctx.Done())
 		}
 	}
 }
 
 // readSettings reads the queue's visibility timeout and redrive policy, unless an earlier call has read them.
 func (r *run) readSettings(ctx context.Context) (err error) {
-	if r.settings == (settings{}) && r.source.awaitResume(ctx) {
+	if r.settings == (settings{}) && r.source.gate.Await(ctx) {
 		r.settings, err = r.source.queue.settings(ctx)
 		if r.settings.visibility > longVisibility {
-			r.source.health.log.WarnContext(ctx, "the queue's visibility timeout is long: after a crash, messages and their FIFO groups wait for it",
+			r.source.log.WarnContext(ctx, "the queue's visibility timeout is long: after a crash, messages and their FIFO groups wait for it",
 				slog.Duration("timeout", r.settings.visibility), slog.String("todo", "set it to 30 s; the source renews it for slow handlers"))
 		}
 	}
@@ -97,7 +93,7 @@ func (r *run) receive(ctx context.Context) (full bool, err error) {
 	if err := r.room.Acquire(ctx, int64(r.batch)); err != nil {
 		return false, err
 	}
-	if !r.source.awaitResume(ctx) {
+	if !r.source.gate.Await(ctx) {
 		return false, ctx.Err() // the run is ending, so no later receive needs the room
 	}
 	asked := r.failed.next(r.settings.visibility) // a failed receive to repeat, or else a new one

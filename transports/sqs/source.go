@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/leasing"
 )
 
 var (
@@ -26,25 +27,28 @@ type Source struct {
 	config SourceConfig
 	queue  queue
 	name   string // the queue's name, which is the last part of its URL
-	health health
+	log    *slog.Logger
+	health *leasing.Health
+	gate   leasing.Gate
 
 	// configErr is the reason why the source cannot run.
 	configErr error
 
-	// mu guards resumed, which is nil unless the source is paused. Resume closes it.
-	mu      sync.Mutex
-	resumed chan struct{}
+	// ignoredIDLog limits the warning of an ignored CloudEvent id.
+	ignoredIDLog sync.Once
 }
 
 // NewSource returns a source that uses client. It makes no request. [Source.Run] reports an invalid config.
 func NewSource(client *awssqs.Client, config SourceConfig) *Source {
 	config = config.withDefaults()
 	name := queueName(config.QueueURL)
+	log := config.Logger.With(slog.String("queue", name))
 	s := &Source{
 		config:    config,
 		queue:     queue{client: client, url: config.QueueURL},
 		name:      name,
-		health:    health{log: config.Logger.With(slog.String("queue", name)), failing: map[*retry]error{}},
+		log:       log,
+		health:    leasing.NewHealth(log, "request to SQS failed: retrying"),
 		configErr: config.validate(),
 	}
 	if client == nil {
@@ -69,13 +73,14 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 	// 2*maxBatch messages of Prefetch, and always at least one. poll makes one of them, and the semaphore
 	// helpers limits the others. With a Prefetch of 100, that gives poll and 4 helpers.
 	r := &run{
-		source:     s,
-		sink:       sink,
-		batch:      min(s.config.Prefetch, maxBatch),
-		room:       semaphore.NewWeighted(int64(s.config.Prefetch)),
-		helpers:    semaphore.NewWeighted(int64(max(s.config.Prefetch/(2*maxBatch)-1, 0))),
-		pollsEnded: make(chan struct{}),
+		source:  s,
+		batch:   min(s.config.Prefetch, maxBatch),
+		room:    semaphore.NewWeighted(int64(s.config.Prefetch)),
+		helpers: semaphore.NewWeighted(int64(max(s.config.Prefetch/(2*maxBatch)-1, 0))),
 	}
+	r.holder = leasing.NewHolder(leasing.Config{
+		Sink: sink, Gate: &s.gate, Health: s.health, Room: r.room, Linger: linger, RequestTimeout: requestTimeout,
+	})
 	defer r.drain()
 	if err := r.poll(ctx); err != nil {
 		return fmt.Errorf("consume queue %q: %w", s.name, err)
@@ -102,7 +107,7 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	if s.configErr != nil {
 		return nil, s.configErr
 	}
-	if err := s.health.outage(); err != nil {
+	if err := s.health.Outage(); err != nil {
 		return nil, handler.BrokerDown(fmt.Errorf("consume queue %q: %w", s.name, err))
 	}
 	n, err := s.queue.backlog(ctx)
@@ -114,42 +119,7 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 
 // Pause implements [handler.Pauser]. A paused source receives and delivers no messages.
 // It keeps those that it has, so other replicas do not get them.
-func (s *Source) Pause() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.resumed == nil {
-		s.resumed = make(chan struct{})
-	}
-}
+func (s *Source) Pause() { s.gate.Pause() }
 
 // Resume ends a pause.
-func (s *Source) Resume() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.resumed != nil {
-		close(s.resumed)
-		s.resumed = nil
-	}
-}
-
-// pause returns nil, or a channel that is closed when the current pause ends.
-func (s *Source) pause() <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.resumed
-}
-
-// awaitResume waits while the source is paused. It returns false if ctx has ended.
-func (s *Source) awaitResume(ctx context.Context) bool {
-	for ctx.Err() == nil {
-		resumed := s.pause()
-		if resumed == nil {
-			return true
-		}
-		select {
-		case <-resumed:
-		case <-ctx.Done():
-		}
-	}
-	return false
-}
+func (s *Source) Resume() { s.gate.Resume() }

@@ -5,10 +5,8 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,12 +16,13 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/headerpack"
 )
 
 // The package comment describes the wire format. Other programs read it, so it must not change.
 const (
 	attributeBody    = "semel-body"
-	attributeHeaders = "semel-headers"
+	attributeHeaders = headerpack.Name
 
 	bodyBase64 = "base64"
 	bodyEmpty  = "empty"
@@ -31,10 +30,6 @@ const (
 
 	groupOfHashedKey = "semel-key-"
 	groupWithoutKey  = "semel-none-"
-
-	// maxHeaders bounds the memory of a received message. In the attribute semel-headers, a single "&" is
-	// enough to add a header.
-	maxHeaders = 10_000
 )
 
 // These are SQS's rules for the name of an attribute and for a message group. reservedName also has the
@@ -48,8 +43,8 @@ var (
 // encode returns msg as an entry of a batch, and the size that SQS counts for it.
 func encode(msg *handler.Message, fifo bool) (entry types.SendMessageBatchRequestEntry, size int, err error) {
 	headers := msg.WriteHeaders()
-	if len(headers) > maxHeaders {
-		return entry, 0, fmt.Errorf("the message has %d headers, limit %d", len(headers), maxHeaders)
+	if len(headers) > headerpack.MaxHeaders {
+		return entry, 0, fmt.Errorf("the message has %d headers, limit %d", len(headers), headerpack.MaxHeaders)
 	}
 	body, encoding := encodeBody(msg.Payload)
 	entry.MessageBody, size = &body, len(body)
@@ -94,7 +89,7 @@ func encodeHeaders(headers handler.Headers, bodyEncoding string) map[string]stri
 		attributes[attributeBody] = bodyEncoding
 	}
 	slices.SortStableFunc(headers, func(a, b handler.Header) int { return rank(a) - rank(b) })
-	var packed []string
+	var packed handler.Headers
 	seen := map[string]bool{}
 	for i, h := range headers {
 		free := maxAttributes - len(attributes)
@@ -104,12 +99,12 @@ func encodeHeaders(headers handler.Headers, bodyEncoding string) map[string]stri
 		if free > 0 && !seen[h.Name] && fitsAttribute(h) {
 			attributes[h.Name] = string(h.Value)
 		} else {
-			packed = append(packed, pack(h))
+			packed = append(packed, h)
 		}
 		seen[h.Name] = true
 	}
 	if len(packed) > 0 {
-		attributes[attributeHeaders] = strings.Join(packed, "&")
+		attributes[attributeHeaders] = headerpack.Pack(packed)
 	}
 	return attributes
 }
@@ -128,32 +123,12 @@ func fitsAttribute(h handler.Header) bool {
 	return len(h.Name) <= 256 && validName.MatchString(h.Name) && !reservedName.MatchString(h.Name) && isText(h.Value)
 }
 
-// pack returns h as one pair of the URL query in semel-headers. A nil value has no "=". pack never returns
-// "", because an attribute cannot be empty.
-func pack(h handler.Header) string {
-	if h.Value == nil && h.Name != "" {
-		return url.QueryEscape(h.Name)
-	}
-	return url.QueryEscape(h.Name) + "=" + url.QueryEscape(string(h.Value))
-}
-
-// deduplicationID returns the id by which a FIFO queue recognizes and drops a repeat of msg. It is a hash of
-// the payload and the headers, which include the message's id. The other headers count too, because a consumer
-// may tell messages apart by one of them, such as a tenant.
+// deduplicationID returns the id by which a FIFO queue recognizes and drops a repeat of msg.
 func deduplicationID(msg *handler.Message, headers handler.Headers) string {
 	if msg.ID == "" { // without an id, two messages with equal content need not be copies
 		return rand.Text()
 	}
-	hash := sha256.New()
-	fmt.Fprintf(hash, "%d:%s", len(msg.Payload), msg.Payload)
-	for _, h := range headers {
-		switch h.Name {
-		case "publish-attempt", handler.HeaderTraceparent, handler.HeaderTracestate: // a relay's retry changes these
-		default:
-			fmt.Fprintf(hash, "%q%q", h.Name, h.Value)
-		}
-	}
-	return hex.EncodeToString(hash.Sum(nil))
+	return headerpack.Digest(msg.Payload, headers)
 }
 
 // groupID returns the message group for a key. A key that SQS would refuse is hashed. A message without a key
@@ -176,7 +151,7 @@ func decode(msg *handler.Message) error {
 		return fmt.Errorf("read %s: %w", attributeBody, err)
 	}
 	packed, _ := msg.Headers.First(attributeHeaders)
-	further, err := unpack(string(packed))
+	further, err := headerpack.Unpack(string(packed))
 	if err != nil {
 		return fmt.Errorf("read %s: %w", attributeHeaders, err)
 	}
@@ -197,27 +172,4 @@ func decodeBody(body []byte, encoding string) ([]byte, error) {
 		return nil, nil
 	}
 	return nil, errors.New("the encoding is unknown, or does not fit the body")
-}
-
-func unpack(packed string) (headers handler.Headers, err error) {
-	if packed == "" {
-		return nil, nil
-	}
-	if strings.Count(packed, "&") >= maxHeaders {
-		return nil, fmt.Errorf("it has more than %d headers", maxHeaders)
-	}
-	for pair := range strings.SplitSeq(packed, "&") {
-		name, value, hasValue := strings.Cut(pair, "=")
-		name, nameErr := url.QueryUnescape(name)
-		value, valueErr := url.QueryUnescape(value)
-		if nameErr != nil || valueErr != nil {
-			return nil, errors.New("it is not a URL query")
-		}
-		h := handler.Header{Name: name}
-		if hasValue {
-			h.Value = []byte(value)
-		}
-		headers = append(headers, h)
-	}
-	return headers, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/headerpack"
 )
 
 // ElasticMQ accepts more than SQS, so this checks SQS's documented rules. Every message must also arrive whole.
@@ -64,12 +65,12 @@ func requireText(t *testing.T, text string) {
 func FuzzMessage(f *testing.F) {
 	f.Add(`{"Type":"Notification","MessageId":"1","TopicArn":"t","Message":"AA=="}`, "base64", "a=1&b")
 	f.Add(`{"id":"1","source":"s","detail-type":"t","detail":null}`, "", "")
-	f.Add("null", "", strings.Repeat("&", 2*maxHeaders))
+	f.Add("null", "", strings.Repeat("&", 2*headerpack.MaxHeaders))
 	source := NewSource(nil, SourceConfig{UnwrapSNS: true, UnwrapEventBridge: true, Logger: slog.New(slog.DiscardHandler)})
 	f.Fuzz(func(t *testing.T, body, encoding, packed string) {
 		msg := source.message(t.Context(), &types.Message{Body: &body, MessageAttributes: map[string]types.MessageAttributeValue{
 			attributeBody: {StringValue: &encoding}, attributeHeaders: {StringValue: &packed},
 		}})
-		require.LessOrEqual(t, len(msg.Headers), maxHeaders+len(body))
+		require.LessOrEqual(t, len(msg.Headers), headerpack.MaxHeaders+len(body))
 	})
 }
