@@ -280,6 +280,9 @@ func isClosed(c <-chan struct{}) bool {
 
 // network dials the brokers for one client and can simulate an outage.
 type network struct {
+	// through, if set, makes the connections, and can cut them too.
+	through *network
+
 	mu    sync.Mutex // guards the fields below
 	down  bool
 	conns []net.Conn
@@ -288,8 +291,11 @@ type network struct {
 func (n *network) opt() kgo.Opt { return kgo.Dialer(n.dial) }
 
 func (n *network) dial(ctx context.Context, kind, address string) (net.Conn, error) {
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, kind, address)
+	dial := new(net.Dialer).DialContext
+	if n.through != nil {
+		dial = n.through.dial
+	}
+	conn, err := dial(ctx, kind, address)
 	if err != nil {
 		return nil, err
 	}

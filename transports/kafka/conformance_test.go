@@ -22,13 +22,20 @@ func TestConformance(t *testing.T) {
 		transporttest.Run(t, func(t *testing.T) transporttest.Transport {
 			t.Helper()
 			b := newBundle(t)
+			var shared network
 			return transporttest.Transport{
-				Publisher: kafka.NewPublisher(b.producer(t)).To(b.topic),
-				NewMember: b.member,
+				Publisher: kafka.NewPublisher(b.producer(t, shared.opt())).To(b.topic),
+				NewMember: func(t testing.TB) transporttest.Member { return b.member(t, &shared) },
+				Interrupt: func() (restore func()) {
+					shared.cut()
+					return shared.restore
+				},
+				Delete: func() { b.deleteTopic(t) },
 			}
 		}, transporttest.Features{
 			Ordered: true, KeepsOrder: true, HeaderOrder: true, RepeatedHeaders: true, NilHeaders: true, BinaryHeaders: true, Tombstones: true,
 			Positions: true, BrokerTime: true, Redelivered: true, Pause: true, Abort: true, Revoke: true,
+			BinaryKeys: true, ReservedHeaders: true, Backlog: true, OversizedPayload: 2_000_000,
 		})
 	}
 	t.Run("Kfake", func(t *testing.T) {
@@ -42,9 +49,9 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// member returns a member that the test can crash or remove from the group.
-func (b *testBundle) member(t testing.TB) transporttest.Member {
-	var n network
+// member returns a member that the test can crash or remove from the group. It connects through shared.
+func (b *testBundle) member(t testing.TB, shared *network) transporttest.Member {
+	n := network{through: shared}
 	name := rand.Text()
 	return transporttest.Member{
 		Source: b.source(n.opt(), shortSession(), kgo.ClientID(name)),

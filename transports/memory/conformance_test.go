@@ -15,6 +15,7 @@ func TestConformance(t *testing.T) {
 	transporttest.Run(t, newTransport, transporttest.Features{
 		Ordered: true, KeepsOrder: true, HeaderOrder: true, RepeatedHeaders: true, NilHeaders: true, BinaryHeaders: true, Tombstones: true,
 		Positions: true, BrokerTime: true, Redelivered: true, Pause: true, Abort: true, Revoke: true,
+		BinaryKeys: true, ReservedHeaders: true,
 	})
 }
 

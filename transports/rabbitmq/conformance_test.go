@@ -17,6 +17,7 @@ func TestConformance(t *testing.T) {
 	shared := transporttest.Features{
 		Ordered: true, RepeatedHeaders: true, NilHeaders: true, BinaryHeaders: true,
 		Redelivered: true, Pause: true, Abort: true, Revoke: true,
+		BinaryKeys: true, ReservedHeaders: true, Backlog: true,
 	}
 	oneActive := shared
 	oneActive.KeepsOrder, oneActive.OneActive = true, true
@@ -28,7 +29,11 @@ func TestConformance(t *testing.T) {
 	for _, tt := range orders() {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			transporttest.Run(t, newTransport(tt.arguments, tt.config), oneActive)
+			features := oneActive
+			if tt.arguments["x-queue-type"] == "quorum" {
+				features.DeliveryLimit = 20 // the default of RabbitMQ 4
+			}
+			transporttest.Run(t, newTransport(tt.arguments, tt.config), features)
 		})
 	}
 }
@@ -54,10 +59,22 @@ func newTransport(arguments amqp.Table, change func(*rabbitmq.SourceConfig)) fun
 		t.Helper()
 		b := setup(t)
 		b.redeclare(t, false, false, arguments)
+		networks := []*testNetwork{{}} // of the publisher, and of each member
 		return transporttest.Transport{
-			Publisher: b.newPublisher(t, rabbitmq.PublisherConfig{}),
+			Publisher: b.newPublisher(t, rabbitmq.PublisherConfig{Dial: networks[0].dial}),
+			Interrupt: func() (restore func()) {
+				for _, l := range networks {
+					l.cut(true)
+				}
+				return func() {
+					for _, l := range networks {
+						l.restore()
+					}
+				}
+			},
 			NewMember: func(testing.TB) transporttest.Member {
 				l := &testNetwork{}
+				networks = append(networks, l)
 				config := b.sourceConfig()
 				config.Dial = l.dial
 				change(&config)

@@ -63,6 +63,23 @@ func messageRules() []rule {
 			needs:    "BinaryHeaders",
 			check:    headerCheck(handler.Headers{{Name: "x-bytes", Value: everyByte()}}),
 		},
+		{
+			name:     "BinaryKeys",
+			sentence: "A key arrives byte for byte, also if it begins or ends like white space.",
+			needs:    "BinaryKeys",
+			check:    checkBinaryKeys,
+		},
+		{
+			name:     "ReservedHeaders",
+			sentence: "A header arrives as data, even if its name means something to the broker.",
+			needs:    "ReservedHeaders",
+			check: headerCheck(handler.Headers{
+				{Name: "Status", Value: []byte("paid")},
+				{Name: "Nats-Expected-Stream", Value: []byte("other")},
+				{Name: "AWS.TraceHeader", Value: []byte("1")},
+				{Name: "semel-headers", Value: []byte("a=1")},
+			}),
+		},
 	}
 }
 
@@ -94,6 +111,17 @@ func checkFieldsArrive(t *testing.T, b *bundle) {
 	require.Equal(t, want.ContentType, got.ContentType)
 	require.True(t, want.OccurredAt.Equal(got.OccurredAt), "occurred at %s, arrived as %s", want.OccurredAt, got.OccurredAt)
 	require.Equal(t, want.Payload, got.Payload)
+}
+
+func checkBinaryKeys(t *testing.T, b *bundle) {
+	want := map[string][]byte{"ten": {0, 0, 0, '\n'}, "padded": []byte(" k "), "binary": everyByte()}
+	for id, key := range want {
+		b.publish(t, &handler.Message{ID: id, Key: key})
+	}
+
+	for _, got := range b.join(t, SinkConfig{}).collect(t, len(want)) {
+		require.Equal(t, want[got.ID], got.Key, "key %q", got.ID)
+	}
 }
 
 func checkPayloadsArrive(t *testing.T, b *bundle) {

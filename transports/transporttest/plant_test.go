@@ -27,7 +27,7 @@ type plant struct {
 
 func plants() []plant {
 	return slices.Concat(publisherPlants(), messagePlants(), settlePlants(), orderPlants(), runPlants(), pausePlants(), memberPlants(),
-		leasePlants(), undeclaredLimits(), plantsUnderLimits())
+		leasePlants(), outagePlants(), undeclaredLimits(), plantsUnderLimits())
 }
 
 func publisherPlants() []plant {
@@ -115,6 +115,18 @@ func messagePlants() []plant {
 				h.Value = bytes.ToValidUTF8(h.Value, []byte("?"))
 			}),
 			breaks: []string{"BinaryHeaders"},
+		},
+		{
+			name:   "trims-keys",
+			damage: delivery(func(d *handler.Delivery) { d.Message.Key = bytes.TrimSpace(d.Message.Key) }),
+			breaks: []string{"BinaryKeys"},
+		},
+		{
+			name: "consumes-reserved-headers",
+			damage: delivery(func(d *handler.Delivery) {
+				d.Message.Headers = slices.DeleteFunc(d.Message.Headers, func(h handler.Header) bool { return h.Name == "Status" })
+			}),
+			breaks: []string{"ReservedHeaders"},
 		},
 		{
 			name:   "names-no-origin",

@@ -3,6 +3,7 @@ package transporttest
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,6 +43,12 @@ func publishRules() []rule {
 			sentence: "Deduplication does not drop a message with the id of an earlier one and another payload.",
 			needs:    "Deduplicates",
 			check:    checkReusedIDArrives,
+		},
+		{
+			name:     "OversizedIsPermanent",
+			sentence: "A message that is too large for the broker fails permanently. Later messages still arrive.",
+			needs:    "OversizedPayload",
+			check:    checkOversizedIsPermanent,
 		},
 	}
 }
@@ -153,6 +160,17 @@ func checkReusedIDArrives(t *testing.T, b *bundle) {
 	got := b.join(t, SinkConfig{}).collect(t, 2)
 
 	require.ElementsMatch(t, []string{"one", "two"}, []string{string(got[0].Payload), string(got[1].Payload)})
+}
+
+func checkOversizedIsPermanent(t *testing.T, b *bundle) {
+	payload := make([]byte, b.features.OversizedPayload)
+	_, _ = rand.Read(payload) // never fails; random, so that no compression hides its size
+
+	err := b.Publisher.Publish(t.Context(), []*handler.Message{{ID: "oversized", Payload: payload}})[0]
+
+	require.True(t, handler.IsPermanent(err), "the message can never be sent, but its error is not permanent: %v", err)
+	b.publish(t, &handler.Message{ID: "evt_1"})
+	require.Equal(t, []string{"evt_1"}, ids(b.join(t, SinkConfig{}).collect(t, 1)))
 }
 
 func deliveredIDs(out []*handler.Delivery) []string {

@@ -59,6 +59,12 @@ func settleRules() []rule {
 			needs:    "Abort",
 			check:    checkLaterSettledKeepsEarlier,
 		},
+		{
+			name:     "NearLimit",
+			sentence: "A delivery is marked as near the limit before the broker drops its message, but a first delivery is not.",
+			needs:    "DeliveryLimit",
+			check:    checkNearLimit,
+		},
 	}
 }
 
@@ -178,6 +184,20 @@ func checkLaterSettledKeepsEarlier(t *testing.T, b *bundle) {
 	next := b.join(t, SinkConfig{Settle: true})
 	awaitIDs(t, b, deliveredIDs(out[:1]), next.sink)
 	next.stop(t)
+}
+
+func checkNearLimit(t *testing.T, b *bundle) {
+	b.publish(t, &handler.Message{ID: "evt_1"})
+	m := b.join(t, SinkConfig{})
+
+	d := m.next(t)
+	require.False(t, d.NearLimit && b.features.DeliveryLimit > 1, "the first delivery")
+	for n := 1; !d.NearLimit; n++ {
+		require.Less(t, n, b.features.DeliveryLimit, "the last delivery is not marked")
+		d.Returned(errRetry)
+		d = m.next(t)
+	}
+	d.Settled()
 }
 
 func settleBackward(out []*handler.Delivery) {

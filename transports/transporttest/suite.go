@@ -3,6 +3,7 @@ package transporttest
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +23,13 @@ type Transport struct {
 
 	// NewMember returns a new member of the group that has not been run.
 	NewMember func(t testing.TB) Member
+
+	// Interrupt makes the broker unavailable to the publisher and all members, until the suite calls restore.
+	// It may restart the broker, or cut its connections. If it is nil, the subtests of outages are skipped.
+	Interrupt func() (restore func())
+
+	// Delete deletes the queue, topic or consumer that the members read. If it is nil, its subtest is skipped.
+	Delete func()
 }
 
 // Member is one source of the group, with functions that inject faults.
@@ -64,6 +72,13 @@ type Features struct {
 	// BinaryHeaders: a header's value may be any bytes.
 	BinaryHeaders bool
 
+	// BinaryKeys: a key may be any bytes.
+	BinaryKeys bool
+
+	// ReservedHeaders: a header arrives even if its name means something to a broker, such as Status
+	// on NATS. A forwarded message can have such headers.
+	ReservedHeaders bool
+
 	// Tombstones: a nil payload differs from an empty one.
 	Tombstones bool
 
@@ -84,6 +99,17 @@ type Features struct {
 
 	// Revoke: [Member.Revoke] is set, and deliveries have a Revoked channel.
 	Revoke bool
+
+	// Backlog: the source is a [handler.BacklogSource].
+	Backlog bool
+
+	// DeliveryLimit is the number of deliveries after which the broker drops a message. The source must set
+	// [handler.Delivery.NearLimit] before that. Zero means no limit. Other subtests return messages too, so
+	// configure the broker for about ten.
+	DeliveryLimit int
+
+	// OversizedPayload is the size of a payload that is too large for the broker. Zero skips its subtest.
+	OversizedPayload int
 
 	// Deadline bounds every wait for an expected event. Defaults to a minute,
 	// because a Kafka consumer group waits for a crashed member's session to expire.
@@ -158,6 +184,8 @@ func Run(t *testing.T, newTransport func(t *testing.T) Transport, features Featu
 	t.Helper()
 	require.GreaterOrEqual(t, features.Lease, time.Duration(0), "Features.Lease must not be negative")
 	require.GreaterOrEqual(t, features.MaxPayload, 0, "Features.MaxPayload must not be negative")
+	require.GreaterOrEqual(t, features.DeliveryLimit, 0, "Features.DeliveryLimit must not be negative")
+	require.GreaterOrEqual(t, features.OversizedPayload, 0, "Features.OversizedPayload must not be negative")
 	for _, r := range rules() {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
@@ -193,11 +221,8 @@ func (f Features) declare(field string) bool { return !reflect.ValueOf(f).FieldB
 func (f Features) limitsKey() bool { return f.LimitedInFlight || f.LimitedPerKey }
 
 func rules() []rule {
-	var all []rule
-	for _, some := range [][]rule{publishRules(), messageRules(), originRules(), settleRules(), orderRules(), stopRules(), pauseRules(), memberRules(), leaseRules()} {
-		all = append(all, some...)
-	}
-	return all
+	return slices.Concat(publishRules(), messageRules(), originRules(), settleRules(), orderRules(), stopRules(), pauseRules(), memberRules(),
+		leaseRules(), outageRules())
 }
 
 // publish publishes msgs and requires that the broker confirms each.

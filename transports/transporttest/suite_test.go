@@ -73,6 +73,7 @@ func TestPlanted(t *testing.T) {
 	features := transporttest.Features{
 		Ordered: true, KeepsOrder: true, HeaderOrder: true, RepeatedHeaders: true, NilHeaders: true, BinaryHeaders: true, Tombstones: true,
 		Positions: true, BrokerTime: true, Redelivered: true, Pause: true, Abort: true, Revoke: true,
+		BinaryKeys: true, ReservedHeaders: true, Backlog: true, DeliveryLimit: deliveryLimit, OversizedPayload: oversizedPayload,
 		Deadline: time.Second, // most plants fail by timeout
 	}
 	damage := func(tr transporttest.Transport) transporttest.Transport { return tr }

@@ -33,7 +33,7 @@ func TestConformance(t *testing.T) {
 			},
 		}
 	}, transporttest.Features{
-		Ordered: true, KeepsOrder: true, RepeatedHeaders: true, BinaryHeaders: true,
+		Ordered: true, KeepsOrder: true, RepeatedHeaders: true, BinaryHeaders: true, BinaryKeys: true,
 		Positions: true, BrokerTime: true, Redelivered: true, Pause: true, Abort: true, Revoke: true,
 	})
 }
