@@ -229,6 +229,8 @@ func withIDAdvice(err error, origin *handler.Origin) error {
 		return fmt.Errorf("%w: set the property message_id, the header message-id or Config.ID", err)
 	case "sqs":
 		return fmt.Errorf("%w: set the attribute message-id, Config.ID, or the source's UnwrapSNS, UnwrapEventBridge or FallBackToMessageID", err)
+	case "nats":
+		return fmt.Errorf("%w: set the header Nats-Msg-Id or message-id, Config.ID, or the source's FallBackToPosition", err)
 	case "kafka":
 		if origin.Position == "" {
 			err = fmt.Errorf("%w, and the record has no position (the broker sends no topic ids, or your own loop sets none)", err)

@@ -3,6 +3,7 @@
 -- changes the body, so such a letter does not match.
 -- Its headers have the names $8 and the values $9, in any order. Those named in $10 do not count, nor do
 -- those that an inbox has added. A Kafka record without a position still has its partition $11 and offset $12.
+-- A JetStream message has its sequence number in $12. A user's own loop may set none, which matches any.
 -- No row: there is no such letter.
 -- Locks: the row. Index: dead_letters_consumer_id_message_id_idx, dead_letter_edits_pkey.
 UPDATE semel.dead_letters
@@ -28,6 +29,7 @@ WHERE (state = 'open') IS TRUE -- IS TRUE keeps the planner from scanning the in
                 d.origin_transport IS DISTINCT FROM 'kafka'
                 OR (coalesce(d.origin_partition, 0), coalesce(d.origin_offset, 0)) = ($11::int, $12::bigint)
             )
+            AND (d.origin_transport IS DISTINCT FROM 'nats' OR $12::bigint IN (0, coalesce(d.origin_offset, $12::bigint)))
             AND coalesce(d.header_values, '{}') @> array_remove(coalesce($9::bytea[], '{}'), NULL) -- spares most letters the sort
             AND ARRAY(
                 SELECT (h.name, h.value)
