@@ -96,8 +96,8 @@
 //   - [handler]: messages, handlers, middleware and the transport interfaces.
 //   - [inbox]: the consumer, with its settings for retries and ordering, and timers.
 //   - [outbox]: writes events in your transaction, then publishes and archives them.
-//   - transports/kafka, transports/rabbitmq, transports/sqs, transports/memory: sources
-//     and publishers. SQS is in a separate module.
+//   - transports/kafka, transports/rabbitmq, transports/jetstream, transports/sqs, transports/memory:
+//     sources and publishers. NATS JetStream and SQS are in separate modules.
 //   - transports/webhook: receives and sends signed webhooks.
 //   - inbox/inboxtest: tests your handler under rollbacks and concurrency.
 //

@@ -168,7 +168,7 @@ func benchmarks() []benchmark {
 // broken floor is not an error.
 func (b *bench) measureAll(ctx context.Context) error {
 	if !slices.ContainsFunc(benchmarks(), func(m benchmark) bool { return b.names.MatchString(m.name) }) {
-		fmt.Fprintf(b.stdout, "# no benchmark of this module matches %q\n", b.names) // make bench goes on with those of SQS
+		fmt.Fprintf(b.stdout, "# no benchmark of this module matches %q\n", b.names) // make bench goes on with those of JetStream and SQS
 		return nil
 	}
 	settings, err := serverSettings(ctx)

@@ -177,6 +177,8 @@ check_together() {
 	tidy_and_build "$newest"
 	[ ! -e "$(go list -m -f '{{.Dir}}' "$semel")/suites" ] ||
 		fail "the module from $source contains the test suites, which users do not need"
+	[[ $(go mod graph) != *github.com/nats-io/nats-server* ]] ||
+		fail "the modules from $source require nats-server, which only our tests need"
 
 	GOBIN=$PWD quietly go install "$semel/cmd/semel@latest"
 	[[ $(./semel version) == "semel $newest,"* ]] || fail "the command from $source is not at $newest: $(./semel version)"
