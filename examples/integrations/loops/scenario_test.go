@@ -27,9 +27,6 @@ const deadline, tick = time.Minute, 50 * time.Millisecond
 type broker struct {
 	publish        func(id, payload string)
 	unacknowledged func() int
-
-	// unordered is set if later messages overtake an unsettled one.
-	unordered bool
 }
 
 // service is the user's side of a loop.
@@ -97,13 +94,7 @@ func runScenario(t *testing.T, b broker, loop func(context.Context, *service) er
 		return func() { cancel(); wg.Wait() }
 	}
 	publish := func(id string) { b.publish(id, `{"id": "`+id+`"}`) }
-	requireUnacknowledged := func(failure string) {
-		if b.unordered {
-			require.Positive(t, b.unacknowledged(), failure)
-		} else {
-			require.Equal(t, 2, b.unacknowledged(), failure)
-		}
-	}
+	requireUnacknowledged := func(failure string) { require.Equal(t, 2, b.unacknowledged(), failure) }
 	leaveUnsettled := func(id, next string) {
 		s.failing.Store(id)
 		s.failures.Store(0)
