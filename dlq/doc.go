@@ -37,9 +37,8 @@
 // send the same payload twice on purpose. Such a message counts as a copy of an open letter only if its
 // source marks it as redelivered, and if both have the same type, key, routing key, correlation id, headers
 // and payload. SQS's MessageId, JetStream's sequence number, or Kafka's partition and offset, must match too.
-// Otherwise the message gets
-// its own row. The comparison of the headers ignores their order, RabbitMQ's delivery counters, and the
-// headers that Semel has added for one delivery only.
+// Otherwise the message gets its own row. The comparison of the headers ignores their order, RabbitMQ's
+// delivery counters, and the headers that Semel has added for one delivery only.
 //
 // # Groups
 //

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
@@ -71,6 +72,10 @@ func newTransport(arguments amqp.Table, change func(*rabbitmq.SourceConfig)) fun
 						l.restore()
 					}
 				}
+			},
+			Delete: func() {
+				_, err := b.channel.QueueDelete(b.queue, false, false, false)
+				require.NoError(t, err)
 			},
 			NewMember: func(testing.TB) transporttest.Member {
 				l := &testNetwork{}
