@@ -142,8 +142,9 @@ func (b *testBundle) awaitDrained(t *testing.T) {
 func (b *testBundle) requirePromise(t *testing.T, ordered bool) {
 	t.Helper()
 	b.awaitDrained(t)
-	distinct := b.count(t, "(SELECT DISTINCT version FROM effects) e")
-	got, want := fmt.Sprintf("lost=%d doubled=%d", b.sent-distinct, b.count(t, "effects")-distinct), "lost=0 doubled=0"
+	var distinct, all int
+	require.NoError(t, b.Pool.QueryRow(t.Context(), "SELECT count(DISTINCT version), count(*) FROM effects").Scan(&distinct, &all))
+	got, want := fmt.Sprintf("lost=%d doubled=%d", b.sent-distinct, all-distinct), "lost=0 doubled=0"
 	if ordered {
 		got += fmt.Sprint(" reordered=", b.count(t, "(SELECT version < lag(version) OVER (PARTITION BY key ORDER BY seq) AS late FROM effects) e WHERE late"))
 		want += " reordered=0"
