@@ -3,6 +3,7 @@ package gormtx_test
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -138,7 +139,64 @@ func TestRun_OnTransaction(t *testing.T) {
 	require.Equal(t, "abab", s.TakeRows(t))
 
 	err := db.Transaction(func(tx *gorm.DB) error { return repository(t.Context(), tx) })
-	require.ErrorContains(t, err, "db is a transaction that the context does not have")
+	require.ErrorContains(t, err, otherTransaction)
+}
+
+const otherTransaction = "db is a transaction that the context does not have"
+
+// Old code begins a transaction on the pool, passes it to a repository, and rolls it back after a
+// refusal. In a handler, the repository wrote in the handler's transaction instead, which then committed.
+func TestFrom_TransactionOnThePool(t *testing.T) {
+	t.Parallel()
+	s, db := setup(t)
+
+	var statement, transaction error
+	require.Empty(t, s.Handle(t, s.Handler(repotest.Failing(func(ctx context.Context) error {
+		return db.Transaction(func(tx *gorm.DB) error {
+			statement = create("a")(gormtx.From(ctx, tx))
+			transaction = gormtx.Run(ctx, tx, nil, func(_ context.Context, tx *gorm.DB) error { return create("b")(tx) })
+			return repotest.ErrRefused
+		})
+	}))))
+
+	require.ErrorContains(t, statement, otherTransaction)
+	require.ErrorContains(t, transaction, otherTransaction)
+	require.Empty(t, s.TakeRows(t))
+}
+
+// A handler has forgotten With. GORM and its plugins replaced the refusing connection with the pool.
+func TestFrom_RefusalSurvivesSessions(t *testing.T) {
+	t.Parallel()
+	s, db := setup(t)
+	likeDBResolver := func(db *gorm.DB) {
+		if _, isTransaction := db.Statement.ConnPool.(gorm.TxCommitter); !isTransaction {
+			db.Statement.ConnPool = db.Config.ConnPool
+		}
+	}
+	require.NoError(t, db.Callback().Create().Before("*").Register("resolver", likeDBResolver))
+
+	require.Empty(t, s.Handle(t, func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error {
+		refused := gormtx.From(ctx, db)
+		require.ErrorContains(t, create("a")(refused), "has not passed its transaction on")
+		require.ErrorContains(t, create("b")(refused.Session(&gorm.Session{PrepareStmt: true})), "has not passed its transaction on")
+		require.ErrorIs(t, create("c")(refused.WithContext(ctx)), sql.ErrTxDone)
+		return nil
+	}))
+	require.Empty(t, s.TakeRows(t))
+}
+
+// Outside a handler this transaction is not nested, so it undoes its writes despite the setting.
+func TestFrom_DisableNestedTransaction(t *testing.T) {
+	t.Parallel()
+	s, db := setup(t)
+	db = db.Session(&gorm.Session{DisableNestedTransaction: true})
+
+	require.Empty(t, s.Handle(t, s.Handler(repotest.Failing(func(ctx context.Context) error {
+		return gormtx.From(ctx, db).Transaction(func(tx *gorm.DB) error { return errors.Join(create("a")(tx), repotest.ErrRefused) })
+	}))))
+
+	require.Empty(t, s.TakeRows(t))
+	require.True(t, db.DisableNestedTransaction)
 }
 
 // From must not change the service's db, and keeps the conditions of a scoped one.
