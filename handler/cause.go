@@ -67,12 +67,14 @@ func (c *Cause) Outcome() Outcome {
 	return c.outcome
 }
 
-// AfterCommit registers f to run after the handler's transaction commits.
-// Without a commit, f never runs. Nor does it if the COMMIT gets no answer, or its
-// wait for a synchronous standby is cancelled. Call it from the handler's goroutine
-// while the handler runs. f must return quickly.
+// AfterCommit registers f to run after the handler's transaction commits. f must return quickly.
+// The handler's context has ended by then, so f needs [context.WithoutCancel] for a request, as to a cache.
 //
-// A failed Run of sqltx or pgxtx drops the functions that were registered in it, and so does the
+// Without a commit, f never runs. Nor does it if the COMMIT gets no answer, or its wait for a synchronous
+// standby is cancelled. Call AfterCommit from the handler's goroutine while the handler runs, from another
+// callback, or inside Run of sqltx or pgxtx. Elsewhere, as in a prepare step, f never runs.
+//
+// A failed Run drops the functions that were registered in it, and so does the
 // rollback of a savepoint from tx.Begin. A savepoint in SQL, such as that of GORM's Transaction,
 // drops none. So register f after such a savepoint has succeeded.
 //
@@ -91,10 +93,13 @@ func (c *Cause) AfterCommit(f func()) {
 //
 // Semel calls it after the commit, and a handler's unit test may do so. A handler must not call it.
 func (c *Cause) Committed() {
-	for _, f := range c.afterCommit {
-		f()
+	for len(c.afterCommit) > 0 { // a callback may register another
+		callbacks := c.afterCommit
+		c.afterCommit = nil
+		for _, f := range callbacks {
+			f()
+		}
 	}
-	c.afterCommit = nil
 }
 
 type causeKey struct{}
@@ -108,6 +113,9 @@ func WithCause(ctx context.Context, cause *Cause) context.Context {
 }
 
 // CauseFrom returns the Cause in ctx, or nil if there is none.
+//
+// A transaction without a message has a Cause too, for [Cause.AfterCommit]: that of an HTTP handler of
+// package idempotency, and one that Run of sqltx or pgxtx begins outside a handler. Its Message is nil.
 func CauseFrom(ctx context.Context) *Cause {
 	cause, _ := ctx.Value(causeKey{}).(*Cause)
 	return cause

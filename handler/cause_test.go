@@ -37,3 +37,14 @@ func TestCause_AfterCommitOutsideAHandler(t *testing.T) {
 
 	require.Equal(t, 1, calls)
 }
+
+// A callback called a repository, which registered a callback of its own. That one was lost.
+func TestCause_CallbackOfACallback(t *testing.T) {
+	t.Parallel()
+	cause, calls := &handler.Cause{}, 0
+	cause.AfterCommit(func() { cause.AfterCommit(func() { calls++ }) })
+
+	cause.Committed()
+
+	require.Equal(t, 1, calls)
+}

@@ -49,3 +49,11 @@ func TestEventID_SurvivesLostCommits(t *testing.T) {
 
 	require.Len(t, written, 12)
 }
+
+// An HTTP handler's transaction has a Cause without a message, so all requests got the same id.
+func TestEventID_WithoutMessage(t *testing.T) {
+	t.Parallel()
+	ctx := handler.WithCause(t.Context(), &handler.Cause{})
+
+	require.NotEqual(t, manual.EventID(ctx, "Paid"), manual.EventID(ctx, "Paid"))
+}

@@ -11,6 +11,8 @@ import (
 )
 
 // Querier runs statements, as *pgxpool.Pool and pgx.Tx do. The code of sqlc accepts it.
+//
+// A later version may add methods, so embed it if you implement it.
 type Querier interface {
 	Exec(ctx context.Context, query string, args ...any) (pgconn.CommandTag, error)
 	Query(ctx context.Context, query string, args ...any) (pgx.Rows, error)

@@ -46,3 +46,24 @@ func TestRun_OwnQueriesInSavepoint(t *testing.T) {
 
 	require.ErrorContains(t, err, "a savepoint cannot run the BeginQuery")
 }
+
+// The old code's Commit was left in place. Run failed, but its write was committed.
+func TestRun_LeftoverCommit(t *testing.T) {
+	t.Parallel()
+	var pool *pgxpool.Pool
+	s := repotest.New(t, func(t *testing.T, p *pgxpool.Pool) repotest.Repository {
+		t.Helper()
+		pool = p
+		return repotest.OpenPgx(t, p)
+	})
+	work := func(ctx context.Context) error {
+		return pgxtx.Run(ctx, pool, pgx.TxOptions{}, func(ctx context.Context, tx pgx.Tx) error {
+			require.NoError(t, s.Insert(ctx, "a"))
+			return tx.Commit(ctx)
+		})
+	}
+
+	require.ErrorContains(t, work(t.Context()), "do not call Commit")
+	require.Empty(t, s.Handle(t, s.Handler(repotest.Failing(work))))
+	require.Empty(t, s.TakeRows(t))
+}

@@ -12,6 +12,7 @@ import (
 
 var (
 	errOwnQueries = errors.New("a savepoint cannot run the BeginQuery or CommitQuery of its options")
+	errRunOwnsTx  = errors.New("pgxtx.Run ends this transaction when its function returns: do not call Commit or Rollback")
 	errOpenRows   = errors.New("a query is still open: close its rows inside Run")
 )
 
@@ -19,10 +20,11 @@ var (
 // Run calls work in a savepoint, whose writes commit only with that transaction. Otherwise it calls work in
 // a new transaction of pool. It is safe for concurrent use, but a transaction is not.
 //
-// work must not end tx. Its context has tx for [From] and for further calls of Run, until work returns.
-// If work fails or panics, or ctx ends, Run undoes its writes and drops its callbacks of
-// [handler.Cause.AfterCommit]. Otherwise those run after the commit of the outermost transaction.
+// Commit and Rollback of tx return an error. The context of work has tx for [From] and for further calls
+// of Run, until work returns. If work fails or panics, or ctx ends, Run undoes its writes and drops its
+// callbacks of [handler.Cause.AfterCommit]. Otherwise those run after the commit of the outermost transaction.
 // In a new transaction, work has a Cause of its own, so its Keep and End do not reach a handler.
+// Run cannot see the commit of your own transaction from [With], so there the callbacks run when Run succeeds.
 //
 // A savepoint can be read-only, but it cannot change the isolation level. So Run fails if opts asks for
 // a stricter level than the transaction has, or has a BeginQuery or CommitQuery. It ignores DeferrableMode there.
@@ -33,6 +35,13 @@ func Run(ctx context.Context, pool *pgxpool.Pool, opts pgx.TxOptions, work func(
 }
 
 type unit = txscope.Unit[pgx.Tx]
+
+// lentTx is the transaction as work sees it. A leftover Commit would keep the writes of a Run that fails.
+type lentTx struct{ pgx.Tx }
+
+func (lentTx) Commit(context.Context) error { return errRunOwnsTx }
+
+func (lentTx) Rollback(context.Context) error { return errRunOwnsTx }
 
 type beginner struct {
 	pool *pgxpool.Pool
@@ -46,7 +55,7 @@ func (b beginner) Transaction(ctx context.Context) (unit, error) {
 		return unit{}, err
 	}
 	// If ctx has ended, Rollback closes the connection, which also ends the transaction.
-	return unit{Tx: tx, Commit: func() error { return tx.Commit(ctx) }, Undo: func() { _ = tx.Rollback(ctx) }}, nil
+	return unit{Tx: lentTx{tx}, Commit: func() error { return tx.Commit(ctx) }, Undo: func() { _ = tx.Rollback(ctx) }}, nil
 }
 
 // Savepoint implements [txscope.Beginner].
@@ -68,7 +77,7 @@ func (b beginner) Savepoint(ctx context.Context, outer pgx.Tx) (unit, error) {
 			return unit{}, err
 		}
 	}
-	return unit{Tx: tx, Commit: func() error { return release(ctx, tx) }, Undo: func() { undoSavepoint(ctx, tx) }}, nil
+	return unit{Tx: lentTx{tx}, Commit: func() error { return release(ctx, tx) }, Undo: func() { undoSavepoint(ctx, tx) }}, nil
 }
 
 // release ends a savepoint. pgx allows only one try for that, so release does not

@@ -9,6 +9,8 @@ import (
 )
 
 // Querier runs statements, as *sql.DB and *sql.Tx do. The code of sqlc, bun and ent accepts it.
+//
+// A later version may add methods, so embed it if you implement it.
 type Querier interface {
 	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)

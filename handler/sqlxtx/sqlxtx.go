@@ -19,6 +19,8 @@ import (
 
 // Querier runs statements, as *sqlx.DB and *sqlx.Tx do. The functions of sqlx that take a
 // context accept it, such as [sqlx.NamedQueryContext].
+//
+// A later version may add methods, so embed it if you implement it.
 type Querier interface {
 	sqltx.Querier
 	sqlx.ExtContext

@@ -41,12 +41,7 @@ func (d Driver[P, T]) Run(ctx context.Context, pool P, begin Beginner[T], work f
 	}
 	end := &control.TxEnd{Context: ctx}
 	defer end.Reach()
-	cause := withoutCallbacks(handler.CauseFrom(ctx))
-	if err := d.complete(handler.WithCause(end, cause), pool, unit, work); err != nil {
-		return err
-	}
-	cause.Committed()
-	return nil
+	return d.completeAndCallBack(end, pool, unit, work)
 }
 
 func (d Driver[P, T]) inSavepoint(ctx context.Context, pool P, outer *Scope[T], begin Beginner[T], work func(context.Context, T) error) error {
@@ -58,14 +53,26 @@ func (d Driver[P, T]) inSavepoint(ctx context.Context, pool P, outer *Scope[T], 
 	if err != nil {
 		return err
 	}
-	if cause := handler.CauseFrom(ctx); cause != nil {
-		before, undo := *cause, unit.Undo
-		unit.Undo = func() {
-			undo()
-			RestoreCallbacks(cause, before)
-		}
+	cause := handler.CauseFrom(ctx)
+	if cause == nil {
+		return d.completeAndCallBack(ctx, pool, unit, work)
+	}
+	before, undo := *cause, unit.Undo
+	unit.Undo = func() {
+		undo()
+		RestoreCallbacks(cause, before)
 	}
 	return d.complete(ctx, pool, unit, work)
+}
+
+// completeAndCallBack collects the AfterCommit callbacks of work, and runs them if unit commits.
+func (d Driver[P, T]) completeAndCallBack(ctx context.Context, pool P, unit Unit[T], work func(context.Context, T) error) error {
+	cause := withoutCallbacks(handler.CauseFrom(ctx))
+	if err := d.complete(handler.WithCause(ctx, cause), pool, unit, work); err != nil {
+		return err
+	}
+	cause.Committed()
+	return nil
 }
 
 // complete calls work and commits unit. It undoes unit after an error or a panic, and if ctx has ended.

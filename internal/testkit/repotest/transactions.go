@@ -143,6 +143,13 @@ func testAfterCommit(t *testing.T, s *Shop) {
 	called = nil
 	require.NoError(t, work(t.Context()))
 	require.Equal(t, want, called)
+
+	// Here the context has no Cause, as in a transaction that the user has begun and passed to With.
+	called = nil
+	require.Empty(t, s.Handle(t, s.Handler(func(ctx context.Context) error {
+		return Failing(tx(addAndNote("f"), Refuse))(handler.WithCause(ctx, nil))
+	})))
+	require.Empty(t, called)
 }
 
 // One goroutine is in Run, and then fails. Its rollback would also undo the writes of a second goroutine.
