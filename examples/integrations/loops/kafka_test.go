@@ -24,7 +24,7 @@ import (
 )
 
 // newTopic creates a topic with one partition. Its name also serves as the group's.
-func newTopic(t *testing.T, idHeader string) (b broker, addresses []string, name string) {
+func newTopic(t *testing.T) (b broker, addresses []string, name string) {
 	t.Helper()
 	addresses, name = services.RealKafka(t), "semel-loops-"+rand.Text()
 	client, err := kgo.NewClient(kgo.SeedBrokers(addresses...))
@@ -38,7 +38,7 @@ func newTopic(t *testing.T, idHeader string) (b broker, addresses []string, name
 	})
 	published := 0
 	b.publish = func(id, payload string) {
-		record := &kgo.Record{Topic: name, Value: []byte(payload), Headers: []kgo.RecordHeader{{Key: idHeader, Value: []byte(id)}}}
+		record := &kgo.Record{Topic: name, Value: []byte(payload), Headers: []kgo.RecordHeader{{Key: handler.HeaderID, Value: []byte(id)}}}
 		require.NoError(t, client.ProduceSync(t.Context(), record).FirstErr())
 		published++
 	}
@@ -59,7 +59,7 @@ func saramaConfig() *sarama.Config {
 func TestFranz(t *testing.T) {
 	t.Parallel()
 
-	b, addresses, name := newTopic(t, handler.HeaderID)
+	b, addresses, name := newTopic(t)
 	runScenario(t, b, func(ctx context.Context, s *service) error {
 		client, err := kgo.NewClient(kgo.SeedBrokers(addresses...), kgo.ConsumerGroup(name), kgo.ConsumeTopics(name),
 			kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll())
@@ -74,7 +74,7 @@ func TestFranz(t *testing.T) {
 func TestKafkaGo(t *testing.T) {
 	t.Parallel()
 
-	b, addresses, name := newTopic(t, handler.HeaderID)
+	b, addresses, name := newTopic(t)
 	runScenario(t, b, func(ctx context.Context, s *service) error {
 		reader := kafka.NewReader(kafka.ReaderConfig{Brokers: addresses, GroupID: name, Topic: name})
 		return errors.Join(kafkago.Consume(ctx, reader, s.open(s.ship)), reader.Close())
@@ -84,7 +84,7 @@ func TestKafkaGo(t *testing.T) {
 func TestSarama(t *testing.T) {
 	t.Parallel()
 
-	b, addresses, name := newTopic(t, handler.HeaderID)
+	b, addresses, name := newTopic(t)
 	runScenario(t, b, func(ctx context.Context, s *service) error {
 		group, err := sarama.NewConsumerGroup(addresses, name, saramaConfig())
 		if err != nil {
@@ -101,7 +101,7 @@ func TestSarama(t *testing.T) {
 func TestConfluent(t *testing.T) {
 	t.Parallel()
 
-	b, addresses, name := newTopic(t, handler.HeaderID)
+	b, addresses, name := newTopic(t)
 	runScenario(t, b, func(ctx context.Context, s *service) error {
 		c, err := ckafka.NewConsumer(&ckafka.ConfigMap{
 			"bootstrap.servers": strings.Join(addresses, ","), "group.id": name,
