@@ -32,9 +32,9 @@ func NewAMQPMarshaler(base AMQPMarshaler) AMQPMarshaler {
 type textHeaders struct{ AMQPMarshaler }
 
 func (t textHeaders) Unmarshal(d amqp.Delivery) (*message.Message, error) {
-	// After its channel has closed, the subscriber can pass the zero delivery, which would become a dead letter.
+	// After RabbitMQ has cancelled its consumer, the subscriber passes the zero delivery. It would become a dead letter.
 	if d.Acknowledger == nil && d.Headers == nil && d.Body == nil {
-		return nil, errors.New("read delivery: the channel is closed")
+		return nil, errors.New("read delivery: the subscription has ended")
 	}
 	texts := make(amqp.Table, len(d.Headers))
 	for name, value := range d.Headers {

@@ -41,7 +41,7 @@ func TestAMQPMarshaler_RefusesTheZeroDelivery(t *testing.T) {
 	marshaler := semelmill.NewAMQPMarshaler(&recordingMarshaler{})
 
 	_, err := marshaler.Unmarshal(amqp.Delivery{})
-	require.ErrorContains(t, err, "the channel is closed")
+	require.ErrorContains(t, err, "the subscription has ended")
 	_, err = marshaler.Unmarshal(amqp.Delivery{Acknowledger: &amqp.Channel{}})
 	require.NoError(t, err)
 }

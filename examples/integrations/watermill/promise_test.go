@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit"
+	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
@@ -277,6 +278,28 @@ func outageBeyondTheDeadline(t *testing.T, b *testBundle) {
 	b.outlastDeadline()
 	require.Equal(t, 1, b.shipped())
 	b.proxy.Refuse(false)
+
+	b.finish(p)
+}
+
+// When RabbitMQ cancels a consumer, as for a deleted queue, the subscriber reads an empty delivery.
+// That must not become a dead letter.
+func TestRabbitMQ_CancelledConsumer(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, newRabbitMQ(t, 0))
+	p := b.spawnAndAwait()
+	queue := brokertest.Queue{QueueAddress: brokertest.QueueAddress{URL: b.RabbitMQ, Name: b.Topic}}
+	require.NoError(t, queue.Connect())
+	t.Cleanup(func() { _ = queue.Conn.Close() })
+
+	_, err := queue.Channel.QueueDelete(b.Topic, false, false, false)
+	require.NoError(t, err)
+	testkit.Await(t, "a new subscription", func() bool {
+		state, err := queue.Channel.QueueDeclare(b.Topic, true, false, false, false, b.queueArguments())
+		require.NoError(t, err)
+		return state.Consumers > 0
+	})
 
 	b.finish(p)
 }
