@@ -130,6 +130,7 @@ require (
 	github.com/rcrowley/go-metrics v0.0.0-20250401214520-65e299d6c5c9 // indirect
 	github.com/rogpeppe/go-internal v1.16.0 // indirect
 	github.com/ryszard/goskiplist v0.0.0-20150312221310-2dfbae5fcf46 // indirect
+	github.com/semel-go/semel/transports/jetstream v0.0.0
 	github.com/sony/gobreaker v1.0.0 // indirect
 	github.com/sony/gobreaker/v2 v2.4.0 // indirect
 	github.com/spf13/cobra v1.8.1 // indirect
@@ -180,3 +181,5 @@ replace (
 )
 
 tool entgo.io/ent/cmd/ent
+
+replace github.com/semel-go/semel/transports/jetstream => ../../transports/jetstream

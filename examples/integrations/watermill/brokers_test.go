@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
+	"github.com/semel-go/semel/transports/jetstream"
 	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/rabbitmq"
 )
@@ -33,7 +34,7 @@ type broker struct {
 	publisher     message.Publisher
 	newSubscriber func() (message.Subscriber, error)
 
-	// relay and source are Semel's transport, if the library has one.
+	// relay and source are Semel's transport.
 	relay  handler.Publisher
 	source handler.Source
 
@@ -128,14 +129,26 @@ func newNATS(t *testing.T, deadline time.Duration) broker {
 	publisher, err := wmnats.NewPublisher(wmnats.PublisherConfig{URL: srv.ClientURL()}, nil)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = publisher.Close() })
+	relay := jetstream.NewPublisher(jetstream.PublisherConfig{URL: srv.ClientURL(), Subject: "orders"})
+	t.Cleanup(func() { _ = relay.Close() })
+	_, err = js.AddConsumer("orders", &nats.ConsumerConfig{Durable: "pull", AckPolicy: nats.AckExplicitPolicy})
+	require.NoError(t, err)
 	return broker{
 		settings: settings{NATS: srv.ClientURL(), Topic: "orders", Deadline: deadline}, publisher: publisher,
+		relay: relay, source: jetstream.NewSource(jetstream.SourceConfig{URL: srv.ClientURL(), Stream: "orders", Consumer: "pull"}),
+		newSubscriber: func() (message.Subscriber, error) {
+			config, _ := NATS(srv.ClientURL())
+			return wmnats.NewSubscriber(config, nil)
+		},
 		waiting: func(context.Context) (int, error) {
 			stream, err := js.StreamInfo("orders")
 			if err != nil {
 				return 0, err
 			}
 			info := consumer()
+			if pull, err := js.ConsumerInfo("orders", "pull"); err == nil && pull.Delivered.Stream > 0 {
+				info = pull // the test reads with Semel's source
+			}
 			return int(stream.State.LastSeq-info.Delivered.Stream) + info.NumAckPending, nil
 		},
 		outlastDeadline: func() {

@@ -22,16 +22,6 @@ import (
 
 const events = 20
 
-func onEachTransport(t *testing.T, test func(*testing.T, *testBundle)) {
-	for name, newBroker := range map[string]newBrokerFunc{"Kafka": newKafka, "RabbitMQ": newRabbitMQ} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			test(t, setup(t, newBroker(t, 0)))
-		})
-	}
-}
-
 // background runs f until the test ends.
 func (b *testBundle) background(f func(context.Context) error) {
 	var running sync.WaitGroup
@@ -67,7 +57,7 @@ func (b *testBundle) relayEvents(event func(id string) outbox.Event) {
 func TestRelayToUnchangedService(t *testing.T) {
 	t.Parallel()
 
-	onEachTransport(t, func(t *testing.T, b *testBundle) {
+	onEachBroker(t, 0, func(t *testing.T, b *testBundle) {
 		b.relayEvents(func(id string) outbox.Event {
 			m := message.NewMessage(id, []byte("body"))
 			m.Metadata.Set("name", "OrderShipped")
@@ -96,7 +86,7 @@ func TestRelayToUnchangedService(t *testing.T) {
 func TestRelayToMiddleware(t *testing.T) {
 	t.Parallel()
 
-	onEachTransport(t, func(_ *testing.T, b *testBundle) {
+	onEachBroker(t, 0, func(_ *testing.T, b *testBundle) {
 		b.relayEvents(func(id string) outbox.Event {
 			return outbox.Event{ID: id, AggregateType: b.Topic, AggregateID: "7", Type: "order.paid", Version: 1}
 		})
@@ -108,7 +98,7 @@ func TestRelayToMiddleware(t *testing.T) {
 func TestUnchangedServiceToSource(t *testing.T) {
 	t.Parallel()
 
-	onEachTransport(t, func(t *testing.T, b *testBundle) {
+	onEachBroker(t, 0, func(t *testing.T, b *testBundle) {
 		for n := range events {
 			id := strconv.Itoa(n)
 			b.order(id, id)
