@@ -1,4 +1,4 @@
-# "make" lists the usual targets, and docs/contributing/tests.md all of them. Each stage of .ci/run is a target.
+# "make" lists the usual targets, and docs/contributing/ci.md the others. Each stage of .ci/run is a target.
 
 # Debug information is slow to write. All targets and the programs that tests build get
 # the same flags, so they share compiled packages.
@@ -108,7 +108,7 @@ SHIPPED = ./transports/rabbitmq ./inbox ./transports/kafka ./outbox ./cmd/semel 
 .PHONY: help
 help:
 	@awk -F ':.*## ' '/^##@ / { print substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
-	@echo 'docs/contributing/tests.md has the variables and the rarer targets.'
+	@echo 'The top of the Makefile has the variables, and docs/contributing/ci.md the rarer targets.'
 
 ##@ Every day:
 

@@ -1,5 +1,5 @@
 // Package publicdata gives tests the sample payloads of other projects, which
-// are not part of this repository. docs/contributing/tests.md lists the files.
+// are not part of this repository. docs/contributing/ci.md lists the files.
 //
 // They only add to the made-up payloads with which the same tests always run.
 package publicdata
