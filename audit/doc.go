@@ -20,5 +20,6 @@
 // # Retention
 //
 // A decision holds no payload and outlives its message. It stays until
-// [Store.Purge] deletes it. A consumer does so if it sets inbox.Config.DecisionRetention.
+// [Store.Purge] deletes it. A consumer does so if it sets inbox.Config.DecisionRetention,
+// and so does the command "semel audit purge". By default, decisions stay forever.
 package audit

@@ -14,15 +14,33 @@
 // The command semel console serves the same page, on loopback or behind a
 // login of its own.
 //
+// # Pages
+//
+// The headline of the overview names the most urgent concern. In a consumer's row, an operator can
+// pause or retire it. On the page of a dead letter, "Show payload" leads to the editor. If a
+// provider has refused a call, "Show reason" has its answer.
+//
+// The page Accounts lists each account for which messages wait: whether it is rate-limited or down,
+// and whether its backlog grows. That trend compares two of the console's own readings, so it
+// appears a few seconds after the first visit.
+//
+// The page Timers finds a timer by its exact name, id or key. If the service has set the timer again
+// since its page was opened, the console refuses to run or remove it.
+//
+// The pages Waiting and Dead letters search the errors for a text. "Run now" keeps each key's order.
+//
+// The charts of each page show the start of its first concern, up to 6 hours back. If an operator
+// chooses a range, it applies to all pages until the operator chooses "automatic".
+//
 // # Limits of the pages
 //
 // The overview shows a short outage, fresh failures and duplicates under "Recovers without you".
-// If an outage or a failure lasts, it moves to "Needs a person". So does an operator's pause after
+// If an outage or a failure lasts, it moves to "Needs a person", as a pause does after
 // an hour. If a table is listed under "Could not be checked", the page may miss a problem in it.
 //
 // The pages work without JavaScript. Only a running consumer counts the messages in its broker.
 // Without such a count a page says "unknown", and for a stopped consumer it shows the last count.
-// Lost commits are shown, but only the command semel recover mends them.
+// Lost commits are shown, but only the command semel recover repairs them.
 //
 // A button acts only on the messages that its page counted, not on those that died or failed later.
 // "Run now" also leaves out messages that a worker holds, and records a decision for each message.
@@ -32,7 +50,7 @@
 // Beyond that it says "at least", and a rare cause may be missing. "Run now" still reaches all
 // messages with the chosen cause. To find them, it reads all stored messages of the consumer.
 //
-// A search in errors finds a literal text in upper or lower case, also in the stack of a panic.
+// A search in errors finds a literal text in upper or lower case, even in the stack of a panic.
 // "Run now" then acts only on the matches, and matching dead letters are listed one by one. A search
 // gives up after 5 seconds. For dead letters, a link then continues the search with the older ones. For
 // waiting messages, use the command "semel inbox groups -search", which has no such limit.

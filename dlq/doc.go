@@ -9,6 +9,9 @@
 // Package inbox writes, replays and discards the letters. An application uses
 // this package to list, count, assign and purge them.
 //
+// A letter's owner is the person responsible for it. It is only a label, which
+// inbox.Config.DeadLetterOwner, [Store.Assign] or "semel dlq assign" sets.
+//
 // # Stored data
 //
 // Payload, key and header values are kept byte for byte, including repeated
@@ -40,6 +43,10 @@
 // Otherwise the message gets its own row. The comparison of the headers ignores their order, RabbitMQ's
 // delivery counters, and the headers that Semel has added for one delivery only.
 //
+// RabbitMQ gives a message neither an id nor an offset, so after a crash one letter can stand for two
+// equal messages. If your own loop repeats a message without an id after an error, it can get a
+// second letter, because the failed call may have written the first.
+//
 // # Groups
 //
 // [Store.Groups] sorts the open letters by their probable cause. Groups, lists
@@ -47,7 +54,10 @@
 // fast with millions of letters. The index makes no writer wait for another.
 // Package inbox/repair replays or discards a whole group.
 //
-// Different bugs can panic with the same text. So a panic's group also depends on
+// A cause is the same consumer, reason, type and pattern of the error. For example, "order 17: status
+// 503" and "order 18: status 503" are one group, and "order 19: status 404" is another.
+//
+// Different bugs can panic with the same text, so a panic's group also depends on
 // the function that panicked, though not on the line. A panic in the standard library
 // counts for its caller, and one in another library for that library's function.
 //
@@ -55,5 +65,5 @@
 //
 // A letter stays until it is purged. [Store.Purge] removes the payload and
 // header values of old resolved or discarded letters, and later deletes them.
-// By default it leaves open letters unchanged.
+// By default it leaves open letters unchanged. The removed bytes stay on disk until the next vacuum.
 package dlq

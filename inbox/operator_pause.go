@@ -10,7 +10,7 @@ import (
 // never started on this schema.
 var ErrNoConsumer = consumerpause.ErrNoConsumer
 
-// Pause pauses a consumer in all its processes until [Store.Resume], also across restarts.
+// Pause pauses a consumer in all its processes until [Store.Resume], even across restarts.
 // By names the operator, and reason has at most 1,000 characters. Both may be empty. They
 // are recorded as a decision of package audit in the same transaction.
 //
@@ -33,7 +33,7 @@ var ErrNoConsumer = consumerpause.ErrNoConsumer
 //   - [Stats.PausedBy] and the metric semel_consumer_paused have the cause operator.
 //   - [Retry.MaxAge] keeps counting. If it passes, the message runs once more, and dies if that
 //     attempt fails.
-//   - The consumer purges no records, also for 6 hours after the resume.
+//   - The consumer purges no records until 6 hours after the resume.
 //
 // A process with Run or Work reads the pause at its start, and then every second or two. If a read
 // fails, the last known state stays. A process with only Process reads it during a call, at most

@@ -11,7 +11,18 @@ import (
 // a DBA to review and run. For a new schema, from is 0 and to is [Version]. Each
 // migration is one transaction and includes the bookkeeping that [Check] reads. It
 // waits for locks as [Up] does, and refuses to run after an earlier migration of
-// the script has failed. For a migration tool, use [Tool.Print].
+// the script has failed. For goose or golang-migrate, use [Tool.Print].
+//
+// The script does not skip applied migrations. If it fails halfway, read the version from
+// "semel migrate status", and print the rest from there, with the command's flag -from.
+//
+// # Other tools
+//
+// Turn off the transaction that your tool puts around the file:
+//
+//   - For Flyway, put executeInTransaction=false into V42__semel.sql.conf, beside V42__semel.sql.
+//   - For dbmate, begin the file with "-- migrate:up transaction:false", and end it with
+//     "-- migrate:down".
 func Print(w io.Writer, schemaName string, from, to int) error {
 	migrations, err := between(schemaName, from, to)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 //
 // The files behave as [Up] and [Down] do. Each migration has its own transaction,
 // takes the same lock, and records its version for [Check]. It does nothing if its
-// work is done already. So you can mix a tool with [Up], and rerun a file that failed.
+// work is done already, so you can mix a tool with [Up], and rerun a file that failed.
 type Tool string
 
 // The supported tools.
@@ -23,6 +23,10 @@ const (
 
 	// GolangMigrate is github.com/golang-migrate/migrate, with its postgres or pgx
 	// driver. Its option x-multi-statement must be off, because it splits function bodies.
+	// Do not put Semel's schema first in its search_path, because both have a table schema_migrations.
+	//
+	// After a failure, the tool refuses to continue. Reset it to the number of your previous file, as
+	// with "migrate force 41". If there is none, use "force -- -1".
 	GolangMigrate Tool = "golang-migrate"
 )
 

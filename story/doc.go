@@ -22,9 +22,10 @@
 // One write of activity holds about 3,000 failed attempts, and only counts the others. It runs outside
 // the messages' transactions, so its failure affects no message.
 //
-// The record of a handled message has neither key nor correlation id. So a search by those finds
+// The record of a handled message has neither key nor correlation id. A search by those finds
 // the message through a failed attempt, a dead letter, an inbox row or an event. A key also finds its calls.
-// With inbox.ActivityAll, such a search finds every message within the activity's retention.
+// With inbox.ActivityAll, such a search finds every message within the activity's retention,
+// at some cost in throughput.
 //
 // # Timers
 //

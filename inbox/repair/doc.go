@@ -11,7 +11,7 @@
 // A job is one decision on a fixed list of letters. The list and the progress are
 // stored, so any process can show, drive, stop or resume the job.
 //
-// A job changes each of its letters at most once, also after a crash. The change
+// A job changes each of its letters at most once, even after a crash. The change
 // and the progress commit together. A letter that dies again stays open.
 // The job keeps the result of each replay, even if the letter is later changed or purged.
 //

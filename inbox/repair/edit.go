@@ -44,6 +44,8 @@ type Edit struct {
 // of the original is a duplicate. Of an edit and a concurrent replay, only the
 // first changes the letter. If the replay fails, the letter keeps the new payload.
 //
+// The command "semel dlq edit" has no codec, so use this method for encrypted payloads.
+//
 // The error wraps [inbox.ErrNoDeadLetter] if the letter is not open,
 // [inbox.ErrRedacted], or [ErrInvalid] for a bad name. It wraps [handler.ErrCodec]
 // if the codec fails, or if the letter is encoded and the store has no codec.

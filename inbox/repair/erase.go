@@ -9,6 +9,19 @@ import (
 )
 
 // Erasure names the person whose data [Store.Erase] removes. It needs a key or a text.
+//
+// # Examples of matches
+//
+//   - A short id, cus_1, matches tenant2:cus_1 and a timer named renew_cus_1. It is doubtful in
+//     admin_cus_1, charge_cus_1 and a timer named renew_admin_cus_1. It does not match cus_10 or cus_1-2.
+//   - A UUID or a long random id matches beside any punctuation, as in customer-UUID, but not inside
+//     a longer word.
+//   - An address, ann@example.com, matches Ann@Example.com, ann%40example.com and the message id
+//     welcome:ann@example.com. It does not match jo.ann@example.com.
+//   - A name, "Ann Lee", matches "ANN LEE" and "for Ann Lee". It is doubtful in "Mary Ann Lee" and
+//     "Dear Ann Lee". It does not match "Ann Lee-Ray".
+//   - A name without spaces, 王小明, matches between punctuation or spaces. It is doubtful inside a
+//     sentence.
 type Erasure struct {
 	// Keys are compared with the keys of messages, timers and versions, the aggregate ids of events,
 	// and the scopes of responses. A key such as cus_1 is also searched as a text. For that it needs at least
@@ -26,11 +39,13 @@ type Erasure struct {
 	// The characters "_-.+@" join words, so cus_1 does not match cus_10 or cus_1-2. Only a UUID or a
 	// long random id matches beside any punctuation. See also [Erased.Doubtful].
 	//
-	// A value is searched as it is, and with the escapes of JSON, URLs and XML resolved up to three times.
-	// Accents must have the same Unicode form. Compressed and Base64 content cannot match.
+	// A value is searched as it is, and with the escapes of JSON, URLs, XML and HTML resolved up to three times.
+	// Accents must have the same Unicode form. Compressed, Base64 and quoted-printable content cannot
+	// match, and neither can text that is not UTF-8.
 	Texts []string
 
 	// Only limits the erasure to these consumers, aggregate types and APIs. Empty means all.
+	// It also limits the search for Texts.
 	// It is required if a key is a number, because customer 42 and order 42 have the same key.
 	// The same holds for a text that is a number of under 7 characters.
 	// If no row belongs to one of these names, and [Erased.Excluded] has rows, Erase returns an error. The name
@@ -123,15 +138,23 @@ type ErasedRows struct {
 // names the person, even if that row also names others. If a message's key or id names the person,
 // it also blanks that message's record, dead letter, calls and activity. Events must match by themselves.
 //
+// Check [Erased.Complete] as well as the error. If payloads are encrypted, pass their codec to
+// [Store.WithCodec].
+//
 // It deletes no row, so a copy of a message stays a duplicate for as long as before. A dead letter
 // can no longer be reopened, and the result of a call gives calls.ErrNotKept. A repeated API request
 // gets its original status without headers or body. It gets 422 if its body differs from that of the first
 // request, even if idempotency.Config.Fingerprint would have recognised it as a repeat.
 //
+// Blanking an event updates its row. If you replicate the outbox through a PostgreSQL publication
+// that includes updates, its subscribers receive the blanked event. The publications of the relay
+// and of docs/guides/debezium.md include only inserts.
+//
 // Erase reads every row once, in short transactions and bounded memory. It is safe beside running
 // consumers and relays, but may miss rows that they write meanwhile. It can be cancelled and repeated.
-// Consumers and relays keep their recent activity in memory, and it can name the person. So with Apply,
+// Consumers and relays keep their recent activity in memory, and it can name the person. With Apply,
 // Erase waits until they have written that activity, usually 13 seconds and at most 35.
+// Give ctx enough time for that.
 // The audit gets a decision at its start and one with the counts at its end, without keys or texts.
 //
 // The error wraps [ErrInvalid] for an unusable e, and schema.ErrForbidden if the role lacks a privilege

@@ -1,8 +1,8 @@
 // Package otel reports Semel's traces and metrics to OpenTelemetry.
 //
-// It is a module of its own; use it in the same version as Semel. It follows version 1.45 of the
-// semantic conventions for messaging, which are not stable yet. It imports only the
-// OpenTelemetry API, so your program sets up the SDK.
+// It is a module of its own; use it in the same version as Semel. It also works with a newer
+// Semel. It follows version 1.45 of the semantic conventions for messaging, which are not stable
+// yet. It imports only the OpenTelemetry API, so your program sets up the SDK.
 //
 //	tel, err := semelotel.New(semelotel.Config{System: "kafka"})
 //	service, err := semel.New(pool, semel.Config{Consumers: consumers, Relays: relays, Telemetry: tel})
@@ -44,6 +44,7 @@
 //     which links to all handle spans. Write its events with [handler.ContextOf].
 //     A [handler.Queued] runs in its handle span, and its statements are sent in a batch span.
 //   - An event that a handler writes without a [Writer] continues the trace from the handle span.
+//   - A trace also continues through timers.
 //
 // A process span and its metrics name the consumer in semel.consumer.name. They have
 // messaging.consumer.group.name only for a delivery from a kafka.Source, where it is the consumer

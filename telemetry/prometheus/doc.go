@@ -1,8 +1,8 @@
 // Package prometheus exports the metrics of consumers, relays, breakers and the database's
 // backlogs to Prometheus.
 //
-// It is a module of its own; use the version of your library. The file dashboard.json is
-// a Grafana dashboard, and alerts.yml has alert rules.
+// It is a module of its own; use the version of your library. It also works with a newer
+// library. The file dashboard.json is a Grafana dashboard, and alerts.yml has alert rules.
 //
 //	collector, err := semelprom.New(semelprom.Config{Backlog: pool})
 //	prometheus.MustRegister(collector)
@@ -13,7 +13,11 @@
 // For those of an HTTP transport, call collector.AddBreakers(transport.Stats).
 //
 // Without a service, set the collector as [inbox.Config.Observer], and call
-// [Collector.AddConsumer] and [Collector.AddRelay].
+// [Collector.AddConsumer] and [Collector.AddRelay]. Do the same if the service's Telemetry
+// is OpenTelemetry, and you want Prometheus beside its traces.
+//
+// The commands "semel console" and "semel relay" serve these metrics with -metrics-listen,
+// together with those of Go and of the process.
 //
 // # Metrics
 //
@@ -100,6 +104,34 @@
 //
 // The three metrics of this section come from the library. With an older library that lacks them, alerts.yml
 // uses limits of its own, and has no alerts on failing, lagging or stopped consumers.
+//
+// # Alerts
+//
+// If every message fails, the alert of alerts.yml fires within 5 minutes, provided that Prometheus
+// scrapes at least once a minute. If a consumer stops, its alerts keep firing until it runs again or
+// an operator retires it. SemelOtherConcern covers the kinds of concern that are newer than your
+// copy of the file.
+//
+// A second group of rules needs the metrics of your own process. It covers stuck handlers, open
+// breakers, failing purges, bursts of dead letters, and pauses during an outage of the database.
+//
+// If Semel does not know a value, it omits the series, because a 0 would look like good news. If a
+// table cannot be read, its alerts resolve, and SemelBacklogUnreadable fires after 5 minutes. If no
+// process reports backlogs, SemelBacklogMissing fires.
+//
+// # Alerts with many accounts
+//
+// A circuit breaker can stand for one account or for a whole provider, so the alerts treat each
+// outage as critical. If you have thousands of accounts, one of them may always be down. For such a
+// consumer, you can append this to the expression of SemelConsumerWaits. An outage then alerts only
+// while the consumer handles nothing:
+//
+//	unless on (job, consumer, kind) label_replace(
+//	  sum by (job, consumer) (rate(semel_consumer_messages_total{consumer="billing", outcome="processed"}[5m])) > 0,
+//	  "kind", "outage", "", "")
+//
+// This needs the metrics of your own process, in the same job. SemelAccountsWait still warns after
+// an hour.
 //
 // # Labels
 //
