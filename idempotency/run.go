@@ -29,7 +29,8 @@ const (
 //
 // Pass it to the Run of a semel.Service as a task. If both have the same pool, requests then take
 // turns with the service's consumers, so that together they leave 2 connections free. On any pool,
-// the service's Telemetry then reports the requests.
+// the service's Telemetry then reports the requests, as ran, repeated, refused or failed. A service
+// needs a consumer or a relay, so a process with only an API has no such metrics.
 //
 // Before its first purge, Run checks the installation. It returns an error if the schema is
 // missing, too old or too new, or if the role lacks a privilege that requests need. It

@@ -3,7 +3,6 @@ package manual
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 
 	"github.com/jackc/pgx/v5"
@@ -39,13 +38,6 @@ func CreateOrder(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error {
 	w.Header().Set("Location", "/orders/"+id)
 	w.WriteHeader(http.StatusCreated)
 	return outbox.Write(r.Context(), tx, outbox.Event{AggregateType: "order", AggregateID: id, Type: "OrderCreated", Payload: []byte("{}")})
-}
-
-// RefuseForNow answers 429. A handler returns its error, so that the client's repeat runs again.
-func RefuseForNow(w http.ResponseWriter) error {
-	w.Header().Set("Retry-After", "1")
-	w.WriteHeader(http.StatusTooManyRequests)
-	return errors.New("too many orders")
 }
 
 // ForOldClients returns the settings of an API whose clients send another header, or no key.

@@ -2,9 +2,9 @@ package manual
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -14,19 +14,15 @@ import (
 	"github.com/semel-go/semel/transports/kafka"
 )
 
-// Pay updates an order and writes its event. Both commit, or neither does.
-func Pay(ctx context.Context, pool *pgxpool.Pool, orderID string, payload []byte) error {
-	return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, orderID)
-		if err != nil {
-			return err
-		}
-		if tag.RowsAffected() == 0 {
-			return fmt.Errorf("there is no order %q", orderID)
-		}
-		return outbox.Write(ctx, tx, outbox.Event{
-			AggregateType: "order", AggregateID: orderID, Type: "OrderPaid", Payload: payload,
-		})
+// Pay updates an order and writes its event. Both commit with tx, or neither does.
+func Pay(ctx context.Context, tx *sql.Tx, orderID string, payload []byte) error {
+	var id string
+	err := tx.QueryRowContext(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1 RETURNING id`, orderID).Scan(&id)
+	if err != nil {
+		return fmt.Errorf("pay order %q: %w", orderID, err)
+	}
+	return outbox.WriteSQL(ctx, tx, outbox.Event{
+		AggregateType: "order", AggregateID: id, Type: "OrderPaid", Payload: payload,
 	})
 }
 

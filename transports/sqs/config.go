@@ -34,6 +34,10 @@ type SourceConfig struct {
 	// That id survives a redrive, but a producer that publishes again gets a new one.
 	//
 	// A body without such an envelope stays unchanged. The signature is not checked.
+	// Raw message delivery has no envelope, and so lacks SNS's id.
+	//
+	// Set this option and UnwrapEventBridge before the first message arrives. A dead letter that
+	// was stored with its envelope is not unwrapped in a replay.
 	UnwrapSNS bool
 
 	// UnwrapEventBridge reads an EventBridge event, also inside an unwrapped SNS envelope.
@@ -43,7 +47,8 @@ type SourceConfig struct {
 	// A producer that puts an event again gets a new id. A replay from an archive, or a copy in another region,
 	// may get one too.
 	//
-	// A body that is no such event stays unchanged.
+	// The rule must pass on the whole event, without an input path or transformer. A body that is
+	// not such an event stays unchanged.
 	UnwrapEventBridge bool
 
 	// FallBackToMessageID identifies a message that has no other id by SQS's MessageId.

@@ -17,6 +17,10 @@
 // than half of them, the inbox stores it if it can: see [handler.Delivery.NearLimit].
 // The source reads the timeout and the policy when Run starts.
 //
+// During a database outage or a pause, the source keeps its prefetched messages invisible, so their
+// receive count rises at most once in 12 hours. Meanwhile, no other replica gets those messages, or
+// their FIFO groups. Each crash or shutdown of a replica also raises their receive count by one.
+//
 // # Wire format
 //
 // This format will not change. The body is the payload, if that is text which SQS accepts.
@@ -54,4 +58,13 @@
 //
 // Handlers and dead letters have them. They can differ between copies, so publishers leave them out,
 // and the inbox hides them from Config.ID, Config.Fingerprint, Config.Key and version guards.
+// In particular, a FIFO queue's MessageDeduplicationId is never the message's id, so the message
+// still needs an id of its own.
+//
+// # CloudEvents
+//
+// Let a producer of CloudEvents name its attributes with an underscore: ce_specversion, ce_id,
+// ce_source and ce_type. That id wins over those of AWS, and the message gets its type. With a
+// hyphen, as in ce-id, an id of AWS wins, and the source warns. A change between the two forms
+// gives the events other ids, so an event that is sent in both forms takes effect twice.
 package sqs

@@ -22,6 +22,9 @@ var errBehindFailed = errors.New("an earlier message of its key failed")
 
 // Publisher sends messages to queues that exist. Create it with [NewPublisher]. It needs the
 // permission sqs:SendMessage, and is safe for concurrent use. The package comment has the wire format.
+//
+// If your own KMS key encrypts the queue, the publisher also needs kms:Decrypt and
+// kms:GenerateDataKey.
 type Publisher struct {
 	client *awssqs.Client
 	config PublisherConfig

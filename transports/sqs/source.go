@@ -22,7 +22,8 @@ var (
 // Source consumes one queue. Create it with [NewSource]. It is safe for concurrent use.
 //
 // It needs the permissions sqs:GetQueueAttributes, sqs:ReceiveMessage,
-// sqs:ChangeMessageVisibility and sqs:DeleteMessage.
+// sqs:ChangeMessageVisibility and sqs:DeleteMessage. If your own KMS key encrypts the queue, it
+// also needs kms:Decrypt.
 type Source struct {
 	config SourceConfig
 	queue  queue

@@ -25,6 +25,9 @@ const (
 //
 // The trap: Adyen's own rule for duplicates, pspReference and eventCode, loses payments.
 // An authorisation can fail and then succeed under one reference.
+// The handler then runs for both, and must check the item's success, which is the text "true" or
+// "false". A second payment for the same order is a new message, so check the order's state if
+// that matters.
 //
 // Signed: pspReference, originalReference, merchantAccountCode, merchantReference, amount,
 // eventCode and success of each item. Nothing else is signed: not eventDate, reason,

@@ -81,6 +81,8 @@ func mollieEvents(r *Request) []Event {
 // The trap: a call holds only the id of an object. A payment, its refund and a retry all
 // look the same, so every call is a new message. The handler must lock its own row for
 // the object, fetch the object from Mollie, and apply the difference.
+// Keep that state in your own table, because a chargeback can come long after Semel's records are
+// purged.
 //
 // Signed: nothing. The token is never stored or logged, but a proxy may log the URL.
 //
