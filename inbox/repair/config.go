@@ -30,6 +30,7 @@ const (
 
 // Config describes a job. Only Action is required.
 type Config struct {
+	// Action is the decision for the job's dead letters.
 	Action Action
 
 	// By names the operator, see [dlq.CheckOwner].

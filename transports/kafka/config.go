@@ -28,7 +28,7 @@ type SourceConfig struct {
 	// DrainTimeout is how long the source waits for the deliveries of a revoked
 	// partition before it releases the partition. It must be at most three
 	// quarters of the rebalance timeout, or the group would remove the member.
-	// Defaults to 30 seconds or that limit, whichever is less.
+	// Defaults to 30 seconds, or to three quarters of the rebalance timeout if that is less.
 	DrainTimeout time.Duration
 
 	// WindowRecords and WindowBytes limit the fetched, uncommitted records of
