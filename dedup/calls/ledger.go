@@ -31,9 +31,8 @@ type Config struct {
 	// Schema holds the tables. Defaults to [schema.Default].
 	Schema string
 
-	// Lease is how long a worker holds a call before another worker may take it
-	// over. It must be at least [Options.Timeout] plus Grace. Defaults to that
-	// sum.
+	// Lease is how long a worker holds a call before another worker may take it over.
+	// Defaults to [Options.Timeout] plus Grace, which is also the minimum.
 	Lease time.Duration
 
 	// Grace is how long after its timeout a request may still be in transit or
