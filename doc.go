@@ -122,7 +122,7 @@
 //   - audit: the record of operators' decisions.
 //
 // A Service changes no guarantee of its parts. They also work without it, and without
-// each other; docs/guides/service.md lists your program's duties in that case.
+// each other; [inbox.New] lists your program's duties in that case.
 //
 // docs/README.md is the index of the manual, and docs/reference/glossary.md defines the terms.
 package semel

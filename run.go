@@ -19,7 +19,13 @@ import (
 //
 // The servers start first. Run then waits for the database, migrates, and starts consumers,
 // relays and tasks. It waits out an outage, however long. Refused credentials, a missing
-// database, a port in use and a failed start check are errors.
+// database, a port in use and a failed start check, such as for missing tables, are errors.
+//
+// While it waits, Run logs the error once a minute. Some mistakes look like an outage: a wrong
+// host, a TLS failure, a read-only server, a server with broken files, and behind PgBouncer a wrong
+// password or database. Your code before Run must not need the database, or the process still fails
+// during an outage. For that, open GORM with DisableAutomaticPing, and apply your own migrations in
+// the deployment.
 //
 // If only some schemas are unavailable, the other schemas and the tasks start without them.
 // Each unavailable schema delays this start by up to three times its StatementTimeout. Run still

@@ -52,6 +52,7 @@ type GuardConfig struct {
 	// that compares only as text, such as a CloudEvents sequence, is unsuitable.
 	// Defaults to the message's version. A version of 0 counts only if the header
 	// message-version or a webhook's body states it. Otherwise the message is unversioned.
+	// If you set Message.Version or an outbox Event.Version in Go, count from 1.
 	Version func(*handler.Message) (version int64, ok bool)
 
 	// Required makes a message without an entity or a version fail permanently

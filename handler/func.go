@@ -24,6 +24,16 @@ type Func func(ctx context.Context, tx pgx.Tx, msg *Message) error
 
 // Middleware wraps a [Func]. It runs inside the transaction and must be safe
 // for concurrent use. A message must never make it panic.
+//
+// It runs after the message's id is recorded, so it sees no duplicates, and its writes commit with
+// those of the handler. Follow these rules in your own:
+//
+//   - You may change the message, because each attempt has its own copy.
+//   - Skip a message with [Skip]. If you only return nil, the message counts as processed.
+//   - Do not call the next handler again after an error. Return the error, and the engine retries
+//     in a new transaction.
+//   - Wrap errors with %w, so that marks such as [Permanent] stay visible.
+//   - Ignore [ErrNotPrepared] where you count or log errors: see [Prepared].
 type Middleware func(Func) Func
 
 // Chain wraps h in middlewares; the first one listed runs first.

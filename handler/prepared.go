@@ -12,7 +12,7 @@ import (
 
 // ErrNotPrepared is returned by a [Prepared] handler to its middleware in the first
 // pass. Ledger.Do of package calls may return it too, inside a handler's transaction. It is
-// no failure: middleware that counts or logs errors should ignore it.
+// not a failure: middleware that counts or logs errors should ignore it.
 var ErrNotPrepared = twopass.ErrPending
 
 // Prepared is like [Validated], and first runs prepare, which holds no transaction and
@@ -33,9 +33,11 @@ var ErrNotPrepared = twopass.ErrPending
 // back and runs prepare. The second pass runs h, in a new transaction.
 //
 //   - Middleware that counts messages in memory, such as a rate limiter, sees both passes.
-//     [Log], circuit breakers, observers and tracers see one run.
+//     It could refuse the second when the call has already been made, so limit the rate of calls
+//     in the function that sends them. [Log], circuit breakers, observers and tracers see one run.
 //   - The context of prepare has the values that middleware has set. If middleware has set a
 //     deadline, as [Timeout] does, prepare gets the time that the first pass has left.
+//     Keep that timeout above the call's own Options.Timeout.
 //   - Middleware does not see the error of prepare. The second pass gets a new copy of the
 //     message, so only the result carries values from prepare to h.
 //   - No lock is held between the passes, or between attempts. If a newer version commits

@@ -49,6 +49,9 @@ var sendCollected = func(ctx context.Context, tx pgx.Tx, _ []*Message, causes []
 // message. It may call [Cause.End] and [Cause.AfterCommit]. If it queues on b, the attempt
 // fails. In a batch it runs after the middleware has returned, so ctx may have ended.
 //
+// A callback runs after all statements are sent. Its error rolls them all back, but it cannot skip
+// a later statement. Put the condition of a write into its SQL instead.
+//
 // If a statement or a callback fails in a batch, the transaction is rolled back. The engine
 // then runs each message alone, and only those runs count as attempts.
 //

@@ -25,6 +25,8 @@ import (
 //
 // To wrap a source, embed its concrete type. An embedded Source hides its other
 // methods, such as those of [Pauser]; for Kafka and RabbitMQ, the inbox then warns.
+// A wrapper that cannot embed the type must forward Pause, Resume, PauseRecalls, KeepsOrder and
+// Backlog, if the source has them. A Kafka source that has Buckets must be embedded.
 type Source interface {
 	Run(ctx context.Context, sink Sink) error
 }
@@ -39,7 +41,8 @@ type Source interface {
 // Deliver is safe for concurrent use.
 //
 // A wrapper of a source or a sink must pass on the contexts of Run and Deliver,
-// or ones derived from them. They carry the inbox's safety checks.
+// or ones derived from them. They carry the inbox's safety checks. A wrapper of a sink
+// must also forward the Consumer method of a [NamedSink], and every field of a [Delivery].
 type Sink interface {
 	Deliver(ctx context.Context, d *Delivery) error
 }
@@ -155,6 +158,9 @@ type BacklogSource interface {
 // To wrap a publisher, embed its concrete type. An embedded Publisher hides its
 // limits, its Close, and its destination. Relays compare destinations, and warn if
 // two relays of one outbox publish to different places.
+//
+// A wrapper that cannot embed the type must forward KeepsOrder, AtOnce, AttemptTimeout and Close,
+// if the publisher has them, and wrap errors with %w. It still loses that warning.
 type Publisher interface {
 	Publish(ctx context.Context, msgs []*Message) []error
 }

@@ -31,7 +31,7 @@
 //     cancel or move it.
 //
 // Without Run, some process must call [Inbox.Work], which handles stored messages, their
-// retries and timers. docs/guides/service.md lists the other duties of a program without a Service.
+// retries and timers. [New] lists the other duties of a program without a Service.
 //
 // # Guarantees
 //
@@ -75,11 +75,35 @@
 // Each process has its own breakers. Only the process that stored a message can refund
 // its attempts.
 //
-// docs/guides/consuming.md has the rare cases, and docs/operating/failover.md describes
+// docs/reference/edge-cases.md has the rare cases, and docs/operating/failover.md describes
 // failovers and restores of the database.
 //
 // # Concurrency and shutdown
 //
 // An [Inbox] is safe for concurrent use. At most [Config.Workers] handlers run at once,
 // over all callers and sources. [Inbox.Run] describes the shutdown.
+//
+// # Routed dead letters
+//
+// The event of [Config.DeadLetterRoute] differs from the original message in these ways:
+//
+//   - It has its own id, so a message that dies twice gives two events.
+//     [dlq.HeaderOriginalID] has the message's id, which also replaces a missing
+//     correlation id.
+//   - Its aggregate and broker key is the message's key. A key that is not text of at
+//     most 255 bytes is hashed, and the id replaces a missing key.
+//     [dlq.HeaderOriginalKey] then has the original.
+//   - An unusable type becomes dead-letter; see [dlq.HeaderOriginalType].
+//   - It omits a payload above [outbox.MaxPayload], headers with unusable names, and
+//     invalid or oversized trace context. It also omits the largest headers beyond
+//     112 KiB in total, and content that the database rejects. [dlq.HeaderAltered]
+//     lists the omissions; the dead letter keeps that content.
+//
+// A message with [dlq.HeaderReason] is such an event already. If it dies, it becomes a
+// dead letter but no further event, so a wrong route cannot cause a loop.
+//
+// A failed replay gives a new event, with its reason, the total attempts and the
+// letter's first failure time. If its COMMIT got no answer, it may give two. A copy that
+// is only counted gives none. Events of one key are published in commit order, across
+// processes too.
 package inbox

@@ -23,6 +23,10 @@ const maxKeyLocks = 500
 // Store accepts a message for later handling by [Inbox.Work] or [Inbox.Run], in any
 // process. It waits for no other message and no worker. It is safe for concurrent use.
 //
+// Give a message of your own a Type, a Payload, and an ID that a repeat would have too, such as
+// "invoice:42". In a broker's loop, hold the message and repeat a failed call, and likewise a
+// transaction with [Inbox.StoreTx]. An HTTP handler answers 503 instead.
+//
 // With a nil error the caller may acknowledge the message. The outcome is Stored,
 // Duplicate, Mismatch or Dead. After an error, wait and repeat the message, as with [Inbox.Process].
 // The causes are the end of ctx, a failed start check, [ErrOutage] and [ErrFull].

@@ -2,15 +2,16 @@ package manual
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
 	"fmt"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/transports/kafka"
 )
 
@@ -18,20 +19,36 @@ type payment struct {
 	OrderID int64 `json:"order_id"`
 }
 
-func markPaid(ctx context.Context, tx pgx.Tx, p payment, _ *handler.Message) error {
-	tag, err := tx.Exec(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, p.OrderID)
-	if err == nil && tag.RowsAffected() == 0 {
+func markPaid(ctx context.Context, tx *sql.Tx, p payment, _ *handler.Message) error {
+	result, err := tx.ExecContext(ctx, `UPDATE orders SET status = 'PAID' WHERE id = $1`, p.OrderID)
+	if err != nil {
+		return err
+	}
+	rows, err := result.RowsAffected()
+	if err == nil && rows == 0 {
 		return fmt.Errorf("there is no order %d", p.OrderID) // Semel retries the message
 	}
 	return err
 }
 
 // Consume handles the records of the topic "payments" until ctx ends.
-func Consume(ctx context.Context, pool *pgxpool.Pool, brokers []string) error {
+func Consume(ctx context.Context, databaseURL string, brokers []string) error {
+	config, err := pgxpool.ParseConfig(databaseURL)
+	if err != nil {
+		return err
+	}
+	config.MaxConns = 10 // enough for 8 handlers at once
+	pool, err := pgxpool.NewWithConfig(ctx, config)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+
 	source := kafka.NewSource(kafka.SourceConfig{Group: "orders", Topics: []string{"payments"}},
 		kgo.SeedBrokers(brokers...))
 	service, err := semel.New(pool, semel.Config{
-		Consumers: []semel.Consumer{{Name: "orders", Source: source, Handler: handler.JSON(markPaid)}},
+		Consumers: []semel.Consumer{{Name: "orders", Source: source, Handler: sqltx.JSON(markPaid)}},
+		Migrate:   true, // creates Semel's tables
 	})
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
@@ -22,7 +23,7 @@ func TestHandlers_MessageBeforeItsRow(t *testing.T) {
 		handle      handler.Func
 	}{
 		{name: "Webhooks", table: "invoices", handle: invoicePaid},
-		{name: "Consuming", table: "orders", handle: handler.JSON(markPaid)},
+		{name: "Consuming", table: "orders", handle: sqltx.JSON(markPaid)},
 		{name: "Calls", table: "orders", handle: func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 			return record(ctx, tx, authorized{Order: 7}, []byte("PAID"), msg)
 		}},
