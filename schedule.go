@@ -27,6 +27,36 @@ func (p Period) Validate() error {
 //
 // [New] refuses the result unless hour is from 0 to 23, minute is from 0 to 59, and zone is not nil.
 // The result is safe for concurrent use.
+//
+// Get zone from [time.LoadLocation]. A small container image may have no zone files, so import
+// time/tzdata in your program. Each start logs "schedule started" with the time of the next run.
+//
+// # Cron libraries
+//
+// The method Next of a cron library can replace Daily. Its argument is in UTC, so name your zone in
+// the expression. With robfig/cron, a job on Sundays at 02:30 in Berlin has no run when the clocks
+// go forward, and two when they go back. Use such a library only in UTC, or for hours that your
+// zone never skips or repeats.
+//
+// # Jitter and time.Now
+//
+// A schedule should depend only on its argument. Semel stores the next time, and asks the function
+// again when that time comes, to see whether a deploy has changed the schedule. If the function
+// gives different answers for one argument, Semel cannot detect such a change. The run then starts
+// at the stored time, even if an earlier schedule has set that time, and each process logs one
+// warning.
+//
+// A function that returns Daily(2, rand.N(60), zone)(after) still runs once between 02:00 and
+// 03:00. Semel calls it a few hundred times to find that hour.
+//
+// To spread the runs of many tenants, derive a fixed minute from each tenant's name. Avoid these
+// forms:
+//
+//   - An offset that each process draws at its start. The replicas then have different schedules,
+//     and drop each other's runs.
+//   - Jitter that spans more than a third of the period. Semel may then take two periods for one,
+//     or one for two.
+//   - cron.Next(time.Now()). It returns the same time for every argument, so [New] refuses it.
 func Daily(hour, minute int, zone *time.Location) func(after time.Time) time.Time {
 	if hour < 0 || hour > 23 || minute < 0 || minute > 59 || zone == nil {
 		return func(after time.Time) time.Time { return after } // New refuses a schedule that does not advance

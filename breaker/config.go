@@ -47,6 +47,11 @@ type Config struct {
 	// idempotency key, handler.ErrNotPrepared, [ErrOpen] of another breaker, or an
 	// error for which the ledger of package dedup/calls has not called the provider.
 	// If IsFailure is nil, all remaining errors are failures.
+	//
+	// If an error concerns only one message, such as an invalid address, wrap a sentinel of your own
+	// in it, and return false for that sentinel. Otherwise three such messages open the breaker. Do
+	// not return false for every permanent error, because a revoked password would then make a dead
+	// letter of every message.
 	IsFailure func(err error) bool
 
 	// OnChange is called for each state change, sequentially and in order. It

@@ -39,6 +39,13 @@ const (
 // the message that is being handled has set that name before, and that timer has become due. The new timer
 // would get the same id: see [Timer.Name].
 // Nothing was changed, and the transaction can go on.
+//
+// Moving a timer never runs it twice. A caller can ignore this error for a name if the timer's
+// handler locks the row, reads the new date, and sets the timer again. Otherwise set a timer with
+// an id of its own for each change.
+//
+// Do not return this error from the handler of a message that has the timer's key. The timer may be
+// waiting behind that message, so every retry would fail in the same way.
 var ErrTimerDue = errors.New("the timer is already due, or its id is used: a further timer needs another id or name")
 
 // Timer is a message that a consumer handles later, once. Its handler sees the origin
@@ -51,7 +58,18 @@ var ErrTimerDue = errors.New("the timer is already due, or its id is used: a fur
 // A due timer cannot be cancelled, and can overtake a cancellation that is still in the broker.
 // So its handler must check, under a row lock, that the reason for the timer still holds.
 //
-// A message with the id of a timer counts as its duplicate, or as a mismatch.
+// # Timers among other messages
+//
+// A message with the id of a timer counts as its duplicate, or as a mismatch. If the consumer also
+// gets other messages, give the timers' ids a prefix, such as "expire:". Set Type, and route by it
+// with [handler.Mux]. A timer without a route waits for a process that has it, even if the fallback
+// is [handler.Skip].
+//
+// # Traces
+//
+// A timer continues the trace of the handler that set it. But if a timer's handler sets the same
+// name or type again, the next timer begins a new trace, with a link to the previous one. Otherwise
+// years of renewals would form one trace.
 type Timer struct {
 	// ID is the id of the message, such as "expire:" plus an order's id. A timer needs either ID or Name.
 	// No other message of the consumer may have the id. It stays in use until the timer is cancelled, or for
@@ -78,6 +96,9 @@ type Timer struct {
 	// A timer with such an id never runs in a batch.
 	//
 	// If a timer's handler sets the same name again, the new timer keeps the causation id.
+	//
+	// If an operator discards a timer, its series ends. To repair that, let a daily schedule set the
+	// timers of overdue rows again.
 	Name string
 
 	// Key is optional, and is the key of the message. It has at most 64 KiB, and no codec encodes it.
@@ -89,6 +110,9 @@ type Timer struct {
 	// has become a dead letter blocks its key.
 	// With [PerKey], the key separates messages only within a process. Its due timers then wait in
 	// memory, as stored messages do. If they fill [Config.WorkAhead], those of other keys wait too.
+	//
+	// With Strict and ViaInbox, a due timer waits for the stored messages of its key. With
+	// [Config.Serial], it can pass them even within one process.
 	//
 	// A due timer waits while transactions store messages of its key, as [Inbox.StoreTx] does.
 	// If those overlap, it waits until a poll finds the key free. That delays no timer of another key.

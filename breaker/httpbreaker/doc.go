@@ -72,7 +72,9 @@
 // the ledger, unless it has Retry-After or Config.RateLimit recognises it.
 //
 // If one message was asked to wait for more than 5 minutes in total, further refusals use its
-// attempts. A line keeps that sum. After any other wait in the inbox, the 5 minutes begin again.
+// attempts. Only the waits after its own refusals count, and not its time behind other messages, so
+// a long backlog uses no attempts. A line keeps that sum. After any other wait in the inbox, the 5
+// minutes begin again.
 //
 // A waiting message of a broker or the inbox holds up its key. The consumer's Config.Held says
 // where it waits. A message of Process or a webhook waits up to twice, for at most the
@@ -105,6 +107,58 @@
 //
 // A call of the ledger keeps its slot from one request to the next. An attempt can reuse the slot of
 // a response that it has not closed yet. Outside an inbox, close each response before the next request.
+//
+// # When one account delays the others
+//
+// With [Config.Name], each account at a provider has its own breaker and its own line. One account
+// can still delay the others in these cases:
+//
+//   - A limited or unavailable account gets many messages. Each runs once before it joins the line,
+//     because only its call tells Semel which breaker it needs.
+//   - All messages of a hanging account have one message key. They run one at a time, so the
+//     breaker opens only after three timeouts. Meanwhile they wait in memory, and can fill the
+//     source's buffer, so that it stops fetching.
+//   - The trial of an open breaker hangs. New messages of its key wait in memory until it times
+//     out. After a timeout, each further trial first lets the waiting ones be stored.
+//   - Many timers of one slow message key are due, under the default ordering PerKey. They delay
+//     all other stored messages and timers of the consumer.
+//   - The provider has no idempotency keys, and the ledger's RateLimitMeansNotDone is not set. Each
+//     held call first waits in its worker, for up to 2.5 s.
+//   - The attempt has already sent a request, such as the POST for an OAuth token. Its next request
+//     then waits in its worker, as the two sections above describe.
+//   - A long line drains, and new messages of its keys fill the source's buffer. The source stalls
+//     for up to 2 s, and then runs for 20 s. If no other key has had a message since the line
+//     began, that run begins at 1 s and doubles each time.
+//   - More than [Config.MaxBreakers] accounts are busy, limited or unavailable at once. Further
+//     accounts share one breaker.
+//   - The lines fill the inbox up to its MaxStored, because Retry.MaxAge does not end a wait in a
+//     line. Deliveries then wait in memory, which slows the source, and Store returns ErrFull.
+//
+// # A line after a recovery
+//
+// All replicas drain the line, and its messages get up to three of every four free workers. While
+// the line advances, new messages of its keys wait in memory instead of joining it, so that they do
+// not prolong it. A shutdown returns them to the broker.
+//
+// Messages in memory are unacknowledged, and could fill the source's buffer. They therefore join
+// the line after all if the source has stalled for 2 s, or has delivered half of MaxInFlight
+// meanwhile. A line that MaxConcurrent has held back takes all new messages of its keys, until it
+// is empty. A stored message costs three transactions instead of one, so in these cases the line
+// ends only if the consumer has spare capacity.
+//
+// # A line on several replicas
+//
+// Each replica has its own breakers, but takes messages from all lines. Its first request for such
+// a message is a trial: unless the account has answered that replica meanwhile, one failure or one
+// 401 opens the breaker. The line thus keeps its order and its attempts. But a replica that gets
+// 401s for its own deliveries before it finds the line makes up to four dead letters of its own.
+//
+// Three kinds of message do not count as such a trial, because the message itself may be the cause
+// of the failure. They use attempts, or become dead letters, until that replica's breaker opens:
+//
+//   - a message that a rate limit has refused;
+//   - a message that gets a 403;
+//   - a message that gets a 500 on a new replica, as the only runnable message of its line.
 //
 // # Connections
 //

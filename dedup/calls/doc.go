@@ -14,6 +14,19 @@
 // [Step] returns a prepare function, which makes one call before the handler's transaction. For several
 // calls, use [Ledger.Do] in a prepare function of your own.
 //
+// Give each of those calls its own step name, and wrap the error of Do with %w. With %v, a
+// permanent error is hidden and the message is retried: a call with an unknown outcome is still not
+// repeated, but a refused call is sent again under a new key.
+//
+// # Writing the function
+//
+// Send the request with the function's context, and wrap its errors with %w. Otherwise the ledger
+// may not know whether a request was sent. If no header of the call's HTTP requests has the
+// idempotency key, the ledger warns once for that step. A key in the body or the URL is fine too.
+//
+// If you classify HTTP statuses yourself, do not mark 401 and 403 as permanent, or wrong
+// credentials make a dead letter of every message.
+//
 // # What the answer of a call means
 //
 //   - nil: done. The result is stored; the call is never made again.
@@ -29,9 +42,9 @@
 //   - any other error, a panic or a crash: the outcome is unknown. This
 //     includes a timeout and a shutdown.
 //
-// The ledger keeps the body of the provider's last error for operators: see [ErrorBody].
-//
-// It also stores up to 2,000 bytes of an error's text.
+// The ledger keeps the first 4 KB of the body of the provider's last error: see [ErrorBody]. The
+// commands semel dlq show and semel calls show display it, and so does "Show reason" in the
+// console. The ledger also stores up to 2,000 bytes of an error's text.
 //
 // After an error marked by [handler.InFlight], the call stays [Started] and its message waits.
 // [handler.ErrCallUnknown] makes the call [Unknown], and its message a dead letter. After an unsent
@@ -44,6 +57,15 @@
 // request leaves the outcome unknown, and so does a refusal. With idempotency keys, that holds for a request
 // that had the key in a header. Without keys, and with [Options.AskFirst], it holds for every request except a
 // GET or a HEAD, and for a function that has run in Breaker.Do without any HTTP request.
+//
+// Suppose that a function POSTs an invoice, and that its GET of the PDF then fails. If the GET met
+// an open breaker, the ledger recovers as after a lost answer. After a 404, it asks WasItDone, or
+// else an operator. The ledger does not see a key in a request's body, so give each request with an
+// effect its own step, and fetch the PDF outside the call.
+//
+// Without idempotency keys, the POST for an OAuth token also counts as a possible effect. An open
+// breaker after it then makes a dead letter call_unknown of each message. Fetch the token before
+// [Ledger.Do], or keep it fresh in the background.
 //
 // The ledger learns a request's method from package httpbreaker, or from HTTP/2. If another client speaks
 // HTTP/1.1, it takes a request without a body for a GET, unless that is a POST, PUT or PATCH.
@@ -148,7 +170,27 @@
 // Without httpbreaker.Check, give your errors the methods Replayed() bool, HTTPStatusCode() int and
 // ResponseBody() []byte. The ledger reads the provider's answer through them.
 //
+// # Providers that do not speak HTTP
+//
+// For a provider such as a mail server, put Breaker.Do around [Ledger.Do], and return [NotSent] if
+// the connection fails. Without that mark and without idempotency keys, each refused connection
+// leaves a call unknown. See also IsFailure in the Config of package breaker.
+//
+// If the function has another effect besides its HTTP request, give that effect its own step. The
+// ledger sees only HTTP requests, and can run the function again if none was sent.
+//
+// # Replays and edited payloads
+//
+// The ledger knows a message by its id, not by its content, and never repeats a completed call for
+// that id. To redo a completed call, cancel it at the provider and send a new message.
+//
+// An edited payload keeps its id. If an operator corrects an amount after its call is done, the
+// handler gets the new amount together with the provider's answer to the old one.
+//
 // # A message that is skipped after its call
+//
+// Semel holds no lock during a call. Version 2 of an order can therefore commit after version 1 has
+// made its call, and a version guard then skips version 1.
 //
 // Middleware can skip a message after its call, and an operator can discard or remove it. The call
 // then becomes [Unknown], whether it was answered or not, and no purge deletes it. The console, the

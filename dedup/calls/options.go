@@ -62,6 +62,13 @@ type Options struct {
 	// AskFirst makes the ledger call WasItDone before every attempt, including the
 	// first. Use it for a provider that has no idempotency keys but can look up
 	// your own reference, such as an invoice number.
+	//
+	// Derive that reference in Key. After [No] the ledger makes the call, so WasItDone must answer No
+	// only if an earlier request can no longer take effect. If new work takes a while to appear in the
+	// provider's search, return an error marked by handler.RetryAfter instead.
+	//
+	// One risk remains without keys. A process can freeze just before it sends, and resume after
+	// another process has made the call. The provider then does the work twice.
 	AskFirst bool
 
 	// Key derives the idempotency key from the other fields of the call. It must
