@@ -46,7 +46,7 @@ func TestPublisher_KafkaOwnsItsClient(t *testing.T) {
 	service, err := semel.New(a.NewPool(t, 8), semel.Config{
 		Relays: []semel.Relay{
 			{Publisher: a.tel.Publisher(publisher.To("order")), Config: outbox.RelayConfig{Schema: a.Schema, AttemptTimeout: 20 * time.Second}},
-			{Publisher: a.tel.Publisher(publisher.Route(outbox.AggregateType)), Config: outbox.RelayConfig{Schema: b.Schema, AttemptTimeout: 30 * time.Second}},
+			{Publisher: a.tel.Publisher(publisher.Route(outbox.AggregateType)), Config: outbox.RelayConfig{Schema: b.Schema, AttemptTimeout: 20 * time.Second}},
 		},
 		ShutdownTimeout: 5 * time.Minute, Logger: quiet(),
 	})
@@ -72,9 +72,7 @@ func TestPublisher_KafkaOwnsItsClient(t *testing.T) {
 		require.NoError(t, tenant.Pool.QueryRow(t.Context(), `SELECT published_at IS NOT NULL FROM outbox`).Scan(&published))
 		require.True(t, published)
 	}
-	for _, timeout := range []time.Duration{16 * time.Second, 24 * time.Second} {
-		_, found := watch.timeouts.Load(timeout)
-		require.True(t, found, "a client with the timeout %s", timeout)
-	}
+	_, found := watch.timeouts.Load(16 * time.Second)
+	require.True(t, found, "a client that fits the relays' timeout")
 	require.Zero(t, watch.open.Load())
 }

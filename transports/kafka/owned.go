@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	// defaultAttempt serves calls that come from no relay. It equals a relay's default, so both
-	// usually share one client.
+	// defaultAttempt serves calls that come from no relay. It equals a relay's default.
 	defaultAttempt = 5 * time.Second
 
 	// minAttempt is the lowest timeout for which the client accepts the options of [WithinAttempt].
@@ -29,15 +28,14 @@ const (
 // The publisher connects at its first Publish, so it needs no running broker before that. A
 // semel.Service closes it. Without a service, call [Publisher.Close].
 //
-// The client gets the options of [WithinAttempt] for the AttemptTimeout of the relay that publishes,
-// or for 5 s outside a relay. Your own options override those. If relays with different timeouts
-// share the publisher, it keeps one client for each timeout. kgo.WithContext is ignored, because
-// a relay still publishes during a shutdown.
+// The client gets the options of [WithinAttempt] for the AttemptTimeout of the relay that publishes first,
+// or for 5 s if the first call comes from other code. So open a publisher for each AttemptTimeout. Your own
+// options override those. kgo.WithContext is ignored, because a relay still publishes during a shutdown.
 //
 // OpenPublisher returns an error if the options are invalid or unsafe ([ErrUnsafeClient]), or if they
 // ask for transactions, manual flushing or consuming. To check them, it builds and closes a client.
 func OpenPublisher(opts ...kgo.Opt) (*Publisher, error) {
-	owned := &ownedClients{opts: slices.Clone(opts), byAttempt: map[time.Duration]*producer{}}
+	owned := &ownedClient{opts: slices.Clone(opts)}
 
 	// Only a client can tell the values of its options.
 	client, err := owned.newClient(defaultAttempt)
@@ -70,34 +68,35 @@ func checkProducerOptions(client *kgo.Client) error {
 	return errors.Join(errs...)
 }
 
-// ownedClients holds the clients of one [OpenPublisher]. A client's timeouts are fixed when it is built, and
-// the relay's timeout is known only from its first call. So each client is built on demand. It is safe for
-// concurrent use.
-type ownedClients struct {
+// ownedClient is the client of one [OpenPublisher]. A client's timeouts are fixed when it is built, and the
+// relay's timeout is known only from its first call. So the client is built on demand. There is never a second
+// one beside it, because hooks such as those of kprom serve only one. It is safe for concurrent use.
+type ownedClient struct {
 	opts []kgo.Opt
 
-	mu        sync.Mutex                  // guards byAttempt
-	byAttempt map[time.Duration]*producer // nil after close
+	mu       sync.Mutex // guards the fields below
+	producer *producer  // nil before the first call, and after close
+	closed   bool
 }
 
-func (o *ownedClients) producerFor(ctx context.Context) (*producer, error) {
-	attempt := max(cmp.Or(relayhint.AttemptTimeout(ctx), defaultAttempt), minAttempt)
+func (o *ownedClient) producerFor(ctx context.Context) (*producer, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.byAttempt == nil {
+	if o.closed {
 		return nil, kgo.ErrClientClosed
 	}
-	if o.byAttempt[attempt] == nil {
+	if o.producer == nil {
+		attempt := max(cmp.Or(relayhint.AttemptTimeout(ctx), defaultAttempt), minAttempt)
 		client, err := o.newClient(attempt) // does no I/O
 		if err != nil {
 			return nil, err
 		}
-		o.byAttempt[attempt] = newProducer(client)
+		o.producer = newProducer(client)
 	}
-	return o.byAttempt[attempt], nil
+	return o.producer, nil
 }
 
-func (o *ownedClients) newClient(attempt time.Duration) (*kgo.Client, error) {
+func (o *ownedClient) newClient(attempt time.Duration) (*kgo.Client, error) {
 	defaults := append(WithinAttempt(attempt), kgo.ClientID("semel"))
 	client, err := kgo.NewClient(slices.Concat(defaults, o.opts, []kgo.Opt{kgo.WithContext(context.Background())})...)
 	if err != nil {
@@ -106,12 +105,12 @@ func (o *ownedClients) newClient(attempt time.Duration) (*kgo.Client, error) {
 	return client, nil
 }
 
-func (o *ownedClients) close() {
+func (o *ownedClient) close() {
 	o.mu.Lock()
-	producers := o.byAttempt
-	o.byAttempt = nil
+	p := o.producer
+	o.producer, o.closed = nil, true
 	o.mu.Unlock()
-	for _, p := range producers {
+	if p != nil {
 		p.client.Close()
 	}
 }

@@ -52,7 +52,7 @@ type Publisher struct {
 	clients clients
 }
 
-// clients supplies the client for a call of Publish. It is a [borrowedClient] or [ownedClients].
+// clients supplies the client for a call of Publish. It is a [borrowedClient] or an [ownedClient].
 type clients interface {
 	producerFor(ctx context.Context) (*producer, error)
 	close()
