@@ -220,7 +220,8 @@ func (s *sender) send(batch []*event) []error {
 	if len(msgs) == 0 {
 		return answers
 	}
-	published := s.publisher.Publish(relayhint.WithAttemptTimeout(ctx, s.cfg.AttemptTimeout), msgs)
+	ctx = relayhint.WithAttemptTimeout(ctx, s.cfg.AttemptTimeout)
+	published := s.publisher.Publish(ctx, msgs)
 
 	// published has an answer only for each event that was sent, in the same order.
 	for i := range answers {
