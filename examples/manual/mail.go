@@ -36,7 +36,7 @@ func mailLater(ctx context.Context, tx *sql.Tx, r receipt) error {
 	return err
 }
 
-// Receipts returns the consumer of those jobs. In rare cases, it sends a mail twice.
+// Receipts returns the consumer of those jobs. If an answer is lost, it sends the mail again.
 func Receipts(send func(context.Context, receipt) error) semel.Consumer {
 	h := handler.JSON(func(ctx context.Context, tx pgx.Tx, r receipt, _ *handler.Message) error {
 		if _, err := tx.Exec(ctx, `INSERT INTO sent_receipts (order_id) VALUES ($1)`, r.Order); err != nil {

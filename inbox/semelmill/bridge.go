@@ -14,10 +14,13 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-// warnOfMissingRunAfter is far more than the time between the starts of two tasks of a service.
-const warnOfMissingRunAfter = 10 * time.Second
+// warnOfMissingPartAfter is far more than the time between the starts of two tasks of a service.
+const warnOfMissingPartAfter = 10 * time.Second
 
-var errShared = errors.New("its middleware wraps more than one handler: give each handler a bridge and a consumer of its own")
+var (
+	errShared       = errors.New("its middleware wraps more than one handler: give each handler a bridge and a consumer of its own")
+	errForeignInbox = errors.New("that consumer's handler calls Handle of another bridge: pass each bridge the inbox of its own consumer")
+)
 
 // Bridge joins one handler of a Watermill router with one inbox. A delivery passes [Bridge.Middleware],
 // then the inbox, then [Bridge.Handle], and so reaches the Watermill handler inside the inbox's transaction.
@@ -92,7 +95,7 @@ func (b *Bridge) awaitRun(ctx context.Context) bool {
 	if isClosed(b.started) {
 		return true
 	}
-	overdue := time.After(warnOfMissingRunAfter)
+	overdue := time.After(warnOfMissingPartAfter)
 	for {
 		select {
 		case <-b.started:
@@ -123,6 +126,9 @@ func giveBack(ctx context.Context) error {
 // If the handler returns messages, the error is [handler.Permanent], because a crash after the commit would
 // lose them. Write them to the outbox instead.
 func (b *Bridge) Handle(ctx context.Context, msg *handler.Message) error {
+	if r := runOf(ctx); r != nil && r.bridge != b {
+		return r.refuseInbox(ctx)
+	}
 	select {
 	case <-b.wrapped:
 	case <-ctx.Done():
@@ -131,7 +137,7 @@ func (b *Bridge) Handle(ctx context.Context, msg *handler.Message) error {
 	if isClosed(b.shared) { // a stored message may belong to the other handler
 		return fmt.Errorf("run Watermill's handler: %w", errShared)
 	}
-	m := rebuilt(ctx, msg)
+	m := rebuilt(withRun(ctx, nil), msg) // the handler may pass a message to another inbox
 	produced, err := b.next(m)
 	switch {
 	case err != nil:
@@ -147,11 +153,12 @@ func (b *Bridge) Handle(ctx context.Context, msg *handler.Message) error {
 // Run passes the deliveries of [Bridge.Middleware] to in, until ctx ends. It blocks. Make it a task of the
 // semel.Service that owns in, beside the router's Run. Without a service, also call [inbox.Inbox.Work].
 //
-// When ctx ends, no further message starts, and held messages go back to their subscriber. Running handlers
-// get [Config.DrainTimeout], and are then cancelled with [inbox.ErrDraining], which spends no attempt.
-// Run waits for them, and returns nil.
+// When ctx ends, it takes no further delivery, and held messages go back to their subscriber. Handlers that run
+// or wait for a worker get [Config.DrainTimeout], and are then cancelled with [inbox.ErrDraining], which
+// spends no attempt. Run waits for them, and returns nil.
 //
-// It returns an error for an invalid setting, for a second call, and if the middleware wraps two handlers.
+// It returns an error for an invalid setting, for a second call, if the middleware wraps two handlers, and
+// if the handler of in belongs to another bridge.
 func (b *Bridge) Run(ctx context.Context, in *inbox.Inbox) error {
 	if in == nil {
 		return errors.New("run Watermill bridge: inbox is nil")
@@ -166,16 +173,25 @@ func (b *Bridge) serve(ctx context.Context, in *inbox.Inbox) error {
 	if b.cfg.DrainTimeout < 0 {
 		return fmt.Errorf("DrainTimeout is %s; it must not be negative", b.cfg.DrainTimeout)
 	}
-	r := newRun(in, b.cfg.Logger, ctx.Done())
+	r := newRun(b, in, ctx.Done())
 	if !b.start(r) {
 		return errors.New("Run was called before")
 	}
 	defer r.drain(ctx, b.cfg.DrainTimeout)
-	select {
-	case <-ctx.Done():
-		return nil
-	case <-b.shared:
-		return errShared
+	overdue := time.After(warnOfMissingPartAfter)
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-b.shared:
+			return errShared
+		case <-r.handlers.Done(): // before the drain, only refuseInbox ends it
+			return errForeignInbox
+		case <-overdue:
+			if !isClosed(b.wrapped) {
+				r.log.WarnContext(ctx, "no running handler has Bridge.Middleware: without it, copies take effect again")
+			}
+		}
 	}
 }
 

@@ -48,6 +48,27 @@ func TestGuide_Run(t *testing.T) {
 	require.Equal(t, 2, shipments())
 }
 
+// The subscription ended, so the router's Run returned nil. The service stayed ready, and consumed nothing.
+func TestGuide_RunEndsWithItsRouter(t *testing.T) {
+	t.Parallel()
+
+	db := inboxtest.Database(t, `CREATE TABLE shipments (body text)`)
+
+	ended := inBackground(func() error { return Run(t.Context(), db.Pool, nil, endedSubscriber{}, semelmill.Config{}) })
+
+	require.ErrorContains(t, await(t, ended), "the router has stopped")
+}
+
+type endedSubscriber struct{}
+
+func (endedSubscriber) Subscribe(context.Context, string) (<-chan *message.Message, error) {
+	messages := make(chan *message.Message)
+	close(messages)
+	return messages, nil
+}
+
+func (endedSubscriber) Close() error { return nil }
+
 func TestHandle_Results(t *testing.T) {
 	t.Parallel()
 
@@ -197,4 +218,39 @@ func TestRun_Refusals(t *testing.T) {
 	require.ErrorContains(t, semelmill.New(semelmill.Config{DrainTimeout: -1}).Run(ended, b.in), "DrainTimeout is -1ns")
 	require.NoError(t, b.bridge.Run(ended, b.in))
 	require.ErrorContains(t, b.bridge.Run(ended, b.in), "Run was called before")
+}
+
+// The line that starts a bridge was copied with the other consumer's name. The refund then ran the
+// handler for shipments, and was acknowledged.
+func TestRun_InboxOfAnotherBridge(t *testing.T) {
+	t.Parallel()
+
+	for _, maxBatch := range []int{1, 10} {
+		b := setup(t, semelmill.Config{}, inbox.Config{MaxBatch: maxBatch})
+		b.wrap(nil)
+		refunds := semelmill.New(semelmill.Config{Logger: b.log.Logger(slog.LevelWarn)})
+		b.wrapped = refunds.Middleware(func(*message.Message) ([]*message.Message, error) { return nil, nil })
+		answer, giveUp := b.deliver(newMessage("refund", nil))
+
+		require.ErrorContains(t, await(t, inBackground(func() error { return refunds.Run(t.Context(), b.in) })), "another bridge")
+
+		giveUp()
+		require.ErrorIs(t, await(t, answer), context.Canceled)
+		require.Zero(t, b.Count(t, `SELECT (SELECT count(*) FROM processed_messages) + (SELECT count(*) FROM effects)`))
+	}
+}
+
+// The call of AddMiddleware was forgotten, so the handler wrote through its pool, and copies took effect.
+func TestRun_WarnsOfAMissingMiddleware(t *testing.T) {
+	t.Parallel()
+
+	const warning = "no running handler has Bridge.Middleware"
+	correct, forgotten := setup(t, semelmill.Config{}, inbox.Config{}), setup(t, semelmill.Config{}, inbox.Config{})
+	correct.wrap(nil)
+	correct.run()
+	forgotten.run()
+
+	forgotten.awaitLog(warning)
+
+	require.False(t, correct.log.Has(warning))
 }

@@ -11,14 +11,8 @@ import (
 // Config holds the optional settings of a [Bridge]. The zero value works.
 type Config struct {
 	// Describe returns the facts of a delivery that each backend of Watermill keeps in another place.
-	// Each result may be zero, and all are if Describe is nil or panics. It must be safe for concurrent use.
-	//
-	//   - key orders the messages of one entity: see [handler.Message.Key].
-	//   - at is the broker's time. Without it, a copy that is older than the purge takes effect again.
-	//   - redelivered reports that a crashed process may have held the message. Without it, a message that
-	//     crashes the process never becomes a dead letter. If the subscriber cannot tell, return true:
-	//     each message then costs one more commit, and joins no batch.
-	Describe func(m *message.Message) (key []byte, at time.Time, redelivered bool)
+	// They are all zero if Describe is nil or panics. It must be safe for concurrent use.
+	Describe func(m *message.Message) Delivery
 
 	// DrainTimeout is how long running handlers may continue after the context of [Bridge.Run] has ended.
 	// Keep it below the router's CloseTimeout and the service's ShutdownTimeout. Defaults to 15 s.
@@ -26,6 +20,20 @@ type Config struct {
 
 	// Logger defaults to [slog.Default].
 	Logger *slog.Logger
+}
+
+// Delivery is the result of [Config.Describe]. Each field may be zero.
+type Delivery struct {
+	// Key orders the messages of one entity: see [handler.Message.Key].
+	Key []byte
+
+	// Time is the broker's time. Without it, a copy that is older than the purge takes effect again.
+	Time time.Time
+
+	// Redelivered reports that a crashed process may have held the message. Without it, a message that
+	// crashes the process never becomes a dead letter. If the subscriber cannot tell, set it always:
+	// each message then costs one more commit, and joins no batch.
+	Redelivered bool
 }
 
 func (c Config) withDefaults() Config {

@@ -3,6 +3,7 @@ package semelmill_test
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"testing"
 
 	"github.com/ThreeDotsLabs/watermill/message"
@@ -14,6 +15,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/pgxtx"
 	"github.com/semel-go/semel/handler/sqltx"
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/inbox/semelmill"
 )
@@ -24,13 +26,20 @@ func Run(ctx context.Context, pool *pgxpool.Pool, db *sql.DB, subscriber message
 	router := message.NewDefaultRouter(nil)
 	router.AddConsumerHandler("shipping", "orders", subscriber, Ship(db)).AddMiddleware(bridge.Middleware)
 
+	inOrder := inbox.Config{Serial: true, Retry: inbox.Retry{Attempts: 10}}
 	service, err := semel.New(pool, semel.Config{
-		Consumers: []semel.Consumer{{Name: "shipping", Handler: InTransaction(db, bridge)}},
+		Consumers: []semel.Consumer{{Name: "shipping", Handler: InTransaction(db, bridge), Config: inOrder}},
 	})
 	if err != nil {
 		return err
 	}
-	return service.Run(ctx, router.Run, func(ctx context.Context) error {
+	route := func(ctx context.Context) error {
+		if err := router.Run(ctx); err != nil || ctx.Err() != nil {
+			return err
+		}
+		return errors.New("the router has stopped") // after nil, the service would go on without it
+	}
+	return service.Run(ctx, route, func(ctx context.Context) error {
 		return bridge.Run(ctx, service.Inbox("shipping"))
 	})
 }

@@ -45,7 +45,8 @@ func (b *Bridge) describe(m *message.Message, msg *handler.Message) {
 				idOf(msg), slog.String("panic", fmt.Sprint(value)))
 		}
 	}()
-	msg.Key, msg.Origin.Time, msg.Origin.Redelivered = b.cfg.Describe(m)
+	d := b.cfg.Describe(m)
+	msg.Key, msg.Origin.Time, msg.Origin.Redelivered = d.Key, d.Time, d.Redelivered
 }
 
 // rebuilt converts the inbox's message for the Watermill handler.

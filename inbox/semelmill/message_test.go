@@ -41,7 +41,9 @@ func TestMessage_HandledByTheExample(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			describe := func(*message.Message) ([]byte, time.Time, bool) { return []byte("key"), time.Now(), true }
+			describe := func(*message.Message) semelmill.Delivery {
+				return semelmill.Delivery{Key: []byte("key"), Time: time.Now(), Redelivered: true}
+			}
 			b := setup(t, semelmill.Config{Describe: describe}, inbox.Config{ID: tt.id})
 			inboxkit.RequireOutcome(t, b.Inbox(t, inboxkit.Effect, inbox.Config{ID: tt.id}), asTheExample(tt.m), handler.Processed)
 			b.wrap(nil)
@@ -81,8 +83,8 @@ func TestMessage_Describe(t *testing.T) {
 	t.Parallel()
 
 	at := time.Now()
-	b := setup(t, semelmill.Config{Describe: func(m *message.Message) ([]byte, time.Time, bool) {
-		return []byte(m.Metadata.Get("order")), at, true
+	b := setup(t, semelmill.Config{Describe: func(m *message.Message) semelmill.Delivery {
+		return semelmill.Delivery{Key: []byte(m.Metadata.Get("order")), Time: at, Redelivered: true}
 	}}, inbox.Config{})
 	got := make(chan handler.Message, 1)
 	b.wrap(func(m *message.Message) ([]*message.Message, error) {
@@ -101,7 +103,7 @@ func TestMessage_Describe(t *testing.T) {
 func TestMessage_DescribePanics(t *testing.T) {
 	t.Parallel()
 
-	b := setup(t, semelmill.Config{Describe: func(*message.Message) ([]byte, time.Time, bool) { panic("no key") }}, inbox.Config{})
+	b := setup(t, semelmill.Config{Describe: func(*message.Message) semelmill.Delivery { panic("no key") }}, inbox.Config{})
 	b.wrap(nil)
 	b.run()
 

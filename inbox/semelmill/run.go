@@ -18,10 +18,11 @@ const (
 
 // run is the state of the one call of [Bridge.Run]. It is safe for concurrent use.
 type run struct {
-	in  *inbox.Inbox
-	log *slog.Logger
+	bridge *Bridge
+	in     *inbox.Inbox
+	log    *slog.Logger
 
-	// handlers ends when the drain has no more time.
+	// handlers ends when the drain has no more time, or in is the wrong inbox.
 	handlers context.Context //nolint:containedctx // the messages outlive the contexts of their deliveries
 	cancel   context.CancelCauseFunc
 
@@ -33,8 +34,9 @@ type run struct {
 	settling sync.WaitGroup
 }
 
-func newRun(in *inbox.Inbox, log *slog.Logger, ended <-chan struct{}) *run {
-	r := &run{in: in, log: log.With(slog.String("consumer", in.Consumer())), ended: ended, draining: make(chan struct{})}
+func newRun(b *Bridge, in *inbox.Inbox, ended <-chan struct{}) *run {
+	log := b.cfg.Logger.With(slog.String("consumer", in.Consumer()))
+	r := &run{bridge: b, in: in, log: log, ended: ended, draining: make(chan struct{})}
 	r.handlers, r.cancel = context.WithCancelCause(context.Background())
 	return r
 }
@@ -49,7 +51,7 @@ func (r *run) settle(delivery context.Context, msg *handler.Message) bool {
 		return false
 	}
 	defer r.settling.Done()
-	ctx, cancel := context.WithCancelCause(context.WithoutCancel(delivery))
+	ctx, cancel := context.WithCancelCause(withRun(context.WithoutCancel(delivery), r))
 	defer cancel(nil)
 	defer context.AfterFunc(r.handlers, func() { cancel(context.Cause(r.handlers)) })()
 
@@ -58,7 +60,7 @@ func (r *run) settle(delivery context.Context, msg *handler.Message) bool {
 		if err == nil {
 			return true
 		}
-		if isClosed(r.draining) {
+		if isClosed(r.draining) || r.handlers.Err() != nil {
 			return false
 		}
 		if wait == firstWait {
@@ -70,6 +72,24 @@ func (r *run) settle(delivery context.Context, msg *handler.Message) bool {
 		case <-time.After(wait):
 		}
 	}
+}
+
+// refuseInbox ends the run, because its delivery has reached the handler of another bridge. It cancels that attempt
+// instead of failing it, or the inbox would store the message and later pass it to the wrong handler.
+func (r *run) refuseInbox(attempt context.Context) error {
+	r.cancel(inbox.ErrDraining)
+	<-attempt.Done()
+	return context.Cause(attempt)
+}
+
+type runKey struct{}
+
+func withRun(ctx context.Context, r *run) context.Context { return context.WithValue(ctx, runKey{}, r) }
+
+// runOf returns the run that has passed the message of ctx to its inbox. It returns nil for a stored message.
+func runOf(ctx context.Context) *run {
+	r, _ := ctx.Value(runKey{}).(*run)
+	return r
 }
 
 // enter counts a message in settling, unless the drain has begun.

@@ -3,7 +3,6 @@
 package watermill_test
 
 import (
-	"time"
 
 	"github.com/IBM/sarama"
 	wmamqp "github.com/ThreeDotsLabs/watermill-amqp/v3/pkg/amqp"
@@ -23,8 +22,8 @@ func NATS(url string) (wmnats.SubscriberConfig, semelmill.Config) {
 		DurablePrefix:    "shipping",
 		SubscribeOptions: []nats.SubOpt{nats.ManualAck()},
 	}}
-	return config, semelmill.Config{Describe: func(*message.Message) ([]byte, time.Time, bool) {
-		return nil, time.Time{}, true
+	return config, semelmill.Config{Describe: func(*message.Message) semelmill.Delivery {
+		return semelmill.Delivery{Redelivered: true}
 	}}
 }
 
@@ -41,8 +40,8 @@ func CreateConsumer(js nats.JetStreamContext) error {
 func RabbitMQ(url string) (wmamqp.Config, semelmill.Config) {
 	config := wmamqp.NewDurableQueueConfig(url)
 	config.Marshaler = semelmill.NewAMQPMarshaler(config.Marshaler)
-	return config, semelmill.Config{Describe: func(m *message.Message) ([]byte, time.Time, bool) {
-		return nil, time.Time{}, wmamqp.IsMessageRedelivered(m)
+	return config, semelmill.Config{Describe: func(m *message.Message) semelmill.Delivery {
+		return semelmill.Delivery{Redelivered: wmamqp.IsMessageRedelivered(m)}
 	}}
 }
 
@@ -53,10 +52,10 @@ func Kafka(brokers []string) (wmkafka.SubscriberConfig, semelmill.Config) {
 	config := wmkafka.SubscriberConfig{
 		Brokers: brokers, ConsumerGroup: "shipping", OverwriteSaramaConfig: client, Unmarshaler: wmkafka.DefaultMarshaler{},
 	}
-	return config, semelmill.Config{Describe: func(m *message.Message) ([]byte, time.Time, bool) {
+	return config, semelmill.Config{Describe: func(m *message.Message) semelmill.Delivery {
 		key, _ := wmkafka.MessageKeyFromCtx(m.Context())
 		at, _ := wmkafka.MessageTimestampFromCtx(m.Context())
-		return key, at, true
+		return semelmill.Delivery{Key: key, Time: at, Redelivered: true}
 	}}
 }
 
