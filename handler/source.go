@@ -80,7 +80,8 @@ type Delivery struct {
 
 	// NearLimit reports that the broker may drop the message after a few more
 	// redeliveries. The engine then stores it in the inbox and settles the
-	// delivery, without waiting for a worker or a dependency.
+	// delivery, without waiting for a worker or a dependency. It also does so during
+	// a drain, if the context of Deliver has not ended.
 	NearLimit bool
 }
 

@@ -171,7 +171,8 @@ func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, m *inflig
 	} else if !d.NearLimit {
 		return false
 	}
-	if isClosed(r.drain.begun) || r.hasDelivery(m) {
+	// During a drain, a source must ask for the store, by a context that outlasts that of its Run.
+	if isClosed(r.drain.begun) && (!d.NearLimit || ctx.Err() != nil) || r.hasDelivery(m) {
 		return false
 	}
 	began, storing := time.Now(), r.in.newInflight(d.Message, policy.Store)
