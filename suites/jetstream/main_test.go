@@ -104,14 +104,19 @@ func consumeInto(t *testing.T, source *jetstream.Source, front handler.Sink, sin
 	go func() { ended <- source.Run(ctx, front) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
-		sink.ReturnAll(errReturned)
-		select {
-		case err := <-ended:
-			if err != nil {
-				t.Errorf("Run: %v", err)
+		for timeout := time.After(testkit.Timeout); ; {
+			sink.ReturnAll(errReturned) // the source offers a message near MaxDeliver again
+			select {
+			case err := <-ended:
+				if err != nil {
+					t.Errorf("Run: %v", err)
+				}
+				return
+			case <-timeout:
+				t.Error("Run did not return")
+				return
+			case <-time.After(pollDelay):
 			}
-		case <-time.After(testkit.Timeout):
-			t.Error("Run did not return")
 		}
 	})
 	t.Cleanup(stop)

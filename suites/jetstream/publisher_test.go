@@ -3,7 +3,9 @@ package jetstream_test
 import (
 	"bytes"
 	"context"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/transports/jetstream"
 )
 
@@ -96,6 +99,34 @@ func TestPublisher_MarksOfTheBroker(t *testing.T) {
 	closed := b.publisher(t)
 	require.NoError(t, closed.Close())
 	require.Equal(t, "broker down", markOf(publish(closed)), "after Close")
+}
+
+// A server stopped reading. The client's write then blocked Publish and Close for a minute.
+func TestPublisher_SilentServer(t *testing.T) {
+	t.Parallel()
+
+	b := newBroker(t, natsjs.ConsumerConfig{})
+	publisher := b.publisher(t, nats.Timeout(nats.DefaultTimeout))
+	retry(t, func(ctx context.Context) error { return publisher.Publish(ctx, []*handler.Message{event(1)})[0] })
+	msgs := slices.Repeat([]*handler.Message{{Payload: make([]byte, 500_000)}}, 60) // more than the sockets buffer
+	b.servers[0].clients.Pause()
+	defer b.servers[0].clients.Cut()
+
+	var (
+		results []error
+		isDone  atomic.Bool
+	)
+	go func() {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		results = publisher.Publish(ctx, msgs)
+		isDone.Store(publisher.Close() == nil)
+	}()
+
+	testkit.AwaitWithin(t, "the end of Publish and Close", nats.DefaultFlusherTimeout*3/4, isDone.Load)
+	for _, err := range results {
+		require.Contains(t, []string{"unavailable", "broker down"}, markOf(err), err)
+	}
 }
 
 func TestPublisher_FailureStopsItsKey(t *testing.T) {

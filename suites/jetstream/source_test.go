@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -286,6 +287,120 @@ func TestSource_RecreatedStream(t *testing.T) {
 	stop()
 
 	require.Equal(t, 1, b.unacknowledged(t))
+}
+
+// A full source has no open pull, so it did not hear of the deletion. Its acknowledgement then removed a new
+// message, which another replica held.
+func TestSource_RecreatedStreamWhileFull(t *testing.T) {
+	t.Parallel()
+
+	for name, lose := range map[string]func(*testing.T, *broker){
+		"Deleted": func(t *testing.T, b *broker) { require.NoError(t, b.admin.DeleteStream(t.Context(), "orders")) },
+		"Restarted": func(t *testing.T, b *broker) {
+			b.servers[0].kill()
+			b.servers[0].dir = t.TempDir()
+			b.servers[0].start(t)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := newBroker(t, natsjs.ConsumerConfig{AckWait: time.Hour})
+			b.publish(t, event(1), event(2))
+			config := sourceConfig(b.url)
+			config.Prefetch = 1
+			full := jetstream.NewSource(config, reconnectSoon())
+			sink, stop := consume(t, full)
+			sink.Next(t).Settled() // the source has now verified the consumer once
+			old := sink.Next(t)
+
+			lose(t, b)
+			b.createStream(t)
+			b.setConsumer(t, natsjs.ConsumerConfig{AckWait: time.Hour})
+			b.publish(t, event(3), event(4))
+			other, _ := consume(t, b.source())
+			other.Next(t)
+			other.Next(t)
+			other.RequireQuiet(t) // this also outlasts the time for which the source trusts a lookup
+			awaitBacklog(t, full, 2)
+			old.Settled()
+			stop()
+
+			require.Equal(t, 2, b.unacknowledged(t))
+		})
+	}
+}
+
+// Each message has its own acknowledgement here, but one lookup of the consumer serves all within 100 ms.
+func TestSource_AcknowledgementsShareLookups(t *testing.T) {
+	t.Parallel()
+
+	const n = 100
+	b := newBroker(t, natsjs.ConsumerConfig{MaxAckPending: 1})
+	for range n {
+		b.send(t, nil, "{}")
+	}
+	lookups, err := b.admin.Conn().SubscribeSync("$JS.API.CONSUMER.INFO.>")
+	require.NoError(t, err)
+	require.NoError(t, b.admin.Conn().Flush())
+	began, sink := time.Now(), transporttest.NewSink(transporttest.SinkConfig{Settle: true})
+
+	consumeInto(t, b.source(), sink, sink)
+
+	await(t, "all messages", func() bool { return len(sink.Arrived()) == n })
+	count, _, err := lookups.Pending()
+	require.NoError(t, err)
+	require.Positive(t, count)
+	require.LessOrEqual(t, count, 5+int(time.Since(began)/(90*time.Millisecond)))
+}
+
+// One pull asked for more bytes than the server buffers for a client. The server then closed the connection,
+// again and again, and counted each lost message as delivered.
+func TestSource_LargeMessages(t *testing.T) {
+	t.Parallel()
+
+	const n = 30
+	b := newBroker(t, natsjs.ConsumerConfig{AckWait: time.Hour}, "max_pending: 3MB")
+	for range n {
+		b.send(t, nil, strings.Repeat("x", 900_000))
+	}
+	var disconnects atomic.Int64
+	sink, _ := consume(t, b.source(nats.SetCustomDialer(slowLink{}), nats.DisconnectErrHandler(func(*nats.Conn, error) { disconnects.Add(1) })))
+
+	await(t, "all messages", func() bool { return len(sink.Arrived()) == n || disconnects.Load() > 0 })
+
+	require.Zero(t, disconnects.Load())
+}
+
+// slowLink dials connections that wait before each read.
+type slowLink struct{ net.Conn }
+
+func (slowLink) Dial(network, address string) (net.Conn, error) {
+	conn, err := net.Dial(network, address)
+	return slowLink{conn}, err
+}
+
+func (l slowLink) Read(p []byte) (int, error) {
+	time.Sleep(2 * time.Millisecond)
+	return l.Conn.Read(p)
+}
+
+// Messages below, at and above MaxRequestMaxBytes all arrive, and no pull fails.
+func TestSource_MaxRequestMaxBytes(t *testing.T) {
+	t.Parallel()
+
+	const limit, n = 200, 100
+	b := newBroker(t, natsjs.ConsumerConfig{AckWait: time.Hour, MaxRequestMaxBytes: limit})
+	for i := range n { // the server also counts the subject and the reply subject
+		b.send(t, nil, strings.Repeat("x", limit-n+i))
+	}
+	config, log := sourceConfig(b.url), &testkit.Log{}
+	config.Logger = log.Logger(slog.LevelWarn)
+
+	sink, _ := consume(t, jetstream.NewSource(config))
+
+	await(t, "all messages", func() bool { return len(sink.Arrived()) == n || log.Has("failed") })
+	require.Empty(t, log.String())
 }
 
 // users returns the settings for the user app, which may publish to these subjects. Other clients may do anything.

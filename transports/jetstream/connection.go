@@ -12,8 +12,14 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// pingInterval lets the client give up a silent connection after about 15 seconds. Its default needs minutes.
-const pingInterval = 5 * time.Second
+const (
+	// pingInterval lets the client give up a silent connection after about 15 seconds. Its default needs minutes.
+	pingInterval = 5 * time.Second
+
+	// writeTimeout ends a write to a server that does not read. Such a write blocks every call of the client,
+	// whatever its context says, and by default for a minute.
+	writeTimeout = 5 * time.Second
+)
 
 var (
 	errNotConnected = errors.New("not connected")
@@ -40,6 +46,7 @@ func newDialer(urls string, options []nats.Option) (dialer, error) {
 		o.Servers, hosts = append(o.Servers, server), append(hosts, host)
 	}
 	o.MaxReconnect, o.PingInterval = -1, pingInterval
+	o.FlusherTimeout, o.ReconnectOnFlusherError = writeTimeout, true
 	o.AsyncErrorCB = func(*nats.Conn, *nats.Subscription, error) {} // the default prints; explain reports these errors
 	for _, option := range options {
 		if option == nil {

@@ -36,6 +36,20 @@ func (c consumer) inspect(ctx context.Context) (*natsjs.ConsumerInfo, error) {
 	if err != nil {
 		return nil, err
 	}
+	info, err := c.lookUp(ctx, conn)
+	if errors.Is(err, natsjs.ErrNotPullConsumer) {
+		return nil, fmt.Errorf("%w: DeliverSubject is set, so leases would expire in the client's buffer: use a pull consumer", errUnfit)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := c.check(&info.Config); err != nil {
+		return nil, fmt.Errorf("%w: %w", errUnfit, err)
+	}
+	return info, nil
+}
+
+func (c consumer) lookUp(ctx context.Context, conn *nats.Conn) (*natsjs.ConsumerInfo, error) {
 	client, err := natsjs.New(conn)
 	if err != nil {
 		return nil, err
@@ -43,17 +57,10 @@ func (c consumer) inspect(ctx context.Context) (*natsjs.ConsumerInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	found, err := client.Consumer(ctx, c.config.Stream, c.config.Consumer)
-	if errors.Is(err, natsjs.ErrNotPullConsumer) {
-		return nil, fmt.Errorf("%w: DeliverSubject is set, so leases would expire in the client's buffer: use a pull consumer", errUnfit)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("look up the consumer: %w", c.connection.explain(err))
 	}
-	info := found.CachedInfo()
-	if err := c.check(&info.Config); err != nil {
-		return nil, fmt.Errorf("%w: %w", errUnfit, err)
-	}
-	return info, nil
+	return found.CachedInfo(), nil
 }
 
 // check returns an error for each setting that the source refuses.
@@ -94,18 +101,14 @@ func termOf(settings *natsjs.ConsumerConfig) time.Duration {
 // answer sends body, such as "+ACK", to the reply subjects of messages, in their order. The server handles a
 // connection's answers in order, so only the last one asks for a confirmation. If an earlier one is lost in a
 // failover, the server redelivers its message.
-func (c consumer) answer(ctx context.Context, replies []string, body string) error {
-	conn, err := c.connection.current()
-	if err != nil {
-		return err
-	}
+func (c consumer) answer(ctx context.Context, conn *nats.Conn, replies []string, body string) error {
 	last := len(replies) - 1
 	for _, reply := range replies[:last] {
 		if err := conn.Publish(reply, []byte(body)); err != nil {
 			return c.connection.explain(err)
 		}
 	}
-	_, err = conn.RequestWithContext(ctx, replies[last], []byte(body))
+	_, err := conn.RequestWithContext(ctx, replies[last], []byte(body))
 	return c.connection.explain(err)
 }
 

@@ -8,7 +8,8 @@
 // # Connections
 //
 // Each source and publisher owns a connection. Pass the options of nats.go for credentials and TLS.
-// Two defaults differ from those of nats.go: the client reconnects without limit, and pings every 5 seconds.
+// Some defaults differ from those of nats.go: the client reconnects without limit, pings every 5 seconds, and
+// reconnects if a write takes 5 seconds. For large messages on a slow link, raise [nats.FlusherTimeout].
 // It never buffers messages while it reconnects. If it gives up, as your options may tell it to, a new
 // connection replaces it.
 //
@@ -18,7 +19,12 @@
 // renews that lease after each third of the shortest such time, until it acknowledges or releases the message.
 //
 // The server drops a message after MaxDeliver deliveries. Once a message has used more than half of them, the
-// inbox stores it if it can: see [handler.Delivery.NearLimit].
+// inbox stores it if it can: see [handler.Delivery.NearLimit]. The source does not release such a message. It offers
+// it again after a return, during a pause, and during a shutdown until the sink has made no progress for 3 seconds.
+// If it must give up a last delivery, it logs an error with the message's sequence number.
+//
+// With a MaxDeliver, a shutdown waits a second before it releases messages, so that replicas that stop together
+// do not take them from each other.
 //
 // # Wire format
 //

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -16,15 +15,12 @@ const linger = 20 * time.Millisecond
 
 var errIgnored = errors.New("the server has ignored the acknowledgement for a whole AckWait")
 
-// incarnation is a consumer from its creation until its deletion. It is safe for concurrent use.
-//
-// A recreated stream uses the same sequence numbers again, and the server checks nothing else in an answer.
-// So an answer for a message of a deleted consumer could acknowledge another message.
-type incarnation struct {
-	created   time.Time
-	term      atomic.Int64 // a time.Duration, which an operator can change
-	isDeleted atomic.Bool
-}
+// The bodies of the answers to a message.
+const (
+	renewal         = "+WPI"
+	acknowledgement = "+ACK"
+	release         = "-NAK"
+)
 
 // lease is the [leasing.Broker] for one burst of messages. Their handles are their reply subjects.
 //
@@ -34,6 +30,9 @@ type lease struct {
 	run *run
 	of  *incarnation
 
+	// last is set if the lease has one message, which is on its last delivery.
+	last *nats.MsgMetadata
+
 	// ignoredSince is the time of the first acknowledgement that got no answer, or zero.
 	ignoredSince time.Time
 }
@@ -41,13 +40,13 @@ type lease struct {
 func (l *lease) Term() time.Duration { return time.Duration(l.of.term.Load()) }
 
 func (l *lease) Renew(ctx context.Context, replies []string) []error {
-	return slices.Repeat([]error{l.answer(ctx, "renew leases", replies, "+WPI")}, len(replies))
+	return slices.Repeat([]error{l.answer(ctx, "renew leases", replies, renewal)}, len(replies))
 }
 
 // Acknowledge gives up if a connected server stays silent. That server ignores a sequence number that it has not
 // delivered, as after a crash that has lost its last writes.
 func (l *lease) Acknowledge(ctx context.Context, replies []string) []error {
-	err := l.answer(ctx, "acknowledge messages", replies, "+ACK")
+	err := l.answer(ctx, "acknowledge messages", replies, acknowledgement)
 	switch {
 	case !errors.Is(err, context.DeadlineExceeded), errors.Is(err, nats.ErrPermissionViolation):
 	case l.ignoredSince.IsZero():
@@ -60,9 +59,12 @@ func (l *lease) Acknowledge(ctx context.Context, replies []string) []error {
 
 // Release reports no failure, because a repeat could take a message from its next holder. The lease then expires.
 func (l *lease) Release(ctx context.Context, replies []string) []error {
+	if l.last != nil {
+		l.run.reportDrop(ctx, l.last)
+	}
 	oldestFirst := slices.Clone(replies) // the server redelivers in the order of the releases
 	slices.Reverse(oldestFirst)
-	_ = l.answer(ctx, "release messages", oldestFirst, "-NAK")
+	_ = l.answer(ctx, "release messages", oldestFirst, release)
 	return make([]error, len(replies))
 }
 
@@ -72,11 +74,21 @@ func (l *lease) WarnOfLoss(ctx context.Context, cause error) {
 	l.run.source.health.Warn(ctx, "acknowledgement was not confirmed: JetStream may deliver a copy", cause)
 }
 
+// answer sends nothing for the messages of a deleted consumer. A renewal needs no proof of that, because it does
+// another message no harm.
 func (l *lease) answer(ctx context.Context, operation string, replies []string, body string) error {
+	c := l.run.consumer
+	conn, err := c.connection.current()
+	if err == nil && body != renewal {
+		err = l.of.verify(ctx, c, conn)
+	}
 	if l.of.isDeleted.Load() {
 		return nil
 	}
-	if err := l.run.consumer.answer(ctx, replies, body); err != nil {
+	if err == nil {
+		err = c.answer(ctx, conn, replies, body)
+	}
+	if err != nil {
 		return fmt.Errorf("%s: %w", operation, err)
 	}
 	return nil

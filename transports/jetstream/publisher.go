@@ -50,6 +50,7 @@ func (p *Publisher) KeepsOrder() bool { return true }
 
 // Publish sends msgs, and waits for the stream's confirmations until ctx ends. If ctx has no deadline,
 // it waits 5 seconds for each. A new connection can outlast ctx by the client's [nats.Timeout] for each server.
+// A write to a silent server can outlast it by [nats.FlusherTimeout], here 5 seconds.
 //
 // A message waits for the confirmation of its key's previous one, and fails if that has failed.
 // So each message of a key takes a round trip.

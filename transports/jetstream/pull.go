@@ -1,7 +1,9 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -17,22 +19,46 @@ const (
 	// pullWait is how long the server keeps a pull open. A shutdown waits for the open pull.
 	pullWait = 500 * time.Millisecond
 
-	// maxBatch keeps the answer to one pull below the 64 MB that a server buffers for a client by default.
+	// maxBatch limits the messages of one pull.
 	maxBatch = 50
+
+	// subjectRoom is room for a message's subject and reply subject, which count against the bytes of a pull.
+	subjectRoom = 8 << 10
 
 	// statusExpired is the status with which the server ends a pull that it could not fill.
 	statusExpired = "408"
+
+	// descriptionFull tells the status 409 of a pull whose next message does not fit from those of failures.
+	descriptionFull = "Message Size Exceeds MaxBytes"
 )
 
-// pull asks for up to n messages, which the server sends within wait. It calls take with each burst of them,
-// without waiting for the rest. An error of take ends the pull.
+var errFirstTooLarge = errors.New("the first message exceeds the bytes of the pull")
+
+// pull asks for up to n messages. It calls take with each burst of them, without waiting for the rest.
+// An error of take ends the pull.
+//
+// A pull has only as many bytes as the largest message. The server disconnects a client that reads too slowly, and
+// counts the unsent messages as delivered. A message above the pull's bytes gets a pull of its own without that limit,
+// which the server allows despite MaxRequestMaxBytes.
 //
 // pull has no context, because the server counts a message as delivered even if its pull was cancelled.
-func (c consumer) pull(n int, wait time.Duration, take func([]*nats.Msg) error) error {
+func (c consumer) pull(n int, settings *natsjs.ConsumerConfig, take func([]*nats.Msg) error) error {
 	conn, err := c.connection.current()
 	if err != nil {
 		return err
 	}
+	wait := min(pullWait, cmp.Or(settings.MaxRequestExpires, pullWait))
+	maxBytes := int(conn.MaxPayload()) + subjectRoom
+	maxBytes = min(maxBytes, cmp.Or(settings.MaxRequestMaxBytes, maxBytes))
+	err = c.request(conn, n, maxBytes, wait, take)
+	if errors.Is(err, errFirstTooLarge) {
+		return c.request(conn, 1, 0, wait, take)
+	}
+	return err
+}
+
+// request makes one pull request, which the server answers within wait. A maxBytes of 0 sets no limit.
+func (c consumer) request(conn *nats.Conn, n, maxBytes int, wait time.Duration, take func([]*nats.Msg) error) error {
 	arrivals := make(chan *nats.Msg, n+1) // the client drops what does not fit: n messages and a status
 	subscription, err := conn.ChanSubscribe(conn.NewInbox(), arrivals)
 	if err != nil {
@@ -40,10 +66,11 @@ func (c consumer) pull(n int, wait time.Duration, take func([]*nats.Msg) error) 
 	}
 	defer subscription.Unsubscribe() //nolint:errcheck // it fails only if the connection is closed
 	subject := natsjs.DefaultAPIPrefix + "CONSUMER.MSG.NEXT." + c.config.Stream + "." + c.config.Consumer
-	if err := conn.PublishRequest(subject, subscription.Subject, fmt.Appendf(nil, `{"batch":%d,"expires":%d}`, n, wait)); err != nil {
+	body := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"expires":%d}`, n, maxBytes, wait)
+	if err := conn.PublishRequest(subject, subscription.Subject, body); err != nil {
 		return c.connection.explain(err)
 	}
-	for n > 0 {
+	for size := 0; n > 0 && (maxBytes == 0 || size < maxBytes); { // no status follows if the bytes fit exactly
 		first, err := c.await(arrivals, wait+requestTimeout)
 		if err != nil {
 			return err
@@ -52,8 +79,11 @@ func (c consumer) pull(n int, wait time.Duration, take func([]*nats.Msg) error) 
 		if err := take(burst); err != nil {
 			return err
 		}
+		for _, m := range burst {
+			size += m.Size()
+		}
 		if status != nil {
-			return errorOf(status)
+			return errorOf(status, size)
 		}
 		n -= len(burst)
 	}
@@ -89,11 +119,14 @@ func burstOf(first *nats.Msg, arrivals <-chan *nats.Msg, n int) (burst []*nats.M
 	}
 }
 
-// errorOf returns nil if status is the normal end of a pull.
-func errorOf(status *nats.Msg) error {
-	code := status.Header.Get("Status")
-	if code == statusExpired {
+// errorOf returns nil if status is the normal end of a pull that has brought size bytes.
+func errorOf(status *nats.Msg, size int) error {
+	code, description := status.Header.Get("Status"), status.Header.Get("Description")
+	switch {
+	case description == descriptionFull && size == 0:
+		return errFirstTooLarge
+	case description == descriptionFull, code == statusExpired:
 		return nil
 	}
-	return fmt.Errorf("the server ended the pull with the status %s %q", code, status.Header.Get("Description"))
+	return fmt.Errorf("the server ended the pull with the status %s %q", code, description)
 }

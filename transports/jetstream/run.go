@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -19,12 +20,13 @@ import (
 // and only an open pull hears of a deletion.
 const inspectEvery = 5 * time.Second
 
-// run is one call of [Source.Run]. It pulls messages and gives them to its holder, which delivers them and renews
-// their leases. Only the goroutine of [run.poll] uses the changing fields.
+// run is one call of [Source.Run]. It pulls messages and gives them to its holder or its keeper, which deliver
+// them and renew their leases. Only the goroutine of [run.poll] uses the changing fields.
 type run struct {
 	source   *Source
 	consumer consumer
 	holder   *leasing.Holder
+	keeper   *keeper
 
 	// room lets the run hold at most SourceConfig.Prefetch messages. The holder frees a message's room.
 	room *semaphore.Weighted
@@ -37,9 +39,8 @@ type run struct {
 	// hasPulled is set once a pull has brought a message, or has ended normally.
 	hasPulled bool
 
-	// usual and urgent are closed when the sink has taken all messages so far: urgent for those near the
-	// consumer's MaxDeliver, and usual for the others.
-	usual, urgent <-chan struct{}
+	// taken is closed when the sink has taken all messages of the holder so far.
+	taken <-chan struct{}
 }
 
 // poll pulls until ctx ends. It returns an error only if the server refuses the source before its first pull.
@@ -66,7 +67,7 @@ func (r *run) step(ctx context.Context) error {
 	if _, err := r.consumer.connection.open(ctx); err != nil {
 		return err
 	}
-	if !time.Now().Before(r.inspectAt) {
+	if !time.Now().Before(r.inspectAt) || r.current.isDeleted.Load() {
 		if err := r.inspect(ctx); err != nil {
 			return err
 		}
@@ -78,7 +79,7 @@ func (r *run) step(ctx context.Context) error {
 		return nil
 	}
 	defer func() { r.room.Release(int64(free)) }()
-	err := r.consumer.pull(free, min(pullWait, cmp.Or(r.settings.MaxRequestExpires, pullWait)), func(burst []*nats.Msg) error {
+	err := r.consumer.pull(free, &r.settings, func(burst []*nats.Msg) error {
 		held, err := r.hold(ctx, burst)
 		free, r.hasPulled = free-held, r.hasPulled || held > 0
 		return err
@@ -93,15 +94,14 @@ func (r *run) step(ctx context.Context) error {
 // inspect reads and checks the consumer's settings, and notices its deletion.
 func (r *run) inspect(ctx context.Context) error {
 	info, err := r.consumer.inspect(ctx)
-	if r.current != nil && (isMissing(err) || err == nil && !info.Created.Equal(r.current.created)) {
-		r.current.isDeleted.Store(true)
-		r.current = nil
+	if r.current != nil {
+		r.current.note(info, err)
 	}
 	if err != nil {
 		return err
 	}
-	if r.current == nil {
-		r.current = &incarnation{created: info.Created}
+	if r.current == nil || r.current.isDeleted.Load() {
+		r.current = newIncarnation(info.Created)
 	}
 	r.current.term.Store(int64(termOf(&info.Config)))
 	r.settings, r.inspectAt = info.Config, time.Now().Add(inspectEvery)
@@ -125,14 +125,14 @@ func (r *run) awaitRoom(ctx context.Context, n int) bool {
 
 // hold gives the messages of burst to the holder, and returns their number. The server redelivers the others.
 //
-// Messages reach the sink in the order of their arrival. But a message near MaxDeliver passes those that wait for
-// a full sink, which stores it at once. It also has its own lease, so that the return of another cannot release it.
+// Messages reach the sink in the order of their arrival. But a message near MaxDeliver goes to the keeper, and so
+// passes those that wait for a full sink, which stores it at once.
 func (r *run) hold(ctx context.Context, burst []*nats.Msg) (held int, err error) {
+	var unusable error
 	if slices.ContainsFunc(burst, lacksPayload) { // HeadersOnly may have been set since the last inspection
-		if err := r.inspect(ctx); err != nil {
-			return 0, err
-		}
+		unusable = r.inspect(ctx)
 	}
+	limit := r.settings.MaxDeliver
 	var usual []leasing.Received
 	for _, m := range burst {
 		meta, metaErr := m.Metadata()
@@ -140,23 +140,48 @@ func (r *run) hold(ctx context.Context, burst []*nats.Msg) (held int, err error)
 			err = fmt.Errorf("read a message's reply subject: %w", metaErr)
 			continue
 		}
+		var last *nats.MsgMetadata
+		if limit > 0 && int(meta.NumDelivered) >= limit {
+			last = meta
+		}
+		if unusable != nil {
+			if last != nil {
+				r.reportDrop(ctx, last)
+			}
+			continue
+		}
 		held++
 		received := leasing.Received{Message: r.source.config.message(m, meta), Handle: m.Reply, Group: m.Reply}
-		received.NearLimit = r.settings.MaxDeliver > 0 && int(meta.NumDelivered) > r.settings.MaxDeliver/2
+		received.NearLimit = limit > 0 && int(meta.NumDelivered) > limit/2
 		if received.NearLimit {
-			r.urgent = r.startLease(ctx, r.urgent, received)
+			r.keeper.hold(&lease{run: r, of: r.current, last: last}, received)
 		} else {
 			usual = append(usual, received)
 		}
 	}
 	if len(usual) > 0 {
-		r.usual = r.startLease(ctx, r.usual, usual...)
+		r.taken = r.holder.Hold(ctx, leasing.Batch{Broker: &lease{run: r, of: r.current}, Messages: usual, After: r.taken})
 	}
-	return held, err
+	return held, cmp.Or(unusable, err)
 }
 
-func (r *run) startLease(ctx context.Context, after <-chan struct{}, messages ...leasing.Received) <-chan struct{} {
-	return r.holder.Hold(ctx, leasing.Batch{Broker: &lease{run: r, of: r.current}, Messages: messages, After: after})
+// reportDrop logs each message, so that an operator can publish it again.
+func (r *run) reportDrop(ctx context.Context, meta *nats.MsgMetadata) {
+	r.source.config.Logger.ErrorContext(ctx, "JetStream drops a message after its last delivery: publish it again, and remove MaxDeliver",
+		slog.String("queue", r.source.name), slog.Uint64("stream_sequence", meta.Sequence.Stream))
+}
+
+// drain waits until the run has no messages. Call it after poll.
+func (r *run) drain(ctx context.Context) {
+	// Replicas often stop together. The open pull of another one would take a released message, and use one of its
+	// deliveries. The holder releases nothing before its Drain.
+	if r.settings.MaxDeliver > 0 {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*pullWait)
+		defer cancel()
+		_ = r.room.Acquire(ctx, int64(r.source.config.Prefetch)) // it succeeds if no message is left
+	}
+	r.holder.Drain()
+	r.keeper.drain() // its messages may have waited for those of the holder
 }
 
 // lacksPayload reports whether the server has replaced the payload of m by its size.

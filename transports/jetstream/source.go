@@ -56,6 +56,7 @@ func NewSource(config SourceConfig, options ...nats.Option) *Source {
 // Run connects, and delivers messages to sink until ctx ends. It then waits for its open pull and its deliveries,
 // acknowledges the settled messages, releases the others, closes its connection, and returns nil.
 // If the server is unavailable at that time, those messages return after the consumer's AckWait.
+// A MaxDeliver can add a few seconds to the shutdown: see the package comment.
 //
 // Run returns an error if the config is invalid, or if it is refused before its first successful pull. The stream
 // or the consumer is then missing, the credentials or permissions are wrong, or the consumer has one of these settings:
@@ -78,13 +79,12 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 		consumer: consumer{connection: newConnection(s.dialer), config: &s.config},
 		room:     semaphore.NewWeighted(int64(s.config.Prefetch)),
 	}
-	r.holder = leasing.NewHolder(leasing.Config{
-		Sink: sink, Gate: &s.gate, Health: s.health, Room: r.room, Linger: linger, RequestTimeout: requestTimeout,
-	})
+	holding := leasing.Config{Sink: sink, Gate: &s.gate, Health: s.health, Room: r.room, Linger: linger, RequestTimeout: requestTimeout}
+	r.holder, r.keeper = leasing.NewHolder(holding), newKeeper(ctx, holding)
 	defer r.consumer.connection.close()
 	s.running.Store(&r.consumer)
 	defer s.running.CompareAndSwap(&r.consumer, nil)
-	defer r.holder.Drain()
+	defer r.drain(ctx)
 	return s.withName(r.poll(ctx))
 }
 
@@ -121,8 +121,8 @@ func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	return map[string]int64{s.name: int64(info.NumPending) + int64(info.NumAckPending)}, nil
 }
 
-// Pause implements [handler.Pauser]. A paused source pulls and delivers no messages.
-// It keeps those that it has, so other replicas do not get them.
+// Pause implements [handler.Pauser]. A paused source pulls no messages, and delivers only those near MaxDeliver.
+// It keeps the others that it has, so other replicas do not get them.
 func (s *Source) Pause() { s.gate.Pause() }
 
 // Resume ends a pause.
