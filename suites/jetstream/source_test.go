@@ -386,21 +386,32 @@ func (l slowLink) Read(p []byte) (int, error) {
 }
 
 // Messages below, at and above MaxRequestMaxBytes all arrive, and no pull fails.
+// In a cluster, the status that ends a full pull arrives before its messages.
 func TestSource_MaxRequestMaxBytes(t *testing.T) {
 	t.Parallel()
 
-	const limit, n = 200, 100
-	b := newBroker(t, natsjs.ConsumerConfig{AckWait: time.Hour, MaxRequestMaxBytes: limit})
-	for i := range n { // the server also counts the subject and the reply subject
-		b.send(t, nil, strings.Repeat("x", limit-n+i))
+	const limit, n = 200, 200
+	consumer := natsjs.ConsumerConfig{AckWait: time.Hour, MaxRequestMaxBytes: limit}
+	for name, start := range map[string]func(*testing.T) *broker{
+		"Server":  func(t *testing.T) *broker { return newBroker(t, consumer) },
+		"Cluster": func(t *testing.T) *broker { return newCluster(t, consumer) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := start(t)
+			for size := range n { // the server also counts the subject and the reply subject
+				b.send(t, nil, strings.Repeat("x", size))
+			}
+			config, log := sourceConfig(b.url), &testkit.Log{}
+			config.Prefetch, config.Logger = 2*n, log.Logger(slog.LevelWarn)
+
+			sink, _ := consume(t, jetstream.NewSource(config))
+
+			await(t, "all messages", func() bool { return len(sink.Arrived()) == n || log.Has("failed") })
+			require.Empty(t, log.String())
+		})
 	}
-	config, log := sourceConfig(b.url), &testkit.Log{}
-	config.Logger = log.Logger(slog.LevelWarn)
-
-	sink, _ := consume(t, jetstream.NewSource(config))
-
-	await(t, "all messages", func() bool { return len(sink.Arrived()) == n || log.Has("failed") })
-	require.Empty(t, log.String())
 }
 
 // users returns the settings for the user app, which may publish to these subjects. Other clients may do anything.

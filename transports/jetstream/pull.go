@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -28,8 +29,9 @@ const (
 	// statusExpired is the status with which the server ends a pull that it could not fill.
 	statusExpired = "408"
 
-	// descriptionFull tells the status 409 of a pull whose next message does not fit from those of failures.
-	descriptionFull = "Message Size Exceeds MaxBytes"
+	// These descriptions mark a status 409 as a normal end: the next message does not fit, or the batch is complete.
+	descriptionFull     = "Message Size Exceeds MaxBytes"
+	descriptionComplete = "Batch Completed"
 )
 
 var errFirstTooLarge = errors.New("the first message exceeds the bytes of the pull")
@@ -70,22 +72,30 @@ func (c consumer) request(conn *nats.Conn, n, maxBytes int, wait time.Duration, 
 	if err := conn.PublishRequest(subject, subscription.Subject, body); err != nil {
 		return c.connection.explain(err)
 	}
-	for size := 0; n > 0 && (maxBytes == 0 || size < maxBytes); { // no status follows if the bytes fit exactly
+	for due, size := n, 0; due > 0 && (maxBytes == 0 || size < maxBytes); { // no status follows if the bytes fit exactly
 		first, err := c.await(arrivals, wait+requestTimeout)
 		if err != nil {
 			return err
 		}
-		burst, status := burstOf(first, arrivals, n)
+		burst, status := burstOf(first, arrivals, due)
 		if err := take(burst); err != nil {
 			return err
 		}
+		due -= len(burst)
 		for _, m := range burst {
 			size += m.Size()
 		}
-		if status != nil {
-			return errorOf(status, size)
+		if status == nil {
+			continue
 		}
-		n -= len(burst)
+		unsent, ok := unsentOf(status)
+		if !ok {
+			return errorOf(status)
+		}
+		if unsent == n {
+			return errFirstTooLarge
+		}
+		due -= unsent // in a cluster, this status overtakes the messages, which wait for their replication
 	}
 	return nil
 }
@@ -119,14 +129,18 @@ func burstOf(first *nats.Msg, arrivals <-chan *nats.Msg, n int) (burst []*nats.M
 	}
 }
 
-// errorOf returns nil if status is the normal end of a pull that has brought size bytes.
-func errorOf(status *nats.Msg, size int) error {
-	code, description := status.Header.Get("Status"), status.Header.Get("Description")
-	switch {
-	case description == descriptionFull && size == 0:
-		return errFirstTooLarge
-	case description == descriptionFull, code == statusExpired:
+// unsentOf returns the number of requested messages that will not come, if status ends a pull that is full.
+func unsentOf(status *nats.Msg) (unsent int, ok bool) {
+	description := status.Header.Get("Description")
+	unsent, err := strconv.Atoi(status.Header.Get("Nats-Pending-Messages"))
+	return unsent, err == nil && (description == descriptionFull || description == descriptionComplete)
+}
+
+// errorOf returns nil if status ends a pull that has expired.
+func errorOf(status *nats.Msg) error {
+	code := status.Header.Get("Status")
+	if code == statusExpired {
 		return nil
 	}
-	return fmt.Errorf("the server ended the pull with the status %s %q", code, description)
+	return fmt.Errorf("the server ended the pull with the status %s %q", code, status.Header.Get("Description"))
 }
