@@ -62,7 +62,8 @@ func (i *incarnation) verify(ctx context.Context, c consumer, conn *nats.Conn) e
 	for !i.isDeleted.Load() && (i.seenAt.Before(oldest) || i.seenOn != linkOf(conn)) {
 		at, on := time.Now(), linkOf(conn)
 		info, err := c.lookUp(ctx, conn)
-		if i.note(info, err); err != nil && !i.isDeleted.Load() {
+		i.note(info, err)
+		if err != nil && !i.isDeleted.Load() {
 			return err
 		}
 		i.seenAt, i.seenOn = at, on
