@@ -46,7 +46,7 @@ func TestBench(t *testing.T) {
 	}
 	var summary goal.Summary
 	fmt.Printf("BENCH jetstream.vs_handwritten %.3f (%s; min %.3f, max %.3f of %d pairs; [Semel %.0f/s, handwritten %.0f/s])\n",
-		median(ratios), summary.Judge("jetstream.vs_handwritten", goal.AtLeast(0.8), median(ratios)),
+		median(ratios), summary.Judge("jetstream.vs_handwritten", goal.AtLeast(0.8).Published(0.78), median(ratios)),
 		slices.Min(ratios), slices.Max(ratios), len(ratios), median(rates[0]), median(rates[1]))
 	fmt.Println(&summary)
 }
