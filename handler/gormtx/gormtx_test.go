@@ -170,7 +170,7 @@ func TestFrom_RefusalSurvivesSessions(t *testing.T) {
 	s, db := setup(t)
 	likeDBResolver := func(db *gorm.DB) {
 		if _, isTransaction := db.Statement.ConnPool.(gorm.TxCommitter); !isTransaction {
-			db.Statement.ConnPool = db.Config.ConnPool
+			db.Statement.ConnPool = db.ConnPool
 		}
 	}
 	require.NoError(t, db.Callback().Create().Before("*").Register("resolver", likeDBResolver))
