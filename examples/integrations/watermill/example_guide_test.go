@@ -3,7 +3,6 @@
 package watermill_test
 
 import (
-
 	"github.com/IBM/sarama"
 	wmamqp "github.com/ThreeDotsLabs/watermill-amqp/v3/pkg/amqp"
 	wmkafka "github.com/ThreeDotsLabs/watermill-kafka/v3/pkg/kafka"
