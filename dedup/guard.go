@@ -216,7 +216,7 @@ func (g guard) admit(ctx context.Context, tx pgx.Tx, msg *handler.Message) (runs
 		return true, nil
 	}
 	cause := handler.CauseFrom(ctx)
-	if cause == nil {
+	if cause == nil || cause.Message == nil && cause.MessageID == (ID{}) {
 		return false, errors.New("check message version: context has no consumer; outside an inbox, use handler.WithCause")
 	}
 	twopass.NoteEntity(ctx, entity)

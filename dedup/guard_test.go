@@ -315,3 +315,15 @@ func TestVersionGuard_KeyOfATimerIsNoEntity(t *testing.T) {
 		require.Equal(t, handler.Processed, outcome)
 	}
 }
+
+// A transaction of sqltx.Run or of an idempotency handler has a Cause without a message. The guard panicked there.
+func TestVersionGuard_CauseWithoutMessage(t *testing.T) {
+	t.Parallel()
+
+	b := setupGuard(t)
+	h := b.store.VersionGuard(dedup.GuardConfig{})(recordRun)
+
+	err := h(handler.WithCause(t.Context(), &handler.Cause{}), nil, order("1", 1))
+
+	require.ErrorContains(t, err, "outside an inbox, use handler.WithCause")
+}
