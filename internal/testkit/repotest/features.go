@@ -129,6 +129,7 @@ func (f *findings) Errorf(format string, args ...any) { f.text += fmt.Sprintf(fo
 // A repository passes inboxtest.Check, which finds each write that still reaches the pool.
 func testCheck(t *testing.T, open Open) {
 	t.Helper()
+	services.Slow(t)
 	db := inboxtest.DatabaseOn(t, services.Postgres(t), tables)
 	r := open(t, db.Pool)
 	check := func(last Step) string {
