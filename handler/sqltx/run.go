@@ -17,6 +17,7 @@ import (
 // [handler.Cause.AfterCommit]. Otherwise those run after the commit of the outermost transaction.
 // In a new transaction, work has a Cause of its own, so its Keep and End do not reach a handler.
 // Run cannot see the commit of your own transaction from [With], so there the callbacks run when Run succeeds.
+// In a [handler.BatchFunc], call [handler.ContextOf] before Run, or a failed Run keeps that message's callbacks.
 //
 // opts may be nil. A savepoint can be read-only, but it cannot change the isolation level. So Run
 // fails if opts asks for a stricter level than the transaction has.
