@@ -1,6 +1,9 @@
 package handler
 
-import "context"
+import (
+	"context"
+	"fmt"
+)
 
 // Cause identifies the message and the attempt that a handler runs for. The
 // engine puts it into the context of the handler and of the inbox's
@@ -92,14 +95,44 @@ func (c *Cause) AfterCommit(f func()) {
 // Committed runs the functions registered with [Cause.AfterCommit].
 //
 // Semel calls it after the commit, and a handler's unit test may do so. A handler must not call it.
+//
+// A function that a callback registers runs when that callback has returned. If callbacks are nested more
+// than 100 deep, as when one always registers itself again, Committed drops the rest of that chain, runs
+// the other callbacks, and panics. A consumer logs that panic, and the message stays settled.
 func (c *Cause) Committed() {
-	for len(c.afterCommit) > 0 { // a callback may register another
-		callbacks := c.afterCommit
-		c.afterCommit = nil
-		for _, f := range callbacks {
-			f()
+	tooDeep := false
+	for _, f := range c.takeCallbacks() {
+		if !c.runCallback(f, 1) {
+			tooDeep = true
 		}
 	}
+	if tooDeep {
+		panic(fmt.Sprintf("handler: AfterCommit callbacks are nested more than %d deep: a callback must not keep registering itself", maxCallbackDepth))
+	}
+}
+
+const maxCallbackDepth = 100
+
+// runCallback calls f, and then the callbacks that f registers. It stops and returns false at the first one
+// beyond maxCallbackDepth. It goes depth first, because a callback that registers itself twice would fill
+// the memory long before it reached that depth level by level.
+func (c *Cause) runCallback(f func(), depth int) bool {
+	if depth > maxCallbackDepth {
+		return false
+	}
+	f()
+	for _, nested := range c.takeCallbacks() {
+		if !c.runCallback(nested, depth+1) {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *Cause) takeCallbacks() []func() {
+	callbacks := c.afterCommit
+	c.afterCommit = nil
+	return callbacks
 }
 
 type causeKey struct{}

@@ -48,3 +48,51 @@ func TestCause_CallbackOfACallback(t *testing.T) {
 
 	require.Equal(t, 1, calls)
 }
+
+// A callback that always registered itself again kept Committed from returning.
+func TestCause_EndlessCallbacks(t *testing.T) {
+	t.Parallel()
+
+	for name, copies := range map[string]int{"Once": 1, "Twice": 2} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			cause, calls, otherCalls := &handler.Cause{}, 0, 0
+			var again func()
+			again = func() {
+				calls++
+				for i := 0; i < copies && calls < 10_000; i++ { // without a bound, the test fails and does not hang
+					cause.AfterCommit(again)
+				}
+			}
+			cause.AfterCommit(again)
+			cause.AfterCommit(func() { cause.AfterCommit(func() { otherCalls++ }) })
+
+			require.PanicsWithValue(t, "handler: AfterCommit callbacks are nested more than 100 deep: a callback must not keep registering itself", cause.Committed)
+
+			require.Equal(t, 100, calls)
+			require.Equal(t, 1, otherCalls)
+		})
+	}
+}
+
+// The bound limits the depth of callbacks, and not their number.
+func TestCause_ManyCallbacksAtTheBound(t *testing.T) {
+	t.Parallel()
+	cause, calls := &handler.Cause{}, 0
+	var register func(depth int)
+	register = func(depth int) {
+		if depth < 100 {
+			cause.AfterCommit(func() { register(depth + 1) })
+			return
+		}
+		for range 1000 {
+			cause.AfterCommit(func() { calls++ })
+		}
+	}
+	register(1)
+	register(1)
+
+	cause.Committed()
+
+	require.Equal(t, 2000, calls)
+}
