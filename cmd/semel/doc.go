@@ -73,6 +73,9 @@
 // that report for a consumer that reads no Kafka. The doctor omits the report if it knows that the
 // consumer receives webhooks, because the consumer has recorded how long a provider may resend them.
 //
+// Without Kafka's address, the doctor reports "not checked" for each consumer that has recorded a group.
+// It does the same for each queue that a consumer has recorded in its activity, unless -queues names it.
+//
 // # Health probes
 //
 // With -metrics-listen, the relay and the console serve /metrics and these two paths:

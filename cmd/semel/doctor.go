@@ -126,7 +126,10 @@ func (d *doctorCommand) run(ctx context.Context) error {
 	}
 	if kafka != nil {
 		findings = append(findings, d.examineKafka(ctx, kafka, consumers)...)
+	} else {
+		findings = append(findings, brokers.UncheckedTopics(consumers)...)
 	}
+	findings = append(findings, brokers.UncheckedQueues(input.Names(d.queues), consumers)...)
 	if management != nil {
 		findings = append(findings, brokers.Queues(ctx, management, d.vhost, input.Names(d.queues), consumers)...)
 	}
@@ -162,7 +165,7 @@ func (d *doctorCommand) examineDatabase(ctx context.Context) (findings []doctor.
 	}
 	cmd := doctor.Command{Config: config, Pooled: pooler.Present, Consumer: d.consumer, Retention: time.Duration(d.retention)}
 	// A later check of a broker may need the consumer groups or queues that the consumers have recorded.
-	// SourcesFor asks for them, and names the check that is reported if they cannot be read.
+	// SourcesFor names the check that is reported if they cannot be read.
 	switch {
 	case d.cluster != nil && d.topics == "" && d.group == "":
 		cmd.SourcesFor = "group"

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -22,8 +23,8 @@ type Command struct {
 	Retention time.Duration
 
 	// SourcesFor names a later check of a broker, "group" or "queue", that needs the consumers' sources: the
-	// Kafka groups and the queues that they have recorded. If it is set, [ForCommand] reads those sources, and
-	// reports a failed read as a finding of that check.
+	// Kafka groups and the queues that they have recorded. [ForCommand] reports a failed read of the sources
+	// as a finding of that check, or of the check "source" if SourcesFor is empty.
 	SourcesFor string
 
 	// The command supplies the checks that open further connections. All are required.
@@ -162,10 +163,10 @@ func (e *exam) settings() []Finding {
 // readSources adds the groups and queues to e.consumers, for the checks of brokers that follow the exam. It
 // has a finding only if it fails.
 func (e *exam) readSources(ctx context.Context) []Finding {
-	if e.cmd.SourcesFor == "" || len(e.recorded) == 0 {
+	if len(e.recorded) == 0 {
 		return nil
 	}
-	return ifFailed(e.cmd.SourcesFor, ReadSources(ctx, e.db, e.schema, e.consumers))
+	return ifFailed(cmp.Or(e.cmd.SourcesFor, "source"), ReadSources(ctx, e.db, e.schema, e.consumers))
 }
 
 func ifFailed(check string, err error) []Finding {
