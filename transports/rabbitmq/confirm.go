@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -140,11 +141,14 @@ func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso 
 
 		select {
 		case out := <-offers:
-			if err := w.accept(out); err != nil {
+			if err := w.acceptReady(out); err != nil {
 				return err
 			}
 		case <-confirmed:
-			w.settle()
+			// All are settled, or a full window would have room for only one message in each write.
+			for w.oldestIsAnswered() {
+				w.settle()
+			}
 		case r, open := <-w.returns:
 			w.markReturned(r, open)
 		case <-conn.unblocks:
@@ -167,6 +171,47 @@ func (p *Publisher) publishOnChannel(ctx context.Context, conn *connection, iso 
 	}
 }
 
+// acceptReady accepts out and the other messages that are ready, and sends them in one write. It
+// waits for no message. After an error, [window.abandon] gives the messages an unknown outcome.
+func (w *window) acceptReady(out *outgoing) (err error) {
+	conn := w.ch.conn
+	conn.socket.begin()
+	defer func() {
+		if flushErr := conn.socket.flush(); flushErr != nil && err == nil {
+			err = fmt.Errorf("send messages: %w", flushErr)
+		}
+	}()
+	// Refused messages fill neither the window nor the socket, so the count needs its own bound.
+	for taken := 1; out != nil; taken++ {
+		if err := w.accept(out); err != nil {
+			return err
+		}
+		// Once the socket has written, time may have passed. The confirms and Close must not wait
+		// for a whole window of slow writes.
+		if !conn.socket.isJoining() || conn.blocked.Load() != nil || !w.hasRoom() || taken == w.config.Window {
+			return nil
+		}
+		out = w.takeReady()
+	}
+	return nil
+}
+
+// takeReady takes a message that is on offer, or returns nil. Under load, callers are often about to
+// offer one, so it lets them run once. It does not delay a message that is the only unconfirmed one.
+func (w *window) takeReady() *outgoing {
+	for mayYield := len(w.pending) > 1; ; mayYield = false {
+		select {
+		case out := <-w.offers:
+			return out
+		default:
+		}
+		if !mayYield {
+			return nil
+		}
+		runtime.Gosched()
+	}
+}
+
 // hasRoom reports whether the window can accept another message.
 func (w *window) hasRoom() bool {
 	return !w.isolating() && len(w.pending) < w.config.Window
@@ -175,7 +220,20 @@ func (w *window) hasRoom() bool {
 // confirmIsOverdue reports whether the broker has confirmed none of the pending
 // messages within RequestTimeout.
 func (w *window) confirmIsOverdue() bool {
-	return len(w.pending) > 0 && time.Since(w.progressAt) > w.config.RequestTimeout
+	return len(w.pending) > 0 && !w.oldestIsAnswered() && time.Since(w.progressAt) > w.config.RequestTimeout
+}
+
+// oldestIsAnswered reports whether the oldest pending message can be settled.
+func (w *window) oldestIsAnswered() bool {
+	if len(w.pending) == 0 {
+		return false
+	}
+	select {
+	case <-w.pending[0].confirm.Done():
+		return true
+	default:
+		return false
+	}
 }
 
 func (w *window) state(blocked *string) State {

@@ -37,7 +37,7 @@ type link struct {
 // therefore uses [connection.do], and every write has a deadline.
 type connection struct {
 	amqp    *amqp.Connection
-	socket  *socket
+	socket  *joiner
 	node    node
 	timeout time.Duration
 
@@ -83,7 +83,7 @@ func (l link) connect(outer context.Context, n node) (*connection, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.socket = &socket{Conn: conn, timeout: l.requestTimeout}
+		c.socket = &joiner{Conn: &socket{Conn: conn, timeout: l.requestTimeout}}
 		// The handshake takes no context. Closing the socket interrupts it.
 		release = context.AfterFunc(ctx, c.kill)
 		return c.socket, nil
@@ -150,6 +150,9 @@ func (c *connection) do(op string, request func() error) error {
 		c.kill()
 	})
 	defer timer.Stop()
+	// The broker cannot answer a request that the socket has only collected. After a failed flush, the
+	// request's write fails with the same error, and the library then ends the connection.
+	_ = c.socket.flush()
 	err := request()
 	switch {
 	case err == nil:
