@@ -65,6 +65,10 @@ func catalogue() []plant {
 		{"requeue-on-pause", []proof{ // every pause counts against the broker's delivery limit
 			unit("./transports/rabbitmq", "TestSource_ShortPausesHold"),
 		}},
+		{"joined-write-unchecked", []proof{ // after a failed write, later confirms count for the missing messages
+			unit("./transports/rabbitmq", "TestJoiner_FailedWrite"),
+			{pkg: "./suites/relaymodel", test: "TestRandom/Seed5", shows: "PROMISE BROKEN: lost"},
+		}},
 		{"not-lowest-seq", []proof{ // a worker takes a message that has a predecessor
 			unit("./inbox", "TestStrict_PoisonAtTheHead"),
 			unit("./inbox", "TestStrict_ManyBehind"),

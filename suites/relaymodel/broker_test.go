@@ -15,6 +15,9 @@ type broker struct {
 	settings settings
 	judge    *judge
 
+	// rabbitMQ, if not nil, gets the messages that the script confirms, and decides their results.
+	rabbitMQ *rabbitMQ
+
 	mu      sync.Mutex // mu guards results.
 	results []result
 }
@@ -37,15 +40,21 @@ func (b *broker) Publish(ctx context.Context, msgs []*handler.Message) (errs []e
 		}
 		errs = append(errs, failed[a])
 	}
+	if b.rabbitMQ != nil {
+		b.rabbitMQ.publish(ctx, msgs, errs)
+	}
 	b.judge.noteResults(msgs, errs)
 	return errs
 }
 
-// script replaces the results that are not yet used.
+// script replaces the results that are not yet used. It may also break the next write to RabbitMQ.
 func (b *broker) script(results []result) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.results = results
+	if b.rabbitMQ != nil {
+		b.rabbitMQ.breakNextWrite()
+	}
 }
 
 func (b *broker) next() result {

@@ -43,6 +43,9 @@ func draw(seed uint64) history {
 		AtOnce:      pick(d, 2, 1000),
 		Latency:     pick[time.Duration](d, 0, 4, 8, 8) * time.Millisecond,
 	}
+	if seed%5 == 0 {
+		d.settings.RabbitMQ, d.settings.Ordered = true, false // Its publisher promises no order.
+	}
 	kinds := []string{"order", "invoice"}[:pick(d, 1, 2)]
 	for range pick(d, 6, 10, 16) {
 		d.aggregates = append(d.aggregates, aggregate{pick(d, kinds...), strconv.Itoa(d.IntN(1_000_000))})
@@ -212,8 +215,10 @@ func TestDraw_FixedSeedsCoverEverything(t *testing.T) {
 	t.Parallel()
 
 	actions, results, pairs := map[action]bool{}, map[result]bool{}, map[settings]bool{}
+	hasRabbitMQ := false
 	for _, seed := range fixedSeeds() {
 		h := draw(seed)
+		hasRabbitMQ = hasRabbitMQ || h.settings.RabbitMQ
 		require.Equal(t, h, draw(seed), "a seed must fix its history")
 		pairs[settings{Replication: h.settings.Replication, Ordered: h.settings.Ordered}] = true
 		for _, s := range h.steps {
@@ -227,4 +232,5 @@ func TestDraw_FixedSeedsCoverEverything(t *testing.T) {
 	require.Len(t, actions, int(actionCount))
 	require.Len(t, results, int(resultCount))
 	require.Len(t, pairs, 4, "each engine must meet both kinds of publisher")
+	require.True(t, hasRabbitMQ, "a seed must use the real publisher")
 }

@@ -19,6 +19,9 @@ type settings struct {
 	Ordered bool
 	AtOnce  int
 
+	// RabbitMQ is set if the messages go on to a real broker, see rabbitmq_test.go.
+	RabbitMQ bool
+
 	// Latency is the longest delay of a relay's statement. It lets writers commit in the middle of a poll.
 	Latency time.Duration
 }

@@ -86,6 +86,15 @@ func (j *judge) checkTable(unpublished []row) {
 	}
 }
 
+// checkStored judges a message that a real broker has confirmed.
+func (j *judge) checkStored(msg *handler.Message, isStored bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if !isStored {
+		j.fail(aggregateOf(msg), "lost: %s is confirmed, but the broker does not have it", msg.Payload)
+	}
+}
+
 // newEvent names the events in the order of their writes, so e7 has seq 7.
 func (j *judge) newEvent(a aggregate) *event {
 	j.mu.Lock()

@@ -9,6 +9,7 @@
 //	process_test.go  one relay, which can be slow, frozen or restarted
 //	lease_test.go    the two ways to lose a lease
 //	broker_test.go   the publisher and its results
+//	rabbitmq_test.go the real publisher behind it, for some seeds
 //	judge_test.go    the promises
 //	plant_test.go    counts the seeds that find a known bug
 package relaymodel_test
@@ -43,7 +44,7 @@ const (
 func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 
 // fixedSeeds returns the seeds of TestRandom. TestDraw_FixedSeedsCoverEverything checks the choice.
-func fixedSeeds() []uint64 { return []uint64{3, 4, 7, 14} }
+func fixedSeeds() []uint64 { return []uint64{3, 4, 5, 7, 14} }
 
 func TestRandom(t *testing.T) {
 	t.Parallel()

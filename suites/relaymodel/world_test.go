@@ -32,6 +32,9 @@ func newWorld(t *testing.T, url string, s settings) *world {
 
 	w := &world{t: t, settings: s, pool: pool, judge: newJudge(s.Ordered), writers: map[int]*transaction{}}
 	w.broker = &broker{settings: s, judge: w.judge}
+	if s.RabbitMQ {
+		w.broker.rabbitMQ = newRabbitMQ(t, w.judge)
+	}
 	log := &testkit.Log{}
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -72,6 +72,8 @@ func plants() map[string]Plant {
 		"multiple-ack":     {{"transports/rabbitmq/acks.go", "case s.tag < lowest:", "case s.tag < lowest || true:"}},
 		"requeue-on-pause": {{"transports/rabbitmq/hold.go", "return c.queue.mayCount() && c.config.HoldTime > 0", "return false"}},
 
+		"joined-write-unchecked": {{"transports/rabbitmq/joiner.go", "_, j.err = j.Conn.Write(j.collected)", "_, _ = j.Conn.Write(j.collected)"}},
+
 		"answer-unreplicated": {{"idempotency/answer.go", "(ctx), t.server)", "(ctx), durable.Server{})"}},
 		"response-of-another": {{"idempotency/queries/load.sql", "scope = $2::bytea", "$2::bytea IS NOT NULL"}},
 
