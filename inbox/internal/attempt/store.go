@@ -157,10 +157,15 @@ func (r *Runner) storeAtOnce(ctx context.Context, it *Item, row *stored.NewRow) 
 	it.reach(ctx, Storing)
 	timed, cancel := context.WithTimeout(ctx, r.cfg.LockTimeout+r.cfg.StatementTimeout)
 	defer cancel()
-	claimed, err := r.rows.ClaimAndPut(timed, conn, row, r.storeLimits, &it.server)
+	offer := it.offerFor(row)
+	claimed, leased, err := r.rows.ClaimAndPut(timed, conn, row, offer, r.storeLimits, &it.server)
 	conn.ReleaseAfter(timed, err)
+	inDoubt := err != nil && !result.RolledBack(err) // the statement commits by itself
+	if offer != nil {
+		offer.End(ctx, leased, inDoubt)
+	}
 	switch {
-	case err != nil && !result.RolledBack(err): // the statement commits by itself
+	case inDoubt:
 		return result.Failure(ctx, result.CommitFailed, fmt.Errorf("store message: %w", err))
 	case err != nil:
 		return result.Failure(ctx, result.ClaimFailed, fmt.Errorf("store message: %w", err))
@@ -173,7 +178,15 @@ func (r *Runner) storeAtOnce(ctx context.Context, it *Item, row *stored.NewRow) 
 		return result.Failure(ctx, result.CommitFailed, fmt.Errorf("store message: %w", err))
 	}
 	it.Hooks.Reached(ctx, Committed, it.Failures.Attempts)
-	return storedAndReady()
+	return result.Result{Kind: result.Committed, Outcome: handler.Stored, Readied: leased == nil}
+}
+
+// offerFor returns the lease that a poller offers for row, or nil. A row that records a failure is left to the polls.
+func (it *Item) offerFor(row *stored.NewRow) *stored.Offer {
+	if it.Taker == nil || row.Attempts > 0 || row.For > 0 {
+		return nil
+	}
+	return it.Taker.Offer(row.Claim.MessageID, len(row.Payload.Bytes))
 }
 
 func storedAndReady() result.Result {

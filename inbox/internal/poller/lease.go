@@ -74,7 +74,8 @@ func (l Lease) Renew(ctx context.Context, failedAttempts int) {
 // Release ends the lease, so that any poller can take the row at once.
 func (l Lease) Release(ctx context.Context) {
 	q := l.queue
-	q.warnOfLease(context.WithoutCancel(ctx), q.Rows.Release(ctx, q.DB, l.row.Owner, l.row.ID))
+	_, err := q.Rows.Release(ctx, q.DB, l.row.Owner, l.row.ID)
+	q.warnOfLease(context.WithoutCancel(ctx), err)
 }
 
 // leaseClock decides whether an expired first lease is a sign of a crash. A gap is a time in which this
@@ -179,7 +180,7 @@ func (p *Poller) releaseReturned(ctx context.Context) {
 	if len(ids) == 0 {
 		return
 	}
-	if err := p.queue.Rows.Release(ctx, p.queue.DB, p.owner, ids...); err != nil {
+	if _, err := p.queue.Rows.Release(ctx, p.queue.DB, p.owner, ids...); err != nil {
 		if ctx.Err() != nil || p.logged.Due() {
 			p.queue.warnOfLease(context.WithoutCancel(ctx), err)
 		}

@@ -86,6 +86,11 @@ type Poller struct {
 	// returned has the rows that came back unhandled, each with the latest end of its lease.
 	// Each poll tries to release them until then.
 	returned map[dedup.ID]time.Time
+
+	// polling is the room that the running poll may fill.
+	polling int
+
+	handoff handoff
 }
 
 func newPoller(q *Queue) *Poller {
@@ -93,6 +98,7 @@ func newPoller(q *Queue) *Poller {
 		queue: q, owner: stored.NewOwner(), changed: make(chan struct{}, 1), turns: q.Lines.Turns(),
 		held: make(map[dedup.ID]*stored.Row), returned: make(map[dedup.ID]time.Time),
 		leaseClock: leaseClock{terms: q.Terms, reached: time.Now()},
+		handoff:    newHandoff(),
 	}
 }
 
@@ -117,12 +123,14 @@ func (p *Poller) Run(ctx context.Context, sink Sink) {
 	leases, stop := context.WithCancel(context.WithoutCancel(ctx))
 	renewing.Go(func() { p.renewAll(leases) })
 	p.pollUntilEnd(ctx)
+	p.stopHandoff(ctx)
 	for p.count() > 0 {
 		<-p.changed
 	}
 	stop()
 	renewing.Wait()
 	p.releaseReturned(ctx)
+	p.releaseDoubted(ctx)
 }
 
 // pollUntilEnd polls when a row is due and when this process has made one ready.
@@ -140,6 +148,9 @@ func (p *Poller) pollUntilEnd(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-p.handoff.arrived:
+			p.deliverAll(ctx, p.handedOver())
+			continue
 		case <-timer.C:
 		case <-q.Wakeups:
 			p.idleUntil = time.Time{}
@@ -156,14 +167,19 @@ func (p *Poller) pollUntilEnd(ctx context.Context) {
 		// This is the regular delay. It applies unless a poll below sets another.
 		timer.Reset(q.expected.delay())
 		p.sink.BeforePoll(ctx)
-		room := p.room()
-		if room == 0 || p.isStillIdle(ctx) {
+		if p.room() == 0 {
+			more = true
+			p.allowHandoff(false)
+			continue
+		}
+		if p.isStillIdle(ctx) {
 			continue
 		}
 		// A row is stuck if it waits for an earlier row of its key that is gone. resume makes such rows ready.
 		resumed := stuck.resume(ctx)
 		polled = time.Now()
-		if next, ok := p.poll(ctx, room); ok {
+		next, ok := p.poll(ctx, p.reserveForPoll())
+		if ok {
 			trouble.Reset()
 			more = next == 0 || resumed // the successor of a resumed row may be stuck next
 			if !more || p.worthAPoll() {
@@ -172,6 +188,7 @@ func (p *Poller) pollUntilEnd(ctx context.Context) {
 		} else {
 			timer.Reset(trouble.NextBackOff())
 		}
+		p.allowHandoff(ok && !more && !q.Rows.HasManyDeadRows())
 	}
 }
 
@@ -192,11 +209,11 @@ func (p *Poller) isStillIdle(ctx context.Context) bool {
 	return idle
 }
 
-// isEmpty reports whether the poller holds no row, and has none to release.
+// isEmpty reports whether the poller holds no row, and may have none to release.
 func (p *Poller) isEmpty() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return len(p.held)+len(p.returned) == 0
+	return len(p.held)+len(p.returned)+len(p.handoff.doubted) == 0
 }
 
 // poll takes and delivers at most n rows, and returns the time until the next poll. The result ok is false
@@ -216,6 +233,13 @@ func (p *Poller) poll(ctx context.Context, n int) (next time.Duration, ok bool) 
 
 	// The poller holds all rows before it delivers any, so that their leases are renewed while deliver waits.
 	rows = p.hold(rows)
+	if p.releaseDoubted(ctx) { // that row may precede one of these, so the next poll takes them all in their order
+		for _, row := range rows {
+			p.end(row, errBehindDoubted)
+		}
+		rows, next = nil, 0
+	}
+	p.deliverAll(ctx, p.handedOver())
 	p.idleUntil = time.Time{}
 	if len(rows) == 0 {
 		// The idle check also reads the timers. So it must not be used while the role lacks that privilege,
@@ -226,13 +250,21 @@ func (p *Poller) poll(ctx context.Context, n int) (next time.Duration, ok bool) 
 		}
 		return next, err == nil
 	}
+	return next, p.deliverAll(ctx, rows)
+}
+
+// deliverAll passes held rows to the engine, and reports whether any of them could be read.
+func (p *Poller) deliverAll(ctx context.Context, rows []*stored.Row) (ok bool) {
+	if len(rows) == 0 {
+		return false
+	}
 	p.sink.Taken(ctx, len(rows))
-	letters := q.loadAhead(ctx, rows)
+	letters := p.queue.loadAhead(ctx, rows)
 	defer p.sink.Dispatch() // starts the rows that have waited for each other, to form a batch
 	for _, row := range rows {
 		ok = p.deliver(ctx, row, letters[row.LetterID]) || ok
 	}
-	return next, ok
+	return ok
 }
 
 // delayAfter records a poll, and returns the time until the next one. Room is the number of rows that
@@ -329,7 +361,9 @@ func (p *Poller) hold(taken []*stored.Row) []*stored.Row {
 	for _, row := range taken {
 		p.held[row.ID] = row
 		delete(p.returned, row.ID)
+		delete(p.handoff.doubted, row.ID)
 	}
+	p.polling = 0
 	return taken
 }
 
@@ -380,10 +414,31 @@ func (p *Poller) end(row *stored.Row, returned error) {
 
 // room returns the number of rows that the next poll may take.
 func (p *Poller) room() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.freeRoom()
+}
+
+// freeRoom is [Poller.room] for a caller that holds mu.
+func (p *Poller) freeRoom() int {
 	if p.paused.Load() {
 		return 0
 	}
-	return min(max(p.queue.WorkAhead-p.count(), 0), takeAtOnce)
+	used := len(p.held) + p.handoff.offers + p.polling
+	return min(max(p.queue.WorkAhead-used, 0), takeAtOnce)
+}
+
+// reserveForPoll returns the number of rows that a poll may take, and keeps their room until [Poller.hold].
+// While rows are handed over, it leaves half of the room to those that are stored during the poll.
+func (p *Poller) reserveForPoll() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.polling = p.freeRoom()
+	if p.handoff.allowed && p.handoff.inUse {
+		p.polling -= p.polling / 2
+	}
+	p.handoff.inUse = false
+	return p.polling
 }
 
 // worthAPoll reports whether there is room for enough rows. During a backlog, the poller would otherwise

@@ -2,6 +2,8 @@
 // inbox, and passes them to the engine, as a source passes its deliveries. The poller holds a row, and renews
 // its lease, until the engine has settled or returned the message.
 //
+// While it keeps up, the poller gets the rows that its own process stores without a poll: see handoff.go.
+//
 // An idle poller replaces most polls with a cheaper read, the idle check. Beside its polls, it moves due
 // timers into the inbox, and readies rows that are stuck.
 package poller
@@ -9,6 +11,7 @@ package poller
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/semel-go/semel/dlq"
@@ -43,12 +46,15 @@ type Config struct {
 	QuickDelay, OutageMaxDelay, LockTimeout, StatementTimeout time.Duration
 }
 
-// Sink is the engine, as a poller sees it. Only the goroutine of [Poller.Run] calls it.
+// Sink is the engine, as a poller sees it. Only the goroutine of [Poller.Run] calls it, except for HasRoom.
 type Sink interface {
+	// HasRoom reports whether Enqueue would accept a payload of this size without a wait. It must not block.
+	HasRoom(bytes int) bool
+
 	// BeforePoll is called about once a second, or more often, even if no poll follows.
 	BeforePoll(ctx context.Context)
 
-	// Taken announces the rows of a poll.
+	// Taken announces the rows that the poller is about to enqueue.
 	Taken(ctx context.Context, rows int)
 
 	// Enqueue queues the message of a row. letter is nil unless the row is a replay. The message may wait
@@ -65,8 +71,14 @@ type Sink interface {
 type Queue struct {
 	Config
 
+	// Handoffs counts the rows that were handed over.
+	Handoffs atomic.Int64
+
 	// polling is a lock, as a channel of capacity 1, so that this process runs only one poller.
 	polling chan struct{}
+
+	// running is the present poller, or nil.
+	running atomic.Pointer[Poller]
 
 	expected expectedRows
 }
@@ -79,7 +91,10 @@ func (q *Queue) WithPoller(ctx context.Context, use func(*Poller)) {
 	select {
 	case q.polling <- struct{}{}:
 		defer func() { <-q.polling }()
-		use(newPoller(q))
+		p := newPoller(q)
+		q.running.Store(p)
+		defer q.running.Store(nil)
+		use(p)
 	case <-ctx.Done():
 	}
 }
