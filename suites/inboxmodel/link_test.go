@@ -1,6 +1,7 @@
 package inboxmodel_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"net"
@@ -21,6 +22,10 @@ type link struct {
 	// fuse counts down the writes until blown runs. It is 0 if no failure is scheduled.
 	fuse  int
 	blown func()
+
+	// afterText runs once, after the next write that contains text.
+	text      []byte
+	afterText func()
 }
 
 // pool returns a pool that connects through the link.
@@ -94,6 +99,24 @@ func (l *link) countWrite() func() {
 	return l.blown
 }
 
+// afterWriteOf schedules f between the next write that contains text and its answer. With a nil f it only
+// cancels an earlier schedule.
+func (l *link) afterWriteOf(text string, f func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.text, l.afterText = []byte(text), f
+}
+
+// matchWrite returns the function of afterWriteOf if it is due.
+func (l *link) matchWrite(written []byte) (f func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if bytes.Contains(written, l.text) {
+		f, l.afterText = l.afterText, nil
+	}
+	return f
+}
+
 // fusedConn reports its writes to its link.
 type fusedConn struct {
 	net.Conn
@@ -103,6 +126,9 @@ type fusedConn struct {
 func (c fusedConn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
 	if f := c.link.countWrite(); f != nil {
+		f()
+	}
+	if f := c.link.matchWrite(p); f != nil {
 		f()
 	}
 	return n, err

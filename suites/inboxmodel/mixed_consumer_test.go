@@ -56,6 +56,9 @@ type consumer struct {
 	crashPoint atomic.Int64
 	crashed    atomic.Bool
 
+	// stores counts the calls of Store.
+	stores int
+
 	// mustRest reports that the process knows of a pause, or has started during one.
 	mustRest atomic.Bool
 }
@@ -83,6 +86,7 @@ func (w *world) start(i int, settings features) (err error) {
 		testhook.Of(c.Inbox).ExpectDuplicates()
 	}
 	w.shortcuts = append(w.shortcuts, testhook.Of(c.Inbox).Shortcuts)
+	w.handoffs = append(w.handoffs, testhook.Of(c.Inbox).Handoffs)
 	w.consumers[i], c.life = c, w.seen.begin(settings)
 	ways := slices.DeleteFunc(slices.Clone(loopWays), func(way feature) bool { return !settings.has(way) })
 	if len(ways) == 0 {
@@ -317,7 +321,7 @@ func (c *consumer) passOne(msg *handler.Message, way feature) (err error) {
 	case byProcess:
 		_, err = c.Process(c.ctx, msg)
 	case byStore:
-		_, err = c.Store(c.ctx, msg)
+		err = c.store(msg)
 	default:
 		err = pgx.BeginFunc(c.ctx, c.pool, func(tx pgx.Tx) error {
 			_, err := c.StoreTx(c.ctx, tx, msg)

@@ -124,7 +124,7 @@ func drawHistory(seed uint64) history {
 		h.Settings = append(h.Settings, derivedKeys)
 	}
 	h.Steps = withTimers(seed, h.Steps)
-	return withSerial(seed, withLimits(seed, h))
+	return withSerial(seed, withWebhooks(seed, withLimits(seed, h)))
 }
 
 // withPause puts some steps between a pause and a resume. A history has only one pause,

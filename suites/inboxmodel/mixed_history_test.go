@@ -77,6 +77,9 @@ const (
 // shortcut makes all processes read before they claim. Otherwise only a run of duplicates does that.
 const shortcut feature = "shortcut"
 
+// hangUps makes some calls of Store lose their context just after their first write.
+const hangUps feature = "callers that hang up"
+
 // Kinds of messages.
 const (
 	withoutID feature = "without an id"

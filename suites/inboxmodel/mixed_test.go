@@ -38,6 +38,7 @@ import (
 //	mixed_timer_test.go     timers, and their promises
 //	mixed_limit_test.go     rate limits and lines
 //	mixed_serial_test.go    Serial, and its order across keys
+//	mixed_webhook_test.go   Store as the only way in, with callers that hang up
 //	mixed_restore_test.go   backup and restore, and their promises
 //	mixed_kafka_test.go     Kafka with AutoRecover, in place of the queue
 //	mixed_seen_test.go      the observations of broker, handler and operator
@@ -144,6 +145,9 @@ type theatre struct {
 
 	// shortcuts counts the duplicates of all histories that needed no claim.
 	shortcuts atomic.Int64
+
+	// handoffs counts their stored messages that needed no poll.
+	handoffs atomic.Int64
 }
 
 func newTheatre(t *testing.T, stages int) *theatre {
@@ -195,7 +199,8 @@ func (th *theatre) search(t *testing.T, next func(played int) (seed uint64, ok b
 	players.Wait()
 	found := first.Load()
 	if found == nil {
-		t.Logf("MIXED histories=%d seconds=%.0f shortcuts=%d broken=0", played.Load(), time.Since(began).Seconds(), th.shortcuts.Load())
+		t.Logf("MIXED histories=%d seconds=%.0f shortcuts=%d handoffs=%d broken=0",
+			played.Load(), time.Since(began).Seconds(), th.shortcuts.Load(), th.handoffs.Load())
 		return
 	}
 	t.Logf("MIXED histories=%d seconds=%.0f broken=%q seed=%d", played.Load(), found.after.Seconds(), found.Broken, found.seed)
@@ -214,6 +219,7 @@ type request struct {
 type answer struct {
 	Verdict   verdict
 	Shortcuts int64
+	Handoffs  int64
 }
 
 // play plays a history in a child process, so that a panic of the engine is a verdict too.
@@ -238,6 +244,7 @@ func (th *theatre) play(h history) verdict {
 		return verdict{Broken: processDied, Detail: fmt.Sprintf("%s\n%.6000s", p.Status(), stderr.String())}
 	}
 	th.shortcuts.Add(a.Shortcuts)
+	th.handoffs.Add(a.Handoffs)
 	return a.Verdict
 }
 
