@@ -152,6 +152,7 @@ func benchmarks() []benchmark {
 		{"takeover.kafka_s", goal.AtMost(50).Published(46), takeover(kafkaPartitions)},
 		{"chain.latency_ms", goal.AtMost(60).Published(16).Noisy(), (*bench).chainLatency},
 		{"webhook.vs_handwritten", goal.AtLeast(0.9).Published(0.65), (*bench).webhookEffect},
+		{"webhook.accept.vs_handwritten", goal.AtLeast(1).Published(1.36), (*bench).webhookAccept},
 		{"webhook.store.vs_insert", goal.AtLeast(0.8).Published(0.7), (*bench).webhookStore},
 		{"webhook.latency_over_bare_ms", goal.AtMost(5).Published(2.7).Noisy(), (*bench).webhookLatency},
 		{"tenants.ready_s", goal.AtMost(30).Published(14), (*bench).manyTenants},

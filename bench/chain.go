@@ -73,7 +73,7 @@ func (c *chain) config(db *database, t *topic) semel.Config {
 	}
 	return semel.Config{
 		Consumers: []semel.Consumer{
-			{Name: "webhooks", Handler: writeEvent, Config: inbox.Config{Schema: db.schema, Fingerprint: c.preset.Fingerprint}},
+			{Name: "webhooks", Handler: writeEvent, Config: inbox.Config{Schema: db.schema}},
 			{Name: "events", Handler: receive, Source: t.source(), Config: inbox.Config{Schema: db.schema}},
 		},
 		Relays: []semel.Relay{{Publisher: kafka.NewPublisher(t.admin).To(t.name), Config: outbox.RelayConfig{Schema: db.schema}}},

@@ -45,6 +45,7 @@ func costPaths() []costPath {
 		{"source", fromSource},
 		{"store", storedOnly},
 		{"stored", worked(inbox.Config{})},
+		{"store_and_work", storedAndWorked},
 		{"stored_batch_100", worked(batches)},
 		{"outbox_write", written},
 		{"relay", relayed},
@@ -181,6 +182,26 @@ func worked(cfg inbox.Config) openPath {
 			return end.after(t, len(msgs), working.Work)
 		}
 	}
+}
+
+// storedAndWorked is the whole path of a webhook: one process stores a message, and handles it before the next.
+func storedAndWorked(t *testing.T, _, watched *database) prepareRound {
+	handled := make(chan struct{}, 1)
+	in := oneWorker(t, watched, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		handled <- struct{}{}
+		return work(ctx, tx, msg)
+	}, inbox.Config{})
+	ended := make(chan error, 1)
+	go func() { ended <- in.Work(t.Context()) }()
+	t.Cleanup(func() { require.NoError(t, <-ended) })
+	store := expect(handler.Stored, in.Store)
+	return inTurn(t, func(ctx context.Context, msg *handler.Message) error {
+		err := store(ctx, msg)
+		if err == nil {
+			<-handled
+		}
+		return err
+	}, nil)
 }
 
 func relayed(t *testing.T, plain, watched *database) prepareRound {

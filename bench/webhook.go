@@ -81,7 +81,7 @@ func webhookServers(ctx context.Context) (bare, ours *endpoint, done func(), err
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	semel, err := db.semelReceiver(bookCharge)
+	semel, err := db.semelReceiver(bookCharge, storeFirst)
 	if err != nil {
 		db.drop()
 		return nil, nil, nil, err

@@ -21,12 +21,27 @@ import (
 
 // webhookEffect compares how fast signed callbacks take effect: both sides verify, store, answer and handle them.
 func (b *bench) webhookEffect(ctx context.Context) (result, error) {
+	return b.compareReceivers(ctx, storeFirst)
+}
+
+// webhookAccept is webhookEffect with an endpoint that handles each callback before it answers.
+func (b *bench) webhookAccept(ctx context.Context) (result, error) {
+	return b.compareReceivers(ctx, func(in *inbox.Inbox) webhook.AcceptFunc { return in.Process })
+}
+
+// acceptOf returns the webhook.Config.Accept for an inbox.
+type acceptOf func(*inbox.Inbox) webhook.AcceptFunc
+
+// storeFirst selects the default, which stores a callback and answers.
+func storeFirst(*inbox.Inbox) webhook.AcceptFunc { return nil }
+
+func (b *bench) compareReceivers(ctx context.Context, accept acceptOf) (result, error) {
 	db, err := newDatabase(ctx, workers+callers)
 	if err != nil {
 		return result{}, err
 	}
 	defer db.drop()
-	ours, err := db.semelReceiver(bookCharge)
+	ours, err := db.semelReceiver(bookCharge, accept)
 	if err != nil {
 		return result{}, err
 	}
@@ -61,13 +76,13 @@ type receiver struct {
 	pending string
 }
 
-func (db *database) semelReceiver(h handler.Func) (*receiver, error) {
+func (db *database) semelReceiver(h handler.Func, accept acceptOf) (*receiver, error) {
 	preset := webhook.Stripe(webhookSecret)
-	in, err := inbox.New(db.pool, "bench", h, inbox.Config{Schema: db.schema, Workers: workers, Logger: silent(), Fingerprint: preset.Fingerprint})
+	in, err := inbox.New(db.pool, "bench", h, inbox.Config{Schema: db.schema, Workers: workers, Logger: silent()})
 	if err != nil {
 		return nil, err
 	}
-	hook, err := webhook.NewHandler(in, preset, webhook.Config{Logger: silent()})
+	hook, err := webhook.NewHandler(in, preset, webhook.Config{Logger: silent(), Accept: accept(in)})
 	if err != nil {
 		return nil, err
 	}

@@ -19,7 +19,7 @@ func TestReceiver(t *testing.T) {
 	db, err := newDatabase(t.Context(), workers)
 	require.NoError(t, err)
 	t.Cleanup(db.drop)
-	ours, err := db.semelReceiver(bookCharge)
+	ours, err := db.semelReceiver(bookCharge, storeFirst)
 	require.NoError(t, err)
 	const n = 20
 	msgs := roundOfMessages(0)[:n] // for the accounts 1 to n
