@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/transports/memory"
 )
 
@@ -45,11 +46,8 @@ type world struct {
 	seen      *observations
 	consumers []*consumer
 
-	// shortcuts has a function for each process so far, which counts the duplicates that needed no claim.
-	shortcuts []func() int64
-
-	// handoffs does the same for the stored messages that needed no poll.
-	handoffs []func() int64
+	// hooks has those of each process so far. They count how often it has taken a faster path.
+	hooks []*testhook.Inbox
 
 	// outages counts the faults that have not ended.
 	outages sync.WaitGroup
@@ -98,11 +96,10 @@ func playHistory(ctx context.Context, r request) (a answer) {
 	} else if err != nil {
 		a.Verdict = verdict{Broken: rigFailed, Detail: err.Error()}
 	}
-	for _, count := range w.shortcuts {
-		a.Shortcuts += count()
-	}
-	for _, count := range w.handoffs {
-		a.Handoffs += count()
+	for _, hooks := range w.hooks {
+		a.Shortcuts += hooks.Shortcuts()
+		a.Handoffs += hooks.Handoffs()
+		a.Cleared += hooks.Cleared()
 	}
 	return a
 }
