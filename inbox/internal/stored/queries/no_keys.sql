@@ -1,4 +1,5 @@
 -- Whether the consumer has no stored message with a key. The other columns are those of server.sql.
+-- It passes over the deleted rows that await a vacuum. So it is no part of a claim, which a timeout would fail.
 -- Locks: nothing. Index: inbox_messages_consumer_id_key_hash_seq_idx.
 SELECT
     (
