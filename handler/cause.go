@@ -96,13 +96,18 @@ func (c *Cause) AfterCommit(f func()) {
 //
 // Semel calls it after the commit, and a handler's unit test may do so. A handler must not call it.
 //
-// A function that a callback registers runs when that callback has returned. If callbacks are nested more
-// than 100 deep, as when one always registers itself again, Committed drops the rest of that chain, runs
-// the other callbacks, and panics. A consumer logs that panic, and the message stays settled.
+// A function that a callback registers runs after all those from before the commit. If callbacks are nested
+// more than 100 deep, as when one always registers itself again, Committed drops the rest of that chain, runs
+// the other callbacks, and panics. A consumer logs that panic, and the message stays settled. In a
+// transaction without a message, the panic reaches the caller of Run, or the HTTP server.
 func (c *Cause) Committed() {
-	tooDeep := false
 	for _, f := range c.takeCallbacks() {
-		if !c.runCallback(f, 1) {
+		f()
+	}
+
+	tooDeep := false
+	for _, nested := range c.takeCallbacks() {
+		if !c.runCallback(nested, 2) {
 			tooDeep = true
 		}
 	}

@@ -49,6 +49,22 @@ func TestCause_CallbackOfACallback(t *testing.T) {
 	require.Equal(t, 1, calls)
 }
 
+// A nested callback must not overtake those of the handler, which may release a lock that it needs.
+func TestCause_NestedCallbacksRunLast(t *testing.T) {
+	t.Parallel()
+	cause := &handler.Cause{}
+	var order []string
+	cause.AfterCommit(func() {
+		order = append(order, "first")
+		cause.AfterCommit(func() { order = append(order, "nested") })
+	})
+	cause.AfterCommit(func() { order = append(order, "second") })
+
+	cause.Committed()
+
+	require.Equal(t, []string{"first", "second", "nested"}, order)
+}
+
 // A callback that always registered itself again kept Committed from returning.
 func TestCause_EndlessCallbacks(t *testing.T) {
 	t.Parallel()
@@ -69,7 +85,7 @@ func TestCause_EndlessCallbacks(t *testing.T) {
 
 			require.PanicsWithValue(t, "handler: AfterCommit callbacks are nested more than 100 deep: a callback must not keep registering itself", cause.Committed)
 
-			require.Equal(t, 100, calls)
+			require.Equal(t, 1+99*copies, calls)
 			require.Equal(t, 1, otherCalls)
 		})
 	}
