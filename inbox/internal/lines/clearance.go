@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/maphash"
 	"sync"
+	"time"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
@@ -48,6 +49,10 @@ const (
 	// is at most one read for so many deliveries, and none without a backlog.
 	minBacklog = 32
 
+	// readDelayFactor limits the load of the reads: the delay after one is this many times its duration. A read
+	// is slow while an old snapshot keeps the index entries of deleted rows.
+	readDelayFactor = 50
+
 	// keyGroups bounds the memory for doubts. The keys of one group share their doubts, which only costs checks.
 	keyGroups = 1024
 )
@@ -59,13 +64,14 @@ type clearance struct {
 	seed      maphash.Seed
 
 	mu      sync.Mutex // guards the fields below
-	backlog uint64     // backlog is minBacklog, except in tests.
+	isEager bool       // isEager lets each delivery send a read. It is for tests.
 	arrived uint64     // arrived is the number of the latest delivery. The first has 1.
 	cleared int64      // cleared counts the attempts without a check.
 
 	// latest is the latest read that has begun, and empty the latest that has found no row.
 	latest, empty inboxRead
 	isReading     bool
+	nextRead      time.Time // nextRead is the earliest time for a further read.
 
 	// doubts has, for each group of keys, the number of the latest read at the time of its last doubt.
 	doubts [keyGroups]uint64
@@ -79,7 +85,7 @@ type inboxRead struct {
 }
 
 func newClearance(hasNoKeys func(context.Context) (bool, durable.Server, error)) *clearance {
-	return &clearance{hasNoKeys: hasNoKeys, seed: maphash.MakeSeed(), backlog: minBacklog}
+	return &clearance{hasNoKeys: hasNoKeys, seed: maphash.MakeSeed()}
 }
 
 // Arrive returns the number of a new delivery.
@@ -94,9 +100,10 @@ func (c *clearance) Arrive() uint64 {
 // The delivery must lead its lane.
 func (c *clearance) Clear(ctx context.Context, delivery uint64, key []byte) durable.Server {
 	if read, isDue := c.beginRead(delivery); isDue {
+		began := time.Now()
 		isEmpty, server, err := c.hasNoKeys(ctx)
 		read.server = server
-		c.endRead(read, isEmpty && err == nil) // the claim reports a failure of the database, if it lasts
+		c.endRead(read, isEmpty && err == nil, time.Since(began)) // the claim reports a failure of the database, if it lasts
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,17 +119,20 @@ func (c *clearance) Clear(ctx context.Context, delivery uint64, key []byte) dura
 func (c *clearance) beginRead(delivery uint64) (_ inboxRead, isDue bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.isReading || delivery <= c.latest.arrived || c.arrived-delivery < c.backlog {
+	if c.isReading || delivery <= c.latest.arrived {
+		return inboxRead{}, false
+	}
+	if !c.isEager && (c.arrived-delivery < minBacklog || time.Now().Before(c.nextRead)) {
 		return inboxRead{}, false
 	}
 	c.latest, c.isReading = inboxRead{number: c.latest.number + 1, arrived: c.arrived}, true
 	return c.latest, true
 }
 
-func (c *clearance) endRead(read inboxRead, isEmpty bool) {
+func (c *clearance) endRead(read inboxRead, isEmpty bool, took time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.isReading = false
+	c.isReading, c.nextRead = false, time.Now().Add(readDelayFactor*took)
 	if isEmpty {
 		c.empty = read
 	}
@@ -145,7 +155,7 @@ func (c *clearance) group(key []byte) uint64 { return maphash.Bytes(c.seed, key)
 func (c *clearance) ReadWithoutBacklog() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.backlog = 0
+	c.isEager = true
 }
 
 // Cleared returns the number of attempts that were cleared.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -108,7 +109,8 @@ func TestClearance_Doubts(t *testing.T) {
 			f.Attempted([]byte("k"), tt.res)
 			require.Equal(t, !tt.isDoubt, f.clears(t, 2))
 
-			f.arrive(minBacklog + 1)
+			f.ReadWithoutBacklog()
+			f.arrive(1)
 			require.True(t, f.clears(t, minBacklog+2), "a later read ends the doubt")
 		})
 	}
@@ -127,4 +129,21 @@ func TestClearance_ReadWithoutAProof(t *testing.T) {
 		}
 		require.Equal(t, 1, f.reads)
 	}
+}
+
+// An old snapshot has made the read slow. A consumer with one worker spent most of its time on further reads.
+func TestClearance_SlowRead(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeInbox(minBacklog + 1)
+		f.during = func() { time.Sleep(time.Second) }
+		require.True(t, f.clears(t, 1))
+		f.arrive(minBacklog + 1)
+
+		time.Sleep((readDelayFactor - 1) * time.Second)
+		require.False(t, f.clears(t, minBacklog+2))
+		time.Sleep(time.Second)
+		require.True(t, f.clears(t, minBacklog+2))
+	})
 }
