@@ -3,6 +3,8 @@ package inbox_test
 import (
 	"bytes"
 	"context"
+	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -12,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
@@ -288,6 +291,52 @@ func TestHandoff_AnswerLost(t *testing.T) {
 	<-cut
 	testkit.AwaitCount(t, "handlers", 2, func() int { return len(handled) })
 	require.Equal(t, []string{"first", "second"}, []string{<-handled, <-handled})
+}
+
+// Each key has a sender that waits for its answer, and often gives up on a slow one. It then repeats the message
+// at a process that only stores, while its first call may still be running.
+func TestHandoff_ImpatientSenders(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	const keys, each = 6, 60
+	b := setup(t)
+	b.Exec(t, `CREATE TABLE handled (n serial, key text, version bigint)`)
+	in := b.handingOver(t, b.Pool, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		_, err := tx.Exec(ctx, `INSERT INTO handled (key, version) VALUES ($1, $2)`, string(msg.Key), msg.Version)
+		return err
+	}, inbox.Config{Workers: 3, WorkAhead: 12})
+	elsewhere := b.Inbox(t, effect, inbox.Config{})
+
+	var senders errgroup.Group
+	for key := range keys {
+		senders.Go(func() error {
+			for version := range int64(each) {
+				msg := keyed(fmt.Sprint(key, "-", version), strconv.Itoa(key))
+				msg.Version = version
+				answered := make(chan struct{})
+				senders.Go(func() error {
+					defer close(answered)
+					_, err := in.Store(t.Context(), msg)
+					return err
+				})
+				select {
+				case <-answered:
+				case <-time.After(rand.N(3 * time.Millisecond)):
+					if _, err := elsewhere.Store(t.Context(), msg); err != nil {
+						return err
+					}
+				}
+				time.Sleep(rand.N(20 * time.Millisecond))
+			}
+			return nil
+		})
+	}
+	require.NoError(t, senders.Wait())
+
+	testkit.AwaitCount(t, "effects", keys*each, func() int { return b.Count(t, `SELECT count(*) FROM handled`) })
+	require.Zero(t, b.Count(t, `SELECT count(*) FROM (
+		SELECT version, row_number() OVER (PARTITION BY key ORDER BY n) - 1 AS place FROM handled) AS h WHERE version <> place`))
 }
 
 // These settings need the rows of a poll together, or in the order stored.

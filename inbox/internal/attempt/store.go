@@ -186,7 +186,7 @@ func (it *Item) offerFor(row *stored.NewRow) *stored.Offer {
 	if it.Taker == nil || row.Attempts > 0 || row.For > 0 {
 		return nil
 	}
-	return it.Taker.Offer(row.Claim.MessageID, len(row.Payload.Bytes))
+	return it.Taker.Offer(row)
 }
 
 func storedAndReady() result.Result {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgtype"
+
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/stored"
 )
@@ -15,15 +17,21 @@ import (
 // poller offers a lease, the INSERT gives it to the row, and the caller hands the row over. From then on it is
 // a row like any other, so after a crash another poller takes it when that lease has ended.
 //
-// Three rules keep the order of a key's rows:
+// Four rules keep the order of a key's rows:
 //
 //   - The INSERT leaves the lease unused if the key has another row.
+//   - While an offer is open, its row may have committed already. So the rows of that key that a poll takes
+//     wait for the end of the offer.
 //   - The poller delivers the rows that were handed over before those of a poll that has ended since.
 //   - An INSERT without an answer may have leased a row that the poller does not know. That row is doubted:
-//     see [Poller.releaseDoubted].
+//     see [Poller.inOrder].
 //
 // The poller offers no lease while other rows may be waiting for room, because new rows would starve them.
 // Nor does it while the indexes keep many deleted rows, because the INSERT would read all those of its key.
+
+// insertTime is far longer than an INSERT takes on a healthy database. A shutdown waits that long for the
+// open offers, and again for the commit of a doubted row. No later poller could release their leases.
+const insertTime = 500 * time.Millisecond
 
 var errBehindDoubted = errors.New("an earlier message must be taken first")
 
@@ -35,10 +43,13 @@ type handoff struct {
 	// inUse reports that a caller has asked for an offer since the last poll began.
 	inUse bool
 
-	// offers counts the offers that have not ended. Each reserves room for one row.
+	// offers counts the offers that are open: they have not ended. Each reserves room for one row.
 	offers int
 
-	// rows are held, and not yet delivered. arrived has capacity 1, and signals a new one.
+	// behindOffer has an entry for the key of each open offer, with the held rows that wait for its end.
+	behindOffer map[pgtype.Int8][]*stored.Row
+
+	// rows are held, and due for their delivery. arrived has capacity 1, and signals a new one.
 	rows    []*stored.Row
 	arrived chan struct{}
 
@@ -47,69 +58,149 @@ type handoff struct {
 
 	// doubted has the rows that may have a lease, each with the time at which that lease should have ended.
 	doubted map[dedup.ID]time.Time
+
+	// behindDoubt has the held rows whose offer has ended in doubt. They join the rows of the next poll.
+	behindDoubt []*stored.Row
+
+	// patience is [insertTime], except in tests. It does not change while the poller runs.
+	patience time.Duration
 }
 
 func newHandoff() handoff {
-	return handoff{arrived: make(chan struct{}, 1), doubted: make(map[dedup.ID]time.Time)}
+	return handoff{
+		behindOffer: make(map[pgtype.Int8][]*stored.Row), arrived: make(chan struct{}, 1),
+		doubted: make(map[dedup.ID]time.Time), patience: insertTime,
+	}
+}
+
+// add makes held rows due for their delivery.
+func (h *handoff) add(rows ...*stored.Row) {
+	for _, row := range rows {
+		h.rows, h.bytes = append(h.rows, row), h.bytes+sizeOf(row)
+		signal(h.arrived)
+	}
+}
+
+func sizeOf(row *stored.Row) int { return len(row.Content.Payload().Bytes) }
+
+// offered describes the row of an offer.
+type offered struct {
+	id   dedup.ID
+	key  pgtype.Int8
+	size int
 }
 
 // Offer implements [stored.Taker].
-func (q *Queue) Offer(id dedup.ID, size int) *stored.Offer {
+func (q *Queue) Offer(row *stored.NewRow) *stored.Offer {
 	p := q.running.Load()
-	if p == nil || !p.reserveOffer(size) {
+	if p == nil {
+		return nil
+	}
+	o := offered{id: row.Claim.MessageID, key: stored.KeyHash(row.Message.Key), size: len(row.Payload.Bytes)}
+	if !p.openOffer(o) {
 		return nil
 	}
 	return &stored.Offer{Owner: p.owner, Terms: q.Terms, End: func(ctx context.Context, leased *stored.Row, inDoubt bool) {
-		if stopped := p.endOffer(id, size, leased, inDoubt); stopped && leased != nil {
+		if stopped := p.endOffer(o, leased, inDoubt); stopped && leased != nil {
 			q.LeaseOf(leased).Release(ctx)
 			q.Wake() // this process may have a new poller
 		}
 	}}
 }
 
-// reserveOffer reserves room for one row, if the poller may offer a lease. Offers get at most half of the
+// openOffer reserves room for one row, if the poller may offer a lease. Offers get at most half of the
 // room, so that statements that wait for a lock cannot stop the polls.
-func (p *Poller) reserveOffer(size int) bool {
+func (p *Poller) openOffer(o offered) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	q, h := p.queue, &p.handoff
 	h.inUse = true
-	if !h.allowed || len(h.doubted) > 0 {
+	_, keyHasOffer := h.behindOffer[o.key]
+	if !h.allowed || keyHasOffer || len(h.doubted) > 0 {
 		return false
 	}
 	hasRoom := p.freeRoom() > 0 && h.offers < q.WorkAhead/2
-	hasMemory := h.bytes+size <= q.MaxInFlightBytes && p.sink.HasRoom(h.bytes+size)
+	hasMemory := h.bytes+o.size <= q.MaxInFlightBytes && p.sink.HasRoom(h.bytes+o.size)
 	if !hasRoom || !hasMemory {
 		return false
 	}
 	h.offers++
-	h.bytes += size
+	h.bytes += o.size
+	if o.key.Valid {
+		h.behindOffer[o.key] = nil
+	}
 	return true
 }
 
 // endOffer frees the room of an offer, or fills it with the leased row. It reports whether the poller has
 // stopped, and so has not accepted that row.
-func (p *Poller) endOffer(id dedup.ID, size int, leased *stored.Row, inDoubt bool) (stopped bool) {
+func (p *Poller) endOffer(o offered, leased *stored.Row, inDoubt bool) (stopped bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	h := &p.handoff
+	behind := h.behindOffer[o.key]
+	delete(h.behindOffer, o.key)
 	h.offers--
-	switch held := p.held[id]; {
+	h.bytes -= o.size
+	signal(p.changed)
+
+	switch held := p.held[o.id]; {
 	case h.stopped:
+		return true
 	case leased != nil && held != nil && held.Seq == leased.Seq:
 		// The INSERT took so long that its lease has expired, and a poll has taken the row.
 	case leased != nil:
-		p.held[id], h.rows = leased, append(h.rows, leased)
+		p.held[o.id] = leased
+		h.add(leased)
 		p.queue.Handoffs.Add(1)
-		signal(h.arrived)
-		return false
 	case inDoubt && held == nil: // otherwise the message is a copy
-		h.doubted[id] = time.Now().Add(p.queue.Terms.First)
+		h.doubted[o.id] = time.Now().Add(p.queue.Terms.First)
+		h.behindDoubt = append(h.behindDoubt, behind...)
 		p.queue.Wake()
+		return false
 	}
-	h.bytes -= size
-	signal(p.changed)
-	return h.stopped
+	h.add(behind...)
+	return false
+}
+
+// inOrder takes the held rows of a poll, and returns those that may follow the rows that are handed over.
+// If it finds a doubted row, it lets go of them all, so that the next poll takes them in their order.
+func (p *Poller) inOrder(ctx context.Context, taken []*stored.Row) (rows []*stored.Row, pollAgain bool) {
+	rows = p.keepBehindOffers(taken)
+	if !p.releaseDoubted(ctx) {
+		return rows, false
+	}
+	for _, row := range rows {
+		p.end(row, errBehindDoubted)
+	}
+	return nil, true
+}
+
+// keepBehindOffers keeps the rows whose key has an open offer. It returns the others, after those of behindDoubt.
+func (p *Poller) keepBehindOffers(taken []*stored.Row) (rows []*stored.Row) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	h := &p.handoff
+	rows = slices.DeleteFunc(taken, func(row *stored.Row) bool {
+		behind, hasOffer := h.behindOffer[row.Key]
+		if hasOffer {
+			h.behindOffer[row.Key] = append(behind, row)
+		}
+		return hasOffer
+	})
+	rows, h.behindDoubt = slices.Insert(rows, 0, h.behindDoubt...), nil
+	return rows
+}
+
+// handedOver removes and returns the rows that are due for their delivery.
+func (p *Poller) handedOver() (rows []*stored.Row) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	rows, p.handoff.rows = p.handoff.rows, nil
+	for _, row := range rows {
+		p.handoff.bytes -= sizeOf(row)
+	}
+	return rows
 }
 
 func (p *Poller) allowHandoff(allowed bool) {
@@ -118,26 +209,42 @@ func (p *Poller) allowHandoff(allowed bool) {
 	p.handoff.allowed = allowed
 }
 
-// stopHandoff refuses further rows, and returns those that are not yet delivered. ctx has ended. It does not
-// wait for the open offers, because their callers release a late row themselves.
+// stopHandoff ends the offers, and returns the rows that are not yet delivered. ctx has ended.
+// The caller of an offer that outlasts [insertTime] must release its row itself.
 func (p *Poller) stopHandoff(ctx context.Context) {
+	p.allowHandoff(false)
+	p.awaitOffers()
 	p.mu.Lock()
-	p.handoff.allowed, p.handoff.stopped = false, true
+	h := &p.handoff
+	h.stopped = true
+	for _, behind := range h.behindOffer {
+		h.add(behind...)
+	}
+	h.add(h.behindDoubt...)
+	hasDoubts := len(h.doubted) > 0
 	p.mu.Unlock()
+
 	for _, row := range p.handedOver() {
 		p.end(row, context.Cause(ctx))
 	}
+	if hasDoubts {
+		time.Sleep(h.patience)
+	}
 }
 
-// handedOver removes and returns the rows that wait for their delivery.
-func (p *Poller) handedOver() (rows []*stored.Row) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	rows, p.handoff.rows = p.handoff.rows, nil
-	for _, row := range rows {
-		p.handoff.bytes -= len(row.Content.Payload().Bytes)
+func (p *Poller) awaitOffers() {
+	hasOffers := func() bool {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return p.handoff.offers > 0
 	}
-	return rows
+	for timeout := time.After(p.handoff.patience); hasOffers(); {
+		select {
+		case <-p.changed:
+		case <-timeout:
+			return
+		}
+	}
 }
 
 // releaseDoubted ends the leases of the doubted rows, and reports whether it has found one.

@@ -3,6 +3,7 @@ package poller
 import (
 	"context"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
+	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 // stepped is a poller that allows handoffs, and polls only when the test says so. It is its own sink.
@@ -49,19 +51,24 @@ func (s *stepped) Enqueue(_ context.Context, d *handler.Delivery, _ *stored.Row,
 	return nil
 }
 
-func (s *stepped) offer(id string) *stored.Offer { return s.queue.Offer(idOf(id), len(id)) }
+func (s *stepped) offer(id, key string) *stored.Offer { return s.queue.Offer(newRow(id, key)) }
 
 func idOf(id string) (hash dedup.ID) {
 	copy(hash[:], id)
 	return hash
 }
 
-// insert stores a message whose payload is its id, and returns its row if that has got the offered lease.
-func (s *stepped) insert(t *testing.T, id, key string, offer *stored.Offer) *stored.Row {
-	t.Helper()
-	row := &stored.NewRow{
+// newRow returns a message whose payload is its id.
+func newRow(id, key string) *stored.NewRow {
+	return &stored.NewRow{
 		Claim: dedup.Entry{MessageID: idOf(id)}, Message: &handler.Message{ID: id, Key: []byte(key)}, Payload: msgrow.Payload{Bytes: []byte(id)},
 	}
+}
+
+// insert stores a message, and returns its row if that has got the offered lease.
+func (s *stepped) insert(t *testing.T, id, key string, offer *stored.Offer) *stored.Row {
+	t.Helper()
+	row := newRow(id, key)
 	claimed, leased, err := s.queue.Rows.ClaimAndPut(t.Context(), s.db.Pool, row, offer, dedup.NewLimits(time.Minute, time.Minute), new(durable.Server))
 	require.NoError(t, err)
 	require.True(t, claimed)
@@ -70,7 +77,7 @@ func (s *stepped) insert(t *testing.T, id, key string, offer *stored.Offer) *sto
 
 func (s *stepped) handOver(t *testing.T, id, key string) {
 	t.Helper()
-	offer := s.offer(id)
+	offer := s.offer(id, key)
 	require.NotNil(t, offer, id)
 	offer.End(t.Context(), s.insert(t, id, key, offer), false)
 }
@@ -96,25 +103,70 @@ func TestHandoff_PrecedesAPoll(t *testing.T) {
 	require.Zero(t, s.handoff.bytes)
 }
 
+// An INSERT's answer is slow. Meanwhile its sender gets "duplicate" from another process, and sends the next
+// message of the key, which a poll takes. Other keys must not wait.
+func TestHandoff_SlowAnswer(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name                string
+		commits, isAnswered bool
+		want                []string
+	}{
+		{name: "Committed", commits: true, isAnswered: true, want: []string{"other", "first", "second", "third"}},
+		{name: "CommittedInDoubt", commits: true, want: []string{"other", "first", "second", "third"}},
+		{name: "RolledBack", isAnswered: true, want: []string{"other", "second", "third"}},
+		{name: "RolledBackInDoubt", want: []string{"other", "second", "third"}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			s := newStepped(t, 16)
+			offer := s.offer("first", "a")
+			var leased *stored.Row
+			if tt.commits {
+				leased = s.insert(t, "first", "a", offer)
+			}
+			require.Nil(t, s.offer("second", "a"), "a key has one offer at a time")
+			s.insert(t, "second", "a", nil)
+			s.insert(t, "other", "b", nil)
+			s.step(t)
+			s.insert(t, "third", "a", nil)
+
+			if tt.isAnswered {
+				offer.End(t.Context(), leased, false)
+			} else {
+				offer.End(t.Context(), nil, true)
+			}
+			s.step(t)
+			s.step(t)
+
+			require.Equal(t, tt.want, s.enqueued)
+			require.Zero(t, s.handoff.bytes)
+		})
+	}
+}
+
 // A caller gives up on its INSERT, which commits only after the next poll. Its row has a lease that no process
 // renews, and the next message of its key must not pass it.
 func TestHandoff_LateCommit(t *testing.T) {
 	t.Parallel()
 
 	s := newStepped(t, 16)
-	offer := s.offer("first")
+	offer := s.offer("first", "a")
 	offer.End(t.Context(), nil, true)
 	s.step(t)
 	require.NotNil(t, s.insert(t, "first", "a", offer))
 	s.insert(t, "second", "a", nil)
 
 	require.Zero(t, s.step(t), "the next poll follows at once")
-	require.Nil(t, s.offer("during the doubt"))
+	require.Nil(t, s.offer("during the doubt", "a"))
 	s.step(t)
 
 	require.Equal(t, []string{"first", "second"}, s.enqueued)
 	require.False(t, s.held[idOf("first")].Abandoned, "it counts as no crash")
-	require.NotNil(t, s.offer("after the doubt"))
+	require.NotNil(t, s.offer("after the doubt", "a"))
 }
 
 // The INSERT without an answer never commits. The doubt ends with the lease that it could have given.
@@ -123,12 +175,12 @@ func TestHandoff_DoubtEnds(t *testing.T) {
 
 	s := newStepped(t, 16)
 	s.queue.Terms.First = time.Nanosecond
-	s.offer("rolled back").End(t.Context(), nil, true)
-	require.Nil(t, s.offer("next"))
+	s.offer("rolled back", "a").End(t.Context(), nil, true)
+	require.Nil(t, s.offer("next", "a"))
 
 	s.step(t)
 
-	require.NotNil(t, s.offer("next"))
+	require.NotNil(t, s.offer("next", "a"))
 }
 
 // The store of a copy gets no answer while the poller holds the original. That row must keep its lease.
@@ -137,7 +189,7 @@ func TestHandoff_CopyInDoubt(t *testing.T) {
 
 	s := newStepped(t, 16)
 	s.handOver(t, "original", "a")
-	s.offer("original").End(t.Context(), nil, true)
+	s.offer("original", "a").End(t.Context(), nil, true)
 
 	s.step(t)
 	s.step(t)
@@ -150,7 +202,7 @@ func TestHandoff_LeaseExpiredMeanwhile(t *testing.T) {
 	t.Parallel()
 
 	s := newStepped(t, 16)
-	offer := s.offer("slow")
+	offer := s.offer("slow", "a")
 	offer.Terms.First = -time.Hour
 	leased := s.insert(t, "slow", "a", offer)
 	s.step(t)
@@ -161,25 +213,60 @@ func TestHandoff_LeaseExpiredMeanwhile(t *testing.T) {
 	require.Equal(t, []string{"slow"}, s.enqueued)
 }
 
-// Rows are handed over just before and just after the poller's end. Another process can take both at once.
+// At the poller's end, rows are in each stage of a handoff. Another process can take them all at once.
 func TestHandoff_Shutdown(t *testing.T) {
 	t.Parallel()
 
 	s := newStepped(t, 16)
+	late, doubted := s.offer("late", "b"), s.offer("doubted", "c")
+	s.insert(t, "behind late", "b", nil)
+	s.insert(t, "behind doubted", "c", nil)
+	s.step(t)
 	s.handOver(t, "before", "a")
-	offer := s.offer("after")
+	doubted.End(t.Context(), nil, true)
 	ended, end := context.WithCancel(t.Context())
 	end()
 
-	s.Run(ended, s) // does not wait for the open offer
-	offer.End(ended, s.insert(t, "after", "b", offer), false)
+	s.Run(ended, s) // gives up on the open offer
+	late.End(ended, s.insert(t, "late", "", late), false)
 
 	require.Empty(t, s.enqueued)
-	require.Nil(t, s.offer("later"))
+	require.Nil(t, s.offer("later", ""))
+	s.requireReady(t, 4)
+}
+
+// Work and Store share a context, whose end cancels an INSERT that still commits. Its row kept its lease, so
+// after a restart the next message of its key ran first.
+func TestHandoff_DoubtAtShutdown(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	s := newStepped(t, 16)
+	s.handoff.patience = 5 * time.Second // enough for a busy machine
+	offer := s.offer("first", "a")
+	ended, end := context.WithCancel(t.Context())
+	end()
+	var running sync.WaitGroup
+	running.Go(func() { s.Run(ended, s) })
+
+	time.Sleep(50 * time.Millisecond)
+	offer.End(ended, nil, true)
+	time.Sleep(50 * time.Millisecond)
+	s.insert(t, "first", "a", offer)
+	running.Wait()
+
+	s.requireReady(t, 1)
+}
+
+// requireReady requires that another poller can take n rows at once, and suspects none of a crash.
+func (s *stepped) requireReady(t *testing.T, n int) {
+	t.Helper()
 	rows, _, err := s.queue.Rows.Take(t.Context(), s.db.Pool, stored.NewOwner(), defaultTerms(), 10, 1<<20)
 	require.NoError(t, err)
-	require.Len(t, rows, 2)
-	require.False(t, rows[0].Abandoned || rows[1].Abandoned)
+	require.Len(t, rows, n)
+	for _, row := range rows {
+		require.False(t, row.Abandoned)
+	}
 }
 
 func TestHandoff_Limits(t *testing.T) {
@@ -187,8 +274,10 @@ func TestHandoff_Limits(t *testing.T) {
 
 	// countOffers asks for more offers than any limit allows, and leaves them open.
 	countOffers := func(s *stepped, size int) (n int) {
+		row := newRow("keyless", "")
+		row.Payload.Bytes = make([]byte, size)
 		for range 100 {
-			if s.queue.Offer(dedup.ID{}, size) != nil {
+			if s.queue.Offer(row) != nil {
 				n++
 			}
 		}

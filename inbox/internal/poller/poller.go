@@ -232,12 +232,9 @@ func (p *Poller) poll(ctx context.Context, n int) (next time.Duration, ok bool) 
 	next = min(next, max(p.turns.NextIn(next), minPollGap)) // the turn of a line may be due sooner
 
 	// The poller holds all rows before it delivers any, so that their leases are renewed while deliver waits.
-	rows = p.hold(rows)
-	if p.releaseDoubted(ctx) { // that row may precede one of these, so the next poll takes them all in their order
-		for _, row := range rows {
-			p.end(row, errBehindDoubted)
-		}
-		rows, next = nil, 0
+	rows, pollAgain := p.inOrder(ctx, p.hold(rows))
+	if pollAgain {
+		next = 0
 	}
 	p.deliverAll(ctx, p.handedOver())
 	p.idleUntil = time.Time{}
@@ -429,7 +426,9 @@ func (p *Poller) freeRoom() int {
 }
 
 // reserveForPoll returns the number of rows that a poll may take, and keeps their room until [Poller.hold].
-// While rows are handed over, it leaves half of the room to those that are stored during the poll.
+//
+// If the poll reserved all room, no row could be handed over while it runs. Each such row would cause a
+// further poll, and so the polls would never cease. So while handoffs are in use, it reserves only half.
 func (p *Poller) reserveForPoll() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

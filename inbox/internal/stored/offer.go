@@ -4,14 +4,12 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5/pgtype"
-
-	"github.com/semel-go/semel/dedup"
 )
 
 // Taker is a poller that can get a new row from the statement that inserts it, without a poll.
 type Taker interface {
-	// Offer returns a lease for the row of a message with size bytes of payload, or nil. It does not wait.
-	Offer(id dedup.ID, size int) *Offer
+	// Offer returns a lease for a row that is about to be inserted, or nil. It does not wait.
+	Offer(row *NewRow) *Offer
 }
 
 // Offer is a lease that [Table.ClaimAndPut] may give to its new row.
