@@ -80,6 +80,13 @@ func (h history) suspectsStoredReply() bool {
 	return h.Ledger && h.Status == http.StatusInternalServerError
 }
 
+// inheritsStoredReply reports whether a replica that starts during the episode can take a held message's 500
+// for a stored reply. It does so if no other message of that line can run, and the message then uses attempts.
+// That is likely only if each account has one key. See "A line on several replicas" in package httpbreaker.
+func (h history) inheritsStoredReply() bool {
+	return h.suspectsStoredReply() && h.Replicas > h.Partitions && h.Keys == h.Accounts
+}
+
 func (h history) requestsPerMessage() int {
 	if h.SendsMail {
 		return 2

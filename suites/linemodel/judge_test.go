@@ -34,7 +34,7 @@ func compare(t *testing.T, h history) (memory, lines counts) {
 	j := judge{history: h, memory: memory, lines: lines}
 	atMost("overtaken without a failure", lines.OvertakenUnfailed, 0)
 	atMost("overtaken messages", lines.Overtaken, j.maxOvertaken())
-	if !h.hidesCause() {
+	if !h.hidesCause() && !h.inheritsStoredReply() {
 		atMost("messages that lost their place in a line", lines.HeldThenFailed, 0)
 	}
 	atMost("failed attempts", lines.Attempts, j.maxAttempts())
@@ -82,10 +82,11 @@ func (j judge) chanceRepeats() (n int) {
 }
 
 // maxOvertaken is zero, because a held message has not failed. Where messages also fail in memory,
-// chance decides how many of those are overtaken. So maxAttempts limits the failures instead.
+// chance decides how many of those are overtaken. So the limit is the failures that maxAttempts allows.
+// The counted attempts may be fewer, because those of an overtaken message can still be refunded.
 func (j judge) maxOvertaken() int {
 	if j.hidesCause() || j.suspectsStoredReply() {
-		return j.lines.Attempts / quickAttempts
+		return j.maxAttempts() / quickAttempts
 	}
 	return 0
 }
