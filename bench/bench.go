@@ -95,7 +95,7 @@ func benchmarks() []benchmark {
 		{"sqltx.vs_stdlib", goal.AtLeast(0.9).Published(0.75), (*bench).sqlTx},
 		{"store.vs_copy", goal.AtLeast(0.5).Published(0.5), (*bench).storeBulk},
 		{"stored.vs_inline", goal.AtLeast(0.4).Published(0.45), (*bench).storedToEffect},
-		{"stored.held_snapshot", goal.AtLeast(0.8).Published(1.02), (*bench).storedUnderSnapshot},
+		{"stored.held_snapshot", goal.AtLeast(0.8).Published(0.95), (*bench).storedUnderSnapshot},
 		{"poison.others", goal.AtLeast(0.9).Published(0.94), (*bench).poison},
 		{"poison.others_retried", goal.None(), (*bench).poisonRetried},
 		{"inbox.rss_mb", goal.AtMost(100).Published(28), (*bench).inboxMemory},
