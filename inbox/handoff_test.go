@@ -293,6 +293,43 @@ func TestHandoff_AnswerLost(t *testing.T) {
 	require.Equal(t, []string{"first", "second"}, []string{<-handled, <-handled})
 }
 
+// One INSERT gets no answer, while its key gets ten times more messages than the poller may hold. They waited
+// for that INSERT and kept all room, so the process handled no stored message of any key.
+func TestHandoff_InsertHangs(t *testing.T) {
+	t.Parallel()
+
+	const workAhead = 4
+	b := setup(t)
+	b.Exec(t, `
+		CREATE TABLE resumed ();
+		CREATE FUNCTION hang() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			WHILE NOT EXISTS (SELECT FROM resumed) LOOP PERFORM pg_sleep(0.02); END LOOP;
+			RETURN NEW;
+		END $$;
+		CREATE TRIGGER hang BEFORE INSERT ON inbox_messages FOR EACH ROW WHEN (NEW.message_type = 'slow') EXECUTE FUNCTION hang()`)
+	in := b.handingOver(t, b.Pool, effect, inbox.Config{Workers: 2, WorkAhead: workAhead, StatementTimeout: time.Hour})
+	slow := keyed("slow", "busy")
+	slow.Type = "slow"
+	var storing errgroup.Group
+	storing.Go(func() error {
+		_, err := in.Store(t.Context(), slow)
+		return err
+	})
+	testkit.AwaitCount(t, "hanging statements", 1, func() int {
+		return b.Count(t, `SELECT count(*) FROM pg_stat_activity WHERE application_name = $1 AND wait_event = 'PgSleep'`, b.Schema)
+	})
+
+	for i := range 10 * workAhead {
+		isHandedOver(t, in, keyed(strconv.Itoa(i), "busy"))
+	}
+	isHandedOver(t, in, keyed("other", "quiet"))
+
+	testkit.AwaitCount(t, "effects", 10*workAhead+1, func() int { return b.Count(t, `SELECT count(*) FROM effects`) })
+	b.Exec(t, `INSERT INTO resumed DEFAULT VALUES`)
+	require.NoError(t, storing.Wait())
+	testkit.AwaitCount(t, "effects of the slow message", 1, func() int { return b.Effects(t, slow.ID) })
+}
+
 // Each key has a sender that waits for its answer, and often gives up on a slow one. It then repeats the message
 // at a process that only stores, while its first call may still be running.
 func TestHandoff_ImpatientSenders(t *testing.T) {

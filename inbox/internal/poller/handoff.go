@@ -20,11 +20,11 @@ import (
 // Four rules keep the order of a key's rows:
 //
 //   - The INSERT leaves the lease unused if the key has another row.
-//   - While an offer is open, its row may have committed already. So the rows of that key that a poll takes
-//     wait for the end of the offer.
 //   - The poller delivers the rows that were handed over before those of a poll that has ended since.
 //   - An INSERT without an answer may have leased a row that the poller does not know. That row is doubted:
 //     see [Poller.inOrder].
+//   - While an offer is open, its row may have committed already. So a poll that takes a row of that key
+//     revokes the offer: its row is doubted too, and is not handed over. The poller never waits for an INSERT.
 //
 // The poller offers no lease while other rows may be waiting for room, because new rows would starve them.
 // Nor does it while the indexes keep many deleted rows, because the INSERT would read all those of its key.
@@ -46,8 +46,8 @@ type handoff struct {
 	// offers counts the offers that are open: they have not ended. Each reserves room for one row.
 	offers int
 
-	// behindOffer has an entry for the key of each open offer, with the held rows that wait for its end.
-	behindOffer map[pgtype.Int8][]*stored.Row
+	// byKey has the open offers whose rows have a key. A key has one at a time.
+	byKey map[pgtype.Int8]offered
 
 	// rows are held, and due for their delivery. arrived has capacity 1, and signals a new one.
 	rows    []*stored.Row
@@ -59,26 +59,21 @@ type handoff struct {
 	// doubted has the rows that may have a lease, each with the time at which that lease should have ended.
 	doubted map[dedup.ID]time.Time
 
-	// behindDoubt has the held rows whose offer has ended in doubt. They join the rows of the next poll.
-	behindDoubt []*stored.Row
-
 	// patience is [insertTime], except in tests. It does not change while the poller runs.
 	patience time.Duration
 }
 
 func newHandoff() handoff {
 	return handoff{
-		behindOffer: make(map[pgtype.Int8][]*stored.Row), arrived: make(chan struct{}, 1),
+		byKey: make(map[pgtype.Int8]offered), arrived: make(chan struct{}, 1),
 		doubted: make(map[dedup.ID]time.Time), patience: insertTime,
 	}
 }
 
-// add makes held rows due for their delivery.
-func (h *handoff) add(rows ...*stored.Row) {
-	for _, row := range rows {
-		h.rows, h.bytes = append(h.rows, row), h.bytes+sizeOf(row)
-		signal(h.arrived)
-	}
+// add makes a held row due for its delivery.
+func (h *handoff) add(row *stored.Row) {
+	h.rows, h.bytes = append(h.rows, row), h.bytes+sizeOf(row)
+	signal(h.arrived)
 }
 
 func sizeOf(row *stored.Row) int { return len(row.Content.Payload().Bytes) }
@@ -88,6 +83,9 @@ type offered struct {
 	id   dedup.ID
 	key  pgtype.Int8
 	size int
+
+	// revoked reports that a poll has taken a row of the same key while the offer was open.
+	revoked bool
 }
 
 // Offer implements [stored.Taker].
@@ -115,7 +113,7 @@ func (p *Poller) openOffer(o offered) bool {
 	defer p.mu.Unlock()
 	q, h := p.queue, &p.handoff
 	h.inUse = true
-	_, keyHasOffer := h.behindOffer[o.key]
+	_, keyHasOffer := h.byKey[o.key]
 	if !h.allowed || keyHasOffer || len(h.doubted) > 0 {
 		return false
 	}
@@ -127,7 +125,7 @@ func (p *Poller) openOffer(o offered) bool {
 	h.offers++
 	h.bytes += o.size
 	if o.key.Valid {
-		h.behindOffer[o.key] = nil
+		h.byKey[o.key] = o
 	}
 	return true
 }
@@ -138,8 +136,10 @@ func (p *Poller) endOffer(o offered, leased *stored.Row, inDoubt bool) (stopped 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	h := &p.handoff
-	behind := h.behindOffer[o.key]
-	delete(h.behindOffer, o.key)
+	if h.byKey[o.key].revoked && leased != nil {
+		leased, inDoubt = nil, true // the poller may have released that lease already
+	}
+	delete(h.byKey, o.key)
 	h.offers--
 	h.bytes -= o.size
 	signal(p.changed)
@@ -155,41 +155,34 @@ func (p *Poller) endOffer(o offered, leased *stored.Row, inDoubt bool) (stopped 
 		p.queue.Handoffs.Add(1)
 	case inDoubt && held == nil: // otherwise the message is a copy
 		h.doubted[o.id] = time.Now().Add(p.queue.Terms.First)
-		h.behindDoubt = append(h.behindDoubt, behind...)
 		p.queue.Wake()
-		return false
 	}
-	h.add(behind...)
 	return false
 }
 
 // inOrder takes the held rows of a poll, and returns those that may follow the rows that are handed over.
 // If it finds a doubted row, it lets go of them all, so that the next poll takes them in their order.
 func (p *Poller) inOrder(ctx context.Context, taken []*stored.Row) (rows []*stored.Row, pollAgain bool) {
-	rows = p.keepBehindOffers(taken)
+	p.revokeOffers(taken)
 	if !p.releaseDoubted(ctx) {
-		return rows, false
+		return taken, false
 	}
-	for _, row := range rows {
+	for _, row := range taken {
 		p.end(row, errBehindDoubted)
 	}
 	return nil, true
 }
 
-// keepBehindOffers keeps the rows whose key has an open offer. It returns the others, after those of behindDoubt.
-func (p *Poller) keepBehindOffers(taken []*stored.Row) (rows []*stored.Row) {
+// revokeOffers revokes the open offers for the keys of the rows that a poll has taken.
+func (p *Poller) revokeOffers(taken []*stored.Row) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	h := &p.handoff
-	rows = slices.DeleteFunc(taken, func(row *stored.Row) bool {
-		behind, hasOffer := h.behindOffer[row.Key]
-		if hasOffer {
-			h.behindOffer[row.Key] = append(behind, row)
+	for _, row := range taken {
+		if o, isOpen := p.handoff.byKey[row.Key]; isOpen {
+			o.revoked = true
+			p.handoff.byKey[row.Key] = o
 		}
-		return hasOffer
-	})
-	rows, h.behindDoubt = slices.Insert(rows, 0, h.behindDoubt...), nil
-	return rows
+	}
 }
 
 // handedOver removes and returns the rows that are due for their delivery.
@@ -217,10 +210,6 @@ func (p *Poller) stopHandoff(ctx context.Context) {
 	p.mu.Lock()
 	h := &p.handoff
 	h.stopped = true
-	for _, behind := range h.behindOffer {
-		h.add(behind...)
-	}
-	h.add(h.behindDoubt...)
 	hasDoubts := len(h.doubted) > 0
 	p.mu.Unlock()
 
@@ -252,10 +241,7 @@ func (p *Poller) awaitOffers() {
 // It follows every poll until such a lease would have ended, because the INSERT may commit late. It does not
 // precede the poll, because a doubted row and the next row of its key could both commit in between.
 func (p *Poller) releaseDoubted(ctx context.Context) (found bool) {
-	p.mu.Lock()
-	maps.DeleteFunc(p.handoff.doubted, func(_ dedup.ID, end time.Time) bool { return time.Now().After(end) })
-	ids := slices.Collect(maps.Keys(p.handoff.doubted))
-	p.mu.Unlock()
+	ids := p.doubtedIDs()
 	if len(ids) == 0 {
 		return false
 	}
@@ -264,4 +250,19 @@ func (p *Poller) releaseDoubted(ctx context.Context) (found bool) {
 		p.queue.warnOfLease(ctx, err)
 	}
 	return found
+}
+
+// doubtedIDs returns the rows that may have a lease of this poller, although it does not hold them.
+func (p *Poller) doubtedIDs() []dedup.ID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	h := &p.handoff
+	maps.DeleteFunc(h.doubted, func(_ dedup.ID, end time.Time) bool { return time.Now().After(end) })
+	ids := slices.Collect(maps.Keys(h.doubted))
+	for _, o := range h.byKey {
+		if o.revoked && p.held[o.id] == nil {
+			ids = append(ids, o.id)
+		}
+	}
+	return ids
 }

@@ -104,7 +104,7 @@ func TestHandoff_PrecedesAPoll(t *testing.T) {
 }
 
 // An INSERT's answer is slow. Meanwhile its sender gets "duplicate" from another process, and sends the next
-// message of the key, which a poll takes. Other keys must not wait.
+// message of the key, which a poll takes. The order must hold, and no message may wait for that answer.
 func TestHandoff_SlowAnswer(t *testing.T) {
 	t.Parallel()
 
@@ -113,10 +113,10 @@ func TestHandoff_SlowAnswer(t *testing.T) {
 		commits, isAnswered bool
 		want                []string
 	}{
-		{name: "Committed", commits: true, isAnswered: true, want: []string{"other", "first", "second", "third"}},
-		{name: "CommittedInDoubt", commits: true, want: []string{"other", "first", "second", "third"}},
-		{name: "RolledBack", isAnswered: true, want: []string{"other", "second", "third"}},
-		{name: "RolledBackInDoubt", want: []string{"other", "second", "third"}},
+		{name: "Committed", commits: true, isAnswered: true, want: []string{"first", "second", "other", "third"}},
+		{name: "CommittedInDoubt", commits: true, want: []string{"first", "second", "other", "third"}},
+		{name: "RolledBack", isAnswered: true, want: []string{"second", "other", "third"}},
+		{name: "RolledBackInDoubt", want: []string{"second", "other", "third"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -132,6 +132,8 @@ func TestHandoff_SlowAnswer(t *testing.T) {
 			s.insert(t, "second", "a", nil)
 			s.insert(t, "other", "b", nil)
 			s.step(t)
+			s.step(t)
+			require.Equal(t, tt.want[:len(tt.want)-1], s.enqueued, "before the answer")
 			s.insert(t, "third", "a", nil)
 
 			if tt.isAnswered {
@@ -146,6 +148,55 @@ func TestHandoff_SlowAnswer(t *testing.T) {
 			require.Zero(t, s.handoff.bytes)
 		})
 	}
+}
+
+// A poll takes a row of a key whose INSERT has not committed yet. That INSERT then leases its row, which the
+// next message of the key must not pass, whether the answer arrives before that poll or after it.
+func TestHandoff_CommitAfterRevocation(t *testing.T) {
+	t.Parallel()
+
+	for name, isAnswered := range map[string]bool{"Answered": true, "Unanswered": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			s := newStepped(t, 16)
+			offer := s.offer("slow", "a")
+			s.insert(t, "earlier", "a", nil)
+			s.step(t)
+			_, err := s.db.Pool.Exec(t.Context(), `DELETE FROM inbox_messages`) // the handler is done
+			require.NoError(t, err)
+			leased := s.insert(t, "slow", "a", offer)
+			require.NotNil(t, leased)
+			s.insert(t, "later", "a", nil)
+
+			if isAnswered {
+				offer.End(t.Context(), leased, false)
+			}
+			s.step(t)
+			s.step(t)
+
+			require.Equal(t, []string{"earlier", "slow", "later"}, s.enqueued)
+			require.NotNil(t, s.offer("next", "b"), "the doubt has ended")
+		})
+	}
+}
+
+// The answer to a revoked offer arrives when the poller has released its row, but has not taken it again.
+// Another process may have that row by now, so the poller must not deliver it under the old lease.
+func TestHandoff_AnswerAfterRelease(t *testing.T) {
+	t.Parallel()
+
+	s := newStepped(t, 16)
+	offer := s.offer("first", "a")
+	leased := s.insert(t, "first", "a", offer)
+	s.insert(t, "second", "a", nil)
+	s.step(t)
+	s.requireReady(t, 1)
+
+	offer.End(t.Context(), leased, false)
+	s.step(t)
+
+	require.NotContains(t, s.enqueued, "first")
 }
 
 // A caller gives up on its INSERT, which commits only after the next poll. Its row has a lease that no process
@@ -183,18 +234,22 @@ func TestHandoff_DoubtEnds(t *testing.T) {
 	require.NotNil(t, s.offer("next", "a"))
 }
 
-// The store of a copy gets no answer while the poller holds the original. That row must keep its lease.
+// The store of a copy gets no answer while the poller holds the original. That row must keep its lease,
+// while the offer is revoked and after its end.
 func TestHandoff_CopyInDoubt(t *testing.T) {
 	t.Parallel()
 
 	s := newStepped(t, 16)
 	s.handOver(t, "original", "a")
-	s.offer("original", "a").End(t.Context(), nil, true)
+	offer := s.offer("original", "a")
+	s.insert(t, "next", "a", nil)
 
+	s.step(t)
+	offer.End(t.Context(), nil, true)
 	s.step(t)
 	s.step(t)
 
-	require.Equal(t, []string{"original"}, s.enqueued)
+	require.Equal(t, []string{"original", "next"}, s.enqueued)
 }
 
 // An INSERT waits for a standby until its lease is over, and a poll finds the row before the caller hands it over.
@@ -219,9 +274,7 @@ func TestHandoff_Shutdown(t *testing.T) {
 
 	s := newStepped(t, 16)
 	late, doubted := s.offer("late", "b"), s.offer("doubted", "c")
-	s.insert(t, "behind late", "b", nil)
-	s.insert(t, "behind doubted", "c", nil)
-	s.step(t)
+	s.insert(t, "doubted", "c", doubted)
 	s.handOver(t, "before", "a")
 	doubted.End(t.Context(), nil, true)
 	ended, end := context.WithCancel(t.Context())
@@ -232,7 +285,7 @@ func TestHandoff_Shutdown(t *testing.T) {
 
 	require.Empty(t, s.enqueued)
 	require.Nil(t, s.offer("later", ""))
-	s.requireReady(t, 4)
+	s.requireReady(t, 3)
 }
 
 // Work and Store share a context, whose end cancels an INSERT that still commits. Its row kept its lease, so
