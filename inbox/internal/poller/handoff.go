@@ -24,7 +24,7 @@ import (
 //   - An INSERT without an answer may have leased a row that the poller does not know. That row is doubted:
 //     see [Poller.inOrder].
 //   - While an offer is open, its row may have committed already. So a poll that takes a row of that key
-//     revokes the offer: its row is doubted too, and is not handed over. The poller never waits for an INSERT.
+//     revokes the offer: its row is doubted too, and is not handed over. A poll never waits for an INSERT.
 //
 // The poller offers no lease while other rows may be waiting for room, because new rows would starve them.
 // Nor does it while the indexes keep many deleted rows, because the INSERT would read all those of its key.
@@ -56,7 +56,7 @@ type handoff struct {
 	// bytes is the size of the payloads of the offers and of rows.
 	bytes int
 
-	// doubted has the rows that may have a lease, each with the time at which that lease should have ended.
+	// doubted has the rows that may have a lease, each with the time until which its INSERT may still give it one.
 	doubted map[dedup.ID]time.Time
 
 	// patience is [insertTime], except in tests. It does not change while the poller runs.
@@ -99,7 +99,7 @@ func (q *Queue) Offer(row *stored.NewRow) *stored.Offer {
 		return nil
 	}
 	return &stored.Offer{Owner: p.owner, Terms: q.Terms, End: func(ctx context.Context, leased *stored.Row, inDoubt bool) {
-		if stopped := p.endOffer(o, leased, inDoubt); stopped && leased != nil {
+		if mustRelease := p.endOffer(o, leased, inDoubt); mustRelease {
 			q.LeaseOf(leased).Release(ctx)
 			q.Wake() // this process may have a new poller
 		}
@@ -130,47 +130,50 @@ func (p *Poller) openOffer(o offered) bool {
 	return true
 }
 
-// endOffer frees the room of an offer, or fills it with the leased row. It reports whether the poller has
-// stopped, and so has not accepted that row.
-func (p *Poller) endOffer(o offered, leased *stored.Row, inDoubt bool) (stopped bool) {
+// endOffer frees the room of an offer, or fills it with the leased row. It reports whether the caller must
+// release that row, because the poller has stopped.
+func (p *Poller) endOffer(o offered, leased *stored.Row, inDoubt bool) (mustRelease bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	h := &p.handoff
-	if h.byKey[o.key].revoked && leased != nil {
-		leased, inDoubt = nil, true // the poller may have released that lease already
-	}
+	revoked := h.byKey[o.key].revoked
 	delete(h.byKey, o.key)
 	h.offers--
 	h.bytes -= o.size
 	signal(p.changed)
 
 	switch held := p.held[o.id]; {
+	case held != nil && (leased == nil || leased.Seq == held.Seq):
+		// The message is a copy, or the answer was so slow that a poll has taken the row.
 	case h.stopped:
-		return true
-	case leased != nil && held != nil && held.Seq == leased.Seq:
-		// The INSERT took so long that its lease has expired, and a poll has taken the row.
+		return leased != nil
+	case inDoubt:
+		h.doubted[o.id] = time.Now().Add(p.queue.Terms.First)
+		p.queue.Wake()
+	case revoked: // the poller may have released the lease already, or may be doing so now
+		h.doubted[o.id] = time.Now()
+		p.queue.Wake()
 	case leased != nil:
 		p.held[o.id] = leased
 		h.add(leased)
 		p.queue.Handoffs.Add(1)
-	case inDoubt && held == nil: // otherwise the message is a copy
-		h.doubted[o.id] = time.Now().Add(p.queue.Terms.First)
-		p.queue.Wake()
 	}
 	return false
 }
 
 // inOrder takes the held rows of a poll, and returns those that may follow the rows that are handed over.
-// If it finds a doubted row, it lets go of them all, so that the next poll takes them in their order.
-func (p *Poller) inOrder(ctx context.Context, taken []*stored.Row) (rows []*stored.Row, pollAgain bool) {
+// If it finds a doubted row, or cannot look for one, it lets go of them all, so that the next poll takes them
+// in their order.
+func (p *Poller) inOrder(ctx context.Context, taken []*stored.Row) (rows []*stored.Row, pollAgain bool, err error) {
 	p.revokeOffers(taken)
-	if !p.releaseDoubted(ctx) {
-		return taken, false
+	found, err := p.releaseDoubted(ctx)
+	if !found && err == nil {
+		return taken, false, nil
 	}
 	for _, row := range taken {
 		p.end(row, errBehindDoubted)
 	}
-	return nil, true
+	return nil, found, err
 }
 
 // revokeOffers revokes the open offers for the keys of the rows that a poll has taken.
@@ -236,20 +239,28 @@ func (p *Poller) awaitOffers() {
 	}
 }
 
-// releaseDoubted ends the leases of the doubted rows, and reports whether it has found one.
+// releaseDoubted ends the leases of the doubted rows, and reports whether it has found one. It logs its error.
 //
 // It follows every poll until such a lease would have ended, because the INSERT may commit late. It does not
 // precede the poll, because a doubted row and the next row of its key could both commit in between.
-func (p *Poller) releaseDoubted(ctx context.Context) (found bool) {
+// Time alone ends no doubt, because no poll may have run meanwhile.
+func (p *Poller) releaseDoubted(ctx context.Context) (found bool, err error) {
+	began := time.Now()
 	ids := p.doubtedIDs()
 	if len(ids) == 0 {
-		return false
+		return false, nil
 	}
-	found, err := p.queue.Rows.Release(ctx, p.queue.DB, p.owner, ids...)
-	if err != nil && p.logged.Due() {
-		p.queue.warnOfLease(ctx, err)
+	found, err = p.queue.Rows.Release(ctx, p.queue.DB, p.owner, ids...)
+	if err != nil {
+		if p.logged.Due() {
+			p.queue.warnOfLease(ctx, err)
+		}
+		return false, err
 	}
-	return found
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.handoff.doubted, func(_ dedup.ID, until time.Time) bool { return until.Before(began) })
+	return found, nil
 }
 
 // doubtedIDs returns the rows that may have a lease of this poller, although it does not hold them.
@@ -257,7 +268,6 @@ func (p *Poller) doubtedIDs() []dedup.ID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	h := &p.handoff
-	maps.DeleteFunc(h.doubted, func(_ dedup.ID, end time.Time) bool { return time.Now().After(end) })
 	ids := slices.Collect(maps.Keys(h.doubted))
 	for _, o := range h.byKey {
 		if o.revoked && p.held[o.id] == nil {

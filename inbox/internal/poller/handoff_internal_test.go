@@ -82,6 +82,12 @@ func (s *stepped) handOver(t *testing.T, id, key string) {
 	offer.End(t.Context(), s.insert(t, id, key, offer), false)
 }
 
+func (s *stepped) exec(t *testing.T, sql string) {
+	t.Helper()
+	_, err := s.db.Pool.Exec(t.Context(), sql)
+	require.NoError(t, err)
+}
+
 func (s *stepped) step(t *testing.T) (next time.Duration) {
 	t.Helper()
 	next, ok := s.poll(t.Context(), s.reserveForPoll())
@@ -163,8 +169,7 @@ func TestHandoff_CommitAfterRevocation(t *testing.T) {
 			offer := s.offer("slow", "a")
 			s.insert(t, "earlier", "a", nil)
 			s.step(t)
-			_, err := s.db.Pool.Exec(t.Context(), `DELETE FROM inbox_messages`) // the handler is done
-			require.NoError(t, err)
+			s.exec(t, `DELETE FROM inbox_messages`) // the handler is done
 			leased := s.insert(t, "slow", "a", offer)
 			require.NotNil(t, leased)
 			s.insert(t, "later", "a", nil)
@@ -176,7 +181,6 @@ func TestHandoff_CommitAfterRevocation(t *testing.T) {
 			s.step(t)
 
 			require.Equal(t, []string{"earlier", "slow", "later"}, s.enqueued)
-			require.NotNil(t, s.offer("next", "b"), "the doubt has ended")
 		})
 	}
 }
@@ -197,6 +201,29 @@ func TestHandoff_AnswerAfterRelease(t *testing.T) {
 	s.step(t)
 
 	require.NotContains(t, s.enqueued, "first")
+	require.NotNil(t, s.offer("next", "b"), "the INSERT was answered, so one poll ends the doubt")
+}
+
+// The statement that releases a revoked row fails. The next row of its key must not pass it.
+func TestHandoff_ReleaseFails(t *testing.T) {
+	t.Parallel()
+
+	s := newStepped(t, 16)
+	offer := s.offer("first", "a")
+	leased := s.insert(t, "first", "a", offer)
+	s.insert(t, "second", "a", nil)
+	s.exec(t, `ALTER TABLE inbox_messages ADD CONSTRAINT no_release CHECK (lease_owner IS NOT NULL) NOT VALID`)
+
+	_, ok := s.poll(t.Context(), s.reserveForPoll())
+	require.False(t, ok, "the next poll waits for the backoff")
+	offer.End(t.Context(), leased, false)
+	_, ok = s.poll(t.Context(), s.reserveForPoll())
+	require.False(t, ok, "the doubt outlasts a failure")
+	s.exec(t, `ALTER TABLE inbox_messages DROP CONSTRAINT no_release`)
+	s.step(t)
+	s.step(t)
+
+	require.Equal(t, []string{"first", "second"}, s.enqueued)
 }
 
 // A caller gives up on its INSERT, which commits only after the next poll. Its row has a lease that no process
@@ -234,6 +261,23 @@ func TestHandoff_DoubtEnds(t *testing.T) {
 	require.NotNil(t, s.offer("next", "a"))
 }
 
+// The poller is paused for longer than a doubt lasts. Its next poll must still look for the doubted row.
+func TestHandoff_DoubtWithoutAPoll(t *testing.T) {
+	t.Parallel()
+
+	s := newStepped(t, 16)
+	offer := s.offer("first", "a")
+	s.insert(t, "first", "a", offer)
+	s.queue.Terms.First = time.Nanosecond
+	offer.End(t.Context(), nil, true)
+	s.insert(t, "second", "a", nil)
+
+	s.step(t)
+	s.step(t)
+
+	require.Equal(t, []string{"first", "second"}, s.enqueued)
+}
+
 // The store of a copy gets no answer while the poller holds the original. That row must keep its lease,
 // while the offer is revoked and after its end.
 func TestHandoff_CopyInDoubt(t *testing.T) {
@@ -257,9 +301,9 @@ func TestHandoff_LeaseExpiredMeanwhile(t *testing.T) {
 	t.Parallel()
 
 	s := newStepped(t, 16)
-	offer := s.offer("slow", "a")
+	offer := s.offer("slow", "") // a key would make the poll revoke the offer
 	offer.Terms.First = -time.Hour
-	leased := s.insert(t, "slow", "a", offer)
+	leased := s.insert(t, "slow", "", offer)
 	s.step(t)
 
 	offer.End(t.Context(), leased, false)
@@ -286,6 +330,26 @@ func TestHandoff_Shutdown(t *testing.T) {
 	require.Empty(t, s.enqueued)
 	require.Nil(t, s.offer("later", ""))
 	s.requireReady(t, 3)
+}
+
+// The answer to a revoked offer arrives during a shutdown, while its row is in the engine under a new lease.
+func TestHandoff_AnswerDuringTheDrain(t *testing.T) {
+	t.Parallel()
+
+	s := newStepped(t, 16)
+	s.handoff.patience = 0
+	offer := s.offer("first", "a")
+	leased := s.insert(t, "first", "a", offer)
+	s.insert(t, "second", "a", nil)
+	s.step(t)
+	s.step(t)
+	ended, end := context.WithCancel(t.Context())
+	end()
+	s.stopHandoff(ended)
+
+	offer.End(ended, leased, false)
+
+	s.requireReady(t, 0)
 }
 
 // Work and Store share a context, whose end cancels an INSERT that still commits. Its row kept its lease, so

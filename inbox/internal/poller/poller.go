@@ -130,7 +130,7 @@ func (p *Poller) Run(ctx context.Context, sink Sink) {
 	stop()
 	renewing.Wait()
 	p.releaseReturned(ctx)
-	p.releaseDoubted(ctx)
+	_, _ = p.releaseDoubted(ctx) // after an error, the leases expire
 }
 
 // pollUntilEnd polls when a row is due and when this process has made one ready.
@@ -217,7 +217,7 @@ func (p *Poller) isEmpty() bool {
 }
 
 // poll takes and delivers at most n rows, and returns the time until the next poll. The result ok is false
-// if the poll failed without taking a row, or if none of its rows could be read.
+// if the poll failed without delivering a row, or if none of its rows could be read.
 func (p *Poller) poll(ctx context.Context, n int) (next time.Duration, ok bool) {
 	q := p.queue
 	p.releaseReturned(ctx)
@@ -232,7 +232,8 @@ func (p *Poller) poll(ctx context.Context, n int) (next time.Duration, ok bool) 
 	next = min(next, max(p.turns.NextIn(next), minPollGap)) // the turn of a line may be due sooner
 
 	// The poller holds all rows before it delivers any, so that their leases are renewed while deliver waits.
-	rows, pollAgain := p.inOrder(ctx, p.hold(rows))
+	rows, pollAgain, orderErr := p.inOrder(ctx, p.hold(rows))
+	err = cmp.Or(err, orderErr)
 	if pollAgain {
 		next = 0
 	}

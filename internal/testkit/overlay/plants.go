@@ -42,7 +42,7 @@ func plants() map[string]Plant {
 		"clear-despite-doubt": {{"inbox/engine.go", "m.line.Attempted(res)", ""}},
 
 		"handoff-ignores-key":   {{"inbox/internal/stored/queries/store_at_once.sql", "AND i.key_hash = $2::bigint", "AND i.key_hash = $2::bigint AND false"}},
-		"handoff-forgets-doubt": {{"inbox/internal/poller/handoff.go", "case inDoubt && held == nil:", "case false:"}},
+		"handoff-forgets-doubt": {{"inbox/internal/poller/handoff.go", "case inDoubt:", "case false:"}},
 
 		"ack-unreplicated-record": {{"inbox/internal/attempt/standby.go", "if !it.Unconfirmed(res) {", "if true {"}},
 		"ack-cancelled-commit":    {{"inbox/internal/attempt/standby.go", "if !tx.parts[0].server.Standby {", "if true {"}},
