@@ -76,6 +76,16 @@ func (h *handoff) add(row *stored.Row) {
 	signal(h.arrived)
 }
 
+// expectsCommit reports whether the INSERT of a doubted row may still commit.
+func (h *handoff) expectsCommit() bool {
+	for _, until := range h.doubted {
+		if time.Now().Before(until) {
+			return true
+		}
+	}
+	return false
+}
+
 func sizeOf(row *stored.Row) int { return len(row.Content.Payload().Bytes) }
 
 // offered describes the row of an offer.
@@ -114,7 +124,8 @@ func (p *Poller) openOffer(o offered) bool {
 	q, h := p.queue, &p.handoff
 	h.inUse = true
 	_, keyHasOffer := h.byKey[o.key]
-	if !h.allowed || keyHasOffer || len(h.doubted) > 0 {
+	_, isDoubted := h.doubted[o.id] // a running release could end its new lease
+	if !h.allowed || keyHasOffer || isDoubted || h.expectsCommit() {
 		return false
 	}
 	hasRoom := p.freeRoom() > 0 && h.offers < q.WorkAhead/2
@@ -171,9 +182,17 @@ func (p *Poller) inOrder(ctx context.Context, taken []*stored.Row) (rows []*stor
 		return taken, false, nil
 	}
 	for _, row := range taken {
-		p.end(row, errBehindDoubted)
+		p.letGo(row)
 	}
 	return nil, found, err
+}
+
+// letGo returns a held row. The row is doubted until its lease is released, so that no later row passes it.
+func (p *Poller) letGo(row *stored.Row) {
+	p.end(row, errBehindDoubted)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.handoff.doubted[row.ID] = time.Now()
 }
 
 // revokeOffers revokes the open offers for the keys of the rows that a poll has taken.
@@ -213,13 +232,13 @@ func (p *Poller) stopHandoff(ctx context.Context) {
 	p.mu.Lock()
 	h := &p.handoff
 	h.stopped = true
-	hasDoubts := len(h.doubted) > 0
+	expectsCommit := h.expectsCommit()
 	p.mu.Unlock()
 
 	for _, row := range p.handedOver() {
 		p.end(row, context.Cause(ctx))
 	}
-	if hasDoubts {
+	if expectsCommit {
 		time.Sleep(h.patience)
 	}
 }

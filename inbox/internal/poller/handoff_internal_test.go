@@ -201,7 +201,46 @@ func TestHandoff_AnswerAfterRelease(t *testing.T) {
 	s.step(t)
 
 	require.NotContains(t, s.enqueued, "first")
-	require.NotNil(t, s.offer("next", "b"), "the INSERT was answered, so one poll ends the doubt")
+	require.Empty(t, s.handoff.doubted, "the INSERT was answered, so one poll ends the doubt")
+}
+
+// On a busy key, polls often revoke an offer. That must not cost other keys their handoff, or delay a shutdown.
+func TestHandoff_BusyKey(t *testing.T) {
+	t.Parallel()
+
+	s := newStepped(t, 16)
+	s.handoff.patience = time.Minute
+	s.insert(t, "first", "a", nil)
+	offer := s.offer("second", "a")
+	s.step(t)
+	offer.End(t.Context(), s.insert(t, "second", "a", offer), false)
+	ended, end := context.WithCancel(t.Context())
+	end()
+
+	s.handOver(t, "other", "b")
+	began := time.Now()
+	s.stopHandoff(ended)
+
+	require.Less(t, time.Since(began), s.handoff.patience)
+}
+
+// A poll has let go of a row, whose release then fails once. The next row of its key must not pass it.
+func TestHandoff_LetGoKeepsItsPlace(t *testing.T) {
+	t.Parallel()
+
+	s := newStepped(t, 16)
+	offer := s.offer("first", "a")
+	s.insert(t, "first", "a", offer)
+	s.insert(t, "second", "a", nil)
+	s.step(t)
+	s.insert(t, "third", "a", nil)
+	s.exec(t, `CREATE SEQUENCE releases;
+		ALTER TABLE inbox_messages ADD CHECK (lease_owner IS NOT NULL OR nextval('releases') > 1) NOT VALID`)
+
+	s.step(t)
+	s.step(t)
+
+	require.Equal(t, []string{"first", "second", "third"}, s.enqueued)
 }
 
 // The statement that releases a revoked row fails. The next row of its key must not pass it.
@@ -254,11 +293,11 @@ func TestHandoff_DoubtEnds(t *testing.T) {
 	s := newStepped(t, 16)
 	s.queue.Terms.First = time.Nanosecond
 	s.offer("rolled back", "a").End(t.Context(), nil, true)
-	require.Nil(t, s.offer("next", "a"))
+	require.Nil(t, s.offer("rolled back", "a"))
 
 	s.step(t)
 
-	require.NotNil(t, s.offer("next", "a"))
+	require.NotNil(t, s.offer("rolled back", "a"))
 }
 
 // The poller is paused for longer than a doubt lasts. Its next poll must still look for the doubted row.
