@@ -3,6 +3,7 @@ package systemtest_test
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -41,13 +42,6 @@ func crashingID(msg *handler.Message) (string, error) {
 		child.Crash(string(how))
 	}
 	return msg.ID, nil
-}
-
-// respawnUntil replaces each crashed child until done returns true. It returns
-// the number of crashes and the running child.
-func (b *testBundle) respawnUntil(t *testing.T, o order, done func() bool) (deaths int, alive *child.Process) {
-	t.Helper()
-	return child.RestartUntil(t, func() *child.Process { return b.spawnFor(t, o) }, done)
 }
 
 // A message crashed every process that received it, and blocked the
@@ -89,7 +83,11 @@ func TestCrash_MessageKillsTheProcess(t *testing.T) {
 
 			o := order{Source: b.broker.sourceSpec(), UsesConfigID: tt.header == killIDHeader}
 			o.Source.Prefetch = 50
-			deaths, alive := b.respawnUntil(t, o, func() bool { return b.count(t) >= n-1 && len(b.allLetters(t)) > 0 })
+			var lastStart time.Time
+			deaths, alive := child.RestartUntil(t, func() *child.Process {
+				require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT now()`).Scan(&lastStart))
+				return b.spawnFor(t, o)
+			}, func() bool { return b.count(t) >= n-1 && len(b.allLetters(t)) > 0 })
 			require.Equal(t, 3, deaths)
 
 			send(t, b.broker, all[n:]...)
@@ -104,7 +102,7 @@ func TestCrash_MessageKillsTheProcess(t *testing.T) {
 			require.Equal(t, all[killer].Payload, letters[0].Message.Payload)
 			surrogate := letters[0].MessageID != dedup.MessageID(all[killer].ID)
 			require.Equal(t, o.UsesConfigID, surrogate, "Config.ID is not called again")
-			b.requireEmptyJournal(t)
+			b.requireMarksRemovedSince(t, lastStart)
 			if tt.destination.deliveryLimit > 0 {
 				dropped, err := b.broker.(*queue).Dropped()
 				require.NoError(t, err)
@@ -114,9 +112,14 @@ func TestCrash_MessageKillsTheProcess(t *testing.T) {
 	}
 }
 
-func (b *testBundle) requireEmptyJournal(t *testing.T) {
+// requireMarksRemovedSince requires that only messages that were finished before start still have a crash mark.
+// A process can die between a message's commit and the removal of its old marks. The message then returns as a
+// duplicate, which does not read the journal, and the purge removes those marks.
+func (b *testBundle) requireMarksRemovedSince(t *testing.T, start time.Time) {
 	t.Helper()
 	var n int
-	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT count(*) FROM attempt_journal`).Scan(&n))
+	require.NoError(t, b.Pool.QueryRow(t.Context(), `
+		SELECT count(*) FROM attempt_journal LEFT JOIN processed_messages USING (consumer_id, message_id)
+		WHERE processed_at IS NULL OR processed_at >= $1`, start).Scan(&n))
 	require.Zero(t, n, "finished attempts remain in the journal")
 }

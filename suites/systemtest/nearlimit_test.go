@@ -113,7 +113,8 @@ func TestNearLimit_CrashIsFound(t *testing.T) {
 	send(t, b.broker, &handler.Message{ID: "killer", Headers: handler.Headers{{Name: killIDHeader, Value: []byte(child.ByExit)}}})
 	b.broker.(*queue).redeliver(t, 1, 10)
 
-	deaths, alive := b.respawnUntil(t, order{Source: b.broker.sourceSpec(), UsesConfigID: true}, func() bool { return len(b.allLetters(t)) > 0 })
+	o := order{Source: b.broker.sourceSpec(), UsesConfigID: true}
+	deaths, alive := child.RestartUntil(t, func() *child.Process { return b.spawnFor(t, o) }, func() bool { return len(b.allLetters(t)) > 0 })
 
 	alive.Finish(t)
 	require.LessOrEqual(t, deaths, 3)
