@@ -68,7 +68,11 @@ func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 				require.NoError(t, err)
 			}
 
-			spawn := func() *child.Process { return b.worker(t, env...) }
+			spawn := func() *child.Process {
+				// A process can die between a neighbour's commit and the removal of its old marks. Those wait for the purge.
+				b.Exec(t, `DELETE FROM attempt_journal WHERE message_id NOT IN (SELECT message_id FROM inbox_messages)`)
+				return b.worker(t, env...)
+			}
 			crashes, alive := child.RestartUntil(t, spawn, func() bool {
 				return b.Count(t, `SELECT count(*) FROM effects`) >= n-1-behind && b.Count(t, `SELECT count(*) FROM dead_letters`) > 0
 			})
