@@ -61,7 +61,7 @@ func (s Store) Claim(ctx context.Context, tx pgx.Tx, consumer, id string) (claim
 		_, err := tx.Exec(ctx, query)
 		return err
 	}
-	return s.claim(consumer, id, driver{write, read, exec})
+	return s.claim(ctx, consumer, id, driver{write, read, exec})
 }
 
 // ClaimSQL is [Store.Claim] in a transaction of database/sql, with any
@@ -87,7 +87,7 @@ func (s Store) ClaimSQL(ctx context.Context, tx *sql.Tx, consumer, id string) (c
 		_, err := tx.ExecContext(ctx, query)
 		return err
 	}
-	return s.claim(consumer, id, driver{write, read, exec})
+	return s.claim(ctx, consumer, id, driver{write, read, exec})
 }
 
 // driver sends the statements of one claim in the caller's transaction.
@@ -98,9 +98,12 @@ type driver struct {
 }
 
 // claim is the part of a claim that is the same for every driver.
-func (s Store) claim(consumer, id string, tx driver) (bool, error) {
+func (s Store) claim(ctx context.Context, consumer, id string, tx driver) (bool, error) {
 	if err := checkClaim(consumer, id); err != nil {
 		return false, err
+	}
+	if err := s.checkSchema(ctx); err != nil {
+		return false, fmt.Errorf("claim message %q for consumer %q: %w", id, consumer, err)
 	}
 	stored := MessageID(id)
 	claimed, err := s.tryClaim(stored, tx)

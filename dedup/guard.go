@@ -188,6 +188,9 @@ func (s Store) VersionGuard(cfg GuardConfig) handler.Middleware {
 	g := guard{GuardConfig: cfg, queries: s.queries()}
 	return func(next handler.Func) handler.Func {
 		return func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+			if err := s.checkSchema(ctx); err != nil {
+				return fmt.Errorf("check message version: %w", err)
+			}
 			runs, err := g.admit(ctx, tx, msg)
 			if err != nil || !runs {
 				return err

@@ -27,6 +27,9 @@ import (
 // If the COMMIT's wait for a synchronous standby is cancelled, PostgreSQL still reports
 // success, and a failover can lose the messages. ClaimMany cannot detect that.
 func (s Store) ClaimMany(ctx context.Context, tx pgx.Tx, consumerID int32, entries []Entry, outcome handler.Outcome) (map[ID]struct{}, error) {
+	if err := s.checkSchema(ctx); err != nil {
+		return nil, fmt.Errorf("claim messages: %w", err)
+	}
 	ids, fingerprints, texts := make([]pgtype.UUID, len(entries)), make([]pgtype.Int8, len(entries)), make([]pgtype.Text, len(entries))
 	variants := make([]pgtype.Text, len(entries))
 	for i, e := range entries {

@@ -1,7 +1,7 @@
 package dedup
 
 import (
-	"cmp"
+	"context"
 	"embed"
 	"time"
 
@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/heapwalk"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/schema"
@@ -18,8 +19,10 @@ import (
 //go:embed queries
 var queryFiles embed.FS
 
-// Store is the processed_messages table of one schema. The zero value is the
-// default schema, [schema.Default]. It is safe for concurrent use.
+// Store is the processed_messages table of one schema. It is safe for concurrent use.
+//
+// The zero value uses [schema.Default]. Its claims and its version guard refuse the context of a handler
+// whose consumer or API has another schema, because tenants would share their records there.
 type Store struct {
 	q *queries // q is nil in the zero value, which uses the default schema.
 }
@@ -32,13 +35,15 @@ type queries struct {
 
 var defaultQueries = newQueries(schema.Default)
 
-// NewStore returns the store for the named schema. An empty name means [schema.Default].
+// NewStore returns the store for the named schema. For an empty name, it returns the zero value.
 func NewStore(schemaName string) Store {
+	if schemaName == "" {
+		return Store{}
+	}
 	return Store{q: newQueries(schemaName)}
 }
 
 func newQueries(schemaName string) *queries {
-	schemaName = cmp.Or(schemaName, schema.Default)
 	sql := sqlfiles.Load(queryFiles, schemaName)
 	return &queries{
 		sql:    sql,
@@ -52,6 +57,13 @@ func (s Store) queries() *queries {
 		return s.q
 	}
 	return defaultQueries
+}
+
+func (s Store) checkSchema(ctx context.Context) error {
+	if s.q != nil {
+		return nil
+	}
+	return control.CheckUnnamedSchema(ctx, "dedup.NewStore(%s)", "to start without the records and versions of the default schema")
 }
 
 // Entry is the row that a claim writes. It serves the engine of package inbox,

@@ -87,8 +87,8 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // refuses an invalid request with a 400 and an error, and the client may correct it under the
 // same key. A panic rolls back, and continues to the server.
 //
-// h must also return an error with a temporary refusal: 408, 425, 429, or any 4xx with
-// Retry-After. Otherwise each repeat gets that refusal, and the log warns once for each route.
+// A temporary refusal rolls back like a 5xx, so that the client's repeat runs: 408, 425, 429,
+// or any 4xx with Retry-After.
 //
 // # The request
 //

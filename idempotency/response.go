@@ -127,3 +127,13 @@ func (w *recorder) checkSize() error {
 
 // isStatus reports whether net/http accepts a status.
 func isStatus(status int) bool { return status >= 100 && status <= 999 }
+
+// invitesRepeat reports whether the response asks the client to send the request again later. With a success or
+// a redirect, Retry-After is the delay before a different request.
+func (r *response) invitesRepeat() bool {
+	switch r.status {
+	case http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests:
+		return true
+	}
+	return r.status >= http.StatusInternalServerError || r.status >= http.StatusBadRequest && r.header.Get("Retry-After") != ""
+}

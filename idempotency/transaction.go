@@ -45,6 +45,9 @@ type transaction struct {
 	// the outbox's relays until the transaction has ended.
 	txEnd control.TxEnd
 
+	// inSchema is the parent of that context.
+	inSchema control.InSchema
+
 	// collisions notes a deadlock or a serialization failure that the handler may ignore.
 	collisions collisionWatch
 
@@ -148,7 +151,8 @@ func (t *transaction) load(ctx context.Context) (*record, error) {
 // work runs the handler, and returns its response if that may commit.
 func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error) {
 	w := &recorder{header: http.Header{}, limit: t.keys.cfg.MaxResponse}
-	t.txEnd.Context = ctx
+	t.inSchema = control.InSchema{Context: ctx, Schema: t.keys.cfg.Schema}
+	t.txEnd.Context = &t.inSchema
 	err := t.call(w, h)
 	resp, tooLarge := w.finish()
 	// Count the response towards MaxBuffered now, before a waiting request can start in this one's place.
@@ -156,10 +160,10 @@ func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error
 	switch pg := t.tx.Conn().PgConn(); {
 	case tooLarge != nil:
 		return nil, tooLarge
-	case resp.status >= http.StatusInternalServerError, err != nil && resp.status >= http.StatusBadRequest:
-		// The handler has written its own error response: a 5xx, or a 4xx together with an error. The transaction
-		// rolls back. The client gets that response, unless err is a collision, after which [Keys.answer] tries
-		// again. A 4xx without an error is stored like a success.
+	case resp.invitesRepeat(), err != nil && resp.status >= http.StatusBadRequest:
+		// The handler has written its own error response. The transaction rolls back. The client gets that
+		// response, unless err is a collision, after which [Keys.answer] tries again. A final 4xx without an
+		// error is stored like a success.
 		return nil, &refusalError{response: resp, cause: err}
 	case err != nil:
 		return nil, fmt.Errorf("run the handler: %w", err)

@@ -1,7 +1,6 @@
 package idempotency_test
 
 import (
-	"errors"
 	"net/http"
 	"testing"
 
@@ -39,48 +38,4 @@ func TestWarning_NothingWritten(t *testing.T) {
 	require.Len(t, b.log.Lines("WARN", "without writing a response", "POST /orders"), 1)
 	require.Len(t, b.log.Lines("WARN", "without writing a response", "PUT /orders"), 1)
 	require.False(t, b.log.Has("PATCH"))
-}
-
-// A handler asked its client to try again, and returned nil. The client got that
-// stored answer for a day, and the log was silent.
-func TestWarning_TemporaryRefusalStored(t *testing.T) {
-	t.Parallel()
-
-	tests := []struct {
-		name       string
-		status     int
-		retryAfter string
-		err        error
-		warnings   int
-	}{
-		{name: "RateLimit", status: 429, retryAfter: "1", warnings: 1},
-		{name: "RateLimitWithoutDelay", status: 429, warnings: 1},
-		{name: "Busy", status: 409, retryAfter: "1", warnings: 1},
-		{name: "Timeout", status: 408, warnings: 1},
-		{name: "TooEarly", status: 425, warnings: 1},
-		{name: "FinalConflict", status: 409},
-		{name: "AcceptedForPolling", status: 202, retryAfter: "1"},
-		{name: "Remedy", status: 429, retryAfter: "1", err: errors.New("over the limit")},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-
-			b := setup(t)
-			keys := b.keys(t, idempotency.Config{})
-			h := keys.Handler(func(w http.ResponseWriter, _ *http.Request, _ pgx.Tx) error {
-				if tt.retryAfter != "" {
-					w.Header().Set("Retry-After", tt.retryAfter)
-				}
-				w.WriteHeader(tt.status)
-				return tt.err
-			})
-
-			require.Equal(t, tt.status, post(h, "a").Status)
-			require.Equal(t, tt.retryAfter, post(h, "b").Header.Get("Retry-After"))
-
-			require.Equal(t, tt.err == nil, post(keys.Handler(placeOrder), "a").Replayed)
-			require.Len(t, b.log.Lines("WARN", "return an error"), tt.warnings)
-		})
-	}
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/provider/request"
 )
@@ -63,6 +64,9 @@ type inflight struct {
 	// requests is the context of the message's user code. Through it, the engine and that code's requests to
 	// providers share facts. It is a field, so that it needs no allocation.
 	requests request.Message
+
+	// inSchema is the parent of that context.
+	inSchema control.InSchema
 
 	// size is the number of bytes that the message has taken from the run's [budget]. It is kept here because
 	// a handler may change the payload later.
@@ -199,8 +203,9 @@ func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *d
 
 // withRequests returns the context of the message's user code, which extends ctx.
 func (m *inflight) withRequests(ctx context.Context) context.Context {
+	m.inSchema = control.InSchema{Context: ctx, Schema: m.in.cfg.Schema}
 	r := &m.requests
-	r.Context, r.Lines, r.WasRefused = ctx, &m.line, m.Row != nil && m.Row.RefusedFor > 0
+	r.Context, r.Lines, r.WasRefused = &m.inSchema, &m.line, m.Row != nil && m.Row.RefusedFor > 0
 	r.IsCallers = m.caller != policy.Source
 	if m.Row.HasShortLease() {
 		r.ShortLease = &m.lease

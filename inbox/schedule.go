@@ -69,7 +69,7 @@ func (c clockState) nextDue() time.Time { return c[1] }
 
 func newScheduler(consumer string, cfg Config, store Store) *scheduler {
 	return &scheduler{
-		timers:   Timers{consumer, store.WithCodec(cfg.Codec)},
+		timers:   Timers{consumer: consumer, store: store.WithCodec(cfg.Codec)},
 		lockName: producers.Clock + " " + cfg.Schema + " " + consumer,
 		log:      cfg.Logger.With(slog.String("consumer", consumer), slog.String("schema", cfg.Schema)),
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
@@ -150,12 +151,17 @@ type Timer struct {
 type Timers struct {
 	consumer string
 	store    Store
+
+	// namesNoSchema is set if NewTimers got an empty schema name.
+	namesNoSchema bool
 }
 
-// NewTimers returns the timers of a consumer in the named schema. An empty schema name
-// means the default schema. It does no I/O.
+// NewTimers returns the timers of a consumer in the named schema. It does no I/O.
+//
+// An empty schema name means the default schema. The timers then refuse the context of a handler whose
+// consumer or API has another schema.
 func NewTimers(schemaName, consumer string) Timers {
-	return Timers{consumer: consumer, store: NewStore(schemaName)}
+	return Timers{consumer: consumer, store: NewStore(schemaName), namesNoSchema: schemaName == ""}
 }
 
 // WithCodec returns timers that encode payloads with codec. The consumer needs it too, see
@@ -218,7 +224,7 @@ func (ts Timers) QueueSet(ctx context.Context, b *pgx.Batch, t Timer, tooLate fu
 // late, because the timer is due or was handled. It also does so if there is no such timer.
 func (ts Timers) Cancel(ctx context.Context, tx pgx.Tx, id string) (cancelled bool, err error) {
 	args, err := ts.cancelArgs(id)
-	if err == nil {
+	if err = cmp.Or(err, ts.checkSchema(ctx)); err == nil {
 		err = tx.QueryRow(ctx, ts.sql("cancel_timer"), args...).Scan(&cancelled)
 	}
 	return cancelled, ts.wrap("cancel", id, err)
@@ -227,7 +233,7 @@ func (ts Timers) Cancel(ctx context.Context, tx pgx.Tx, id string) (cancelled bo
 // CancelSQL is [Timers.Cancel] in a transaction of database/sql, with any PostgreSQL driver.
 func (ts Timers) CancelSQL(ctx context.Context, tx *sql.Tx, id string) (cancelled bool, err error) {
 	args, err := ts.cancelArgs(id)
-	if err == nil {
+	if err = cmp.Or(err, ts.checkSchema(ctx)); err == nil {
 		err = tx.QueryRowContext(ctx, ts.sql("cancel_timer"), args...).Scan(&cancelled)
 	}
 	return cancelled, ts.wrap("cancel", id, err)
@@ -256,10 +262,17 @@ func (ts Timers) QueueCancel(b *pgx.Batch, id string, tooLate func() error) erro
 
 func (ts Timers) sql(name string) string { return ts.store.tables().sql(name) }
 
+func (ts Timers) checkSchema(ctx context.Context) error {
+	if !ts.namesNoSchema {
+		return nil
+	}
+	return control.CheckUnnamedSchema(ctx, "inbox.NewTimers(%s, ...)", "if the timers' consumer has that schema, once the existing timers have finished")
+}
+
 // setArgs checks t and returns the arguments of queries/set_timer.sql. They are plain values, which every
 // driver can send.
 func (ts Timers) setArgs(ctx context.Context, t *Timer) ([]any, error) {
-	if err := cmp.Or(dedup.CheckConsumer(ts.consumer), t.check()); err != nil {
+	if err := cmp.Or(dedup.CheckConsumer(ts.consumer), t.check(), ts.checkSchema(ctx)); err != nil {
 		return nil, err
 	}
 	payload, err := msgrow.Encode(ctx, ts.store.codec, t.Payload)

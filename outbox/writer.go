@@ -15,8 +15,10 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Writer writes to the outbox of one schema. The zero value is the default
-// schema, [schema.Default]. It is safe for concurrent use.
+// Writer writes to the outbox of one schema. It is safe for concurrent use.
+//
+// The zero value, which [Write] uses, writes to [schema.Default]. It refuses the context of a handler whose
+// consumer or API has another schema. Such a handler names its outbox with [NewWriter].
 //
 // # Waking relays
 //
@@ -47,8 +49,11 @@ type writerQueries struct {
 
 var defaultWriterQueries = newWriterQueries(schema.Default)
 
-// NewWriter returns the writer of the named schema. An empty name means [schema.Default].
+// NewWriter returns the writer of the named schema. For an empty name, it returns the zero value.
 func NewWriter(schemaName string) Writer {
+	if schemaName == "" {
+		return Writer{}
+	}
 	return Writer{q: newWriterQueries(schemaName)}
 }
 
@@ -176,6 +181,11 @@ func LockSQL(ctx context.Context, tx *sql.Tx, aggregateType, aggregateID string)
 // rowsOf fills in defaults, validates the events and encodes their payloads. It
 // does not modify the caller's events.
 func (w Writer) rowsOf(ctx context.Context, events []Event) ([]row, error) {
+	if w.q == nil {
+		if err := control.CheckUnnamedSchema(ctx, "outbox.NewWriter(%s)", "once a relay runs for that schema"); err != nil {
+			return nil, fmt.Errorf("write to the outbox: %w", err)
+		}
+	}
 	cause := handler.CauseFrom(ctx)
 	rows := make([]row, len(events))
 	for i, e := range events {

@@ -97,6 +97,9 @@ func (l *Ledger) newTry(ctx context.Context, msg *handler.Message, step string, 
 	if cause == nil || cause.Consumer == "" {
 		return nil, fmt.Errorf("call %q: context has no consumer: pass the context that Prepare received", step)
 	}
+	if err := l.checkSchema(ctx); err != nil {
+		return nil, fmt.Errorf("call %q: %w", step, err)
+	}
 	t := &try{opts: o, consumerID: dedup.ConsumerID(cause.Consumer), lease: l.cfg.Lease}
 	if t.lease == 0 {
 		t.lease = o.Timeout + l.cfg.Grace

@@ -28,7 +28,8 @@ const (
 
 // Config holds the optional settings of a [Ledger]. The zero value works.
 type Config struct {
-	// Schema holds the tables. Defaults to [schema.Default].
+	// Schema holds the tables. Defaults to [schema.Default]. If it is empty,
+	// the ledger refuses the calls of a consumer that has another schema.
 	Schema string
 
 	// Lease is how long a worker holds a call before another worker may take it over.
@@ -94,6 +95,9 @@ type Ledger struct {
 	cfg     Config
 	sql     sqlfiles.Set
 
+	// namesNoSchema is set if the caller has left Config.Schema empty.
+	namesNoSchema bool
+
 	// warned holds the consumers that have made a call inside a transaction.
 	warned sync.Map
 
@@ -110,6 +114,7 @@ type Ledger struct {
 // New returns a ledger that uses pool, or an error if pool is nil or cfg is
 // invalid. It does no I/O. The caller closes the pool.
 func New(pool *pgxpool.Pool, cfg Config) (*Ledger, error) {
+	namesNoSchema := cfg.Schema == ""
 	cfg = cfg.withDefaults()
 	err := cfg.validate()
 	if pool == nil {
@@ -124,7 +129,16 @@ func New(pool *pgxpool.Pool, cfg Config) (*Ledger, error) {
 		starts:  semaphore.NewWeighted(int64(control.HandlerConns(pool.Config().MaxConns))),
 		cfg:     cfg,
 		sql:     sqlfiles.Load(queryFiles, cfg.Schema),
+
+		namesNoSchema: namesNoSchema,
 	}, nil
+}
+
+func (l *Ledger) checkSchema(ctx context.Context) error {
+	if !l.namesNoSchema {
+		return nil
+	}
+	return control.CheckUnnamedSchema(ctx, "calls.Config{Schema: %s}", "once every message that has a call in the default schema has finished")
 }
 
 func (l *Ledger) trace(ctx context.Context, p Point, c Call) {

@@ -22,6 +22,9 @@ func (l *Ledger) Result(ctx context.Context, tx pgx.Tx, msg *handler.Message, st
 	if cause == nil || cause.Consumer == "" {
 		return nil, fmt.Errorf("result of call %.64q: context has no consumer: pass the context that the handler received", step)
 	}
+	if err := l.checkSchema(ctx); err != nil {
+		return nil, fmt.Errorf("result of call %.64q: %w", step, err)
+	}
 	t := &try{consumerID: dedup.ConsumerID(cause.Consumer), call: Call{MessageID: messageID(cause, msg), Step: step}}
 	s, state, err := l.load(ctx, tx, t)
 	switch {
