@@ -22,8 +22,8 @@ const (
 	// in bytes. It is the limit of AMQP.
 	MaxName = 255
 
-	// MaxPayload is the largest payload in bytes. Brokers allow less by
-	// default.
+	// MaxPayload is the largest size of an event's payload and headers together, in bytes.
+	// Brokers allow less by default.
 	MaxPayload = 16 << 20
 )
 
@@ -98,14 +98,17 @@ func (e *Event) check() error {
 	} {
 		errs = append(errs, checkText(f.field, f.value, f.required))
 	}
+	headerBytes := 0
 	for i, h := range e.Headers {
+		headerBytes += len(h.Name) + len(h.Value)
 		errs = append(errs, checkText(fmt.Sprintf("name of header %d", i+1), h.Name, true))
 	}
 	if id, err := uuid.Parse(e.ID); err != nil || id.String() != e.ID {
 		errs = append(errs, fmt.Errorf("ID %.64q is not a UUID in canonical lower case: leave it empty, or use NewID", e.ID))
 	}
-	if size := len(e.Payload); size > MaxPayload {
-		errs = append(errs, fmt.Errorf("payload has %d bytes, at most %d are allowed: store it elsewhere and send a reference", size, MaxPayload))
+	if size := len(e.Payload); size+headerBytes > MaxPayload {
+		errs = append(errs, fmt.Errorf("payload has %d bytes and headers have %d, at most %d are allowed together: store the data elsewhere and send a reference",
+			size, headerBytes, MaxPayload))
 	}
 	if year := e.OccurredAt.UTC().Year(); year < 0 || year > 9999 {
 		errs = append(errs, fmt.Errorf("OccurredAt is in the year %d", year))

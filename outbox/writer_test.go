@@ -180,6 +180,9 @@ func TestWrite_BadEvents(t *testing.T) {
 		{"ID", func(e *outbox.Event) { e.ID = "evt_1" }, `ID "evt_1" is not a UUID`},
 		{"UpperCaseID", func(e *outbox.Event) { e.ID = "0191E2A0-0000-7ABC-8000-0123456789AB" }, "is not a UUID in canonical lower case"},
 		{"HeaderName", func(e *outbox.Event) { e.Headers = handler.Headers{{Name: "a"}, {}} }, "name of header 2 is empty"},
+		{"Headers", func(e *outbox.Event) {
+			e.Payload, e.Headers = make([]byte, outbox.MaxPayload/2), handler.Headers{{Name: "h", Value: make([]byte, outbox.MaxPayload/2)}}
+		}, "headers have 8388609"},
 		{"Payload", func(e *outbox.Event) { e.Payload = make([]byte, outbox.MaxPayload+1) }, "payload has 16777217 bytes"},
 		{"Year", func(e *outbox.Event) { e.OccurredAt = time.Date(12026, 1, 1, 0, 0, 0, 0, time.UTC) }, "OccurredAt is in the year 12026"},
 	}
