@@ -173,6 +173,8 @@ func (t *transaction) work(ctx context.Context, h handlerFunc) (*response, error
 		return nil, errors.New("the handler left a query open: close its rows before it returns")
 	case pg.TxStatus() == 'E': // the server's status for a failed transaction
 		return nil, errors.New("the handler ignored a failed statement: return its error, or guard it with a savepoint (tx.Begin)")
+	case t.txEnd.Refused() != nil:
+		return nil, fmt.Errorf("the handler ignored a refused statement: %w", t.txEnd.Refused())
 	}
 	return resp, nil
 }

@@ -14,8 +14,12 @@ import (
 type TxEnd struct {
 	context.Context //nolint:containedctx // this type is a context
 
+	// OfRepository is set for a transaction that a repository's Run has begun.
+	OfRepository bool
+
 	waiting atomic.Pointer[func()] // the postponed function, or nil
 	reached atomic.Bool            // set once the transaction has ended
+	refusal atomic.Pointer[error]  // the first reason that was passed to [RefuseStatement]
 }
 
 type txEndKey struct{}

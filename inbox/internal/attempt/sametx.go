@@ -102,6 +102,8 @@ func (tx *transaction) verify(ctx context.Context, p *part, state *txState) erro
 		return result.ErrTxEnded
 	case state.unsent != nil:
 		return fmt.Errorf("%w: a statement in it was not sent; %s: %w", result.ErrTxBroken, advice, state.unsent)
+	case p.txEnd.Refused() != nil:
+		return fmt.Errorf("%w: the handler ignored a refused statement: %w", result.ErrTxBroken, p.txEnd.Refused())
 	case state.mustRunAgain != nil: // other messages may have changed the handler's result
 		return state.mustRunAgain
 	case tx.hasMarker():
