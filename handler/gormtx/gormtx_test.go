@@ -44,6 +44,7 @@ func repository(t *testing.T, db *gorm.DB) repotest.Repository {
 			return sqltx.Func(func(ctx context.Context, tx *sql.Tx, _ *handler.Message) error { return step(gormtx.With(ctx, db, tx)) })
 		},
 		Without: func(ctx context.Context) context.Context { return sqltx.Without(ctx, sqlDB) },
+		From:    func(ctx context.Context) { gormtx.From(ctx, db) },
 		Run: func(ctx context.Context, opts sql.TxOptions, work repotest.Step) error {
 			return gormtx.Run(ctx, db, &opts, func(ctx context.Context, _ *gorm.DB) error { return work(ctx) })
 		},

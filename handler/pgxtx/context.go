@@ -45,7 +45,8 @@ func Without(ctx context.Context, pool *pgxpool.Pool) context.Context {
 // It is safe for concurrent use, but a transaction is not.
 //
 // A write through pool would survive the rollback of a handler. So in these cases From never returns pool,
-// and each statement of its result fails with the reason:
+// and each statement of its result fails with the reason. That fails the attempt, even if the handler
+// ignores the error:
 //
 //   - The transaction has ended. The error is or wraps [pgx.ErrTxClosed].
 //   - The handler has not called [With].
@@ -54,7 +55,7 @@ func Without(ctx context.Context, pool *pgxpool.Pool) context.Context {
 func From(ctx context.Context, pool *pgxpool.Pool) Querier {
 	switch scope, err := scopes().Find(ctx, pool); {
 	case err != nil:
-		return refusal{err}
+		return refusal{txscope.NewRefusal(ctx, err)}
 	case scope != nil:
 		return scope.Tx
 	}
@@ -62,24 +63,24 @@ func From(ctx context.Context, pool *pgxpool.Pool) Querier {
 }
 
 // refusal is a Querier whose statements all fail.
-type refusal struct{ reason error }
+type refusal struct{ txscope.Refusal }
 
 func (r refusal) Exec(context.Context, string, ...any) (pgconn.CommandTag, error) {
-	return pgconn.CommandTag{}, r.reason
+	return pgconn.CommandTag{}, r.Fail()
 }
 
 func (r refusal) Query(context.Context, string, ...any) (pgx.Rows, error) {
-	return pgx.FailedBatchResults(&pgx.Batch{}, r.reason).Query()
+	return pgx.FailedBatchResults(&pgx.Batch{}, r.Fail()).Query()
 }
 
 func (r refusal) QueryRow(context.Context, string, ...any) pgx.Row {
-	return pgx.FailedBatchResults(&pgx.Batch{}, r.reason).QueryRow()
+	return pgx.FailedBatchResults(&pgx.Batch{}, r.Fail()).QueryRow()
 }
 
 func (r refusal) SendBatch(_ context.Context, batch *pgx.Batch) pgx.BatchResults {
-	return pgx.FailedBatchResults(batch, r.reason)
+	return pgx.FailedBatchResults(batch, r.Fail())
 }
 
 func (r refusal) CopyFrom(context.Context, pgx.Identifier, []string, pgx.CopyFromSource) (int64, error) {
-	return 0, r.reason
+	return 0, r.Fail()
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler/pgxtx"
-	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/repotest"
 )
 
@@ -37,7 +36,8 @@ func TestWith_NilTransaction(t *testing.T) {
 // A BeginQuery may set a role or a tenant. A savepoint must not run without it.
 func TestRun_OwnQueriesInSavepoint(t *testing.T) {
 	t.Parallel()
-	pool := pgtest.New(t).Pool
+	s := repotest.New(t, repotest.OpenPgx)
+	pool := s.DB.Pool
 	opts := pgx.TxOptions{BeginQuery: `BEGIN; SET LOCAL app.tenant = 'a'`}
 
 	err := pgxtx.Run(t.Context(), pool, opts, func(ctx context.Context, _ pgx.Tx) error {
@@ -45,6 +45,11 @@ func TestRun_OwnQueriesInSavepoint(t *testing.T) {
 	})
 
 	require.ErrorContains(t, err, "a savepoint cannot run the BeginQuery")
+
+	ignored := repotest.Failing(func(ctx context.Context) error {
+		return pgxtx.Run(ctx, pool, opts, func(context.Context, pgx.Tx) error { return nil })
+	})
+	require.Contains(t, s.Handle(t, s.Handler(ignored)), "a savepoint cannot run the BeginQuery")
 }
 
 // The old code's Commit was left in place. Run failed, but its write was committed.

@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/txscope"
 )
 
@@ -30,6 +31,7 @@ var (
 // a stricter level than the transaction has, or has a BeginQuery or CommitQuery. It ignores DeferrableMode there.
 //
 // Run returns the error of work unchanged. It fails without calling work in the cases that [From] lists.
+// Such a refusal, or that of opts, also fails the attempt of a handler.
 func Run(ctx context.Context, pool *pgxpool.Pool, opts pgx.TxOptions, work func(ctx context.Context, tx pgx.Tx) error) error {
 	return scopes().Run(ctx, pool, beginner{pool: pool, opts: opts}, work)
 }
@@ -61,10 +63,10 @@ func (b beginner) Transaction(ctx context.Context) (unit, error) {
 // Savepoint implements [txscope.Beginner].
 func (b beginner) Savepoint(ctx context.Context, outer pgx.Tx) (unit, error) {
 	if b.opts.BeginQuery != "" || b.opts.CommitQuery != "" {
-		return unit{}, errOwnQueries
+		return unit{}, control.RefuseStatement(ctx, errOwnQueries)
 	}
 	read := func(query string, result *string) error { return outer.QueryRow(ctx, query).Scan(result) }
-	if err := txscope.CheckIsolation(string(b.opts.IsoLevel), read); err != nil {
+	if err := txscope.CheckIsolation(ctx, string(b.opts.IsoLevel), read); err != nil {
 		return unit{}, err
 	}
 	tx, err := outer.Begin(ctx)

@@ -42,7 +42,8 @@ func Without(ctx context.Context, db *sql.DB) context.Context {
 // It is safe for concurrent use, but a transaction is not.
 //
 // A write through db would survive the rollback of a handler. So in these cases From never returns db,
-// and each statement of its result fails with the reason:
+// and each statement of its result fails with the reason. That fails the attempt, even if the handler
+// ignores the error:
 //
 //   - The transaction has ended. The error is or wraps [sql.ErrTxDone].
 //   - The handler has not called [With].
@@ -53,7 +54,7 @@ func Without(ctx context.Context, db *sql.DB) context.Context {
 func From(ctx context.Context, db *sql.DB) Querier {
 	switch scope, err := scopes().Find(ctx, db); {
 	case err != nil:
-		return refusalError{err}
+		return refusalError{txscope.NewRefusal(ctx, err)}
 	case scope != nil:
 		return scope.Tx
 	}
@@ -61,22 +62,22 @@ func From(ctx context.Context, db *sql.DB) Querier {
 }
 
 // refusalError is a Querier whose statements all fail.
-type refusalError struct{ reason error }
+type refusalError struct{ txscope.Refusal }
 
-func (r refusalError) Error() string { return r.reason.Error() }
+func (r refusalError) Error() string { return r.Reason().Error() }
 
-func (r refusalError) Unwrap() error { return r.reason }
+func (r refusalError) Unwrap() error { return r.Reason() }
 
 func (r refusalError) ExecContext(context.Context, string, ...any) (sql.Result, error) {
-	return nil, r.reason
+	return nil, r.Fail()
 }
 
 func (r refusalError) QueryContext(context.Context, string, ...any) (*sql.Rows, error) {
-	return nil, r.reason
+	return nil, r.Fail()
 }
 
 func (r refusalError) PrepareContext(context.Context, string) (*sql.Stmt, error) {
-	return nil, r.reason
+	return nil, r.Fail()
 }
 
 // QueryRowContext asks a pool that cannot connect, because only database/sql can put an error into a Row.
@@ -86,6 +87,6 @@ func (r refusalError) QueryRowContext(ctx context.Context, query string, _ ...an
 	return db.QueryRowContext(context.WithoutCancel(ctx), query)
 }
 
-func (r refusalError) Connect(context.Context) (driver.Conn, error) { return nil, r.reason }
+func (r refusalError) Connect(context.Context) (driver.Conn, error) { return nil, r.Fail() }
 
 func (refusalError) Driver() driver.Driver { return nil }

@@ -37,7 +37,8 @@
 //
 // # Ignored errors
 //
-// If a handler ignores a failed statement, the engine commits nothing. There are two exceptions.
+// If a handler ignores a failed statement, the engine commits nothing. That includes a statement that
+// [From] or [Run] has refused. There are two exceptions.
 //
 // The first is a rollback to a savepoint, as in GORM's Transaction: the handler's other
 // writes are committed. But after a deadlock or a serialization failure, the engine runs the

@@ -23,6 +23,7 @@ import (
 // fails if opts asks for a stricter level than the transaction has.
 //
 // Run returns the error of work unchanged. It fails without calling work in the cases that [From] lists.
+// Such a refusal, or that of opts, also fails the attempt of a handler.
 func Run(ctx context.Context, db *sql.DB, opts *sql.TxOptions, work func(ctx context.Context, tx *sql.Tx) error) error {
 	begin := beginner{db: db}
 	if opts != nil {
@@ -50,7 +51,7 @@ func (b beginner) Transaction(ctx context.Context) (unit, error) {
 // Savepoint implements [txscope.Beginner].
 func (b beginner) Savepoint(ctx context.Context, tx *sql.Tx) (unit, error) {
 	read := func(query string, result *string) error { return tx.QueryRowContext(ctx, query).Scan(result) }
-	if err := txscope.CheckIsolation(levelName(b.opts.Isolation), read); err != nil {
+	if err := txscope.CheckIsolation(ctx, levelName(b.opts.Isolation), read); err != nil {
 		return unit{}, err
 	}
 	exec := func(statement string) error {

@@ -15,6 +15,7 @@ import (
 	"github.com/jmoiron/sqlx"
 
 	"github.com/semel-go/semel/handler/sqltx"
+	"github.com/semel-go/semel/internal/txscope"
 )
 
 // Querier runs statements, as *sqlx.DB and *sqlx.Tx do. The functions of sqlx that take a
@@ -45,7 +46,7 @@ func From(ctx context.Context, db *sqlx.DB) Querier {
 	case *sql.Tx:
 		return adopt(db, q)
 	case error:
-		return refusal{db: db, reason: q}
+		return refusal{Refusal: txscope.NewRefusal(ctx, q), db: db}
 	}
 	return db
 }

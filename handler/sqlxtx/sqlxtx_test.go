@@ -28,6 +28,7 @@ func open(t *testing.T, pool *pgxpool.Pool) repotest.Repository {
 			return sqltx.Func(func(ctx context.Context, tx *sql.Tx, _ *handler.Message) error { return step(sqlxtx.With(ctx, db, tx)) })
 		},
 		Without: func(ctx context.Context) context.Context { return sqltx.Without(ctx, db.DB) },
+		From:    func(ctx context.Context) { sqlxtx.From(ctx, db) },
 		Run: func(ctx context.Context, opts sql.TxOptions, work repotest.Step) error {
 			return sqlxtx.Run(ctx, db, &opts, func(ctx context.Context, _ *sqlx.Tx) error { return work(ctx) })
 		},

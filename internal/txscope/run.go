@@ -31,7 +31,7 @@ func (d Driver[P, T]) Run(ctx context.Context, pool P, begin Beginner[T], work f
 	outer, err := d.Find(ctx, pool)
 	switch {
 	case err != nil:
-		return err
+		return control.RefuseStatement(ctx, err)
 	case outer != nil:
 		return d.inSavepoint(ctx, pool, outer, begin, work)
 	}
@@ -39,14 +39,14 @@ func (d Driver[P, T]) Run(ctx context.Context, pool P, begin Beginner[T], work f
 	if err != nil {
 		return err
 	}
-	end := &control.TxEnd{Context: ctx}
+	end := &control.TxEnd{Context: ctx, OfRepository: true}
 	defer end.Reach()
 	return d.completeAndCallBack(end, pool, unit, work)
 }
 
 func (d Driver[P, T]) inSavepoint(ctx context.Context, pool P, outer *Scope[T], begin Beginner[T], work func(context.Context, T) error) error {
 	if outer.inRun.Swap(true) {
-		return errInRun
+		return control.RefuseStatement(ctx, errInRun)
 	}
 	defer outer.inRun.Store(false)
 	unit, err := begin.Savepoint(ctx, outer.Tx)
@@ -91,7 +91,7 @@ func (d Driver[P, T]) complete(ctx context.Context, pool P, unit Unit[T], work f
 		return err
 	}
 	if scope.inRun.Swap(true) {
-		return errInRun // a goroutine of work is halfway through its savepoint
+		return control.RefuseStatement(ctx, errInRun) // a goroutine of work is halfway through its savepoint
 	}
 	err := unit.Commit()
 	committed = err == nil
@@ -122,7 +122,7 @@ func RestoreCallbacks(cause *handler.Cause, before handler.Cause) {
 
 // CheckIsolation returns an error unless the isolation level of the open transaction is at least as strict as
 // wanted. read runs a query in that transaction. The levels have PostgreSQL's names, and may be empty.
-func CheckIsolation(wanted string, read func(query string, result *string) error) error {
+func CheckIsolation(ctx context.Context, wanted string, read func(query string, result *string) error) error {
 	if wanted == "" || wanted == "read uncommitted" || wanted == "read committed" {
 		return nil
 	}
@@ -133,9 +133,9 @@ func CheckIsolation(wanted string, read func(query string, result *string) error
 	rising := []string{"repeatable read", "serializable"}
 	switch needed := slices.Index(rising, wanted); {
 	case needed < 0:
-		return fmt.Errorf("PostgreSQL has no isolation level %q", wanted)
+		return control.RefuseStatement(ctx, fmt.Errorf("PostgreSQL has no isolation level %q", wanted))
 	case slices.Index(rising, current) < needed:
-		return fmt.Errorf("a savepoint cannot raise the isolation level from %s to %s: begin the enclosing transaction at that level, as with the inbox's Config.TxOptions", current, wanted)
+		return control.RefuseStatement(ctx, fmt.Errorf("a savepoint cannot raise the isolation level from %s to %s: begin the enclosing transaction at that level, as with the inbox's Config.TxOptions", current, wanted))
 	}
 	return nil
 }

@@ -2,6 +2,7 @@
 //
 // It has one rule. Code that runs inside a transaction gets that transaction or an error. It gets
 // its pool only after [Without], because a write through the pool would survive a rollback.
+// In a handler, a refused statement also fails the attempt, even if the code ignores that error.
 package txscope
 
 import (
@@ -35,6 +36,21 @@ type Scope[T comparable] struct {
 	// undo the statements that another goroutine has sent meanwhile.
 	inRun atomic.Bool
 }
+
+// Refusal is the reason why a repository gets neither a transaction nor its pool.
+type Refusal struct {
+	ctx    context.Context //nolint:containedctx // a statement may bring another context than the handler's
+	reason error
+}
+
+// NewRefusal returns the refusal of a repository that has asked for the transaction of ctx.
+func NewRefusal(ctx context.Context, reason error) Refusal { return Refusal{ctx: ctx, reason: reason} }
+
+// Reason returns the reason, and has no effect on the handler.
+func (r Refusal) Reason() error { return r.reason }
+
+// Fail returns the reason as the error of a statement, and keeps the handler from committing.
+func (r Refusal) Fail() error { return control.RefuseStatement(r.ctx, r.reason) }
 
 // poolKey leads to the *Scope of a pool, which is nil after Without.
 type poolKey[P comparable] struct{ pool P }

@@ -25,6 +25,7 @@ func OpenSQL(t *testing.T, pool *pgxpool.Pool) Repository {
 			return sqltx.Func(func(ctx context.Context, tx *sql.Tx, _ *handler.Message) error { return step(sqltx.With(ctx, db, tx)) })
 		},
 		Without: func(ctx context.Context) context.Context { return sqltx.Without(ctx, db) },
+		From:    func(ctx context.Context) { sqltx.From(ctx, db) },
 		Run: func(ctx context.Context, opts sql.TxOptions, work Step) error {
 			return sqltx.Run(ctx, db, &opts, func(ctx context.Context, _ *sql.Tx) error { return work(ctx) })
 		},
@@ -51,6 +52,7 @@ func OpenPgx(t *testing.T, pool *pgxpool.Pool) Repository {
 			return func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error { return step(pgxtx.With(ctx, pool, tx)) }
 		},
 		Without: func(ctx context.Context) context.Context { return pgxtx.Without(ctx, pool) },
+		From:    func(ctx context.Context) { pgxtx.From(ctx, pool) },
 		Run: func(ctx context.Context, opts sql.TxOptions, work Step) error {
 			return pgxtx.Run(ctx, pool, pgxOptions(opts), func(ctx context.Context, _ pgx.Tx) error { return work(ctx) })
 		},

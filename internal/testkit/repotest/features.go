@@ -87,10 +87,24 @@ func testBatches(t *testing.T, s *Shop) {
 	require.Equal(t, "aaa", s.TakeRows(t))
 
 	process(handler.Batch(func(ctx context.Context, tx pgx.Tx, msgs []*handler.Message) error {
-		requireRefused(ctx, t, s.Repository, "the handler has not passed its transaction on")
 		return s.Handler(InOrder(s.Add(fmt.Sprint(len(msgs))), Failing(s.Transaction(s.Add("b"), Refuse))))(ctx, tx, nil)
 	}), "7", "8", "9")
 	require.Equal(t, "3", s.TakeRows(t))
+
+	// One message ignores a refusal. It commits nothing, and its neighbours commit once.
+	process(func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
+		if msg.ID == "y" {
+			_ = s.Insert(ctx, "refused")
+		}
+		return s.Handler(s.Add(msg.ID))(ctx, tx, msg)
+	}, "x", "y", "z")
+	require.ElementsMatch(t, []rune("xz"), []rune(s.TakeRows(t)))
+
+	process(handler.Batch(func(ctx context.Context, tx pgx.Tx, _ []*handler.Message) error {
+		requireRefused(ctx, t, s.Repository, errNoWith)
+		return s.Handler(s.Add("a"))(ctx, tx, nil)
+	}), "10", "11")
+	require.Empty(t, s.TakeRows(t))
 }
 
 // The writes of a repository commit with the response of an HTTP handler, and a repeat adds none.
@@ -109,6 +123,7 @@ func testIdempotency(t *testing.T, s *Shop) {
 	work := InOrder(keep(&kept), s.Transaction(s.Add("a")), Failing(s.Transaction(s.Add("b"), Refuse)))
 
 	require.Equal(t, http.StatusInternalServerError, post("1", plain(work)))
+	require.Equal(t, http.StatusInternalServerError, post("1", plain(Failing(s.Add("a")))), "it ignores the refusal")
 	require.Equal(t, http.StatusInternalServerError, post("1", s.Handler(InOrder(work, Refuse))))
 	require.Empty(t, s.TakeRows(t))
 

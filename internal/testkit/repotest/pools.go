@@ -7,7 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const errEnded = "transaction has already been committed or rolled back|tx is closed"
+const (
+	errEnded  = "transaction has already been committed or rolled back|tx is closed"
+	errNoWith = "the handler has not passed its transaction on"
+)
 
 // requireRefused checks that each kind of statement fails on ctx with an error that matches want.
 func requireRefused(ctx context.Context, t *testing.T, r Repository, want string) {
@@ -26,7 +29,7 @@ func testEnded(t *testing.T, s *Shop) {
 		requireRefused(ofSavepoint, t, s.Repository, errEnded)
 		return nil
 	}
-	require.Empty(t, s.Handle(t, s.Handler(InOrder(keep(&ofHandler), s.Transaction(keep(&ofSavepoint)), afterSavepoint))))
+	require.Regexp(t, errEnded, s.Handle(t, s.Handler(InOrder(keep(&ofHandler), s.Transaction(keep(&ofSavepoint)), afterSavepoint))))
 	require.NoError(t, s.Transaction(keep(&ofTransaction))(t.Context()))
 
 	for _, ctx := range []context.Context{ofHandler, ofSavepoint, ofTransaction} {
@@ -36,13 +39,25 @@ func testEnded(t *testing.T, s *Shop) {
 	}
 }
 
-// A handler forgets With, or passes on the context from before it.
+// A handler forgets With, or passes on the context from before it. Each kind of statement is refused, and
+// fails the attempt even if the handler only logs its error.
 func testWithoutWith(t *testing.T, s *Shop) {
-	require.Empty(t, s.Handle(t, plain(func(ctx context.Context) error {
-		requireRefused(ctx, t, s.Repository, "the handler has not passed its transaction on")
-		return nil
-	})))
+	for name, step := range map[string]Step{
+		"Insert": s.Add("a"),
+		"Run":    s.Transaction(s.Add("a")),
+		"Text":   func(ctx context.Context) error { _, err := s.Text(ctx, `SELECT 'a'`); return err },
+		"Open":   func(ctx context.Context) error { _, err := s.Open(ctx, `SELECT 1`); return err },
+	} {
+		var ignored error
+		failure := s.Handle(t, plain(func(ctx context.Context) error { ignored = step(ctx); return nil }))
+
+		require.ErrorContains(t, ignored, errNoWith, name)
+		require.Contains(t, failure, errNoWith, name)
+	}
 	require.Empty(t, s.TakeRows(t))
+
+	// Code may build its queries before With, as long as it runs no statement on them.
+	require.Empty(t, s.Handle(t, plain(func(ctx context.Context) error { s.From(ctx); return nil })))
 }
 
 // A second repository has a pool of its own. It joins the handler's transaction only after its own With.
@@ -52,7 +67,7 @@ func testOtherPool(t *testing.T, s *Shop, other Repository, want string) {
 		requireRefused(ctx, t, other, want)
 		return nil
 	}
-	require.Empty(t, s.Handle(t, s.Handler(refused)))
+	require.Contains(t, s.Handle(t, s.Handler(refused)), want)
 	require.NoError(t, s.Transaction(refused)(t.Context()))
 	require.Empty(t, s.TakeRows(t))
 
@@ -67,6 +82,9 @@ func testOtherPool(t *testing.T, s *Shop, other Repository, want string) {
 func testSecondDatabase(t *testing.T, first, second *Shop) {
 	t.Helper()
 	require.Contains(t, first.Handle(t, first.Handler(second.Add("a"))), "for another pool")
+
+	// The handler has forgotten With, and ignores that refusal inside a transaction of the second database.
+	require.Contains(t, first.Handle(t, plain(second.outside(second.Transaction(Failing(first.Add("a")))))), "for another pool")
 
 	work := second.outside(second.Add("b"), second.Transaction(second.Add("c"), first.Add("d")))
 	require.Empty(t, first.Handle(t, first.Handler(work)))

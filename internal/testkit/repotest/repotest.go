@@ -35,6 +35,9 @@ type Repository struct {
 	// Without calls Without for the pool.
 	Without func(ctx context.Context) context.Context
 
+	// From calls From, and drops its result.
+	From func(ctx context.Context)
+
 	// Run calls Run.
 	Run func(ctx context.Context, opts sql.TxOptions, work Step) error
 

@@ -111,6 +111,9 @@ func testOptions(t *testing.T, s *Shop) {
 
 		require.Contains(t, s.Handle(t, s.Handler(at(tt.repository))), tt.failure)
 		require.Equal(t, tt.rows, s.TakeRows(t), "%+v", tt)
+		if tt.failure != "" {
+			require.Contains(t, s.Handle(t, s.Handler(Failing(at(tt.repository)))), tt.failure, "the handler ignores the error")
+		}
 	}
 }
 
@@ -168,7 +171,10 @@ func testGoroutines(t *testing.T, s *Shop) {
 		return InOrder(Failing(s.Transaction(s.Add("a"), beside, Refuse)), s.Add("d"))(outer)
 	}
 
-	require.Empty(t, s.Handle(t, s.Handler(work)))
+	require.Contains(t, s.Handle(t, s.Handler(work)), "in use by a call of Run")
+	require.Empty(t, s.TakeRows(t))
+
+	require.NoError(t, s.Transaction(work)(t.Context()), "HTTP code may ignore a refusal")
 	require.ErrorContains(t, statement, "in use by a call of Run")
 	require.ErrorContains(t, transaction, "in use by a call of Run")
 	require.Equal(t, "d", s.TakeRows(t))
