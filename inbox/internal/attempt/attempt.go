@@ -225,6 +225,7 @@ func (tx *transaction) commit(ctx context.Context) result.Result {
 	if err != nil {
 		return result.Result{Kind: result.CommitFailed, Err: fmt.Errorf("commit: %w", err)}
 	}
+	tx.wakeRelays() // first, so that the handler's context is outside a transaction in its callbacks
 	for ctx, p := range tx.claimed(ctx) {
 		p.Hooks.AfterCommit(ctx, &p.cause)
 		p.reach(ctx, Committed)
