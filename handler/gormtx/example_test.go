@@ -7,7 +7,6 @@ import (
 	"log"
 
 	"github.com/jackc/pgx/v5/stdlib"
-	"gorm.io/driver/postgres"
 	"gorm.io/gorm"
 
 	"github.com/semel-go/semel/handler"
@@ -20,7 +19,11 @@ import (
 func ExampleFrom() {
 	pool, done := exampledb.Open()
 	defer done()
-	db, err := gorm.Open(postgres.New(postgres.Config{Conn: stdlib.OpenDBFromPool(pool)}))
+	db, err := gorm.Open(dialector{stdlib.OpenDBFromPool(pool)}) // your program opens gorm.io/driver/postgres
+	if err != nil {
+		log.Fatal(err)
+	}
+	plugin, err := gormtx.Install(db)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -30,7 +33,7 @@ func ExampleFrom() {
 		return gormtx.From(ctx, db).Table("orders").Where("id = ?", id).Update("status", "PAID").Error
 	}
 	pay := sqltx.JSON(func(ctx context.Context, tx *sql.Tx, p struct{ Order int64 }, _ *handler.Message) error {
-		return markPaid(gormtx.With(ctx, db, tx), p.Order)
+		return markPaid(plugin.With(ctx, tx), p.Order)
 	})
 	in, err := inbox.New(pool, "billing", pay, inbox.Config{})
 	if err != nil {

@@ -1,33 +1,26 @@
 // Package gormtx takes a handler's transaction to repositories that use GORM.
 //
-// It is a module of its own, and follows the rules of package [sqltx]. The handler calls [With].
-// A repository runs its statements on [From], and its own transactions through [Run]. Outside a
-// handler both use the pool, so the same code serves HTTP requests.
+// It is a module of its own, and follows the rules of package [sqltx]. The program calls [Install] at its
+// start, and the handler calls [Plugin.With]. A repository runs its statements on [From], and its own
+// transactions through [Run]. Outside a handler both use the pool, so the same code serves HTTP requests.
 //
-//	ctx = gormtx.With(ctx, db, tx)               // in a handler of sqltx
+//	plugin, err := gormtx.Install(db)            // at the start
+//	ctx = plugin.With(ctx, tx)                   // in a handler of sqltx
 //	err := gormtx.From(ctx, db).Create(&s).Error // in the repository
 //
 // # GORM's own transactions
 //
 // Replace Begin and Transaction with [Run]. Inside a handler, Begin fails with [gorm.ErrInvalidTransaction].
 // Transaction makes a savepoint there, but it ignores its options, and it cannot undo its writes once its
-// context has ended.
+// context has ended. A hook can keep using its tx and tx.Transaction.
 //
 // Inside a transaction, Create and Save make none of their own. So if a hook such as AfterCreate fails and
 // the handler goes on, the row stays. Put such a call into Run too.
 //
 // # Time zones
 //
-// If GORM's connection string has a TimeZone, its driver reads columns of the type timestamp in that zone.
-// A handler uses a connection of Semel's pool, which reads them as UTC. To get the same times, give
-// that pool the same connection string, and this function:
-//
-//	config.AfterConnect = func(_ context.Context, conn *pgx.Conn) error {
-//		conn.TypeMap().RegisterType(&pgtype.Type{
-//			Name: "timestamp", OID: pgtype.TimestampOID, Codec: &pgtype.TimestampCodec{ScanLocation: zone},
-//		})
-//		return nil
-//	}
+// If the connection string of GORM's dialector has a TimeZone, its statements use that zone in a handler
+// too. Give Semel's pool the same TimeZone to save the round trips that set and reset it.
 package gormtx
 
 import (
@@ -38,75 +31,137 @@ import (
 	"gorm.io/gorm"
 
 	"github.com/semel-go/semel/handler/sqltx"
+	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/txscope"
 )
 
-var errOtherTransaction = errors.New("db is a transaction that the context does not have: begin it with gormtx.Run, and pass on the context that Run provides")
+var (
+	errNotInstalled     = errors.New("db lacks Semel's plugin: call gormtx.Install at the start, and the With of its result in the handler")
+	errOtherTransaction = errors.New("db is a transaction that the context does not have: begin it with gormtx.Run, and pass on the context that Run provides")
+	errOwnConnection    = errors.New("db has a connection of its own, as in GORM's Connection: replace that call with gormtx.Run")
+	errOtherDatabase    = errors.New("dbresolver.Use has chosen another pool than that of the context's transaction: if it leads to another database, pass the pool of db to sqltx.Without")
+)
 
-// With is [sqltx.With] for the pool of db, which is the result of its method DB.
-// To leave the transaction, pass that pool to [sqltx.Without].
-func With(ctx context.Context, db *gorm.DB, tx *sql.Tx) context.Context {
-	pool, _ := poolOf(db) // From and Run report this error
-	return sqltx.With(ctx, pool, tx)
+// resolverClause is the name of the clause that dbresolver.Use adds.
+const resolverClause = "gorm:db_resolver:using"
+
+// scopes reads the contexts of package sqltx.
+func scopes() txscope.Driver[*sql.DB, *sql.Tx] {
+	return txscope.Driver[*sql.DB, *sql.Tx]{Package: "sqltx", WithName: "gormtx.Plugin.With", ErrEnded: sql.ErrTxDone}
 }
 
 // From returns a session of db with ctx, which keeps the conditions, settings and plugins of db. It uses
 // the transaction that ctx has for db, if there is one. Its Statement.ConnPool is then the *sql.Tx,
 // which outbox.WriteSQL needs. From is safe for concurrent use, but a transaction is not.
 //
-// The session's statements fail in the cases that [sqltx.From] lists, if db has no *sql.DB, and
-// if db and ctx have different transactions.
+// The session's statements fail in the cases that [sqltx.From] lists, and if db has no *sql.DB. They also
+// fail if ctx has a transaction that db cannot use:
+//
+//   - It is a handler's transaction, and [Install] was not called for db.
+//   - db has another transaction, or comes from GORM's Connection.
+//   - dbresolver.Use has chosen another pool for db.
 func From(ctx context.Context, db *gorm.DB) *gorm.DB {
-	pool, err := poolOf(db)
-	if err != nil {
-		return refuse(ctx, db, err)
+	switch tx, err := transactionFor(ctx, db); {
+	case err != nil:
+		return sessionIn(ctx, db, newRefusal(ctx, err))
+	case tx != nil:
+		return sessionIn(ctx, db, tx)
 	}
-	switch q := sqltx.From(ctx, pool).(type) {
-	case error:
-		return refuse(ctx, db, q)
-	case *sql.Tx:
-		if isOtherTransaction(db, q) {
-			return refuse(ctx, db, errOtherTransaction)
-		}
-		return sessionIn(ctx, db, q)
-	}
-	return db.WithContext(ctx)
+	return withContext(ctx, db)
 }
 
-// Run is [sqltx.Run] for the pool of db. tx is the result of [From] for the context of work.
+// Run is [sqltx.Run] for the pool of db. tx is the result of [From] for the context of work. A new
+// transaction begins on the pool that a clause of dbresolver has chosen, as with GORM's Transaction.
 //
-// It refuses a db that comes from GORM's Begin or Transaction on the pool, because work would
-// commit independently of that transaction.
+// It fails without calling work in the cases that From lists. It also refuses a db that comes from GORM's
+// Begin, Transaction or Connection on the pool, because work would run on another connection.
 func Run(ctx context.Context, db *gorm.DB, opts *sql.TxOptions, work func(ctx context.Context, tx *gorm.DB) error) error {
+	outer, err := transactionFor(ctx, db)
+	if err != nil {
+		return control.RefuseStatement(ctx, err)
+	}
+	pool, _ := poolOf(db) // transactionFor has checked it
+	chosen := pool
+	if outer == nil {
+		if chosen, err = chosenPool(db); err != nil {
+			return control.RefuseStatement(ctx, err)
+		}
+		ctx = sqltx.Without(ctx, chosen)
+	}
+	return sqltx.Run(ctx, chosen, opts, func(ctx context.Context, tx *sql.Tx) error {
+		ctx = scopes().Share(ctx, chosen, pool)
+		return work(ctx, sessionIn(ctx, db, tx))
+	})
+}
+
+// transactionFor returns the transaction that ctx has for db. It returns nil and no error if db may use its
+// own connections.
+func transactionFor(ctx context.Context, db *gorm.DB) (*sql.Tx, error) {
 	pool, err := poolOf(db)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	q := sqltx.From(ctx, pool)
-	if err, refused := q.(error); refused {
-		return err
+	scope, err := scopes().Find(ctx, pool)
+	switch {
+	case scope == nil:
+		return nil, err
+	case needsHandlersTx(ctx, pool) && !isInstalled(db):
+		return nil, errNotInstalled
+	case connOf(db) == gorm.ConnPool(scope.Tx):
+		return scope.Tx, nil
 	}
-	if isOtherTransaction(db, q) {
-		return errOtherTransaction
+	chosen, err := chosenPool(db)
+	if err != nil {
+		return nil, err
 	}
-	return sqltx.Run(ctx, pool, opts, func(ctx context.Context, tx *sql.Tx) error { return work(ctx, sessionIn(ctx, db, tx)) })
+
+	// The other clauses of dbresolver choose among the servers of one database.
+	if _, named := db.Statement.Clauses[resolverClause]; named && scopes().TxOf(ctx, chosen) != scope.Tx {
+		return nil, errOtherDatabase
+	}
+	return scope.Tx, nil
+}
+
+// needsHandlersTx reports whether ctx belongs to a running handler, which has not left its transaction for pool.
+func needsHandlersTx(ctx context.Context, pool *sql.DB) bool {
+	return control.InHandler(ctx) && !scopes().IsIndependent(ctx, pool)
 }
 
 // poolOf returns the pool on which db was opened, even if db is a transaction.
 func poolOf(db *gorm.DB) (*sql.DB, error) { return (&gorm.DB{Config: db.Config}).DB() }
 
-// isOtherTransaction reports whether db is a transaction, and not the one of q.
-func isOtherTransaction(db *gorm.DB, q sqltx.Querier) bool {
-	conn := db.Statement.ConnPool
-	if prepared, ok := conn.(*gorm.PreparedStmtTX); ok {
-		conn = prepared.Tx
+// chosenPool returns the pool on which GORM would begin a transaction of db, or an error if db has a
+// connection already.
+func chosenPool(db *gorm.DB) (*sql.DB, error) {
+	switch conn := connOf(db).(type) {
+	case refusal:
+		return nil, conn.Reason()
+	case gorm.TxCommitter:
+		return nil, errOtherTransaction
+	case *sql.Conn:
+		return nil, errOwnConnection
+	default:
+		return (&gorm.DB{Config: &gorm.Config{ConnPool: conn}}).DB()
 	}
-	_, isTransaction := conn.(gorm.TxCommitter)
-	return isTransaction && conn != gorm.ConnPool(q)
 }
 
-func sessionIn(ctx context.Context, db *gorm.DB, tx *sql.Tx) *gorm.DB {
-	session := db.WithContext(ctx)
+// connOf returns the pool, connection or transaction that gets the next statement of db.
+func connOf(db *gorm.DB) gorm.ConnPool {
+	if prepared, ok := db.Statement.ConnPool.(*gorm.PreparedStmtTX); ok {
+		return prepared.Tx
+	}
+	return db.Statement.ConnPool
+}
+
+// withContext is db.WithContext. On the tx of a hook, that alone would repeat the statement that has
+// called the hook. Clauses starts a new statement if db would.
+func withContext(ctx context.Context, db *gorm.DB) *gorm.DB { return db.Clauses().WithContext(ctx) }
+
+// sessionIn returns a session whose statements go to tx.
+func sessionIn(ctx context.Context, db *gorm.DB, tx gorm.ConnPool) *gorm.DB {
+	session := withContext(ctx, db)
 	session.Statement.ConnPool = tx
+	markSession(session, tx)
 
 	// On the pool, GORM's Transaction would undo its writes after an error. Here only a savepoint can do that.
 	session.DisableNestedTransaction = false

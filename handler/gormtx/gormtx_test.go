@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
-	"gorm.io/driver/postgres"
 	"gorm.io/gorm"
 	"gorm.io/gorm/logger"
 
@@ -30,18 +29,26 @@ func (refusedShipment) AfterCreate(*gorm.DB) error { return repotest.ErrRefused 
 func openDB(t *testing.T, pool *pgxpool.Pool, config gorm.Config) *gorm.DB {
 	t.Helper()
 	config.Logger = logger.Discard
-	db, err := gorm.Open(postgres.New(postgres.Config{Conn: repotest.SQL(t, pool)}), &config)
+	db, err := gorm.Open(dialector{repotest.SQL(t, pool)}, &config)
 	require.NoError(t, err)
 	return db
+}
+
+func install(t *testing.T, db *gorm.DB) *gormtx.Plugin {
+	t.Helper()
+	plugin, err := gormtx.Install(db)
+	require.NoError(t, err)
+	return plugin
 }
 
 func repository(t *testing.T, db *gorm.DB) repotest.Repository {
 	t.Helper()
 	sqlDB, err := db.DB()
 	require.NoError(t, err)
+	plugin := install(t, db)
 	return repotest.Repository{
 		Handler: func(step repotest.Step) handler.Func {
-			return sqltx.Func(func(ctx context.Context, tx *sql.Tx, _ *handler.Message) error { return step(gormtx.With(ctx, db, tx)) })
+			return sqltx.Func(func(ctx context.Context, tx *sql.Tx, _ *handler.Message) error { return step(plugin.With(ctx, tx)) })
 		},
 		Without: func(ctx context.Context) context.Context { return sqltx.Without(ctx, sqlDB) },
 		From:    func(ctx context.Context) { gormtx.From(ctx, db) },
@@ -152,20 +159,24 @@ func TestFrom_TransactionOnThePool(t *testing.T) {
 	s, db := setup(t)
 
 	var statement, transaction error
-	require.Empty(t, s.Handle(t, s.Handler(repotest.Failing(func(ctx context.Context) error {
+	failure := s.Handle(t, s.Handler(repotest.Failing(func(ctx context.Context) error {
 		return db.Transaction(func(tx *gorm.DB) error {
 			statement = create("a")(gormtx.From(ctx, tx))
 			transaction = gormtx.Run(ctx, tx, nil, func(_ context.Context, tx *gorm.DB) error { return create("b")(tx) })
 			return repotest.ErrRefused
 		})
-	}))))
+	})))
 
+	require.Contains(t, failure, otherTransaction)
 	require.ErrorContains(t, statement, otherTransaction)
 	require.ErrorContains(t, transaction, otherTransaction)
 	require.Empty(t, s.TakeRows(t))
 }
 
-// A handler has forgotten With. GORM and its plugins replaced the refusing connection with the pool.
+const noWith = "the handler has not passed its transaction on: call gormtx.Plugin.With"
+
+// A handler has forgotten With. Neither GORM nor its plugins may replace the refusing connection with the
+// pool, and a new context must not hide the reason.
 func TestFrom_RefusalSurvivesSessions(t *testing.T) {
 	t.Parallel()
 	s, db := setup(t)
@@ -176,13 +187,17 @@ func TestFrom_RefusalSurvivesSessions(t *testing.T) {
 	}
 	require.NoError(t, db.Callback().Create().Before("*").Register("resolver", likeDBResolver))
 
-	require.Empty(t, s.Handle(t, func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error {
+	var errs []error
+	failure := s.Handle(t, func(ctx context.Context, _ pgx.Tx, _ *handler.Message) error {
 		refused := gormtx.From(ctx, db)
-		require.ErrorContains(t, create("a")(refused), "has not passed its transaction on")
-		require.ErrorContains(t, create("b")(refused.Session(&gorm.Session{PrepareStmt: true})), "has not passed its transaction on")
-		require.ErrorIs(t, create("c")(refused.WithContext(ctx)), sql.ErrTxDone)
+		errs = []error{create("a")(refused), create("b")(refused.Session(&gorm.Session{PrepareStmt: true})), create("c")(refused.WithContext(ctx))}
 		return nil
-	}))
+	})
+
+	require.Contains(t, failure, noWith)
+	for _, err := range errs {
+		require.ErrorContains(t, err, noWith)
+	}
 	require.Empty(t, s.TakeRows(t))
 }
 
@@ -247,4 +262,63 @@ func TestFrom_SessionWithPrepareStmt(t *testing.T) {
 			require.Contains(t, failure, "remove PrepareStmt")
 		})
 	}
+}
+
+// hookedShipment calls its hook after its INSERT.
+type hookedShipment struct {
+	OrderID string
+	Hook    func(*gorm.DB) error `gorm:"-"`
+}
+
+func (hookedShipment) TableName() string               { return "shipments" }
+func (s hookedShipment) AfterCreate(tx *gorm.DB) error { return s.Hook(tx) }
+
+// A hook passes its tx to a repository. That tx still holds the statement that has called the hook, which
+// must not run again in place of the repository's.
+func TestFrom_InHook(t *testing.T) {
+	t.Parallel()
+	s, db := setup(t)
+	from := func(tx *gorm.DB) error { return create("b")(gormtx.From(tx.Statement.Context, tx)) }
+	run := func(tx *gorm.DB) error {
+		return gormtx.Run(tx.Statement.Context, tx, nil, func(_ context.Context, tx *gorm.DB) error { return create("b")(tx) })
+	}
+	createWith := func(hook func(*gorm.DB) error) repotest.Step {
+		return func(ctx context.Context) error {
+			return gormtx.From(ctx, db).Create(&hookedShipment{OrderID: "a", Hook: hook}).Error
+		}
+	}
+
+	for _, hook := range []func(*gorm.DB) error{from, run} {
+		require.Empty(t, s.Handle(t, s.Handler(createWith(hook))))
+		require.Equal(t, "ab", s.TakeRows(t))
+		require.NoError(t, s.Transaction(createWith(hook))(t.Context()))
+		require.Equal(t, "ab", s.TakeRows(t))
+	}
+
+	// In HTTP code, the hook runs in a transaction that GORM has begun for Create.
+	require.NoError(t, createWith(from)(t.Context()))
+	require.ErrorContains(t, createWith(run)(t.Context()), otherTransaction)
+	require.Equal(t, "ab", s.TakeRows(t))
+}
+
+// Old code takes a connection, for example to set its search_path. No statement may silently use another one.
+func TestRun_OnConnection(t *testing.T) {
+	t.Parallel()
+	s, db := setup(t)
+	run := func(ctx context.Context) error {
+		return db.Connection(func(conn *gorm.DB) error {
+			return gormtx.Run(ctx, conn, nil, func(_ context.Context, tx *gorm.DB) error { return create("a")(tx) })
+		})
+	}
+	from := func(ctx context.Context) error {
+		return db.Connection(func(conn *gorm.DB) error { return create("b")(gormtx.From(ctx, conn)) })
+	}
+	onSession := func(ctx context.Context) error { return gormtx.From(ctx, db).Connection(create("c")) }
+
+	require.ErrorContains(t, run(t.Context()), "Connection")
+	for _, step := range []repotest.Step{run, from, onSession} {
+		require.Contains(t, s.Handle(t, s.Handler(repotest.Failing(step))), "Connection")
+	}
+	require.NoError(t, from(t.Context()))
+	require.Equal(t, "b", s.TakeRows(t))
 }

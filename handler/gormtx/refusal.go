@@ -4,21 +4,49 @@ import (
 	"context"
 	"database/sql"
 
-	"gorm.io/gorm"
-
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
+	"github.com/semel-go/semel/internal/txscope"
 )
 
-// refuse returns a session whose statements all fail with reason.
+// refusal is a connection whose statements all fail. It works without the callbacks of [Install].
 //
-// It has an ended transaction, because plugins such as dbresolver replace any other connection with the
-// pool. database/sql reports the error of the context first, so that carries the reason. GORM's own field
-// Error cannot: its method Row would then return nil.
-func refuse(ctx context.Context, db *gorm.DB, reason error) *gorm.DB {
-	done := make(chan struct{})
-	close(done)
-	return sessionIn(failedContext{Context: ctx, done: done, reason: reason}, db, endedTx(ctx))
+// It has the methods of a transaction, because plugins such as dbresolver replace any other connection with
+// the pool. GORM's own field Error cannot carry the reason: its method Row would then return nil.
+type refusal struct{ *txscope.Refusal }
+
+func newRefusal(ctx context.Context, reason error) refusal {
+	return refusal{new(txscope.NewRefusal(ctx, reason))}
+}
+
+func (r refusal) ExecContext(context.Context, string, ...any) (sql.Result, error) {
+	return nil, r.Fail()
+}
+
+func (r refusal) QueryContext(context.Context, string, ...any) (*sql.Rows, error) {
+	return nil, r.Fail()
+}
+
+func (r refusal) QueryRowContext(ctx context.Context, _ string, _ ...any) *sql.Row {
+	return failedRow(ctx, r.Fail())
+}
+
+func (r refusal) PrepareContext(context.Context, string) (*sql.Stmt, error) { return nil, r.Fail() }
+
+func (r refusal) StmtContext(ctx context.Context, stmt *sql.Stmt) *sql.Stmt {
+	return endedTx(ctx).StmtContext(newFailedContext(ctx, r.Fail()), stmt)
+}
+
+func (r refusal) GetDBConn() (*sql.DB, error) { return nil, r.Fail() }
+
+func (r refusal) Commit() error { return r.Fail() }
+
+func (r refusal) Rollback() error { return r.Fail() }
+
+// failedRow returns a row whose Scan fails with reason. Only database/sql can put an error into a row, and
+// it reports the error of the context first.
+func failedRow(ctx context.Context, reason error) *sql.Row {
+	return endedTx(ctx).QueryRowContext(newFailedContext(ctx, reason), "")
 }
 
 // endedTx returns the transaction of a handler that has returned. It has never had a connection.
@@ -36,6 +64,12 @@ type failedContext struct {
 
 	done   chan struct{}
 	reason error
+}
+
+func newFailedContext(ctx context.Context, reason error) failedContext {
+	done := make(chan struct{})
+	close(done)
+	return failedContext{Context: ctx, done: done, reason: reason}
 }
 
 func (c failedContext) Done() <-chan struct{} { return c.done }

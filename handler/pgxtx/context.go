@@ -22,7 +22,7 @@ type Querier interface {
 }
 
 func scopes() txscope.Driver[*pgxpool.Pool, pgx.Tx] {
-	return txscope.Driver[*pgxpool.Pool, pgx.Tx]{Package: "pgxtx", ErrEnded: pgx.ErrTxClosed}
+	return txscope.Driver[*pgxpool.Pool, pgx.Tx]{Package: "pgxtx", WithName: "pgxtx.With", ErrEnded: pgx.ErrTxClosed}
 }
 
 // With returns a context in which [From] and [Run] use tx in place of pool. Both must lead to the same

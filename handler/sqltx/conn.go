@@ -38,6 +38,9 @@ type conn struct {
 
 	// latest is the result of the last query. No other rows can be open.
 	latest pgx.Rows
+
+	// zones is empty until a statement brings a time zone.
+	zones zones
 }
 
 // Begin implements [driver.Conn]. The transaction is already open.
@@ -61,7 +64,11 @@ func (*conn) CheckNamedValue(*driver.NamedValue) error { return nil }
 // ExecContext implements [driver.ExecerContext].
 func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (result driver.Result, err error) {
 	err = c.use(func(tx pgx.Tx) error {
-		tag, err := tx.Exec(c.contextFor(ctx), query, arguments(args)...)
+		ctx := c.contextFor(ctx)
+		if _, err := c.enterZone(ctx, tx); err != nil {
+			return err
+		}
+		tag, err := tx.Exec(ctx, query, arguments(args)...)
 		result = driver.RowsAffected(tag.RowsAffected())
 		return err
 	})
@@ -71,11 +78,16 @@ func (c *conn) ExecContext(ctx context.Context, query string, args []driver.Name
 // QueryContext implements [driver.QueryerContext].
 func (c *conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (result driver.Rows, err error) {
 	err = c.use(func(tx pgx.Tx) error {
-		source, err := tx.Query(c.contextFor(ctx), query, arguments(args, binaryFormats)...)
+		ctx := c.contextFor(ctx)
+		zone, err := c.enterZone(ctx, tx)
 		if err != nil {
 			return err
 		}
-		result, err = newRows(c, source)
+		source, err := tx.Query(ctx, query, arguments(args, binaryFormats)...)
+		if err != nil {
+			return err
+		}
+		result, err = newRows(c, source, zone)
 		if err == nil {
 			c.latest = source
 		}

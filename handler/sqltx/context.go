@@ -19,7 +19,7 @@ type Querier interface {
 }
 
 func scopes() txscope.Driver[*sql.DB, *sql.Tx] {
-	return txscope.Driver[*sql.DB, *sql.Tx]{Package: "sqltx", ErrEnded: sql.ErrTxDone}
+	return txscope.Driver[*sql.DB, *sql.Tx]{Package: "sqltx", WithName: "sqltx.With", ErrEnded: sql.ErrTxDone}
 }
 
 // With returns a context in which [From] and [Run] use tx in place of db. Both must lead to the same

@@ -65,6 +65,8 @@ func run(ctx context.Context, tx pgx.Tx, work func(*sql.Tx) error) (err error) {
 		// detach returns tx to the engine. It reports true if it had to interrupt a running statement.
 		if c.detach() {
 			err = errors.Join(err, errStillInUse)
+		} else if zoneErr := c.leaveZone(ctx, tx); err == nil {
+			err = zoneErr
 		}
 	}()
 	sqlTx, err := db.BeginTx(lifetime, nil)

@@ -9,6 +9,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/txscope"
 )
 
 // rows is the result of a query, as a [driver.Rows]. source may be used only inside [conn.locked].
@@ -19,6 +22,9 @@ type rows struct {
 	// fields is a copy, because pgx reuses the descriptions' memory.
 	fields []pgconn.FieldDescription
 
+	// zone is nil unless the query has brought a time zone.
+	zone *txscope.Zone
+
 	// decoders has one decoder for each column. Next makes them at the first row.
 	decoders []decoder
 
@@ -27,12 +33,12 @@ type rows struct {
 }
 
 // newRows reads the first row, because pgx reports most errors only then.
-func newRows(c *conn, source pgx.Rows) (driver.Rows, error) {
+func newRows(c *conn, source pgx.Rows, zone *txscope.Zone) (driver.Rows, error) {
 	ahead := source.Next()
 	if err := source.Err(); err != nil {
 		return nil, err
 	}
-	return &rows{conn: c, source: source, fields: slices.Clone(source.FieldDescriptions()), ahead: ahead}, nil
+	return &rows{conn: c, source: source, fields: slices.Clone(source.FieldDescriptions()), zone: zone, ahead: ahead}, nil
 }
 
 // Next implements [driver.Rows].
@@ -42,6 +48,9 @@ func (r *rows) Next(dest []driver.Value) error {
 			r.ahead, r.decoders = false, make([]decoder, len(r.fields))
 			for i, field := range r.fields {
 				r.decoders[i] = newDecoder(tx.Conn().TypeMap(), field)
+				if r.zone != nil && field.DataTypeOID == pgtype.TimestampOID {
+					r.decoders[i] = inLocation(r.decoders[i], r.zone.Location)
+				}
 			}
 		} else if !r.source.Next() {
 			return cmp.Or(r.source.Err(), io.EOF)

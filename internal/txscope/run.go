@@ -18,6 +18,8 @@ type Unit[T comparable] struct {
 
 	// Undo drops the writes. It must also work after Commit has failed, and after the context has ended.
 	Undo func()
+
+	independent bool // see [Scope]
 }
 
 // Beginner opens the units of one call of Run.
@@ -39,6 +41,7 @@ func (d Driver[P, T]) Run(ctx context.Context, pool P, begin Beginner[T], work f
 	if err != nil {
 		return err
 	}
+	unit.independent = true
 	end := &control.TxEnd{Context: ctx, OfRepository: true}
 	defer end.Reach()
 	return d.completeAndCallBack(end, pool, unit, work)
@@ -53,6 +56,7 @@ func (d Driver[P, T]) inSavepoint(ctx context.Context, pool P, outer *Scope[T], 
 	if err != nil {
 		return err
 	}
+	unit.independent = outer.independent
 	cause := handler.CauseFrom(ctx)
 	if cause == nil {
 		return d.completeAndCallBack(ctx, pool, unit, work)
@@ -77,7 +81,7 @@ func (d Driver[P, T]) completeAndCallBack(ctx context.Context, pool P, unit Unit
 
 // complete calls work and commits unit. It undoes unit after an error or a panic, and if ctx has ended.
 func (d Driver[P, T]) complete(ctx context.Context, pool P, unit Unit[T], work func(context.Context, T) error) error {
-	scope, committed := &Scope[T]{Tx: unit.Tx}, false
+	scope, committed := &Scope[T]{Tx: unit.Tx, independent: unit.independent}, false
 	defer func() {
 		scope.ended.Store(true)
 		if !committed {

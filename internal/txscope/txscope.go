@@ -21,6 +21,9 @@ type Driver[P, T comparable] struct {
 	// Package is the name of the public package, for errors.
 	Package string
 
+	// WithName is the function that a handler must call, for errors.
+	WithName string
+
 	// ErrEnded is the driver's own error for an ended transaction.
 	ErrEnded error
 }
@@ -28,6 +31,9 @@ type Driver[P, T comparable] struct {
 // Scope is a context in which Tx takes the place of one pool.
 type Scope[T comparable] struct {
 	Tx T
+
+	// independent is set if Run has begun Tx, which therefore commits without a handler.
+	independent bool
 
 	// ended is set once the Run that has opened the scope returns. After With, Tx reports its own end.
 	ended atomic.Bool
@@ -78,7 +84,7 @@ func (d Driver[P, T]) Find(ctx context.Context, pool P) (*Scope[T], error) {
 	case scope == nil:
 		return nil, nil //nolint:nilnil // no scope is a result
 	case scope.Tx == none:
-		return nil, fmt.Errorf("the transaction that was passed to %s.With is nil", d.Package)
+		return nil, fmt.Errorf("the transaction that was passed to %s is nil", d.WithName)
 	case scope.ended.Load():
 		return nil, fmt.Errorf("the context has outlived its call of Run: %w", d.ErrEnded)
 	case scope.inRun.Load():
@@ -87,15 +93,34 @@ func (d Driver[P, T]) Find(ctx context.Context, pool P) (*Scope[T], error) {
 	return scope, nil
 }
 
+// TxOf returns the transaction that ctx has for pool, even if it is in use or has ended, or else the zero value.
+func (Driver[P, T]) TxOf(ctx context.Context, pool P) (tx T) {
+	if scope, _ := ctx.Value(poolKey[P]{pool}).(*Scope[T]); scope != nil {
+		return scope.Tx
+	}
+	return tx
+}
+
+// IsIndependent reports whether ctx has left any outer transaction for pool: by Without, or for a new one of Run.
+func (Driver[P, T]) IsIndependent(ctx context.Context, pool P) bool {
+	scope, known := ctx.Value(poolKey[P]{pool}).(*Scope[T])
+	return known && (scope == nil || scope.independent)
+}
+
+// Share returns a context in which other has the scope that ctx has for pool.
+func (Driver[P, T]) Share(ctx context.Context, pool, other P) context.Context {
+	return context.WithValue(ctx, poolKey[P]{other}, ctx.Value(poolKey[P]{pool}))
+}
+
 // checkOutside returns an error if ctx belongs to a transaction, although it has none for the pool.
 func (d Driver[P, T]) checkOutside(ctx context.Context) error {
 	switch other, _ := ctx.Value(packageKey{}).(string); {
 	case other == d.Package:
-		return fmt.Errorf("the context has a transaction for another pool: pass this pool to %[1]s.With too, or to %[1]s.Without if it leads to another database", d.Package)
+		return fmt.Errorf("the context has a transaction for another pool: pass this pool to %s too, or to %s.Without if it leads to another database", d.WithName, d.Package)
 	case other != "":
-		return fmt.Errorf("the context has a transaction of %s, but this code needs one of %s: pass that to %[2]s.With, or pass this pool to %[2]s.Without", other, d.Package)
+		return fmt.Errorf("the context has a transaction of %s, but this code needs one of %s: pass that to %s, or pass this pool to %[2]s.Without", other, d.Package, d.WithName)
 	case control.InTx(ctx):
-		return fmt.Errorf("the handler has not passed its transaction on: call %s.With, and use the context that it returns", d.Package)
+		return fmt.Errorf("the handler has not passed its transaction on: call %s, and use the context that it returns", d.WithName)
 	}
 	return nil
 }
