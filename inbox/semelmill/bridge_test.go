@@ -14,61 +14,14 @@ import (
 	"github.com/ThreeDotsLabs/watermill/message"
 	"github.com/ThreeDotsLabs/watermill/message/router/middleware"
 	"github.com/ThreeDotsLabs/watermill/pubsub/gochannel"
-	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/inbox/semelmill"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
-
-func TestGuide_Run(t *testing.T) {
-	t.Parallel()
-
-	db := inboxtest.Database(t, `CREATE TABLE shipments (body text)`)
-	sqlDB := stdlib.OpenDBFromPool(db.Pool)
-	t.Cleanup(func() { _ = sqlDB.Close() })
-	broker := gochannel.NewGoChannel(gochannel.Config{Persistent: true, BlockPublishUntilSubscriberAck: true}, watermill.NopLogger{})
-	t.Cleanup(func() { _ = broker.Close() })
-	shipments := func() (n int) {
-		require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT count(*) FROM shipments`).Scan(&n))
-		return n
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	require.NoError(t, broker.Publish("orders", newMessage("a", nil)))
-
-	ended := inBackground(func() error { return Run(ctx, db.Pool, sqlDB, broker, semelmill.Config{}) })
-	testkit.Await(t, "the first shipment", func() bool { return shipments() > 0 })
-	require.NoError(t, broker.Publish("orders", newMessage("a", nil), newMessage("b", nil)))
-	stop()
-
-	require.NoError(t, await(t, ended))
-	require.Equal(t, 2, shipments())
-}
-
-// The subscription ended, so the router's Run returned nil. The service stayed ready, and consumed nothing.
-func TestGuide_RunEndsWithItsRouter(t *testing.T) {
-	t.Parallel()
-
-	db := inboxtest.Database(t, `CREATE TABLE shipments (body text)`)
-
-	ended := inBackground(func() error { return Run(t.Context(), db.Pool, nil, endedSubscriber{}, semelmill.Config{}) })
-
-	require.ErrorContains(t, await(t, ended), "the router has stopped")
-}
-
-type endedSubscriber struct{}
-
-func (endedSubscriber) Subscribe(context.Context, string) (<-chan *message.Message, error) {
-	messages := make(chan *message.Message)
-	close(messages)
-	return messages, nil
-}
-
-func (endedSubscriber) Close() error { return nil }
 
 func TestHandle_Results(t *testing.T) {
 	t.Parallel()
@@ -229,7 +182,9 @@ func TestMiddleware_ReportsMissingRun(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 
-		_, err := bridge.Middleware(message.PassthroughHandler)(message.NewMessageWithContext(ctx, "a", nil))
+		m := message.NewMessage("a", nil)
+		m.SetContext(ctx)
+		_, err := bridge.Middleware(message.PassthroughHandler)(m)
 
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.Len(t, log.Lines("message waits for a call of Bridge.Run"), 1)

@@ -51,7 +51,8 @@ func (b *Bridge) describe(m *message.Message, msg *handler.Message) {
 
 // rebuilt converts the inbox's message for the Watermill handler.
 func rebuilt(ctx context.Context, msg *handler.Message) *message.Message {
-	m := message.NewMessageWithContext(ctx, msg.ID, msg.Payload)
+	m := message.NewMessage(msg.ID, msg.Payload)
+	m.SetContext(ctx)
 	for _, h := range msg.Headers {
 		if h.Tag != addedTag {
 			m.Metadata.Set(h.Name, string(h.Value))

@@ -1,4 +1,4 @@
-package semelmill_test
+package watermill_test
 
 import (
 	"context"
