@@ -255,8 +255,12 @@ plants-first: services-up
 
 INTEGRATIONS = $(patsubst %/.,%,$(wildcard examples/integrations/*/.)) suites/thirdparty/webhooksdk suites/thirdparty/providersdk suites/thirdparty/fiber bench/peers
 
+# These modules require the oldest framework that they support, and examples/integrations the newest.
+ADAPTERS = $(addprefix github.com/semel-go/semel/,handler/gormtx handler/sqlxtx inbox/semelmill)
+
 .PHONY: test-integrations
 test-integrations: services-up
+	@$(if $(DIR),,$(with_services) scripts/modules.sh test examples/integrations '$(ADAPTERS)' -count=1 -timeout $(TIMEOUT) -parallel $(PARALLEL) -run '$(RUN)')
 	@$(with_services) $(call each,$(or $(DIR),$(INTEGRATIONS)),\
 		$(call test_in,$$folder) -run '$(RUN)' $$([[ $$folder != */loops ]] || echo -parallel $(PARALLEL)) && scripts/modules.sh lint $$folder)
 

@@ -8,18 +8,22 @@ import (
 	"log/slog"
 	"testing"
 
+	entsql "entgo.io/ent/dialect/sql"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/jmoiron/sqlx"
 	"github.com/stretchr/testify/require"
 	"github.com/uptrace/bun"
 	"github.com/uptrace/bun/dialect/pgdialect"
 
 	withbun "github.com/semel-go/semel/examples/integrations/orm/bun"
 	withent "github.com/semel-go/semel/examples/integrations/orm/ent"
+	withgorm "github.com/semel-go/semel/examples/integrations/orm/gorm"
 	"github.com/semel-go/semel/examples/integrations/orm/shipping"
 	"github.com/semel-go/semel/examples/integrations/orm/sqlcpgx"
 	"github.com/semel-go/semel/examples/integrations/orm/sqlcsql"
+	withsqlx "github.com/semel-go/semel/examples/integrations/orm/sqlx"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
@@ -84,8 +88,13 @@ type recipe struct {
 	ship handler.Func
 }
 
-func (b *testBundle) recipes() []recipe {
+func (b *testBundle) recipes(t *testing.T) []recipe {
+	t.Helper()
+	shipWithGORM, err := withgorm.Ship(openGORM(t, onPool(t, b.pool)))
+	require.NoError(t, err)
 	return []recipe{
+		{"GORM", shipWithGORM},
+		{"Sqlx", withsqlx.Ship(sqlx.NewDb(b.db, "pgx"))},
 		{"Repository", shipping.Ship(shipping.Shipments{DB: b.db})},
 		{"Ent", withent.Ship()},
 		{"Bun", withbun.Ship(bun.NewDB(b.db, pgdialect.New()))},
@@ -98,7 +107,7 @@ func TestShip(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 
-	for _, tt := range b.recipes() {
+	for _, tt := range b.recipes(t) {
 		t.Run(tt.name+"/Duplicate", func(t *testing.T) {
 			t.Parallel()
 
@@ -128,7 +137,7 @@ func TestShip_Check(t *testing.T) {
 	b := &testBundle{pool: db.Pool, db: stdlib.OpenDBFromPool(db.Pool)}
 	t.Cleanup(func() { require.NoError(t, b.db.Close()) })
 
-	for _, recipe := range b.recipes() {
+	for _, recipe := range b.recipes(t) {
 		t.Run(recipe.name, func(t *testing.T) { // checks of one database cannot run in parallel
 			inboxtest.Check(t, db, recipe.ship,
 				inboxtest.Messages(map[string]string{"id": "1"}, map[string]string{"id": "2"}),
@@ -157,4 +166,33 @@ func TestEnt_NestedTransactions(t *testing.T) {
 	}), handler.Processed)
 
 	require.Equal(t, effects{shipments: 1}, b.effects(t))
+}
+
+// In a transaction, ent never resets a variable of WithVar, so the next message would get this tenant.
+// The attempt fails instead, even if the handler ignores the error.
+func TestEnt_WithVar(t *testing.T) {
+	t.Parallel()
+	b := setup(t)
+
+	for name, statement := range map[string]func(context.Context, *sql.Tx) error{
+		"Query": func(ctx context.Context, tx *sql.Tx) error {
+			return withent.Client(tx).Shipment.Create().SetOrderID("a").Exec(ctx)
+		},
+		"Exec": func(ctx context.Context, tx *sql.Tx) error {
+			_, err := withent.Client(tx).Shipment.Delete().Exec(ctx)
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			var ignored error
+			b.process(t, sqltx.Func(func(ctx context.Context, tx *sql.Tx, _ *handler.Message) error {
+				ignored = statement(entsql.WithVar(ctx, "app.tenant", "ann"), tx)
+				return nil
+			}), handler.Dead)
+
+			require.ErrorContains(t, ignored, "use SET LOCAL")
+		})
+	}
 }

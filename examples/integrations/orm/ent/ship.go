@@ -4,6 +4,7 @@ package ent
 import (
 	"context"
 	"database/sql"
+	"errors"
 
 	"entgo.io/ent/dialect"
 	entsql "entgo.io/ent/dialect/sql"
@@ -51,4 +52,35 @@ func (d *driver) end(query string) error {
 	}
 	d.ended = true
 	return d.Exec(context.Background(), query, []any{}, nil)
+}
+
+func (d *driver) Exec(ctx context.Context, query string, args, result any) error {
+	return d.withoutVars(ctx, func() error { return d.Conn.Exec(ctx, query, args, result) })
+}
+
+func (d *driver) Query(ctx context.Context, query string, args, result any) error {
+	return d.withoutVars(ctx, func() error { return d.Conn.Query(ctx, query, args, result) })
+}
+
+// withoutVars refuses WithVar, whose variable would stay on the connection for the next message.
+func (d *driver) withoutVars(ctx context.Context, statement func() error) error {
+	probe := &varProbe{Context: ctx}
+	entsql.VarFromContext(probe, "")
+	if !probe.found {
+		return statement()
+	}
+	_ = d.ExecQuerier.(*sql.Tx).Rollback() // fails the attempt, even if the caller ignores the error
+	return errors.New("ent does not reset WithVar in a transaction: use SET LOCAL")
+}
+
+// varProbe sees whether ent finds any variables in a context. ent has no function that lists them.
+type varProbe struct {
+	context.Context //nolint:containedctx // this type is a context
+
+	found bool
+}
+
+func (p *varProbe) Value(key any) any {
+	p.found = p.Context.Value(key) != nil
+	return nil
 }
