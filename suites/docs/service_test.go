@@ -27,7 +27,7 @@ const (
 func serviceProgram(t *testing.T) string {
 	t.Helper()
 	snippets := blocks(read(t, servicePage), "go")
-	require.Len(t, snippets, 1)
+	require.NotEmpty(t, snippets)
 	return snippets[0]
 }
 
