@@ -242,3 +242,24 @@ func TestUp_CopiesGrantsForNamedTimers(t *testing.T) {
 
 	require.NoError(t, err)
 }
+
+// A relay whose role got its grants before the outbox had a destination starts without new ones.
+func TestUp_CopiesGrantsForDestination(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	_, err := schema.Up(t.Context(), b.pool, b.name, 29)
+	require.NoError(t, err)
+	usage := "GRANT USAGE ON SCHEMA " + pgx.Identifier{b.name}.Sanitize()
+	relay, _ := b.asRole(t, usage, `GRANT SELECT, UPDATE, DELETE ON semel.outbox`, `GRANT SELECT ON semel.outbox_seq_seq`,
+		`GRANT SELECT, UPDATE ON semel.relay_leases`, `GRANT SELECT, INSERT, UPDATE, DELETE ON semel.relays`)
+	reader, _ := b.asRole(t, usage, `GRANT SELECT ON semel.relays`)
+	b.up(t)
+
+	require.NoError(t, schema.CheckAccess(t.Context(), relay, b.name, schema.Relay))
+	_, err = reader.Exec(t.Context(), schema.Qualify(`SELECT FROM semel.outbox_destination`, b.name))
+	require.NoError(t, err)
+
+	b.refused(t, reader, `UPDATE semel.outbox_destination SET destination = 'kafka'`)
+}

@@ -34,7 +34,7 @@ func ExampleGrants() {
 		log.Fatal(err)
 	}
 	// Output:
-	// -- Privileges of the operator, at schema version 29.
+	// -- Privileges of the operator, at schema version 30.
 	// GRANT USAGE ON SCHEMA "semel" TO "oncall";
 	// GRANT SELECT ON "semel".schema_migrations TO "oncall";
 	// GRANT SELECT ON "semel".consumers TO "oncall";
@@ -48,6 +48,7 @@ func ExampleGrants() {
 	// GRANT SELECT ON "semel".outbox TO "oncall";
 	// GRANT SELECT ON "semel".relays TO "oncall";
 	// GRANT SELECT ON "semel".relay_leases TO "oncall";
+	// GRANT SELECT ON "semel".outbox_destination TO "oncall";
 	// GRANT SELECT ON "semel".archive_batches TO "oncall";
 	// GRANT SELECT ON "semel".activity_processes TO "oncall";
 	// GRANT SELECT ON "semel".activity_pauses TO "oncall";

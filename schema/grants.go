@@ -25,7 +25,7 @@ const (
 	// events.
 	Operator Role = "operator"
 
-	// Relay publishes, archives and purges events.
+	// Relay publishes, archives and purges events, and changes their destination.
 	Relay Role = "relay"
 
 	// Writer writes events and does nothing else: a service without a consumer, or
@@ -161,6 +161,7 @@ var grantsOf = map[Role][]grant{
 		{privileges: "SELECT, INSERT, UPDATE, DELETE", object: "archive_batches", unchecked: true}, // not every relay archives
 		{privileges: "SELECT, UPDATE", object: "relay_leases"},
 		{privileges: "SELECT, INSERT, UPDATE, DELETE", object: "relays"},
+		{privileges: "SELECT, INSERT, UPDATE", object: "outbox_destination"},
 		records("activity_processes"),
 		records("activity_pauses"),
 		records("activity_outbox"),
@@ -181,6 +182,7 @@ var grantsOf = map[Role][]grant{
 		{privileges: "SELECT", object: "outbox"},
 		{privileges: "SELECT", object: "relays"},
 		{privileges: "SELECT", object: "relay_leases"},
+		{privileges: "SELECT", object: "outbox_destination"},
 		{privileges: "SELECT", object: "archive_batches"},
 		{privileges: "SELECT", object: "activity_processes"},
 		{privileges: "SELECT", object: "activity_pauses"},

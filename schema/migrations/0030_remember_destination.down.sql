@@ -1,0 +1,3 @@
+-- The outbox forgets its destination.
+
+DROP TABLE semel.outbox_destination;
