@@ -67,6 +67,7 @@ var classesOfText = map[string]textClasses{
 	"activity_outbox":       {labels: "aggregatetype"},
 	"activity_processes":    {labels: "name version in_broker"},
 	"relays":                {labels: "name"},
+	"outbox_destination":    {labels: "destination moving_to"},
 	"archive_batches": {labels: "object", fixed: "sha256", row: map[string]string{
 		"archived_at": "now()", "retain_until": "now()", "done_at": "now()", "first_seq": "1", "last_seq": "1", "events": "1",
 	}},
@@ -85,6 +86,7 @@ func TestErase_Marker(t *testing.T) {
 
 	m := &markedSchema{DB: pgtest.New(t)}
 	m.readColumns(t)
+	m.exec(t, `ALTER TABLE outbox_destination DROP CONSTRAINT outbox_destination_pkey`) // it allows only one row
 	page, err := os.ReadFile("../../docs/operating/personal-data.md")
 	require.NoError(t, err)
 	blanked, unfinished, kept := map[string]int{}, map[string]int{}, map[string]int{}

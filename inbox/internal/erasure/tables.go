@@ -339,6 +339,7 @@ func smallTables() []table {
 		{name: "activity_processes", primaryKey: byUUID, columns: labels("name", "version", "in_broker")},
 		{name: "dead_letter_kinds", primaryKey: byNumber, columns: labels("message_type", "owner")},
 		{name: "relays", primaryKey: byUUID, columns: labels("name")},
+		{name: "outbox_destination", primaryKey: []string{"only_row boolean"}, columns: labels("destination", "moving_to")},
 		{name: "archive_batches", primaryKey: byUUID, columns: labels("object")},
 		{name: "losses", primaryKey: byUUID, columns: labels("source", "topic", "topic_id", "decided_by")},
 		{
