@@ -78,7 +78,7 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // While the database or the broker is unavailable, Run logs that and waits
 // without spending attempts. It returns an error if it cannot start. That
 // happens if the tables are missing, inaccessible or of another version, or
-// were restored without their sequences.
+// were restored without their sequences. It also happens if the outbox has another destination.
 //
 // With a synchronous standby, Run publishes only events that the standby has. After a
 // failover, a restore or a restart of the server, it reads the table again from its start.
@@ -90,15 +90,27 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // # Several relays
 //
 // Up to 64 relays share the 256 shards. While a relay waits for the leases of a running or a killed
-// one, it logs that. The relays and semel doctor warn if two relays publish to different systems,
-// addresses, topics, exchanges or endpoints. They see the destination only of Semel's publishers, and
-// not that of your own publisher or of a routing function.
+// one, it logs that.
 //
 // A relay that is frozen or cut off beyond its [RelayConfig.Lease] loses its shards. When it returns,
 // its attempts in progress can still reach the broker, as copies behind later events. A compacted
 // topic then keeps such a copy. After a database outage, a relay whose lease was the default of 12 s waits
 // 12 s before it takes over an expired lease, so that the other relays can renew their leases first.
 // A relay whose lease was 60 s, or is set in its Config, takes over at once.
+//
+// # The destination
+//
+// The outbox remembers the destination of its first relay: the system, and the topic, exchange, subject,
+// queue or URL. A relay to another one does not start, unless "semel outbox move" has allowed it.
+// A running relay never stops for that. Run cannot see the destination of your own publisher, or the target
+// that a routing function chooses. A broker's addresses may change, so the relays and semel doctor only warn
+// if those of two relays differ.
+//
+// If relays of an older release have published to two destinations in the last hour, Run records neither.
+//
+// The event of a dead letter is quarantined if it would go where ordinary events of this outbox go. Run
+// compares it with one event of each aggregate type and type, among those that it has sent and up to
+// 100,000 in the table.
 //
 // # Partial outages
 //

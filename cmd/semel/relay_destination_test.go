@@ -19,10 +19,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-const (
-	otherDestination   = "another relay publishes this outbox to another destination"
-	lettersAmongEvents = "relay publishes dead letters to the destination of ordinary events"
-)
+const otherDestination = "another relay publishes this outbox to another destination"
 
 // fakeKafka starts a cluster with these topics, and returns its addresses.
 func fakeKafka(t *testing.T, topics ...string) []string {
@@ -38,34 +35,32 @@ func (p *relayProcess) awaitLog(t *testing.T, text string) {
 	testkit.Await(t, "the relay logs: "+text, func() bool { return strings.Contains(p.stderr.String(), text) })
 }
 
-// One relay published to Kafka and another to HTTP, from the same outbox.
-// Each destination got half of the events, and nothing said so.
+// Two relays of one outbox have addresses of different clusters. Both start, because the addresses might lead to
+// one cluster, but the relays and the doctor warn.
 func TestRelay_TwoDestinations(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
 	db := pgtest.New(t)
-	broker := fakeKafka(t, "order")[0]
-	endpoint := newReceiver(t, signingSecret, nil)
-	toKafka := startRelay(t, db, nil, "-name", "first", "-kafka", broker, "-topic-prefix", "shop.")
-	toHTTP := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, "-name", "second", "-http", endpoint.URL+"/s3cret?token=s3cret")
+	brokers := []string{fakeKafka(t, "order")[0], fakeKafka(t, "order")[0]}
+	first := startRelay(t, db, nil, "-name", "first", "-kafka", brokers[0], "-topic-prefix", "shop.")
+	second := startRelay(t, db, nil, "-name", "second", "-kafka", brokers[1], "-topic-prefix", "shop.")
 
-	toKafka.awaitLog(t, otherDestination)
-	toHTTP.awaitLog(t, otherDestination)
+	first.awaitLog(t, otherDestination)
+	second.awaitLog(t, otherDestination)
 	report := semel(t, db.URL, "doctor", "-schema", db.Schema, "-json").stdout
 
-	for _, text := range []string{toKafka.stderr.String(), toHTTP.stderr.String(), report} {
-		require.Contains(t, text, "kafka "+broker+" shop.*")
-		require.Contains(t, text, "http "+endpoint.Listener.Addr().String())
-		require.NotContains(t, text, "s3cret")
+	for _, text := range []string{first.stderr.String(), second.stderr.String(), report} {
+		require.Contains(t, text, "kafka "+brokers[0]+" shop.*")
+		require.Contains(t, text, "kafka "+brokers[1]+" shop.*")
 	}
 	require.Contains(t, report, "each destination gets only a part of the events")
-	toHTTP.stop(t, syscall.SIGTERM)
+	second.stop(t, syscall.SIGTERM)
 	require.NotContains(t, semel(t, db.URL, "doctor", "-schema", db.Schema, "-json").stdout, "only a part of the events")
 }
 
-// A relay sent the events of dead letters to the topic or exchange of all events.
-// Consumers took them for new messages, and nothing said so.
+// An outbox has two events of dead letters. They are quarantined if its ordinary event goes to the same place,
+// where consumers would take them for new events. The ordinary event is always published.
 func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -85,19 +80,22 @@ func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 		}
 	}
 	tests := []struct {
-		name     string
-		flags    func(t *testing.T, name string) []string
-		route    string // the suffix of DeadLetterRoute
-		ordinary bool   // whether the outbox also has an ordinary event
-		warns    bool
+		name        string
+		flags       func(t *testing.T, name string) []string
+		route       string // the suffix of DeadLetterRoute
+		ordinary    string // the suffix of the ordinary event's type; empty: the outbox has only letters
+		quarantined int64
 	}{
-		{name: "OneTopic", flags: toKafka("-topic", "all"), route: ".dead", warns: true},
-		{name: "TopicByType", flags: toKafka(), route: ".dead", ordinary: true},
-		{name: "RouteIsAnAggregateType", flags: toKafka(), ordinary: true, warns: true},
-		{name: "OneExchange", flags: toRabbitMQ("-exchange", "NAME"), route: ".dead", warns: true},
-		{name: "DefaultExchange", flags: toRabbitMQ(), route: ".dead", warns: true},
-		{name: "ExchangeByType", flags: toRabbitMQ("-exchange-by-type"), route: ".dead", ordinary: true},
-		{name: "HTTP", route: ".dead", warns: true, flags: func(t *testing.T, _ string) []string {
+		{name: "OneTopic", flags: toKafka("-topic", "all"), route: ".dead", ordinary: ".sent", quarantined: 2},
+		{name: "OneTopicOnlyForLetters", flags: toKafka("-topic", "all"), route: ".dead"},
+		{name: "TopicByType", flags: toKafka(), route: ".dead", ordinary: ".paid"},
+		{name: "RouteIsAnAggregateType", flags: toKafka(), ordinary: ".paid", quarantined: 2},
+		{name: "OneExchange", flags: toRabbitMQ("-exchange", "NAME"), route: ".dead", ordinary: ".paid", quarantined: 2},
+		{name: "OtherRoutingKey", flags: toRabbitMQ("-exchange", "NAME"), route: ".dead", ordinary: ".sent"},
+		{name: "RoutingKeyByType", flags: toRabbitMQ("-exchange", "NAME", "-routing-key", "aggregate-type"), route: ".dead", ordinary: ".paid"},
+		{name: "DefaultExchange", flags: toRabbitMQ(), route: ".dead", ordinary: ".paid", quarantined: 2},
+		{name: "ExchangeByType", flags: toRabbitMQ("-exchange-by-type"), route: ".dead", ordinary: ".paid"},
+		{name: "HTTP", route: ".dead", ordinary: ".sent", quarantined: 2, flags: func(t *testing.T, _ string) []string {
 			t.Helper()
 			return []string{"-http", newReceiver(t, signingSecret, nil).URL}
 		}},
@@ -111,24 +109,26 @@ func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 			reason := handler.Headers{{Name: dlq.HeaderReason, Value: []byte(dlq.Permanent)}}
 			letter := outbox.Event{AggregateType: name + tt.route, AggregateID: "1", Type: name + ".paid", Payload: []byte(`{}`), Headers: reason}
 			events := []outbox.Event{letter, letter}
-			if tt.ordinary {
-				events = append(events, outbox.Event{AggregateType: name, AggregateID: "2", Type: name + ".paid"})
+			events[1].AggregateID = "3"
+			if tt.ordinary != "" {
+				events = append(events, outbox.Event{AggregateType: name, AggregateID: "2", Type: name + tt.ordinary, Payload: []byte(`{}`)})
 			}
 			require.NoError(t, pgx.BeginFunc(t.Context(), db.Pool, func(tx pgx.Tx) error {
 				return outbox.NewWriter(db.Schema).Write(t.Context(), tx, events...)
 			}))
 
 			relay := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, tt.flags(t, name)...)
-			testkit.Await(t, "all published", func() bool {
+			var total outbox.KindStatus
+			testkit.Await(t, "no pending event", func() bool {
 				status, err := outbox.NewStore(db.Schema).Status(t.Context(), db.Pool)
 				require.NoError(t, err)
-				return len(status.Kinds) == 0
+				total = status.Total()
+				return total.Pending+total.Waiting == 0
 			})
 			relay.stop(t, syscall.SIGTERM)
 
-			warnings := strings.Count(relay.stderr.String(), lettersAmongEvents)
-			require.Equal(t, tt.warns, warnings > 0, relay.stderr)
-			require.LessOrEqual(t, warnings, 1)
+			require.Equal(t, tt.quarantined, total.Quarantined)
+			require.Equal(t, int(tt.quarantined), strings.Count(mustRun(t, db, "outbox", "list", "-quarantined", "-json"), "unset DeadLetterRoute"))
 		})
 	}
 }

@@ -113,7 +113,7 @@ func (f *producerFlags) publisher(client *kgo.Client) *kafka.Publisher {
 		return kafka.NewPublisher(client).To(f.topic)
 	}
 	publisher := kafka.NewPublisher(client).Route(f.topicOf)
-	// A relay records where it publishes, for warnings. The topic differs by event, so record a pattern.
+	// The topic differs by event, so the outbox remembers a pattern as its destination.
 	relayhint.DestinationOf(publisher).Name.Target = f.prefix + "*"
 	return publisher
 }

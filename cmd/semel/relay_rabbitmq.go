@@ -73,14 +73,8 @@ func rabbitMQTarget(c *invocation, f *rabbitMQFlags, cfg outbox.RelayConfig) (*t
 		config.ExchangeOf = func(msg *handler.Message) string { return f.prefix + outbox.AggregateType(msg) }
 	}
 	publisher := rabbitmq.NewPublisher(config)
-	// A relay records where it publishes, for warnings. If config.Exchange is empty, that destination has no
-	// name yet. So record a pattern, or the name of the default exchange.
-	name := &relayhint.DestinationOf(publisher).Name
-	switch {
-	case byType:
-		name.Target = f.prefix + "*"
-	case f.exchange == "":
-		name.Target = "amq.default"
+	if byType { // The exchange differs by event, so the outbox remembers a pattern as its destination.
+		relayhint.DestinationOf(publisher).Name.Target = f.prefix + "*"
 	}
 	return &target{name: "rabbitmq " + strings.Join(hosts, ","), publisher: publisher, close: publisher.Close}, nil
 }

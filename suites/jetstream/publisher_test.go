@@ -161,3 +161,24 @@ func TestPublisher_DuplicateWindow(t *testing.T) {
 	require.NoError(t, other.Publish(t.Context(), []*handler.Message{event(1)})[0])
 	require.EqualValues(t, 2, b.stream(t).State.Msgs)
 }
+
+// A full stream in a cluster of nats-server 2.10 refuses a message, and answers its retry as a duplicate with the
+// sequence number 0. That is no confirmation, unlike the duplicate of a stored message. A subscriber stands in
+// for such a stream.
+func TestPublisher_DuplicateThatWasNotStored(t *testing.T) {
+	t.Parallel()
+
+	b := newBroker(t, natsjs.ConsumerConfig{})
+	conn := b.admin.Conn()
+	_, err := conn.Subscribe("standin.*", func(msg *nats.Msg) {
+		_ = msg.Respond([]byte(`{"stream": "standin", "duplicate": true, "seq": ` + strings.TrimPrefix(msg.Subject, "standin.") + `}`))
+	})
+	require.NoError(t, err)
+	require.NoError(t, conn.Flush())
+
+	errs := b.bySource(t).Publish(t.Context(), []*handler.Message{{ID: "a", Source: "standin.0"}, {ID: "b", Source: "standin.7"}})
+
+	require.Equal(t, "unavailable", markOf(errs[0]))
+	require.ErrorContains(t, errs[0], "has not stored the message")
+	require.NoError(t, errs[1])
+}

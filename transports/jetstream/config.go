@@ -82,6 +82,13 @@ type PublisherConfig struct {
 	SubjectOf func(*handler.Message) string
 }
 
+func (c PublisherConfig) subjectOf(msg *handler.Message) string {
+	if c.SubjectOf != nil {
+		return c.SubjectOf(msg)
+	}
+	return c.Subject
+}
+
 func (c PublisherConfig) validate() error {
 	switch {
 	case (c.Subject == "") == (c.SubjectOf == nil):

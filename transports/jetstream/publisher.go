@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 	natsjs "github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
 var _ handler.OrderedPublisher = (*Publisher)(nil)
@@ -24,13 +26,21 @@ const (
 	codeHeaderSize  natsjs.ErrorCode = 10097
 )
 
-var errBehindFailed = errors.New("an earlier message of its key failed")
+var (
+	errBehindFailed = errors.New("an earlier message of its key failed")
+
+	// A cluster of nats-server 2.10 notes a Nats-Msg-Id before it stores or refuses the message. Until its
+	// duplicate window ends, it then answers each retry as a duplicate with the sequence number 0.
+	errNotStored = errors.New("the stream reports a duplicate, but has not stored the message: it may have been full")
+)
 
 // Publisher sends messages to streams that exist. Create it with [NewPublisher], and close it after use.
 // It is safe for concurrent use. The package comment has the wire format.
 //
 // Its user must be allowed to publish to the subjects, and to subscribe to its inbox, by default _INBOX.>.
 type Publisher struct {
+	described
+
 	config     PublisherConfig
 	connection *connection
 
@@ -38,11 +48,21 @@ type Publisher struct {
 	configErr error
 }
 
+// described tells a relay the publisher's destination. The alias keeps the embedded field out of the API.
+type described = relayhint.Description
+
 // NewPublisher returns a publisher that connects with options, such as [nats.UserCredentials].
 // [Publisher.Publish] makes the connection, and reports an invalid config.
 func NewPublisher(config PublisherConfig, options ...nats.Option) *Publisher {
 	d, err := newDialer(config.URL, options)
-	return &Publisher{config: config, connection: newConnection(d), configErr: errors.Join(err, config.validate())}
+	p := &Publisher{config: config, connection: newConnection(d), configErr: errors.Join(err, config.validate())}
+	if p.configErr == nil { // an outbox must not remember an invalid destination
+		p.described = relayhint.Describe(relayhint.KnownDestination{
+			Name:  relayhint.Destination{System: relayhint.JetStream, Addresses: strings.Split(d.hosts, ","), Target: config.Subject},
+			Place: func(msg *handler.Message) string { return fmt.Sprintf("subject %q", config.subjectOf(msg)) },
+		})
+	}
+	return p
 }
 
 // KeepsOrder implements [handler.OrderedPublisher]. Messages of one key reach their stream in order.
@@ -131,15 +151,16 @@ func (p *Publisher) send(ctx context.Context, client natsjs.JetStream, msg *hand
 	if msg == nil {
 		return handler.Permanent(errors.New("publish to JetStream: message is nil"))
 	}
-	subject := p.config.Subject
-	if p.config.SubjectOf != nil {
-		subject = p.config.SubjectOf(msg)
-	}
+	subject := p.config.subjectOf(msg)
 	out, err := encode(msg, subject)
 	if err != nil {
 		return handler.Permanent(fmt.Errorf("publish to JetStream: %w", err))
 	}
-	if _, err := client.PublishMsg(ctx, out); err != nil {
+	ack, err := client.PublishMsg(ctx, out)
+	if err == nil && ack.Sequence == 0 {
+		err = errNotStored
+	}
+	if err != nil {
 		return fmt.Errorf("publish to subject %.80q: %w", subject, p.mark(p.connection.explain(err)))
 	}
 	return nil

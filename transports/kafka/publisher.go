@@ -109,7 +109,8 @@ func (p *Publisher) routed(topic string, route func(*handler.Message) string) *P
 	routed := *p
 	routed.route = route
 	routed.described = relayhint.Describe(relayhint.KnownDestination{
-		Name: relayhint.Destination{System: "kafka", Addresses: p.seeds, Target: topic}, Place: route, OnePlace: topic != "",
+		Name:  relayhint.Destination{System: relayhint.Kafka, Addresses: p.seeds, Target: topic},
+		Place: func(msg *handler.Message) string { return fmt.Sprintf("topic %q", route(msg)) },
 	})
 	return &routed
 }

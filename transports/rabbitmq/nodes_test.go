@@ -211,7 +211,7 @@ func TestNodes_DialAndServerName(t *testing.T) {
 }
 
 // An operator adds nodes to the URL of one relay, while another relay still has a single node.
-// Both name the same destination, and the record of a single node stays as it was released.
+// Both name the same destination, and the address of a single node stays as it was released.
 func TestNodes_Destination(t *testing.T) {
 	t.Parallel()
 
@@ -220,7 +220,7 @@ func TestNodes_Destination(t *testing.T) {
 	}
 	single, list := of("amqp://u:p@b/shop"), of("amqp://u:p@a,b/shop")
 
-	require.JSONEq(t, `{"system":"rabbitmq","addresses":["b:5672 vhost \"shop\""]}`, single.Record())
+	require.JSONEq(t, `{"system":"rabbitmq","addresses":["b:5672 vhost \"shop\""],"target":"amq.default"}`, single.Record())
 	require.False(t, list.Name.Differs(single.Name))
 	require.True(t, list.Name.Differs(of("amqp://u:p@a,b/bank").Name))
 }

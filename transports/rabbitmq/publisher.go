@@ -93,27 +93,30 @@ func (out *outgoing) place() string {
 // NewPublisher returns a publisher for config. It does no I/O.
 // [Publisher.Publish] reports an invalid config.
 func NewPublisher(config PublisherConfig) *Publisher {
+	var exchange string
+	if config.ExchangeOf == nil {
+		exchange = cmp.Or(config.Exchange, "amq.default") // the broker's own name for its default exchange
+	}
 	config, err := config.withDefaults()
 	return &Publisher{
-		described: describe(config), config: config, invalid: err,
+		described: describe(config, exchange), config: config, invalid: err,
 		refusals: map[string]refusal{},
 		offers:   make(chan *outgoing), done: make(chan struct{}), closing: make(chan struct{}),
 	}
 }
 
 // describe returns the publisher's destination for a relay. config must have its defaults filled in.
-//
-// Place tells the relay where a message goes, and is unrelated to [outgoing.place]. It returns the exchange.
-// For the default exchange it returns the routing key, which names the queue.
-func describe(config PublisherConfig) described {
+// exchange is empty if a function chooses it.
+func describe(config PublisherConfig, exchange string) described {
 	var addresses []string
 	for _, n := range config.link().nodes {
 		addresses = append(addresses, n.name)
 	}
 	return relayhint.Describe(relayhint.KnownDestination{
-		Name:     relayhint.Destination{System: "rabbitmq", Addresses: addresses, Target: config.Exchange},
-		Place:    func(msg *handler.Message) string { return cmp.Or(config.ExchangeOf(msg), config.RoutingKey(msg)) },
-		OnePlace: config.Exchange != "",
+		Name: relayhint.Destination{System: relayhint.RabbitMQ, Addresses: addresses, Target: exchange},
+		Place: func(msg *handler.Message) string {
+			return fmt.Sprintf("exchange %q with routing key %q", config.ExchangeOf(msg), config.RoutingKey(msg))
+		},
 	})
 }
 

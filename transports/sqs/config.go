@@ -104,6 +104,13 @@ type PublisherConfig struct {
 	TenantOf func(*handler.Message) string
 }
 
+func (c PublisherConfig) queueURLOf(msg *handler.Message) string {
+	if c.QueueURLOf != nil {
+		return c.QueueURLOf(msg)
+	}
+	return c.QueueURL
+}
+
 func (c PublisherConfig) validate() error {
 	switch {
 	case c.QueueURLOf == nil:

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
 var _ handler.OrderedPublisher = (*Publisher)(nil)
@@ -26,6 +27,8 @@ var errBehindFailed = errors.New("an earlier message of its key failed")
 // If your own KMS key encrypts the queue, the publisher also needs kms:Decrypt and
 // kms:GenerateDataKey.
 type Publisher struct {
+	described
+
 	client *awssqs.Client
 	config PublisherConfig
 
@@ -33,11 +36,22 @@ type Publisher struct {
 	configErr error
 }
 
+// described tells a relay the publisher's destination. The alias keeps the embedded field out of the API.
+type described = relayhint.Description
+
 // NewPublisher returns a publisher that uses client. It makes no request. [Publisher.Publish] reports an invalid config.
 func NewPublisher(client *awssqs.Client, config PublisherConfig) *Publisher {
 	p := &Publisher{client: client, config: config, configErr: config.validate()}
 	if client == nil {
 		p.configErr = errNoClient
+	}
+	if p.configErr == nil { // an outbox must not remember an invalid destination
+		p.described = relayhint.Describe(relayhint.KnownDestination{
+			Name: relayhint.Queue(config.QueueURL),
+			Place: func(msg *handler.Message) string {
+				return fmt.Sprintf("queue %q", relayhint.Queue(config.queueURLOf(msg)).Target)
+			},
+		})
 	}
 	return p
 }
@@ -111,10 +125,7 @@ func (p *Publisher) prepare(msg *handler.Message) *outgoing {
 		m.err = handler.Permanent(errors.New("message is nil"))
 		return m
 	}
-	m.key = string(msg.Key)
-	if p.config.QueueURLOf != nil {
-		m.queueURL = p.config.QueueURLOf(msg)
-	}
+	m.key, m.queueURL = string(msg.Key), p.config.queueURLOf(msg)
 	err := checkURL(m.queueURL)
 	if err == nil {
 		m.entry, m.size, err = encode(msg, isFIFO(m.queueURL))

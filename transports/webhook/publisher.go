@@ -1,9 +1,7 @@
 package webhook
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"math"
@@ -77,13 +75,9 @@ func NewPublisher(url, secret string, cfg PublisherConfig) (*Publisher, error) {
 	}, nil
 }
 
-// describe names the endpoint by its host and a hash of its path, because a path may be a secret.
 func describe(to address) described {
-	digest := sha256.Sum256([]byte(cmp.Or(to.url.Path, "/")))
-	name := relayhint.Destination{System: "http", Addresses: []string{to.url.Host}, Target: fmt.Sprintf("path#%x", digest[:4])}
-	return relayhint.Describe(relayhint.KnownDestination{
-		Name: name, Place: func(*handler.Message) string { return name.String() }, OnePlace: true,
-	})
+	name := relayhint.Endpoint(to.url)
+	return relayhint.Describe(relayhint.KnownDestination{Name: name, Place: func(*handler.Message) string { return to.redacted }})
 }
 
 // AtOnce implements [handler.LimitedPublisher].

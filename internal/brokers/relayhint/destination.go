@@ -8,17 +8,16 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Destination tells other processes where a publisher publishes. The relay and the command semel doctor use
-// it only to warn, for example if two relays of one outbox have different destinations. It holds no secret.
-// Relays record it as JSON, so the tags must not change.
+// Destination tells other processes where a publisher publishes. It holds no secret. An outbox remembers its
+// [Identity]. The addresses serve only for warnings. Relays record it as JSON, so the tags must not change.
 type Destination struct {
-	// System is "kafka", "rabbitmq" or "http".
+	// System is a constant such as [Kafka].
 	System string `json:"system"`
 
 	// Addresses has the configured hosts. Any of them leads to the destination.
 	Addresses []string `json:"addresses"`
 
-	// Target is the topic, exchange or endpoint. It is empty if a function chooses it.
+	// Target is the topic, exchange, subject, queue or endpoint. It is empty if a function chooses it.
 	Target string `json:"target,omitempty"`
 }
 
@@ -30,9 +29,9 @@ func (d Destination) String() string {
 // Differs reports whether two destinations seem to be different. It cannot
 // recognise one cluster under two sets of addresses.
 func (d Destination) Differs(other Destination) bool {
+	addressesKnown := len(d.Addresses) > 0 && len(other.Addresses) > 0
 	sharesAddress := slices.ContainsFunc(d.Addresses, func(a string) bool { return slices.Contains(other.Addresses, a) })
-	targetsKnown := d.Target != "" && other.Target != ""
-	return d.System != other.System || !sharesAddress || targetsKnown && d.Target != other.Target
+	return d.Identity().Conflicts(other.Identity()) || addressesKnown && !sharesAddress
 }
 
 // Description lets [DestinationOf] find a publisher's destination. The publisher embeds it under an
@@ -40,16 +39,13 @@ func (d Destination) Differs(other Destination) bool {
 type Description struct{ known *KnownDestination }
 
 // KnownDestination is the content of a [Description]: the publisher's destination as a whole, and the place
-// of each message within it. The relay uses the places to warn if dead letters go to the same place as
+// of each message within it. The relay uses the places to keep dead letters away from the consumers of
 // ordinary events.
 type KnownDestination struct {
 	Name Destination
 
-	// Place returns the topic, exchange, queue or endpoint that receives a message.
+	// Place names the receiver of a message for an error text, as in: topic "orders".
 	Place func(*handler.Message) string
-
-	// OnePlace is set if Place has the same result for all messages.
-	OnePlace bool
 }
 
 // Record returns k.Name as JSON. If k is nil, it returns "".
@@ -62,6 +58,14 @@ func (k *KnownDestination) Record() string {
 		return ""
 	}
 	return string(text)
+}
+
+// Identity returns the identity of k.Name. If k is nil, it returns "".
+func (k *KnownDestination) Identity() Identity {
+	if k == nil {
+		return ""
+	}
+	return k.Name.Identity()
 }
 
 // Describe returns a description for a publisher to embed.
@@ -82,11 +86,11 @@ func DestinationOf(publisher handler.Publisher) *KnownDestination {
 	return nil
 }
 
-// headerReason is dlq.HeaderReason, which a relay may not import.
-const headerReason = "semel-reason"
+// HeaderReason is dlq.HeaderReason, which a relay may not import.
+const HeaderReason = "semel-reason"
 
 // IsDeadLetter reports whether msg is the event of a dead letter. It ignores the case of
 // header names, because HTTP changes it.
 func IsDeadLetter(msg *handler.Message) bool {
-	return slices.ContainsFunc(msg.Headers, func(h handler.Header) bool { return strings.EqualFold(h.Name, headerReason) })
+	return slices.ContainsFunc(msg.Headers, func(h handler.Header) bool { return strings.EqualFold(h.Name, HeaderReason) })
 }

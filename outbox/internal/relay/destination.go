@@ -5,17 +5,15 @@ import (
 	"encoding/json"
 	"log/slog"
 	"math/bits"
-	"sync"
 
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 )
 
-// This file warns of two configuration mistakes that send events to the wrong consumers without any
-// error: two relays of one outbox publish to different destinations, or dead letters go to the
-// destination of ordinary events. Both checks need a publisher that describes its destination.
-
-// peers compares this relay's destination with those of the other relays. Relays share the
-// events, so each of two destinations would get only a part. Only the [keeper] uses it, at each heartbeat.
+// peers warns if another relay seems to have another destination. Relays share the events, so each of two
+// destinations would get only a part. The start check refuses such a relay only if the difference is certain,
+// see package destinations. Other addresses, for example, may lead to the same broker.
+//
+// Only the [keeper] uses it, at each heartbeat.
 type peers struct {
 	*env
 	own *relayhint.KnownDestination // own is nil if it is unknown.
@@ -69,68 +67,4 @@ func (p *peers) compare(ctx context.Context, members [][16]byte) {
 	if err != nil { // A relay's role need not have access to the activity tables.
 		p.log.DebugContext(ctx, "relay cannot read the destinations of other relays", slog.Any("error", err))
 	}
-}
-
-// deadLetterCheck notices dead letters that go where ordinary events go. An inbox can publish a dead
-// letter as an event of the outbox. That event keeps the message's type and has a new id, so an ordinary
-// consumer takes it for a new event. The sender uses the check, which is safe for concurrent use.
-type deadLetterCheck struct {
-	log *slog.Logger
-	own *relayhint.KnownDestination // own is nil if it is unknown.
-
-	mu     sync.Mutex        // mu guards the fields below.
-	seen   map[sample]bool   // seen has the samples that were checked.
-	places map[string]sample // places has the first sample that went to each place.
-}
-
-// sample stands for all dead letters, or all ordinary events, of an aggregate type.
-type sample struct {
-	kind     string
-	isLetter bool
-}
-
-func newDeadLetterCheck(log *slog.Logger, own *relayhint.KnownDestination) *deadLetterCheck {
-	return &deadLetterCheck{log: log, own: own, seen: map[sample]bool{}, places: map[string]sample{}}
-}
-
-// observe looks at the first dead letter and the first ordinary event of each aggregate type.
-func (w *deadLetterCheck) observe(e *event) {
-	if w.own == nil {
-		return
-	}
-	s := sample{kind: e.aggregate.Kind, isLetter: relayhint.IsDeadLetter(e.msg)}
-	if !w.isFirst(s) {
-		return
-	}
-	place := w.own.Place(e.msg)
-	// A place is a topic, exchange, queue or endpoint. sharesPlace notices the mistake only if this relay sees
-	// ordinary events too, but those may come from another outbox. So there is a second check. A letter that
-	// goes to the place with the name of its aggregate type is taken to be routed correctly. Any other letter
-	// causes the warning if the publisher has only one place, or if the place has the name of the event's type.
-	ignoresRoute := s.isLetter && place != s.kind && (w.own.OnePlace || place == e.msg.Type)
-	shared := w.sharesPlace(s, place)
-	if ignoresRoute || shared {
-		w.log.Warn("relay publishes dead letters to the destination of ordinary events: consumers there take them for new events",
-			slog.String("aggregate_type", s.kind), slog.String("destination", place))
-	}
-}
-
-func (w *deadLetterCheck) isFirst(s sample) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	first := !w.seen[s]
-	w.seen[s] = true
-	return first
-}
-
-// sharesPlace notes the place, such as a topic, to which a sample went. It reports whether a dead
-// letter follows an ordinary event to that place, or the reverse.
-func (w *deadLetterCheck) sharesPlace(s sample, place string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	first, used := w.places[place]
-	if !used {
-		w.places[place] = s
-	}
-	return used && first.isLetter != s.isLetter
 }

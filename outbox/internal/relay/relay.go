@@ -11,12 +11,14 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/layout"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/destinations"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -35,6 +37,9 @@ type Relay struct {
 	// hasSetup is set once the set-up for Citus has passed its check. Ready and reopen then skip that check,
 	// because stopping a running relay would save no event.
 	hasSetup atomic.Bool
+
+	// isRunning is set while Run is past its start. A running relay is never refused for its destination.
+	isRunning atomic.Bool
 
 	// attempts is a context that bounds all attempts to publish. EndAttempts cancels it, which ends the
 	// present attempts and all future ones. A semel.Service calls EndAttempts during its shutdown.
@@ -85,13 +90,15 @@ func (r *Relay) Wake() { r.written.send() }
 // The relay's state, such as its position in the table, is valid only for one server, one table and one
 // sequence. If any of them is replaced, the current [run] ends, and a new one starts with an empty state.
 func (r *Relay) Run(ctx context.Context) error {
-	outbox, err := r.open(ctx)
+	outbox, err := r.open(ctx, destinations.Store.Admit)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil
 		}
 		return fmt.Errorf("start relay: %w", err)
 	}
+	r.isRunning.Store(true)
+	defer r.isRunning.Store(false)
 	self := r.newMember()
 
 	// Attend records the relay's start now, and the function that it returns records the shutdown. Its
@@ -107,7 +114,7 @@ func (r *Relay) Run(ctx context.Context) error {
 // Ready returns nil if the relay can work. outbox.Relay.Ready has the contract.
 func (r *Relay) Ready(ctx context.Context) error {
 	if !r.usable.Load() {
-		if _, err := r.open(ctx); err != nil {
+		if _, err := r.open(ctx, destinations.Store.Check); err != nil {
 			return err
 		}
 	}
@@ -116,9 +123,12 @@ func (r *Relay) Ready(ctx context.Context) error {
 	return r.env.db.pool.RequireWritable(ctx)
 }
 
+// destinationCheck is [destinations.Store.Check], or [destinations.Store.Admit], which also writes.
+type destinationCheck func(destinations.Store, context.Context, *pgxpool.Pool, relayhint.Identity) error
+
 // open runs the start checks, and returns the outbox. It checks the schema's version, the role's rights,
-// the layout of the tables, and the outbox's sequence.
-func (r *Relay) open(ctx context.Context) (_ *table, err error) {
+// the layout of the tables, the destination, and the outbox's sequence.
+func (r *Relay) open(ctx context.Context, checkDestination destinationCheck) (_ *table, err error) {
 	defer func() { r.usable.Store(err == nil) }()
 	pool, cfg := r.env.db.pool.Pool, r.env.cfg
 	ctx, cancel := context.WithTimeout(ctx, 3*cfg.StatementTimeout)
@@ -140,6 +150,11 @@ func (r *Relay) open(ctx context.Context) (_ *table, err error) {
 		return nil, err
 	}
 	r.hasSetup.Store(true)
+	if !r.isRunning.Load() {
+		if err := checkDestination(destinations.NewStore(cfg.Schema), ctx, pool, relayhint.DestinationOf(r.publisher).Identity()); err != nil {
+			return nil, err
+		}
+	}
 	return openTable(ctx, r.env)
 }
 
@@ -148,7 +163,7 @@ func (r *Relay) open(ctx context.Context) (_ *table, err error) {
 func (r *Relay) reopen(ctx context.Context) *table {
 	var logged time.Time
 	for {
-		outbox, err := r.open(ctx)
+		outbox, err := r.open(ctx, destinations.Store.Check)
 		switch {
 		case ctx.Err() != nil:
 			return nil

@@ -35,8 +35,8 @@ type sender struct {
 	state    *state
 	results  *resultQueue
 	activity *activity.Recorder
-	retries  blame.Retries    // retries has the settings for the delay after a failure.
-	letters  *deadLetterCheck // letters warns if dead letters go to the destination of ordinary events.
+	retries  blame.Retries // retries has the settings for the delay after a failure.
+	letters  *letterCheck  // letters refuses dead letters that would go where ordinary events go.
 
 	publisher handler.Publisher
 	ordered   bool // ordered is set if the publisher keeps the order within a batch.
@@ -58,7 +58,7 @@ func newSender(env *env, shared *state, publisher handler.Publisher, results *re
 		results:   results,
 		activity:  history,
 		retries:   blame.Retries{Delay: env.cfg.RetryDelay, MaxDelay: env.cfg.RetryMaxDelay, MaxAge: env.cfg.MaxAge},
-		letters:   newDeadLetterCheck(env.log, relayhint.DestinationOf(publisher)),
+		letters:   newLetterCheck(env, relayhint.DestinationOf(publisher)),
 		publisher: publisher,
 		ordered:   keepsOrder(publisher),
 		atOnce:    atOnce,
@@ -214,7 +214,6 @@ func (s *sender) send(batch []*event) []error {
 	msgs := make([]*handler.Message, 0, len(batch))
 	for i, e := range batch {
 		if answers[i] == nil {
-			s.letters.observe(e)
 			msgs = append(msgs, e.msg)
 		}
 	}
@@ -255,8 +254,8 @@ func (s *sender) logOvertaking(batch []*event, answers []error) {
 	}
 }
 
-// validate decodes payloads within half of the attempt timeout, and calls the user's
-// validator. It returns an error for each event that must not be sent. That includes
+// validate decodes payloads within half of the attempt timeout, calls the user's validator, and checks the
+// route of dead letters. It returns an error for each event that must not be sent. That includes
 // the events after a rejected event of their aggregate.
 func (s *sender) validate(ctx context.Context, batch []*event) []error {
 	if s.cfg.Codec != nil {
@@ -274,6 +273,9 @@ func (s *sender) validate(ctx context.Context, batch []*event) []error {
 		errs[i] = e.decode(ctx, s.cfg.Codec)
 		if errs[i] == nil && s.cfg.Validate != nil {
 			errs[i] = redact.URLs(s.cfg.Validate(e.msg))
+		}
+		if errs[i] == nil {
+			errs[i] = s.letters.admit(ctx, e)
 		}
 		if errs[i] != nil {
 			rejected[e.aggregate] = true
