@@ -27,6 +27,7 @@ func outboxCommands() []command {
 		{name: "show", synopsis: " ID [flags]", summary: "Show one event with its payload.", declare: outboxShow},
 		{name: "retry", synopsis: " ID... | -quarantined -yes [flags]", summary: "Retry waiting or quarantined events immediately.", declare: outboxRetry},
 		{name: "discard", synopsis: " ID... | -quarantined -yes [flags]", summary: "Discard events without publishing them.", declare: outboxDiscard},
+		{name: "move", synopsis: " [DESTINATION] [-finish] -yes [flags]", summary: "Move the outbox to another destination.", note: aboutMove, declare: outboxMove},
 		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old published or discarded events, optionally after archiving them.", declare: outboxPurge},
 		{name: "restore", synopsis: " FILE... [flags]", summary: "Restore or list archived events.", note: aboutRestore, declare: outboxRestore},
 	}

@@ -27,6 +27,7 @@
 //
 //   - Resolve a call: [Store.ResolveCall]. The console then calls [Store.ReplayAfterCall].
 //   - Retry or discard an event: [Store.RetryEvent] and [Store.DiscardEvent].
+//   - Move the outbox to another destination: [Store.MoveOutbox]. Only the command offers that.
 //
 // # Consumers
 //

@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/buckets"
+	"github.com/semel-go/semel/internal/tables/destinations"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/outbox"
 )
@@ -38,6 +39,8 @@ type Store struct {
 	losses    lostcommits.Store
 	ranges    buckets.Store
 	decisions audit.Store
+
+	destinations destinations.Store
 }
 
 // NewStore returns the store of a schema. An empty name means the default schema.
@@ -52,6 +55,8 @@ func NewStore(schemaName string) Store {
 		losses:    lostcommits.NewStore(schemaName),
 		ranges:    buckets.NewStore(schemaName),
 		decisions: audit.NewStore(schemaName),
+
+		destinations: destinations.NewStore(schemaName),
 	}
 }
 

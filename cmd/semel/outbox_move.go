@@ -1,0 +1,122 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/semel-go/semel/cmd/semel/internal/input"
+	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
+	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/destinations"
+)
+
+const aboutMove = `The outbox remembers its destination, and a relay to another one does not start. During a move, relays
+to both may start, and each event goes to one of them. After the deploy, end the move with -finish.
+To cancel a move, name the old destination.
+DESTINATION is kafka TOPIC, rabbitmq EXCHANGE, jetstream SUBJECT, sqs URL or http URL. If a function chooses
+the target, name only the system. If "semel relay" routes by aggregate type, the target is 'PREFIX*'.
+RabbitMQ's default exchange is amq.default. A refused relay prints its destination in a form without secrets.
+The database role needs the relay privileges ("semel migrate grants").`
+
+func outboxMove(c *invocation) runFunc {
+	c.needsDatabase()
+	c.takesArguments()
+	finish := c.flags.Bool("finish", false, "end the move: a relay to the old destination no longer starts")
+	byFlag := c.byFlag()
+	confirmed := c.confirmFlags("destinations")
+	return func(ctx context.Context) error {
+		to, isValid := parseDestination(strings.Join(c.args, " "))
+		if !isValid && (len(c.args) > 0 || !*finish) { // the message omits the argument, because a URL may have a secret
+			return c.usage("name the new destination as kafka TOPIC, rabbitmq EXCHANGE, jetstream SUBJECT, sqs URL or http URL")
+		}
+		by, err := c.operatorName(*byFlag)
+		if err != nil {
+			return err
+		}
+		return c.withSchema(ctx, func(conn *pgx.Conn) error {
+			return moveOutbox(ctx, c, conn, actions.MoveRequest{To: to, Finish: *finish}, by, confirmed)
+		})
+	}
+}
+
+func moveOutbox(ctx context.Context, c *invocation, conn *pgx.Conn, req actions.MoveRequest, by string, confirmed *confirmation) (err error) {
+	var move actions.Move
+	store := actions.NewStore(c.schema)
+	if confirmed.yes {
+		move, err = store.MoveOutbox(ctx, conn, req, by)
+	} else {
+		move, err = store.PreviewMove(ctx, conn, req)
+	}
+	if err != nil {
+		return err
+	}
+
+	changes := move.After != move.Before
+	switch {
+	case confirmed.asJSON:
+		o := output.Object{"changed": changes && confirmed.yes}
+		o.PutText("destination", string(move.After.Current))
+		o.PutText("moving_to", string(move.After.MovingTo))
+		err = output.JSON(c.stdout, o)
+	case changes && !confirmed.yes:
+		fmt.Fprintln(c.stdout, "would", display.Escape(move.String()))
+	default:
+		printDestinations(c.stdout, move.After, c.schema)
+	}
+	if err == nil && changes && !confirmed.yes {
+		return errNotConfirmed
+	}
+	return err
+}
+
+func printDestinations(w io.Writer, row destinations.Row, schemaName string) {
+	switch {
+	case row.MovingTo != "":
+		fmt.Fprintf(w, "the outbox is moving to %q: relays to the old and the new destination may start\n", row.MovingTo)
+		fmt.Fprintln(w, "after the deploy, run:", destinations.NewStore(schemaName).MoveCommand("-finish"))
+	case row.Current != "":
+		fmt.Fprintf(w, "the outbox publishes to %q: a relay to another destination does not start\n", row.Current)
+	default:
+		fmt.Fprintln(w, "the outbox has no recorded destination, and no move is in progress")
+	}
+}
+
+// printedEndpoint matches the target of an HTTP endpoint as a relay prints it.
+var printedEndpoint = regexp.MustCompile(`^[^ /@]+ path#[0-9a-f]{8}$`)
+
+// parseDestination reads a system and its target. It reduces a URL to the form that relays record, which has
+// no secret.
+func parseDestination(text string) (_ relayhint.Identity, isValid bool) {
+	system, target, _ := strings.Cut(text, " ")
+	to := relayhint.Destination{System: system, Target: target}
+	u, err := url.Parse(target)
+	isURL := err == nil && u.Host != "" && !input.IsMisreadURL(target)
+	switch {
+	case system == relayhint.HTTP && isURL:
+		to = relayhint.Endpoint(u)
+	case system == relayhint.SQS && isURL:
+		to = relayhint.Queue(target)
+	case strings.Contains(target, "://"): // the address of a broker is not a part of its destination
+		return "", false
+	}
+	switch system {
+	case relayhint.HTTP:
+		isValid = isURL || printedEndpoint.MatchString(target)
+	case relayhint.RabbitMQ: // the name of an exchange may have spaces
+		isValid = true
+	case relayhint.Kafka, relayhint.JetStream, relayhint.SQS:
+		isValid = !strings.Contains(target, " ")
+	}
+	if !isValid {
+		return "", false
+	}
+	return to.Identity(), true
+}
