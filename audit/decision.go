@@ -50,6 +50,9 @@ const Split Action = "split"
 // has counts, and nothing about the person.
 const Erase Action = "erase"
 
+// moveOutbox begins, cancels or finishes the move of an outbox to another destination.
+const moveOutbox Action = "move_outbox"
+
 // maxByBytes is the length of the longest name of an operator.
 const maxByBytes = 255
 
@@ -85,7 +88,7 @@ type Decision struct {
 
 func (d *Decision) check() error {
 	switch {
-	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, RunNow, GoBack, AcceptLoss, Pause, Resume, Retire, Split, Erase}, d.Action):
+	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, RunNow, GoBack, AcceptLoss, Pause, Resume, Retire, Split, Erase, moveOutbox}, d.Action):
 		return fmt.Errorf("unknown action %.64q", d.Action)
 	case len(d.By) > maxByBytes || !isText(d.By):
 		return fmt.Errorf("name %.64q must be text of at most %d bytes", d.By, maxByBytes)

@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/operator/actions"
 )
 
 // The audit is the record of decisions: the acts of operators, such as a replay or a pause.
@@ -72,6 +73,8 @@ func subjectOf(d *audit.Decision) string {
 		return "event " + d.EventID
 	case d.Action == audit.Erase:
 		return "a person's data"
+	case d.Action == actions.OutboxMove:
+		return "the outbox"
 	case concernsLoss(d):
 		return "lost commits"
 	case d.Action == audit.Pause || d.Action == audit.Resume || d.Action == audit.Retire || d.Action == audit.Split:
