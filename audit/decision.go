@@ -53,6 +53,26 @@ const Erase Action = "erase"
 // moveOutbox begins, cancels or finishes the move of an outbox to another destination.
 const moveOutbox Action = "move_outbox"
 
+// The actions on a job of package inbox/repair. The job's own changes are recorded for each dead letter.
+const (
+	StopJob     Action = "stop_job"
+	ContinueJob Action = "continue_job"
+)
+
+// Note changes nothing. Its detail is an operator's reason for discarding a dead letter, or those of a job.
+const Note Action = "note"
+
+// MaxNote is the length of the longest note, in characters.
+const MaxNote = 1000
+
+// CheckNote returns an error unless note can be stored whole.
+func CheckNote(note string) error {
+	if utf8.RuneCountInString(note) > MaxNote || !isText(note) {
+		return fmt.Errorf("a note is text of at most %d characters", MaxNote)
+	}
+	return nil
+}
+
 // maxByBytes is the length of the longest name of an operator.
 const maxByBytes = 255
 
@@ -81,6 +101,9 @@ type Decision struct {
 	// EventID is the UUID of an event.
 	EventID string
 
+	// JobID names a job. It excludes EventID.
+	JobID int64
+
 	// Detail adds a short text, such as the new owner. It must not hold a payload.
 	// Only the first 1,000 characters are kept.
 	Detail string
@@ -88,7 +111,7 @@ type Decision struct {
 
 func (d *Decision) check() error {
 	switch {
-	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, RunNow, GoBack, AcceptLoss, Pause, Resume, Retire, Split, Erase, moveOutbox}, d.Action):
+	case !slices.Contains([]Action{Replay, Discard, Reopen, Assign, Edit, RetryEvent, DiscardEvent, ResolveCall, Look, RunNow, GoBack, AcceptLoss, Pause, Resume, Retire, Split, Erase, moveOutbox, StopJob, ContinueJob, Note}, d.Action):
 		return fmt.Errorf("unknown action %.64q", d.Action)
 	case len(d.By) > maxByBytes || !isText(d.By):
 		return fmt.Errorf("name %.64q must be text of at most %d bytes", d.By, maxByBytes)

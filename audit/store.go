@@ -6,6 +6,8 @@ import (
 	"embed"
 	"fmt"
 	"math"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -58,7 +60,7 @@ func (s Store) Record(ctx context.Context, q Querier, decisions ...Decision) err
 }
 
 func (s Store) record(ctx context.Context, q Querier, d *Decision) error {
-	event, err := parseEvent(d.EventID)
+	event, err := parseSubject(d.EventID, d.JobID)
 	if err = cmp.Or(d.check(), err); err != nil {
 		return err
 	}
@@ -78,9 +80,14 @@ func (s Store) record(ctx context.Context, q Querier, d *Decision) error {
 // Filter selects decisions. The zero value matches all.
 type Filter struct {
 	// MessageID selects the decisions on a message, its dead letters and its
-	// calls, for all consumers. EventID selects those on an event. Set at most one.
+	// calls, for all consumers. EventID selects those on an event, and JobID those on a job.
+	// Set at most one.
 	MessageID [16]byte
 	EventID   string
+	JobID     int64
+
+	// Consumer selects the decisions on the consumer with this name, and on its messages.
+	Consumer string
 
 	// Limit is the size of a page. Defaults to 100.
 	Limit int
@@ -92,7 +99,7 @@ type Filter struct {
 // List returns a page of decisions, newest first.
 func (s Store) List(ctx context.Context, q Querier, f Filter) ([]Decision, error) {
 	message := messageValue(f.MessageID)
-	event, err := parseEvent(f.EventID)
+	event, err := parseSubject(f.EventID, f.JobID)
 	switch {
 	case err != nil:
 	case f.Limit < 0 || f.Before < 0:
@@ -102,7 +109,7 @@ func (s Store) List(ctx context.Context, q Querier, f Filter) ([]Decision, error
 	}
 	var decisions []Decision
 	if err == nil {
-		decisions, err = pgscan.All(ctx, q, decode, s.sql("list"), message, event, cmp.Or(f.Before, math.MaxInt64), cmp.Or(f.Limit, defaultLimit))
+		decisions, err = pgscan.All(ctx, q, decode, s.sql("list"), message, event, cmp.Or(f.Before, math.MaxInt64), cmp.Or(f.Limit, defaultLimit), f.Consumer)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list decisions: %w", err)
@@ -115,6 +122,10 @@ func decode(row pgx.CollectableRow) (d Decision, err error) {
 	var message pgtype.UUID
 	err = row.Scan(&d.ID, pgscan.Time(&at), &d.Role, &d.Consumer, &d.Action, &d.By, &d.ConsumerID, &message, &d.LetterID, &d.EventID, &d.Detail)
 	d.At, d.MessageID = at.Time.UTC(), message.Bytes
+	if digits, ok := strings.CutPrefix(d.EventID, jobPrefix); ok && err == nil {
+		d.EventID = ""
+		d.JobID, err = strconv.ParseInt(digits, 16, 64)
+	}
 	return d, err
 }
 
@@ -137,8 +148,15 @@ func (s Store) Purge(ctx context.Context, q Querier, maxAge time.Duration) (dele
 // messageValue returns id as a query argument. The zero id becomes NULL.
 func messageValue(id [16]byte) pgtype.UUID { return pgtype.UUID{Bytes: id, Valid: id != [16]byte{}} }
 
-// parseEvent returns an event's id as a query argument. An empty id becomes NULL.
-func parseEvent(id string) (event pgtype.UUID, err error) {
+// jobPrefix begins the UUID that stands for a job in the column event_id, whose index thus also finds the
+// decisions on a job. Its version is 0, which no generated UUID has. The job's id follows.
+const jobPrefix = "6a6f6200-0000-0000-0000-"
+
+// parseSubject returns the column event_id for an event or a job. Without either, it is NULL.
+func parseSubject(id string, job int64) (event pgtype.UUID, err error) {
+	if job != 0 {
+		id = fmt.Sprintf("%s%012x", jobPrefix, job)
+	}
 	if id != "" && event.Scan(id) != nil {
 		err = fmt.Errorf("event id %.64q must be a UUID", id)
 	}
