@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dlq"
 )
 
@@ -33,8 +34,12 @@ type Config struct {
 	// Action is the decision for the job's dead letters.
 	Action Action
 
-	// By names the operator, see [dlq.CheckOwner].
+	// By names the operator who starts the job, see [dlq.CheckOwner].
 	By string
+
+	// Note is the operator's reason, see [audit.CheckNote]. It is recorded as a decision on the job,
+	// and is empty in a [Job].
+	Note string
 
 	// Owner is the new owner for [Assign]. Empty removes the assignment.
 	Owner string
@@ -46,6 +51,9 @@ type Config struct {
 	// MaxFailures is the number of failed replays that stops the job. A replay
 	// counts as soon as it waits for a retry, because it may die only hours later.
 	// Defaults to 10; negative means no limit.
+	//
+	// A consumer that is paused or not running gives no results, so nothing could stop the job. A job
+	// with a Rate therefore queues only MaxFailures replays for it, until it has handled one.
 	MaxFailures int
 
 	// Try is the number of letters that [Replay] starts first, as a test: the job's try. The job continues
@@ -71,7 +79,7 @@ func (c Config) withDefaults() Config {
 
 // validate expects the defaults to be set.
 func (c Config) validate() error {
-	errs := []error{dlq.CheckOwner(c.By), dlq.CheckOwner(c.Owner)}
+	errs := []error{dlq.CheckOwner(c.By), dlq.CheckOwner(c.Owner), audit.CheckNote(c.Note)}
 	if c.Action != Replay && c.Action != Discard && c.Action != Assign {
 		errs = append(errs, fmt.Errorf("action %.64q must be %s, %s or %s", c.Action, Replay, Discard, Assign))
 	}

@@ -60,6 +60,11 @@ type driver struct {
 
 	// conflicts counts the steps in a row that were rolled back.
 	conflicts int
+
+	// probing is set while the job queues at most MaxFailures replays: see [driver.watchConsumer].
+	// It ends when more replays have succeeded than successes.
+	probing   bool
+	successes int64
 }
 
 func (d *driver) run(ctx context.Context, progress func(Job)) error {
@@ -105,6 +110,9 @@ func (d *driver) check(ctx context.Context) error {
 		if err != nil || st.State != Running {
 			return err
 		}
+		if err := d.watchConsumer(ctx, tx, &st.Job); err != nil {
+			return err
+		}
 		state, cause, trying := st.verdict()
 
 		// The empty argument is stopped_by, which is set only if an operator stops the job.
@@ -120,6 +128,28 @@ func (d *driver) check(ctx context.Context) error {
 		d.job = st.Job
 	}
 	return err
+}
+
+// watchConsumer sets d.probing. Queued replays cannot be withdrawn, and only their results can stop a job. So
+// if the consumer is paused, or is not known to take messages when the driver begins, the job waits for one
+// success. It does not always wait for one, because an idle worker polls only once a second.
+//
+// Only a pause is noticed later on: a consumer with ActivityOff never seems to run.
+func (d *driver) watchConsumer(ctx context.Context, tx pgx.Tx, job *Job) error {
+	if job.Action != Replay || job.MaxFailures < 0 || job.Rate < 0 {
+		return nil
+	}
+	var paused, takesMessages bool
+	if err := pgscan.Into(ctx, tx, []any{&paused, &takesMessages}, d.store.sql("consumer"), d.id); err != nil {
+		return err
+	}
+	successes, isFirstCheck := job.Handled+job.Superseded, d.job.ID == 0
+	if paused || isFirstCheck && !takesMessages {
+		d.probing, d.successes = true, successes
+	} else if successes > d.successes {
+		d.probing = false
+	}
+	return nil
 }
 
 // settle locks a job and adds the results of its ended replays to its counters.
@@ -143,7 +173,7 @@ func (s Store) settled(ctx context.Context, tx pgx.Tx, id int64) (status, error)
 // unfinished. The first case that applies decides.
 func (st *status) verdict() (_ State, _ Cause, trying bool) {
 	// accepted counts the failures from before an operator resumed the job. They must not stop it again.
-	failures := st.DiedAgain + st.Failing - st.accepted
+	failures := st.Failed() - st.accepted
 	allTried := st.Started >= int64(st.Try) || st.Left() == 0
 	awaitsTry := st.Trying && allTried // only the results of the try are missing
 	tryOverdue := awaitsTry && st.overdue && st.Waiting > 0
@@ -182,15 +212,15 @@ type position struct {
 	// lastID is the last letter that the job has reached.
 	lastID int64
 
-	// by names the operator who started the job, or who last resumed it.
-	by string
+	// room counts the letters that may start before MaxFailures replays have failed or lack a result.
+	room int64
 }
 
 // lock locks the job's row until tx ends, and returns its position. The statement's last column only changes
 // settings of the transaction, so it is not scanned.
 func (s Store) lock(ctx context.Context, tx pgx.Tx, id int64) (p position, err error) {
 	var micros int64
-	err = tx.QueryRow(ctx, s.sql("lock"), id).Scan(&p.running, &p.left, &p.untried, &micros, &p.lastID, &p.by, nil)
+	err = tx.QueryRow(ctx, s.sql("lock"), id).Scan(&p.running, &p.left, &p.untried, &micros, &p.lastID, &p.room, nil)
 	if errors.Is(err, pgx.ErrNoRows) {
 		err = ErrNoJob
 	}
@@ -207,11 +237,14 @@ func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err 
 		if d.job.Rate > 0 {
 			n = min(n, max(1, int64(d.job.Rate/stepsPerSecond)))
 		}
+		if d.probing && !d.job.Trying { // a try has its own size
+			n = min(n, p.room)
+		}
 		switch {
 		case err != nil:
-		case !p.running || n <= 0 && !d.job.Trying:
+		case !p.running || p.left <= 0 && !d.job.Trying:
 			ended = true
-		case n <= 0: // the try has started all its letters, and waits for their results
+		case n <= 0: // the job waits for results
 			wait = checkEvery
 		case p.due > 0:
 			wait = p.due
@@ -257,7 +290,11 @@ func (d *driver) startLetters(ctx context.Context, tx pgx.Tx, p *position, n int
 	if err != nil {
 		return err
 	}
-	changed, err := s.apply(ctx, tx, &d.job, letters, p.by)
+	by, err := s.operator(ctx, tx, &d.job)
+	if err != nil {
+		return err
+	}
+	changed, err := s.apply(ctx, tx, &d.job, letters, by)
 	if err != nil {
 		return err
 	}

@@ -214,7 +214,7 @@ func TestDrive_RateStopAndResume(t *testing.T) {
 	_, err = b.store.Resume(t.Context(), b.Pool, id, "cat")
 	require.NoError(t, err)
 	require.Equal(t, repair.Done, b.drive(t, id).State)
-	require.ElementsMatch(t, []string{"replay 1 ann", "replay 2 cat", "replay 3 cat"}, b.decisions(t))
+	require.ElementsMatch(t, []string{"replay 1 ann", "stop_job 0 ben", "continue_job 0 cat", "replay 2 cat", "replay 3 cat"}, b.decisions(t))
 }
 
 func TestDrive_StopsWhenReplaysFail(t *testing.T) {
@@ -376,4 +376,33 @@ func TestDrive_TryWaitsForAPausedConsumer(t *testing.T) {
 	b.work(t)
 	require.Equal(t, repair.Done, b.drive(t, id).State)
 	require.ElementsMatch(t, want, b.effects(t))
+}
+
+// A job holds its replays back only for a consumer that may not take them. Here the consumer reports that it
+// is running, but gives no result. The job keeps its rate until an operator pauses that consumer.
+func TestDrive_WaitsOnlyForAnAbsentConsumer(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t, nil)
+	b.kill(t, 1, 30)
+	b.exec(t, `INSERT INTO activity_processes (id, consumer_id, name, started_at, seen_at)
+		VALUES (gen_random_uuid(), consumer_id('shipping'), 'host/1', now(), now() + interval '1 h')`)
+	id := b.start(t, repair.Config{Action: repair.Replay, Rate: 10, MaxFailures: 2})
+	ctx, cancel := context.WithTimeout(t.Context(), deadline)
+	defer cancel()
+	var whilePaused []int64
+
+	_, err := b.store.Drive(ctx, b.Pool, id, func(j repair.Job) {
+		if j.Started > 2 {
+			b.exec(t, `UPDATE consumers SET paused_at = now()`)
+			whilePaused = append(whilePaused, j.Started)
+		}
+		if len(whilePaused) == 6 {
+			cancel()
+		}
+	})
+
+	require.ErrorIs(t, err, context.Canceled)
+	require.Equal(t, whilePaused[1], whilePaused[5], "the first check after the pause notices it")
 }

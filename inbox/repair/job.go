@@ -91,6 +91,12 @@ type Job struct {
 // Left returns the number of letters that the job has not reached yet.
 func (j Job) Left() int64 { return j.Total - j.Started - j.Refused }
 
+// Failed returns the number of replays that are dead letters again, or wait for a retry.
+func (j Job) Failed() int64 { return j.DiedAgain + j.Failing }
+
+// Pending returns the number of replays that have neither ended nor failed.
+func (j Job) Pending() int64 { return j.Waiting - j.Failing }
+
 // status is a job with the counts that only its driver needs.
 type status struct {
 	Job

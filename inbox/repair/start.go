@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/internal/stored"
@@ -38,7 +39,10 @@ func (s Store) Start(ctx context.Context, db inbox.DB, sel Selection, cfg Config
 	if err == nil {
 		err = inTx(ctx, db, func(tx pgx.Tx) (err error) {
 			st, err = s.start(ctx, tx, sel, cfg)
-			return err
+			if err != nil || cfg.Note == "" {
+				return err
+			}
+			return s.record(ctx, tx, &st.Job, audit.Decision{Action: audit.Note, By: cfg.By, Detail: cfg.Note})
 		})
 	}
 	switch {
@@ -123,7 +127,7 @@ func (s Store) fill(ctx context.Context, tx pgx.Tx, job int64, sel Selection) (s
 // no letter starts afterwards. By names the operator. The error wraps [ErrNoJob],
 // [ErrInvalid] or [ErrState]. With [ErrState], Stop also returns the job.
 func (s Store) Stop(ctx context.Context, db inbox.DB, id int64, by string) (Job, error) {
-	return s.change(ctx, db, "stop", id, by, Running, func(tx pgx.Tx, st *status) error {
+	return s.change(ctx, db, "stop", id, audit.Decision{Action: audit.StopJob, By: by}, Running, func(tx pgx.Tx, st *status) error {
 		_, err := tx.Exec(ctx, s.sql("advance"), id, string(Stopped), string(ByOperator), by, st.Trying)
 		return err
 	})
@@ -139,10 +143,10 @@ func (s Store) Stop(ctx context.Context, db inbox.DB, id int64, by string) (Job,
 //
 // The errors are those of [Store.Stop], and [ErrStarted].
 func (s Store) Resume(ctx context.Context, db inbox.DB, id int64, by string) (Job, error) {
-	return s.change(ctx, db, "resume", id, by, Stopped, func(tx pgx.Tx, st *status) error {
+	return s.change(ctx, db, "resume", id, audit.Decision{Action: audit.ContinueJob, By: by}, Stopped, func(tx pgx.Tx, st *status) error {
 		// The try is over if failed replays have stopped the job, which both TryFailed and DieAgain mean.
 		keepsTrying := st.Trying && st.Cause != TryFailed && st.Cause != DieAgain
-		_, err := tx.Exec(ctx, s.sql("resume"), id, by, st.DiedAgain+st.Failing, keepsTrying)
+		_, err := tx.Exec(ctx, s.sql("resume"), id, st.Failed(), keepsTrying)
 		if sqlstate.Is(err, uniqueViolation) {
 			return fmt.Errorf("%w: it has the same filter and is running", ErrStarted)
 		}
@@ -150,9 +154,37 @@ func (s Store) Resume(ctx context.Context, db inbox.DB, id int64, by string) (Jo
 	})
 }
 
-// change calls f if the job is in the state from, and returns the job as it is afterwards.
-func (s Store) change(ctx context.Context, db inbox.DB, operation string, id int64, by string, from State, f func(pgx.Tx, *status) error) (Job, error) {
-	if err := dlq.CheckOwner(by); err != nil {
+// TakeOver records that an operator continues a running job, usually because its process has died. The
+// remaining letters are recorded for that operator. The errors are those of [Store.Stop].
+func (s Store) TakeOver(ctx context.Context, db inbox.DB, id int64, by string) (Job, error) {
+	d := audit.Decision{Action: audit.ContinueJob, By: by}
+	return s.change(ctx, db, "take over", id, d, Running, func(pgx.Tx, *status) error { return nil })
+}
+
+// record adds a decision on a job to the audit. It names the job's consumer, unless the filter allows several.
+func (s Store) record(ctx context.Context, tx pgx.Tx, job *Job, d audit.Decision) error {
+	d.JobID = job.ID
+	if job.Filter.Consumer != "" || job.Filter.Group != "" {
+		if err := pgscan.Into(ctx, tx, []any{&d.ConsumerID}, s.sql("first_consumer"), job.ID); err != nil {
+			return err
+		}
+	}
+	return s.tables().audit.Record(ctx, tx, d)
+}
+
+// operator returns the name under which a running job changes its next letters: that of the operator who
+// has last continued it, or else started it. The caller holds the job's lock.
+func (s Store) operator(ctx context.Context, tx pgx.Tx, job *Job) (string, error) {
+	last, err := s.tables().audit.List(ctx, tx, audit.Filter{JobID: job.ID, Limit: 1})
+	if len(last) > 0 && last[0].Action == audit.ContinueJob {
+		return last[0].By, err
+	}
+	return job.By, err
+}
+
+// change calls f and records d if the job is in the state from. It returns the job as it is afterwards.
+func (s Store) change(ctx context.Context, db inbox.DB, operation string, id int64, d audit.Decision, from State, f func(pgx.Tx, *status) error) (Job, error) {
+	if err := dlq.CheckOwner(d.By); err != nil {
 		return Job{}, fmt.Errorf("%s job %d: %w: %w", operation, id, ErrInvalid, err)
 	}
 	var st status
@@ -165,6 +197,9 @@ func (s Store) change(ctx context.Context, db inbox.DB, operation string, id int
 			return fmt.Errorf("%w: it is %s", ErrState, st.State)
 		}
 		if err := f(tx, &st); err != nil {
+			return err
+		}
+		if err := s.record(ctx, tx, &st.Job, d); err != nil {
 			return err
 		}
 		st, err = s.status(ctx, tx, id)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
@@ -34,6 +35,7 @@ type tables struct {
 	sql       sqlfiles.Set
 	decisions deadletters.Store
 	letters   dlq.Store
+	audit     audit.Store
 }
 
 var defaultTables = NewStore(schema.Default).t
@@ -45,6 +47,7 @@ func NewStore(schemaName string) Store {
 		sql:       sqlfiles.Load(queries, schemaName),
 		decisions: deadletters.NewStore(schemaName),
 		letters:   dlq.NewStore(schemaName),
+		audit:     audit.NewStore(schemaName),
 	}}
 }
 

@@ -10,6 +10,7 @@
 //   - Replay, discard or reopen one: [inbox.Store.Replay], [inbox.Store.Discard] and
 //     [inbox.Store.Reopen]. A trigger of the table records them. To refuse a letter that has changed
 //     since the operator saw it, pass them the database that [Store.AsSeen] returns.
+//   - Discard one with a note: [Store.Discard].
 //   - Edit one: [github.com/semel-go/semel/inbox/repair.Store.Edit].
 //   - Assign one: [Store.Assign].
 //   - Replay, discard or assign many, as a job: Start, Drive and Stop of

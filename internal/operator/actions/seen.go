@@ -60,7 +60,7 @@ func (tx letterTx) QueueGuard(b *pgx.Batch) *pgx.QueuedQuery {
 }
 
 // ResumeJob is [repair.Store.Resume] for a job that a view has shown. It returns [ErrUnchanged] if the job
-// was stopped since. A job that is already running is no error: the caller only has to call
+// was stopped since. If the job is running, the operator takes it over. The caller then calls
 // [repair.Store.Drive].
 func (s Store) ResumeJob(ctx context.Context, db inbox.DB, seen *repair.Job, by string) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
@@ -70,7 +70,10 @@ func (s Store) ResumeJob(ctx context.Context, db inbox.DB, seen *repair.Job, by 
 		}
 		job, err := s.jobs.Job(ctx, nested{tx}, seen.ID)
 		switch {
-		case err != nil || job.State != repair.Stopped:
+		case err != nil || job.State == repair.Done:
+			return err
+		case job.State == repair.Running:
+			_, err = s.jobs.TakeOver(ctx, nested{tx}, seen.ID, by)
 			return err
 		case !job.EndedAt.Equal(seen.EndedAt):
 			return ErrUnchanged
