@@ -74,8 +74,7 @@ func (h *Handler) pauseConsumer(ctx context.Context, r *request) error {
 	return r.done(link("pause", "consumer", state.Consumer))
 }
 
-// resumeConsumer ends the pause that the operator's page showed, and no newer one. A consumer that was
-// already resumed is no error, because the next page shows that it is not paused.
+// resumeConsumer ends the pause that the operator's page showed, and no newer one.
 func (h *Handler) resumeConsumer(ctx context.Context, r *request) error {
 	v, err := h.loadPause(ctx, r)
 	if err != nil {
@@ -85,12 +84,17 @@ func (h *Handler) resumeConsumer(ctx context.Context, r *request) error {
 	if r.value("seen") == v.Version() {
 		seen = v.State.Since
 	}
-	state, err := h.pauses.ResumeSeen(ctx, h.pool, v.State.Consumer, r.Access.Name, seen)
+	state, changed, err := h.pauses.ResumeSeen(ctx, h.pool, v.State.Consumer, r.Access.Name, seen)
 	switch {
 	case err != nil:
 		return err
 	case state.Paused():
 		return pausedMeanwhile(r, state)
+	case !changed:
+		return &problem{
+			Status: http.StatusConflict, Title: "Nothing changed: the consumer is not paused",
+			Text: "The pause ended after your page was sent.", Next: link("pause", "consumer", state.Consumer),
+		}
 	}
 	return r.done(link("pause", "consumer", v.State.Consumer))
 }

@@ -55,14 +55,18 @@ func TestPause_Refused(t *testing.T) {
 	require.EqualValues(t, 1, b.Count(t, pausedConsumers))
 }
 
-// A second resume delayed the purge without a word, and the page gave its time as the end of the pause.
+// A page still offers Resume after the pause has ended. Pressing it changes nothing, and says so.
 func TestPause_ResumedTwice(t *testing.T) {
 	t.Parallel()
 
+	const resumedAt = `SELECT (extract(epoch FROM resumed_at) * 1e6)::bigint FROM consumers`
 	b := setup(t)
 	require.NoError(t, b.Inbox.Ready(t.Context()))
 	paused := b.visit(t, "ann").get("pause?consumer=shipping").press("Pause")
-	paused.press("Resume")
-
 	paused.press("Resume").says(http.StatusOK, "It was last resumed at", "That resume delays the purge of its records until")
+	first := b.Count(t, resumedAt)
+
+	paused.press("Resume").says(http.StatusConflict, "Nothing changed: the consumer is not paused")
+
+	require.Equal(t, first, b.Count(t, resumedAt))
 }

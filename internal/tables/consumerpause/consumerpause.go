@@ -127,12 +127,11 @@ func (s Store) Resume(ctx context.Context, db DB, consumer, by string) (_ State,
 	return s.decide(ctx, db, &d, s.sql("resume"), consumer, nil)
 }
 
-// ResumeSeen is [Store.Resume] for the pause that began at since. Any other pause stays, and the
-// returned state has it.
-func (s Store) ResumeSeen(ctx context.Context, db DB, consumer, by string, since time.Time) (State, error) {
+// ResumeSeen is [Store.Resume] for the pause that began at since. If that pause has ended, it
+// changes nothing.
+func (s Store) ResumeSeen(ctx context.Context, db DB, consumer, by string, since time.Time) (_ State, changed bool, err error) {
 	d := audit.Decision{Action: audit.Resume, Consumer: consumer, By: by}
-	state, _, err := s.decide(ctx, db, &d, s.sql("resume"), consumer, since)
-	return state, err
+	return s.decide(ctx, db, &d, s.sql("resume"), consumer, since)
 }
 
 // WriteBack stores a pause again that a failover or a restore has removed, unless an operator has paused
