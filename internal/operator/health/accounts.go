@@ -37,7 +37,7 @@ type Account struct {
 
 	// State is "down" while the account's breaker is open. Otherwise it is "limited": the messages wait for a
 	// rate limit, for the limit MaxConcurrent, or for a free worker while the line catches up. It is "unknown"
-	// instead of "limited" if the consumer does not run, or if not all open outages were read.
+	// instead of "limited" if the consumer is paused or not running, or if not all open outages were read.
 	State string
 
 	// Outage is the oldest open outage of an account that is down, and otherwise nil.
@@ -53,7 +53,7 @@ func (s *State) Accounts() []Account {
 			switch outage := outages[l.Breaker]; {
 			case outage != nil:
 				down = append(down, Account{l, c.Name, "down", outage})
-			case c.Running && s.Knows(PartActivity) && !s.OutagesCut:
+			case c.Running && c.Halt() == "" && s.Knows(PartActivity) && !s.OutagesCut:
 				others = append(others, Account{l, c.Name, "limited", nil})
 			default:
 				others = append(others, Account{l, c.Name, "unknown", nil})

@@ -119,6 +119,9 @@ type Concern struct {
 	// Growing is set if the concern gets worse with time.
 	Growing bool
 
+	// Halted is set if the concern's messages cannot advance, because of [Consumer.Halt].
+	Halted bool
+
 	// Loss is set for [LostCommits], [Resend], [GoingBack] and [Deleted], if the losses could be read.
 	Loss *lostcommits.Summary
 

@@ -129,7 +129,9 @@ func Judge(s *State) []Concern {
 	for _, c := range s.Consumers {
 		j.losses(c)
 		j.leftovers(c)
+		first := len(j.found)
 		j.progress(c)
+		nameHalt(c, j.found[first:])
 		j.duplicates(c)
 		j.alarms(c)
 	}

@@ -222,11 +222,13 @@ func storm(c *Consumer, perMinute int64, since time.Time) Concern {
 	}
 }
 
+const deadLettersAction = "read the causes in semel dlq groups and fix them, then use semel dlq replay or semel dlq discard"
+
 func (s *State) deadLetters(c *Consumer, n int64) Concern {
 	found := Concern{
 		Kind: DeadLetters, Consumer: c.Name, Count: s.Count(PartLetters, n), Unit: "dead",
 		Summary: c.quoted() + " has " + display.Count(n, "open dead letter"),
-		Action:  "read the causes in semel dlq groups and fix them, then use semel dlq replay or semel dlq discard",
+		Action:  deadLettersAction,
 	}
 	for _, g := range s.causesOf(c) {
 		// The concern of unknownCalls covers these letters.

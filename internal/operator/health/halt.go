@@ -1,0 +1,48 @@
+package health
+
+import (
+	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/story"
+)
+
+// Halt says why the consumer is handling no messages, and will not continue by itself. The text completes
+// the sentence "The consumer is ...". It is empty if no such reason is known.
+func (c *Consumer) Halt() string {
+	outage := c.Outage()
+	switch {
+	case c.IsRetired():
+		return "retired"
+	case c.IsDown() && c.Operator.Paused():
+		return "not running, and paused by an operator"
+	case c.IsDown():
+		return "not running"
+	case c.Operator.Paused():
+		return "paused by an operator"
+	case outage != nil && (outage.Cause == activity.LostCommits || outage.Cause == story.PauseTooOld):
+		return "paused"
+	}
+	return ""
+}
+
+// nameHalt rewrites the concerns that would promise further attempts of a halted consumer. Their kinds and
+// severities stay, and so do the alerts.
+func nameHalt(c *Consumer, concerns []Concern) {
+	halt := c.Halt()
+	if halt == "" {
+		return
+	}
+	for i := range concerns {
+		found := &concerns[i]
+		switch {
+		case found.Kind == Failing && found.Severity == Recovering:
+			found.Summary = "failed messages of " + c.quoted() + " are waiting"
+		case found.Kind == Held, found.Kind == Outage && len(found.Lines.List) > 0:
+			found.Summary = "messages of " + c.quoted() + " wait for " + found.Lines.names()
+		case found.Kind != Outage && found.Kind != Rejected:
+			continue
+		}
+		found.Halted = true
+		found.Summary += ", and the consumer is " + halt
+		found.Action = "fix the cause, then start or resume the consumer; until then, its messages wait"
+	}
+}
