@@ -40,7 +40,7 @@ type snapshot struct {
 	// These are the sections of the overview. Each row is a concern, a problem that package health has found.
 	//   - Mine is the operator's own work: the concerns that need a person.
 	//   - Unknown has the parts of the database that could not be read.
-	//   - Paused has the recent pauses by operators, and the rereading of lost messages that such a pause delays.
+	//   - Paused has the recent pauses by operators, and what waits for a consumer that is paused or not running.
 	//   - Held has the messages that wait for an account's circuit breaker, which may never end by itself.
 	//   - Recovering has the rest.
 	Mine, Unknown, Paused, Held, Recovering []*row
@@ -95,7 +95,7 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
-	s.addRows(overview.Concerns)
+	s.addRows(overview.Problems())
 	return s, nil
 }
 
