@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 )
 
@@ -18,11 +19,6 @@ const restartWindow = 15 * time.Minute
 
 // restartMemory is the age up to which the pages mention such a restart, whatever range the charts have.
 const restartMemory = 6 * time.Hour
-
-// A rejection is an outage in which a dependency refuses the consumer's credentials. The first refusals make
-// dead letters, and only then does the circuit breaker open and the outage begin. So a letter still belongs
-// to a rejection if it failed at most rejectionWindow before that start.
-const rejectionWindow = 15 * time.Minute
 
 // cause is a group of open dead letters with the same consumer, reason, type and error pattern, together
 // with the data that explains them. A message "dies" when it becomes a dead letter.
@@ -36,6 +32,32 @@ type cause struct {
 
 	// Tried is a replay that suggests that the cause is fixed, or nil.
 	Tried *jobState
+
+	// Shares says to whom the letters are assigned. Lists read it only if the oldest letter has an owner.
+	Shares []share
+}
+
+// share counts the letters of a cause that are assigned to one owner. Of counts all its letters.
+type share struct {
+	Owner     string
+	Count, Of int64
+}
+
+// readShares returns the shares of a group's owners, by name.
+func (h *Handler) readShares(ctx context.Context, group string) ([]share, error) {
+	totals, err := h.letters.Totals(ctx, h.pool, dlq.Filter{Group: group})
+	var all int64
+	var shares []share
+	for _, t := range totals {
+		all += t.Count
+	}
+	for _, t := range totals { // the letters of a group differ only in their owner
+		if t.Owner != "" {
+			shares = append(shares, share{t.Owner, t.Count, all})
+		}
+	}
+	slices.SortFunc(shares, func(a, b share) int { return cmp.Compare(a.Owner, b.Owner) })
+	return shares[:min(len(shares), maxChoices)], err
 }
 
 // restart is a start of the consumer shortly before a cause began.
@@ -66,21 +88,10 @@ func (c *cause) Growing() bool { return health.IsGrowing(&c.Group) }
 func (c *cause) FailedJustNow() bool { return c.Now.Sub(c.Last) < time.Minute }
 
 // Rejected reports whether the letters died of rejected credentials.
-func (c *cause) Rejected() bool {
-	return (c.Reason == dlq.Permanent || c.Reason == dlq.Exhausted) && health.IsRejection(headline(c.SampleErrors))
-}
+func (c *cause) Rejected() bool { return health.DiedOfRejection(&c.Group) }
 
 // StillRejected reports whether the latest letter died of the rejection that holds its consumer up now.
-// A letter does not name the dependency that refused it, so StillRejected compares their times.
-func (c *cause) StillRejected() bool {
-	return c.Rejected() && c.State.Rejected() && !c.predatesRejection(c.Last)
-}
-
-// predatesRejection reports whether a failure is too old to belong to the consumer's current rejection. The
-// caller must have checked that the consumer has one.
-func (c *cause) predatesRejection(failed time.Time) bool {
-	return c.State.Outage().BeganAt.Sub(failed) > rejectionWindow
-}
+func (c *cause) StillRejected() bool { return c.State.IsStillRejected(&c.Group) }
 
 // PanicsIn returns the function in which the handler panicked, or "".
 func (c *cause) PanicsIn() string { return panicsIn(c.Pattern) }
@@ -160,15 +171,18 @@ func (h *Handler) readCauses(ctx context.Context, s *snapshot, groups []dlq.Grou
 		}
 		c.Restart = s.restartBefore(c.Consumer, c.Began)
 		c.Tried = c.successfulTry(jobs)
+		if g.Owner != "" {
+			if c.Shares, err = h.readShares(ctx, g.ID); err != nil {
+				return nil, err
+			}
+		}
 		causes[i] = c
 	}
 	return causes, nil
 }
 
 // MayRepeat reports whether a replay could repeat an effect.
-func (c *cause) MayRepeat() bool {
-	return slices.Contains([]dlq.Reason{dlq.Mismatch, dlq.TooOld, dlq.AmbiguousID, dlq.BadID}, c.Reason)
-}
+func (c *cause) MayRepeat() bool { return actions.MayRepeat(c.Reason) }
 
 // successfulTry returns the newest replay of the cause, if that replay succeeded and no message has died
 // since. It returns nil for a [dlq.Reason] whose letters each need their own decision, because one success
@@ -182,7 +196,7 @@ func (c *cause) successfulTry(jobs []jobState) *jobState {
 	}
 	j := &jobs[i]
 
-	// Succeeded also counts superseded and skipped messages. Only a handled one shows that the cause is fixed.
+	// Succeeded also counts superseded messages. Only a handled one shows that the cause is fixed.
 	succeeded := j.Handled > 0 && j.Succeeded() == j.Total
 	if succeeded && c.Last.Before(j.CreatedAt) {
 		return j

@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/actions"
 )
 
 const (
@@ -19,18 +20,24 @@ const (
 
 	// maxSamples is the number of letters on the page of a cause.
 	maxSamples = 10
+
+	// maxChecked is the number of letters of a cause in which its page looks for timers.
+	maxChecked = 1000
 )
 
 // causeView is the page of one [cause], a group of similar dead letters. Cause is nil if none of them is still open.
 type causeView struct {
 	*frame
-	Cause  *cause
-	Facts  dlq.Facts // the properties that the letters have in common
-	Owners []string  // the persons to whom the letters are assigned
+	Cause *cause
+	Facts dlq.Facts // the properties that the letters have in common
 
 	// OtherTypes lists the other types that have dead letters in the same
 	// consumer.
 	OtherTypes []string
+
+	// DropWarnings has the distinct warnings for a discard, and Checked counts the letters that were read for them.
+	DropWarnings []string
+	Checked      int64
 
 	Letters []dlq.Letter
 	Behind  map[int64]int64 // by letter id: the later messages of its key that wait for it
@@ -115,19 +122,16 @@ func (h *Handler) causePage(ctx context.Context, r *request) error {
 	return r.show("cause", v)
 }
 
-// addFacts fills in the fields Facts, Owners, OtherTypes, Letters and Behind for v.Cause.
+// addFacts fills in the fields that describe the letters of v.Cause.
 func (h *Handler) addFacts(ctx context.Context, v *causeView) (err error) {
 	c := v.Cause
 	v.Facts, err = h.letters.Facts(ctx, h.pool, c.ID)
 	if err != nil {
 		return err
 	}
-	own, err := h.letters.Totals(ctx, h.pool, dlq.Filter{Group: c.ID})
+	c.Shares, err = h.readShares(ctx, c.ID)
 	if err != nil {
 		return err
-	}
-	for _, t := range own {
-		v.Owners = append(v.Owners, t.Owner)
 	}
 	others, err := h.letters.Totals(ctx, h.pool, dlq.Filter{Consumer: c.Consumer, State: dlq.Open})
 	if err != nil {
@@ -138,12 +142,16 @@ func (h *Handler) addFacts(ctx context.Context, v *causeView) (err error) {
 			v.OtherTypes = append(v.OtherTypes, t.Type)
 		}
 	}
-	// choices sorts and shortens each list, and drops repeated and empty values. No value is preselected here.
-	v.Owners, v.OtherTypes = choices(v.Owners, ""), choices(v.OtherTypes, "")
-	v.Letters, err = h.letters.List(ctx, h.pool, dlq.Filter{Group: c.ID, OldestFirst: true, Limit: maxSamples})
+	checked, err := h.letters.List(ctx, h.pool, dlq.Filter{Group: c.ID, OldestFirst: true, Limit: maxChecked})
 	if err != nil {
 		return err
 	}
+	for i := range checked {
+		v.DropWarnings = append(v.DropWarnings, actions.DropWarning(checked[i].Consumer, checked[i].Message))
+	}
+	// choices sorts and shortens each list, and drops repeated and empty values. No value is preselected here.
+	v.DropWarnings, v.OtherTypes = choices(v.DropWarnings, ""), choices(v.OtherTypes, "")
+	v.Checked, v.Letters = int64(len(checked)), checked[:min(len(checked), maxSamples)]
 	ids := make([]int64, len(v.Letters))
 	for i := range v.Letters {
 		ids[i] = v.Letters[i].ID

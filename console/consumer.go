@@ -46,6 +46,15 @@ func (c *consumer) Rates() []consumerRate {
 	}
 }
 
+// Halt says why the consumer is handling no messages, as [health.Consumer.Halt] does. It also covers a
+// consumer that has never reported, and whose messages no worker takes.
+func (c *consumer) Halt() string {
+	if halt := c.Summary.Halt(); halt != "" || !c.Stopped() {
+		return halt
+	}
+	return "probably not running"
+}
+
 // backlogUnit returns the unit of the backlog's chart. The chart counts every stored message, and so includes
 // a dead one that is parked in the inbox to block its key.
 func (c *consumer) backlogUnit() string {
@@ -143,6 +152,9 @@ func (h *Handler) retireConsumer(ctx context.Context, r *request) error {
 	name, err := r.text("consumer")
 	if err != nil {
 		return err
+	}
+	if r.Snapshot != nil && r.Snapshot.Consumer(name).IsRetired() {
+		return &problem{Status: http.StatusConflict, Title: "Nothing changed: the consumer is already retired", Text: "It was retired after your page was sent.", Next: "./"}
 	}
 	err = h.actions.Retire(ctx, h.pool, name, r.Access.Name)
 	switch {

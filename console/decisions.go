@@ -2,6 +2,8 @@ package console
 
 import (
 	"context"
+	"errors"
+	"strings"
 
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/inbox/repair"
@@ -29,13 +31,13 @@ func (s subject) isObjectOf(d *audit.Decision) bool {
 	return sameLetter && d.ConsumerID == s.consumer && d.EventID == s.event
 }
 
-// isChangedBy reports whether action counts as a change of s. Viewing a payload and assigning an owner do not
-// change its state.
+// isChangedBy reports whether action counts as a change of s. Viewing a payload, assigning an owner and adding a
+// note do not change its state.
 func (s subject) isChangedBy(action audit.Action) bool {
 	if s.only != "" {
 		return action == s.only
 	}
-	return action != audit.Look && action != audit.Assign
+	return action != audit.Look && action != audit.Assign && action != audit.Note
 }
 
 // lastDecision returns the newest decision that changed the subject, or nil.
@@ -49,35 +51,77 @@ func (h *Handler) lastDecision(ctx context.Context, of subject) (*audit.Decision
 	return nil, err
 }
 
+// note returns the operator's reason for a discard, or "".
+func (r *request) note() (string, error) {
+	note := strings.TrimSpace(r.value("why"))
+	if audit.CheckNote(note) != nil {
+		return "", invalid("A note is text of at most " + number(audit.MaxNote) + " characters.")
+	}
+	return note, nil
+}
+
+// MaxNote is the maximum length of a note.
+func (*frame) MaxNote() int { return audit.MaxNote }
+
 // decisionList is the page of all decisions.
 type decisionList struct {
 	*frame
+
+	// Consumer is the only consumer whose decisions are listed, or "".
+	Consumer string
+
+	// Each is set if an action on many messages has a row for each of them.
+	Each bool
+
 	Jobs      []jobState
-	Decisions []audit.Decision
+	Decisions []audit.Series
 	Paged     bool   // set on every page but the first
 	Older     string // the address of the next page, or ""
 }
 
+// EachOf returns the address of the list that begins with the single decisions of a series.
+func (v decisionList) EachOf(s audit.Series) string {
+	return link("decisions", "consumer", v.Consumer, "each", "1", "before", s.ID+1)
+}
+
 func (h *Handler) decisionsPage(ctx context.Context, r *request) error {
 	r.Section, r.Title = "decisions", "Decisions"
-	before, err := r.id("before")
+	before, beforeErr := r.id("before")
+	consumer, consumerErr := r.text("consumer")
+	err := errors.Join(beforeErr, consumerErr)
 	if err != nil {
 		return err
 	}
-	v := decisionList{frame: r.frame, Paged: before != 0}
-	v.Decisions, err = h.decisions.List(ctx, h.pool, audit.Filter{Limit: pageSize + 1, Before: before})
+	v := decisionList{frame: r.frame, Consumer: consumer, Each: r.value("each") != "", Paged: before != 0}
+	f := audit.Filter{Consumer: consumer, Limit: pageSize, Before: before}
+	var next int64
+	if v.Each {
+		v.Decisions, next, err = h.listEach(ctx, f)
+	} else {
+		v.Decisions, next, err = h.decisions.ListSeries(ctx, h.pool, f)
+	}
 	if err != nil {
 		return err
 	}
-	if len(v.Decisions) > pageSize {
-		v.Decisions = v.Decisions[:pageSize]
-		v.Older = link("decisions", "before", v.Decisions[pageSize-1].ID)
+	if next != 0 {
+		v.Older = link("decisions", "consumer", consumer, "each", r.value("each"), "before", next)
 	}
-	if !v.Paged {
+	if !v.Paged && consumer == "" { // a job's filter need not name its consumer
 		v.Jobs, err = h.readJobs(ctx, r.clock, repair.JobFilter{Limit: maxJobs})
 		if err != nil {
 			return err
 		}
 	}
 	return r.show("decisions", v)
+}
+
+// listEach is [audit.Store.ListSeries] with a series for each decision.
+func (h *Handler) listEach(ctx context.Context, f audit.Filter) (series []audit.Series, next int64, err error) {
+	f.Limit++ // one more shows whether a page follows
+	decisions, err := h.decisions.List(ctx, h.pool, f)
+	if len(decisions) == f.Limit {
+		decisions = decisions[:f.Limit-1]
+		next = decisions[len(decisions)-1].ID
+	}
+	return audit.Singly(decisions), next, err
 }

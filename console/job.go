@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
+	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
 )
@@ -26,14 +28,9 @@ type jobState struct {
 	clock
 }
 
-// Succeeded counts the replayed messages that need no further decision.
-func (j jobState) Succeeded() int64 { return j.Handled + j.Superseded + j.Skipped }
-
-// Failed counts the replayed messages that are dead again or wait for a retry.
-func (j jobState) Failed() int64 { return j.DiedAgain + j.Failing }
-
-// Pending counts the replayed messages without a result.
-func (j jobState) Pending() int64 { return j.Waiting - j.Failing }
+// Succeeded counts the replayed messages that were handled or superseded. It leaves out the skipped ones,
+// which include those that an operator has discarded.
+func (j jobState) Succeeded() int64 { return j.Handled + j.Superseded }
 
 // Finished counts the letters with a result.
 func (j jobState) Finished() int64 { return j.Total - j.Left() - j.Pending() }
@@ -75,12 +72,44 @@ type jobView struct {
 	*frame
 	Job jobState
 
-	// Cause is the cause of the job's letters. It is nil if no letter of that
-	// cause is open.
+	// Open counts the letters that Continue would change. It is 0 unless the job is stopped or orphaned.
+	Open int64
+
+	// Decisions has the note, the stops and the continuations of the job, oldest first.
+	Decisions []audit.Decision
+
+	// Places says where the replayed letters are now, and MorePlaces counts the letters of further places.
+	Places     []place
+	MorePlaces int64
+
+	// Cause is the cause for which the job was started. It is nil if the job has another filter, or if no
+	// letter of that cause is open.
 	Cause *cause
 
-	// Rest has the letters of Cause that are still open, for the button that replays them.
+	// Rest has the letters of Cause that are still open. It is empty unless this job is a successful try.
 	Rest offer
+}
+
+// place is a [repair.Place] with the id of its cause, if its letters are open.
+type place struct {
+	repair.Place
+	Group string
+}
+
+// MaxLocated is the number of letters that Places describes at most.
+func (jobView) MaxLocated() int64 { return repair.MaxLocated }
+
+// Awaited returns the consumers for which the job's replays are waiting, or would wait.
+func (v jobView) Awaited() (names []string) {
+	for _, p := range v.Places {
+		if p.State == dlq.Replaying {
+			names = append(names, p.Consumer)
+		}
+	}
+	if v.Cause != nil && v.Job.Action == repair.Replay {
+		names = append(names, v.Cause.Consumer)
+	}
+	return choices(names, "")
 }
 
 func (h *Handler) jobPage(ctx context.Context, r *request) error {
@@ -90,31 +119,71 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 		return err
 	}
 	v := jobView{frame: r.frame, Job: jobState{job, r.clock}, Rest: offer{frame: r.frame}}
-	if v.Job.InProgress() || job.State == repair.Stopped && v.Job.Pending() > 0 {
+	if v.Job.InProgress() && !v.Job.Orphaned() {
 		r.Refresh = refreshQuickly
 	}
-
-	// If the job was started for one cause, the page also shows that cause. readCauses needs the snapshot, the
-	// state that all pages share, which is nil until the console has read the database once.
-	if f := (dlq.Filter{Group: job.Filter.Group}); f.Group != "" && r.Snapshot != nil {
-		groups, err := h.letters.Groups(ctx, h.pool, f)
-		if err != nil {
+	v.Decisions, err = h.decisions.List(ctx, h.pool, audit.Filter{JobID: job.ID, Limit: pageSize})
+	if err != nil {
+		return err
+	}
+	slices.Reverse(v.Decisions)
+	if job.State == repair.Stopped || v.Job.Orphaned() {
+		if v.Open, err = h.repair.Remaining(ctx, h.pool, job.ID); err != nil {
 			return err
 		}
-		causes, err := h.readCauses(ctx, r.Snapshot, groups.List)
-		if err != nil {
-			return err
-		}
-		for _, c := range causes { // at most one, because f names a group
-			v.Cause = c
-			v.Rest.Selection, err = h.repair.Select(ctx, h.pool, f)
-			if err != nil {
-				return err
-			}
-			v.Cause.Count = v.Rest.Count // the two counts come from different reads, and the page must show only one
+		if job.Pending() > 0 && job.Left() < manyWaiting { // the count reads each remaining letter
+			r.Refresh = refreshQuickly
 		}
 	}
+	if err := errors.Join(h.addPlaces(ctx, &v), h.addJobCause(ctx, &v)); err != nil {
+		return err
+	}
 	return r.show("job", v)
+}
+
+func (h *Handler) addPlaces(ctx context.Context, v *jobView) error {
+	if v.Job.Action != repair.Replay {
+		return nil
+	}
+	places, err := h.repair.Whereabouts(ctx, h.pool, v.Job.ID)
+	if err != nil {
+		return err
+	}
+	for _, p := range places {
+		if len(v.Places) == rowsPerList {
+			v.MorePlaces += p.Count
+			continue
+		}
+		group, err := h.letters.GroupOf(ctx, h.pool, p.Sample)
+		if err != nil && !errors.Is(err, dlq.ErrNotFound) { // the letter may be purged
+			return err
+		}
+		v.Places = append(v.Places, place{p, group})
+	}
+	return nil
+}
+
+// addJobCause sets v.Cause and v.Rest. It needs the snapshot, the state that all pages share, which is nil
+// until the console has read the database once.
+func (h *Handler) addJobCause(ctx context.Context, v *jobView) error {
+	f := dlq.Filter{Group: v.Job.Filter.Group}
+	if f.Group == "" || v.Snapshot == nil {
+		return nil
+	}
+	groups, err := h.letters.Groups(ctx, h.pool, f)
+	if err != nil {
+		return err
+	}
+	causes, err := h.readCauses(ctx, v.Snapshot, groups.List)
+	if err != nil || len(causes) == 0 {
+		return err
+	}
+	v.Cause = causes[0]
+	if tried := v.Cause.Tried; tried != nil && tried.ID == v.Job.ID {
+		v.Rest.Selection, err = h.repair.Select(ctx, h.pool, f)
+		v.Cause.Count = v.Rest.Count // the two counts come from different reads, and the page must show only one
+	}
+	return err
 }
 
 func (h *Handler) loadJob(ctx context.Context, r *request) (repair.Job, error) {

@@ -64,7 +64,9 @@ func jobConfig(r *request, n int64) (repair.Config, error) {
 		if strings.ReplaceAll(strings.TrimSpace(r.value("confirm")), ",", "") != strconv.FormatInt(n, 10) {
 			return cfg, invalid(fmt.Sprintf("To discard %s, go back and type %d.", count(n, "message"), n))
 		}
-		cfg.Action = repair.Discard
+		note, err := r.note()
+		cfg.Action, cfg.Note = repair.Discard, note
+		return cfg, err
 	case "assign":
 		cfg.Action, cfg.Owner = repair.Assign, strings.TrimSpace(r.value("owner"))
 		if dlq.CheckOwner(cfg.Owner) != nil {

@@ -27,13 +27,13 @@ func TestJob_TryThenRest(t *testing.T) {
 	b.Work(t)
 	ann := b.visit(t, "ann")
 
-	failed := ann.cause().press("Replay 5").await("5 of 5 failed again").says(http.StatusOK, "The cause is not fixed")
+	failed := ann.cause().press("Replay 5").await("5 of 5 failed again").says(http.StatusOK, "no carrier for")
 	require.NotContains(t, failed.html, "Replay the other")
 	b.Await(t, 8, openLetters) // the page also counts replays that still have attempts left
 	ann.cause().says(http.StatusOK, "Fix the cause first")
 
 	b.Fixed.Store(true)
-	tried := ann.cause().press("Replay 5").await("5 of 5 were handled").says(http.StatusOK, "seems to be fixed")
+	tried := ann.cause().press("Replay 5").await("5 of 5 were handled").says(http.StatusOK, "5 resolved")
 	require.EqualValues(t, 3, b.Count(t, openLetters))
 
 	require.NotContains(t, ann.cause().says(http.StatusOK, "5 of 5 succeeded. Replay the rest.").html, "Fix the")
@@ -77,7 +77,7 @@ func TestJob_Assign(t *testing.T) {
 	ann.cause().press("Assign", "owner", " ben ").await("2 messages assigned to ben")
 
 	ann.get("dead?owner=ben").says(http.StatusOK, "2 dead letters", "assigned to ben")
-	ann.get("decisions").says(http.StatusOK, "annassigned the message (ben)")
+	ann.get("decisions").says(http.StatusOK, "annassigned 2 messages (ben)")
 }
 
 // Continue on an old page undid a later stop, and accepted failures that the operator had not seen.

@@ -28,6 +28,9 @@ type letterPanel struct {
 	// Corrected is set if the letter is resolved, and an operator edited its
 	// payload.
 	Corrected bool
+
+	// Note is the operator's reason for the discard of a discarded letter, or "".
+	Note string
 }
 
 // versionOf changes with each decision on a letter and each failed replay. A form
@@ -72,6 +75,13 @@ func (h *Handler) readPanel(ctx context.Context, f *frame, l *dlq.Letter) (*lett
 		p.Corrected = edit != nil
 		return p, err
 	}
+	if l.State == dlq.Discarded {
+		note, err := h.lastDecision(ctx, subject{message: l.MessageID, consumer: l.ConsumerID, letter: l.ID, only: audit.Note})
+		if note != nil && !note.At.Before(l.ResolvedAt) { // an older note belongs to an earlier discard
+			p.Note = note.Detail
+		}
+		return p, err
+	}
 	group, err := h.letters.GroupOf(ctx, h.pool, l.ID)
 	// Only an open letter has a group. Snapshot is the console's latest read of the database, which readCauses
 	// needs. It is nil until such a read has succeeded.
@@ -90,17 +100,24 @@ func (h *Handler) readPanel(ctx context.Context, f *frame, l *dlq.Letter) (*lett
 }
 
 func (h *Handler) decideLetter(ctx context.Context, r *request) error {
-	decide, ok := map[string]func(context.Context, inbox.DB, int64, string) error{
-		"replay": h.inbox.Replay, "discard": h.inbox.Discard, "reopen": h.inbox.Reopen,
+	note, err := r.note()
+	if err != nil {
+		return err
+	}
+	var l *dlq.Letter
+	decide, ok := map[string]func(inbox.DB) error{
+		"replay":  func(db inbox.DB) error { return h.inbox.Replay(ctx, db, l.ID, r.Access.Name) },
+		"discard": func(db inbox.DB) error { return h.actions.Discard(ctx, db, l, r.Access.Name, note) },
+		"reopen":  func(db inbox.DB) error { return h.inbox.Reopen(ctx, db, l.ID, r.Access.Name) },
 	}[r.value("do")]
 	if !ok {
 		return invalid("The form names no action.")
 	}
-	l, err := h.letterOf(ctx, r)
+	l, err = h.letterOf(ctx, r)
 	if err != nil {
 		return err
 	}
-	return h.changeLetter(ctx, r, l, func(db inbox.DB) error { return decide(ctx, db, l.ID, r.Access.Name) })
+	return h.changeLetter(ctx, r, l, decide)
 }
 
 // changeLetter runs change if the letter is still as the operator saw it. It first compares the form's

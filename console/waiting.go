@@ -61,6 +61,9 @@ func (c waitingCause) PanicsIn() string { return panicsIn(c.Pattern) }
 // MaxBehind is the number at which the count of messages behind another one stops.
 func (waitingCause) MaxBehind() int64 { return retrying.MaxBehind }
 
+// Consumer is the name in the filter, or "".
+func (v *waitingView) Consumer() string { return v.Filter.Consumer }
+
 // Filtered reports whether the page may omit messages.
 func (v *waitingView) Filtered() bool { return v.Filter.Consumer+v.Filter.Search+v.Group != "" }
 
@@ -73,6 +76,27 @@ func (v *waitingView) Held() *accountList {
 		return nil
 	}
 	return held
+}
+
+// backlog counts all messages that wait for some consumers, whatever the reason.
+type backlog struct{ Stored, InBroker int64 }
+
+// Total is the count that the links to this page show.
+func (b backlog) Total() int64 { return b.Stored + b.InBroker }
+
+// Backlog counts the messages of the chosen consumers. It is zero on the page of a search or of one cause.
+func (v *waitingView) Backlog() (b backlog) {
+	if v.Filter.Search != "" || v.Group != "" {
+		return b
+	}
+	for _, c := range v.Snapshot.Consumers {
+		if v.Filter.Consumer == "" || v.Filter.Consumer == c.Name {
+			stored := c.Stored.Total() - c.Stored.Parked
+			b.Stored += stored
+			b.InBroker += max(c.Waiting.N-stored, 0)
+		}
+	}
+	return b
 }
 
 // MaxScheduled is the number at which the count of a consumer's timers stops.

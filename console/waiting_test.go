@@ -86,7 +86,7 @@ func TestWaiting_RunNow(t *testing.T) {
 	require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM effects AS a, effects AS z WHERE a.id = 'evt-1' AND z.id = 'evt-5'
 		AND convert_from(a.payload, 'UTF8')::timestamptz < convert_from(z.payload, 'UTF8')::timestamptz`))
 	p.get("waiting").says(http.StatusOK, "2 messages wait for a retry, from 2 causes")
-	p.get("decisions").says(http.StatusOK, "annlet the message run at once")
+	p.get("decisions").says(http.StatusOK, "annlet 4 messages run at once")
 }
 
 func TestWaiting_RunNowOutlastsItsRequest(t *testing.T) {
