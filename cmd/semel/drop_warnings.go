@@ -7,14 +7,15 @@ import (
 	"slices"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
-// dropWarnings has the warnings for the preview of a discard or a removal, each with its number of messages.
-// Only timers cause a warning: a timer is a message that is handled later, and dropping one can end a recurring
-// series. [actions.DropWarning] has the texts.
+// dropWarnings has the warnings for the preview of a decision, each with its number of messages.
+// A discard or a removal warns of timers, because dropping one can end a recurring series: see
+// [actions.DropWarning]. A replay warns of letters whose effect may have happened already.
 type dropWarnings map[string]int
 
 func (d dropWarnings) add(consumer string, msg *handler.Message) {
@@ -23,8 +24,21 @@ func (d dropWarnings) add(consumer string, msg *handler.Message) {
 	}
 }
 
+// mayRepeat is the one warning for the preview of a replay.
+const mayRepeat = "a replay may repeat an effect, even if a try succeeds: decide on each letter, see \"semel dlq show\""
+
+func (d dropWarnings) addReplay(l *dlq.Letter) {
+	if actions.MayRepeat(l.Reason) {
+		d[mayRepeat]++
+	}
+}
+
 func (d dropWarnings) print(w io.Writer) {
 	for _, warning := range slices.Sorted(maps.Keys(d)) {
-		fmt.Fprint(w, output.Wrapped("warning: ", fmt.Sprintf("%s (%s)", warning, display.Count(d[warning], "timer"))))
+		noun := "timer"
+		if warning == mayRepeat {
+			noun = "dead letter"
+		}
+		fmt.Fprint(w, output.Wrapped("warning: ", fmt.Sprintf("%s (%s)", warning, display.Count(d[warning], noun))))
 	}
 }
