@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
@@ -27,6 +28,8 @@ func auditList(c *invocation) runFunc {
 	f := audit.Filter{}
 	message := c.flags.String("message", "", "only decisions on the message with this `id`")
 	c.flags.StringVar(&f.EventID, "event", "", "only decisions on the event with this `id`")
+	c.flags.StringVar(&f.Consumer, "consumer", "", "only decisions on the consumer with this `name`, and on its messages")
+	each := c.flags.Bool("each", false, "print a row for each message of an action on many, as -json does")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
 	asJSON := c.flags.Bool("json", false, "print JSON")
@@ -40,33 +43,57 @@ func auditList(c *invocation) runFunc {
 			f.MessageID = dedup.MessageID(*message)
 		}
 		return c.withSchema(ctx, func(conn *pgx.Conn) error {
-			decisions, err := audit.NewStore(c.schema).List(ctx, conn, f)
-			if err != nil {
+			if f.Consumer != "" {
+				if err := c.checkConsumer(ctx, conn, f.Consumer); err != nil {
+					return err
+				}
+			}
+			store := audit.NewStore(c.schema)
+			if !*asJSON && !*each && *message == "" {
+				series, next, err := store.ListSeries(ctx, conn, f)
+				if err == nil {
+					err = printDecisions(c.stdout, series)
+				}
+				if err == nil && next != 0 && series[len(series)-1].Count > 1 { // the last row's ID does not lead there
+					fmt.Fprintf(c.stdout, "\nolder decisions: add -before %d\n", next)
+				}
 				return err
 			}
-			objects := make([]output.Object, len(decisions))
-			t := output.NewTable(c.stdout, "ID", "TIME", "BY", "ACTION", "ON", "CONSUMER", "DETAIL")
-			t.Fit(output.Shares{"BY": 1, "ON": 4, "CONSUMER": 1, "DETAIL": 1})
-			for i := range decisions {
-				d := &decisions[i]
-				objects[i] = decisionObject(d)
-				t.Row(d.ID, output.Time(d.At), d.By, d.Action, subjectOf(d), d.Consumer, d.Detail)
-			}
+			decisions, err := store.List(ctx, conn, f)
 			switch {
+			case err != nil:
+				return err
 			case *asJSON:
-				return output.JSON(c.stdout, objects)
-			case len(decisions) == 0:
-				fmt.Fprintln(c.stdout, "no decisions")
-				return nil
+				return output.JSON(c.stdout, output.Objects(decisions, func(d audit.Decision) output.Object { return decisionObject(&d) }))
 			}
-			return t.Flush()
+			return printDecisions(c.stdout, audit.Singly(decisions))
 		})
 	}
 }
 
+func printDecisions(w io.Writer, series []audit.Series) error {
+	if len(series) == 0 {
+		fmt.Fprintln(w, "no decisions")
+		return nil
+	}
+	t := output.NewTable(w, "ID", "TIME", "BY", "ACTION", "ON", "CONSUMER", "DETAIL")
+	t.Fit(output.Shares{"BY": 1, "ON": 4, "CONSUMER": 1, "DETAIL": 1})
+	for i := range series {
+		d := &series[i]
+		t.Row(d.ID, output.Time(d.At), d.By, d.Action, subjectOf(d), d.Consumer, d.Detail)
+	}
+	return t.Flush()
+}
+
 // subjectOf returns the cell ON, which names the object of the decision.
-func subjectOf(d *audit.Decision) string {
+func subjectOf(d *audit.Series) string {
 	switch {
+	case d.Count > 1 && d.Action == audit.RunNow:
+		return fmt.Sprintf("%d messages", d.Count)
+	case d.Count > 1:
+		return fmt.Sprintf("%d dead letters", d.Count)
+	case d.JobID != 0:
+		return "job " + strconv.FormatInt(d.JobID, 10)
 	case d.LetterID != 0:
 		return "dead letter " + strconv.FormatInt(d.LetterID, 10)
 	case d.EventID != "":
@@ -75,7 +102,7 @@ func subjectOf(d *audit.Decision) string {
 		return "a person's data"
 	case d.Action == actions.OutboxMove:
 		return "the outbox"
-	case concernsLoss(d):
+	case concernsLoss(&d.Decision):
 		return "lost commits"
 	case d.Action == audit.Pause || d.Action == audit.Resume || d.Action == audit.Retire || d.Action == audit.Split:
 		return "the consumer"
@@ -99,6 +126,9 @@ func decisionObject(d *audit.Decision) output.Object {
 	}
 	if d.MessageID != [16]byte{} || d.ConsumerID != 0 {
 		o["consumer"] = nameOr(d.Consumer, d.ConsumerID)
+	}
+	if d.JobID != 0 {
+		o["job_id"] = d.JobID
 	}
 	if d.LetterID != 0 {
 		o["dead_letter_id"] = d.LetterID

@@ -104,6 +104,11 @@ func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 			return reportJob(ctx, c, conn, repair.Job{Config: b.Config, State: repair.Done}, b.asJSON)
 		case errors.Is(err, repair.ErrStarted) && job.Action == b.Action:
 			fmt.Fprintf(c.stderr, "job %d has the same filter and is unfinished: continuing it, with its own list and settings\n", job.ID)
+			if job.State == repair.Running {
+				if _, err := jobs.TakeOver(ctx, conn, job.ID, b.By); err != nil && !errors.Is(err, repair.ErrState) { // it may have just ended
+					return err
+				}
+			}
 		case err != nil:
 			return err
 		}
@@ -153,7 +158,7 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Sto
 
 // examineLetters reads up to limit letters of a selection, the oldest first, and returns their ids.
 // For a replay, redacted has the ids of those whose payload was deleted, because the replay will refuse them.
-// first has up to bulkShown of the other letters, for the preview's table. For a discard, it fills warnings.
+// first has up to bulkShown of the other letters, for the preview's table. It also fills warnings.
 func examineLetters(ctx context.Context, conn *pgx.Conn, store dlq.Store, sel repair.Selection, limit int, action repair.Action, warnings dropWarnings) (ids, redacted []int64, first []dlq.Letter, err error) {
 	f := sel.Filter
 	f.OldestFirst, f.Before = true, sel.LastID+1
@@ -168,6 +173,8 @@ func examineLetters(ctx context.Context, conn *pgx.Conn, store dlq.Store, sel re
 			f.After = l.ID
 			if action == repair.Discard {
 				warnings.add(l.Consumer, l.Message)
+			} else {
+				warnings.addReplay(&l)
 			}
 			if action == repair.Replay && !l.RedactedAt.IsZero() {
 				redacted = append(redacted, l.ID)

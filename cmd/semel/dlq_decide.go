@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
@@ -70,20 +71,22 @@ func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reope
 		}
 		return store.Replay(ctx, db, l.ID, r.By)
 	}
-	p := proposal[int64]{will: "replay", did: "queued for replay"}
+	p := proposal[int64]{will: "replay", did: "queued for replay", warnings: dropWarnings{}}
 	if reopen {
 		p.will, p.did = "replay as new messages, last in their key's order", "queued for replay as new messages"
 		again = func(db inbox.DB, l *dlq.Letter) error { return store.Reopen(ctx, db, l.ID, r.By) }
 	}
 	applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
-		switch {
-		case !l.RedactedAt.IsZero():
-			return false, nil
-		case reopen:
-			return l.State == dlq.Discarded, nil
-		}
 		replaying, err := store.IsReplaying(ctx, conn, l)
-		return isUndecided(l) && !replaying, err
+		changes := isUndecided(l) && !replaying
+		if reopen {
+			changes = l.State == dlq.Discarded
+		}
+		if !changes || !l.RedactedAt.IsZero() {
+			return false, err
+		}
+		p.warnings.addReplay(l)
+		return true, err
 	}
 	begun := 0
 	err := decideLetters(ctx, c, ids, r.confirmation, p, applies, func(db inbox.DB, l *dlq.Letter) error {
@@ -110,7 +113,11 @@ func printWaiting(w io.Writer, consumer string) {
 func dlqDiscard(c *invocation) runFunc {
 	c.takesArguments()
 	r := declareBulk(c, repair.Discard, 0)
+	c.flags.StringVar(&r.Note, "why", "", "the `reason`, which the audit keeps as a note")
 	return func(ctx context.Context) error {
+		if err := audit.CheckNote(r.Note); err != nil {
+			return c.usage("-why: %s", err)
+		}
 		if err := checkBulk(ctx, c, r); err != nil {
 			return err
 		}
@@ -121,7 +128,6 @@ func dlqDiscard(c *invocation) runFunc {
 		if err != nil {
 			return err
 		}
-		store := inbox.NewStore(c.schema)
 		p := proposal[int64]{will: "discard without handling", did: "discarded", warnings: dropWarnings{}}
 		applies := func(_ *pgx.Conn, l *dlq.Letter) (bool, error) {
 			if isUndecided(l) {
@@ -130,7 +136,7 @@ func dlqDiscard(c *invocation) runFunc {
 			return isUndecided(l), nil
 		}
 		return decideLetters(ctx, c, ids, r.confirmation, p, applies, func(db inbox.DB, l *dlq.Letter) error {
-			return store.Discard(ctx, db, l.ID, r.By)
+			return actions.NewStore(c.schema).Discard(ctx, db, l, r.By, r.Note)
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
@@ -122,7 +123,7 @@ func printGroups(w io.Writer, groups *dlq.Groups) {
 		fmt.Fprintf(w, "\nand %d more: raise -limit, or add a filter\n", more)
 	}
 	fmt.Fprint(w, "\ndetails: semel dlq groups GROUP\n")
-	if slices.ContainsFunc(groups.List, func(g dlq.Group) bool { return g.Reason != dlq.CallUnknown }) {
+	if slices.ContainsFunc(groups.List, func(g dlq.Group) bool { return g.Reason != dlq.CallUnknown && !actions.MayRepeat(g.Reason) }) {
 		fmt.Fprint(w, "after a fix: semel dlq replay -group GROUP -try 5\n")
 	}
 }
@@ -167,8 +168,10 @@ func describeGroup(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.S
 		output.Line(w, "  behind  %s%s", atLeast, display.Count(f.Behind, "waiting message"))
 		fmt.Fprintf(w, "\nthe newest %d have\n", f.Examined)
 		output.Line(w, "  %d to %d attempts, %s, identical errors: %t", f.MinAttempts, f.MaxAttempts, display.Count(f.Keys, "key"), f.SameError)
-		if len(f.Topics) > 0 {
+		if f.Partitions > 0 {
 			output.Line(w, "  %s of %s", display.Count(f.Partitions, "partition"), strings.Join(f.Topics, ", "))
+		} else if len(f.Topics) > 0 {
+			output.Line(w, "  come from %s", strings.Join(f.Topics, ", "))
 		}
 		return nil
 	}

@@ -84,7 +84,11 @@ func dlqResume(c *invocation) runFunc {
 			case job.State == repair.Done:
 				return fmt.Errorf("job %d is done: there is nothing to continue", id)
 			case !confirmed.asJSON:
-				fmt.Fprintf(c.stdout, "%s continue with %d of %d dead letters:\n", willOrWould(confirmed.yes), job.Left(), job.Total)
+				remaining, err := jobs.Remaining(ctx, conn, id)
+				if err != nil {
+					return err
+				}
+				fmt.Fprintf(c.stdout, "%s continue with %d of %d dead letters:\n", willOrWould(confirmed.yes), remaining, job.Total)
 			}
 			if !confirmed.asJSON || !confirmed.yes {
 				if err := printJobs(c.stdout, confirmed.asJSON, job); err != nil {
@@ -123,7 +127,7 @@ func printJobs(w io.Writer, asJSON bool, jobs ...repair.Job) error {
 	for i := range jobs {
 		j := &jobs[i]
 		objects[i] = jobObject(j)
-		t.Row(j.ID, j.Action, jobState(j), fmt.Sprintf("%d/%d", j.Started, j.Total), j.Handled, j.DiedAgain+j.Failing, filterText(&j.Filter), j.By, output.Time(j.CreatedAt))
+		t.Row(j.ID, j.Action, jobState(j), fmt.Sprintf("%d/%d", j.Started, j.Total), j.Handled, j.Failed(), filterText(&j.Filter), j.By, output.Time(j.CreatedAt))
 	}
 	switch {
 	case asJSON:
@@ -187,6 +191,9 @@ func jobObject(j *repair.Job) output.Object {
 	return o
 }
 
+// stalledAfter is how long the next replay of a job may be overdue before the command says why.
+const stalledAfter = 5 * time.Second
+
 // stopTimeout bounds stopping and reporting a job after a signal has interrupted the command.
 const stopTimeout = 10 * time.Second
 
@@ -205,7 +212,18 @@ func driveJob(ctx context.Context, c *invocation, conn *pgx.Conn, job repair.Job
 		notePauses(ctx, c, conn, consumerOf(ctx, c, conn, job.Filter))
 	}
 	jobs, line := repair.NewStore(c.schema), output.NewProgress(c.stderr)
-	driven, err := jobs.Drive(ctx, conn, job.ID, func(j repair.Job) { line.Print(jobProgress(&j)) })
+	started, since, noted := job.Started, time.Now(), false
+	driven, err := jobs.Drive(ctx, conn, job.ID, func(j repair.Job) {
+		if j.Started != started {
+			started, since = j.Started, time.Now()
+		}
+		if !noted && !j.Trying && j.Left() > 0 && j.Pending() > 0 && time.Since(since).Seconds() > stalledAfter.Seconds()+1/j.Rate {
+			noted = true
+			line.Clear()
+			fmt.Fprintf(c.stderr, "job %d is waiting for the results of its queued replays: start or resume their consumer, or press Ctrl-C to stop the job\n", j.ID)
+		}
+		line.Print(jobProgress(&j))
+	})
 	line.Clear()
 	switch {
 	case err == nil:
@@ -237,21 +255,20 @@ func jobProgress(j *repair.Job) string {
 	return text
 }
 
-// jobResults summarizes the started replays. It omits the rare results if they are zero. DiedAgain counts
-// the replays that are dead letters again. Failing is the part of Waiting that has failed and awaits a retry.
+// jobResults summarizes the started replays. It omits the rare results if they are zero.
 func jobResults(j *repair.Job) string {
 	text := fmt.Sprintf("%d handled, ", j.Handled)
 	if j.Superseded > 0 {
 		text += fmt.Sprintf("%d superseded by newer ones, ", j.Superseded)
 	}
 	if j.Skipped > 0 {
-		text += fmt.Sprintf("%d skipped by their handler, ", j.Skipped)
+		text += fmt.Sprintf("%d skipped or discarded, ", j.Skipped)
 	}
-	text += fmt.Sprintf("%d failed again, %d waiting", j.DiedAgain, j.Waiting)
+	text += fmt.Sprintf("%d failed again", j.Failed())
 	if j.Failing > 0 {
 		text += fmt.Sprintf(" (%d to be retried)", j.Failing)
 	}
-	return text
+	return text + fmt.Sprintf(", %d waiting", j.Pending())
 }
 
 // reportJob prints the results of an ended job. It returns an error unless the job changed all its letters.
@@ -260,7 +277,11 @@ func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j repair.Job,
 	if err != nil {
 		return err
 	}
-	stopped := whyStopped(&j)
+	remaining, err := repair.NewStore(c.schema).Remaining(ctx, conn, j.ID)
+	if err != nil {
+		return err
+	}
+	stopped := whyStopped(&j, remaining)
 	if asJSON {
 		// Only the first bulkPage letters get their exact reason; see whyRefused.
 		objects := make([]output.Object, len(refused))
@@ -282,7 +303,7 @@ func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j repair.Job,
 		for _, id := range refused[:min(len(refused), bulkShown)] {
 			fmt.Fprintf(c.stdout, "%d is unchanged: %s\n", id, display.Escape(whyRefused(ctx, c, conn, id, true)))
 		}
-		if j.Waiting > j.Failing { // some replays have neither a result nor a failed attempt yet
+		if j.Pending() > 0 {
 			printWaiting(c.stdout, j.Filter.Consumer)
 		}
 	}
@@ -306,11 +327,11 @@ func whyRefused(ctx context.Context, c *invocation, conn *pgx.Conn, id int64, ex
 
 var errDieAgain = errors.New("the replayed messages die again")
 
-// whyStopped returns the reason why a job has stopped, with the command that continues it. It returns nil
-// for a job that ended well.
-func whyStopped(j *repair.Job) error {
+// whyStopped returns the reason why a job has stopped, with the command that continues it if letters
+// remain. It returns nil for a job that ended well.
+func whyStopped(j *repair.Job, remaining int64) error {
 	var why error
-	failures := j.DiedAgain + j.Failing
+	failures := j.Failed()
 	switch j.Cause {
 	case repair.ByOperator:
 		why = fmt.Errorf("%s stopped it", cmp.Or(j.StoppedBy, "an operator"))
@@ -328,10 +349,10 @@ func whyStopped(j *repair.Job) error {
 		}
 		return nil
 	}
-	if j.Left() == 0 {
+	if remaining == 0 {
 		return fmt.Errorf("job %d: %w", j.ID, why)
 	}
-	return fmt.Errorf("job %d: %w\nto continue with the other %d: semel dlq resume %d -yes", j.ID, why, j.Left(), j.ID)
+	return fmt.Errorf("job %d: %w\nto continue with the other %d: semel dlq resume %d -yes", j.ID, why, remaining, j.ID)
 }
 
 // notePauses tells the operator if the consumer is paused, because its replays then wait. An empty name means

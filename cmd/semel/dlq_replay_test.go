@@ -118,7 +118,7 @@ func TestDLQ_ReplayMany(t *testing.T) {
 	// The handler is repaired, but no worker is running.
 	s.repaired.Store(true)
 	require.JSONEq(t, `{"job": 2, "chosen": 12, "begun": [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12], "refused": [], "handled": 0, "superseded": 0, "skipped": 0, "died_again": 0, "waiting": 12, "stopped": false}`,
-		mustRun(t, s.db, "dlq", "replay", "-owner", "ann", "-rate", "1000/s", "-yes", "-json"))
+		mustRun(t, s.db, "dlq", "replay", "-owner", "ann", "-rate", "1000/s", "-stop-after", "-1", "-yes", "-json"))
 	s.startWorker(t)
 	testkit.Await(t, "twelve effects", func() bool { return len(s.effects(t)) == 12 })
 	out := mustRun(t, s.db, "dlq", "replay", "-consumer", "shipping", "-rate", "1000/s", "-yes")

@@ -44,6 +44,9 @@ func inboxAccounts(c *invocation) runFunc {
 				if err != nil {
 					return err
 				}
+				if !*asJSON {
+					noteHalts(ctx, c, conn, *consumer)
+				}
 				return printWaiters(c.stdout, waiters, *limit, *asJSON)
 			}
 			state, err := readTwice(ctx, store, conn, *over)
@@ -55,6 +58,9 @@ func inboxAccounts(c *invocation) runFunc {
 				if of.WaitsAsAWhole() && !*asJSON { // it has an outage that may hold up more than one line
 					fmt.Fprintf(c.stdout, "%q waits as a whole, which is not counted here: see semel status\n", of.Name)
 				}
+			}
+			if !*asJSON {
+				printHalts(c.stdout, state, *consumer)
 			}
 			return printAccounts(c.stdout, state, *limit, *asJSON)
 		})

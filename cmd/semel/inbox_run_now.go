@@ -36,7 +36,11 @@ func inboxRunNow(c *invocation) runFunc {
 			return c.usage("choose messages by -group, by id or by -seq, not by several")
 		case *group != "":
 			return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, _ inbox.Store) error {
-				return runGroupNow(ctx, c, conn, f, *group, by, confirmed)
+				err := runGroupNow(ctx, c, conn, f, *group, by, confirmed)
+				if !confirmed.asJSON {
+					noteHalts(ctx, c, conn, f.Consumer)
+				}
+				return err
 			})
 		case f.Search != "":
 			return c.usage("-search needs -group: see \"semel inbox groups -search\"")
@@ -86,7 +90,11 @@ func runMessagesNow(ctx context.Context, c *invocation, consumer string, argumen
 			}
 			return string(results[id].State), nil
 		}
-		return previewAndApply(c, confirmed, p)
+		err = previewAndApply(c, confirmed, p)
+		if !confirmed.asJSON {
+			noteHalts(ctx, c, conn, consumer)
+		}
+		return err
 	})
 }
 

@@ -103,12 +103,13 @@ func readStatus(ctx context.Context, pool *pgxpool.Pool, schemaName string) (*he
 }
 
 func printOverview(w io.Writer, o *health.Overview, jobs []repair.Job) error {
-	fmt.Fprintf(w, "%s  %s\n", output.Time(o.At), headline(o))
-	if len(o.Concerns) > 0 {
+	problems := o.Problems()
+	fmt.Fprintf(w, "%s  %s\n", output.Time(o.At), headline(o, problems))
+	if len(problems) > 0 {
 		fmt.Fprintln(w)
 	}
-	for i := range o.Concerns {
-		printConcern(w, &o.Concerns[i])
+	for i := range problems {
+		printConcern(w, &problems[i].Concern)
 	}
 	if len(jobs) > 0 {
 		fmt.Fprintln(w)
@@ -124,9 +125,9 @@ func printOverview(w io.Writer, o *health.Overview, jobs []repair.Job) error {
 	return nil
 }
 
-func headline(o *health.Overview) string {
+func headline(o *health.Overview, problems []health.Problem) string {
 	needed := 0
-	for _, c := range o.Concerns {
+	for _, c := range problems {
 		if c.Severity == health.NeedsPerson {
 			needed++
 		}
