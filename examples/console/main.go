@@ -85,6 +85,14 @@ func run(ctx context.Context, address string, out io.Writer) (err error) {
 	if err := s.AddSubscriptions(ctx); err != nil {
 		return err
 	}
+	if err := s.AddReceipts(ctx); err != nil {
+		return err
+	}
+	command := "semel status -schema " + name
+	if server.Own { // the visitor's own URL is already set, and may have a password
+		command = fmt.Sprintf("DATABASE_URL='%s' %s", server.URL, command)
+	}
+	fmt.Fprintf(out, "the command:         %s\n", command)
 	page := console.New(pool, console.Config{Schema: name, Title: "shop, practice", Authorize: func(*http.Request) console.Access {
 		return console.Access{Name: "you", View: true, Payloads: true, Decide: true}
 	}})
@@ -93,7 +101,7 @@ func run(ctx context.Context, address string, out io.Writer) (err error) {
 	mux.Handle("/console/", page)
 	mux.Handle("/{$}", http.RedirectHandler("/console/", http.StatusSeeOther))
 	mux.Handle("/outside", http.NewCrossOriginProtection().Handler(outside{s}))
-	fmt.Fprintf(out, "the operator's page: http://%[1]s/console/\nfix outside causes:  http://%[1]s/outside\nSearch for cus_1, or open Accounts. Ctrl-C ends this program.\n", listener.Addr())
+	fmt.Fprintf(out, "the operator's page: http://%[1]s/console/\nfix outside causes:  http://%[1]s/outside\nSearch for cus_1, or open Waiting or Accounts. Ctrl-C ends this program.\n", listener.Addr())
 
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return web.Serve(ctx, listener, web.GuardHost(mux, "")) })

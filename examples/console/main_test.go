@@ -10,10 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/schema"
 )
 
 // The program needs no database of the visitor, and ends cleanly.
@@ -30,8 +32,13 @@ func TestRun(t *testing.T) {
 	}()
 	require.Eventually(t, func() bool { return out.Has("Ctrl-C") || len(ended) > 0 }, 5*time.Minute, 100*time.Millisecond)
 	address := regexp.MustCompile(`http://127.0.0.1:\d+/console/`).FindString(out.String())
+	printed := regexp.MustCompile(`DATABASE_URL='(.*)' semel status -schema (\w+)`).FindStringSubmatch(out.String())
+	require.NotEmpty(t, printed, out.String())
+	conn, err := pgx.Connect(ctx, printed[1])
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(schema.Check(ctx, conn, printed[2]), conn.Close(ctx)))
 
-	for page, want := range map[string]string{"": "are dead", "accounts": "2 are down", "timers": "renew:cus_1", "message?q=cus_1": "15 messages"} {
+	for page, want := range map[string]string{"": "are dead", "waiting": "Run 24 now", "accounts": "2 are down", "timers": "renew:cus_1", "message?q=cus_1": "15 messages"} {
 		testkit.Await(t, want, func() bool {
 			req, err := http.NewRequestWithContext(ctx, http.MethodGet, address+page, nil)
 			require.NoError(t, err)

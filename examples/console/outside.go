@@ -48,6 +48,7 @@ func (o outside) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		{Incident: shop.NewFormat, Text: "Deploy a search-index that accepts the new format"},
 		{Incident: shop.Duplicates, Text: "Stop the producer that resends payments"},
 		{Incident: shop.NoBroker, Text: "Start the broker"},
+		{Incident: shop.NoTemplate, Text: "Restore the template of the receipts"},
 		{Incident: shop.Accounts, Text: "Restore two accounts at the bank, raise the limit of a third, and renew the card of cus_1"},
 	}
 	for i := range fixes {

@@ -28,6 +28,7 @@ const (
 	relay    = "relay"
 
 	subscriptions = "subscriptions"
+	receipts      = "receipts"
 )
 
 // service is one running consumer or relay.
@@ -77,6 +78,8 @@ func (s *Shop) build(name string) (in *inbox.Inbox, run func(context.Context) er
 		return nil, r.Run, err
 	case subscriptions:
 		return s.buildSubscriptions()
+	case receipts:
+		h, cfg.Retry = s.sendReceipt, inbox.Retry{Attempts: 8, Delay: 4 * time.Hour, MaxDelay: 4 * time.Hour}
 	case shipping:
 		h, cfg.Ordering = handler.JSON(s.ship), inbox.Strict
 	case search:

@@ -30,6 +30,9 @@ const (
 
 	// Accounts begins with [Shop.AddSubscriptions].
 	Accounts Incident = "accounts"
+
+	// NoTemplate begins with [Shop.AddReceipts].
+	NoTemplate Incident = "template"
 )
 
 // Shop is the running shop. It is safe for concurrent use.
@@ -59,7 +62,7 @@ func Open(ctx context.Context, pool *pgxpool.Pool, schemaName string) (*Shop, er
 		pool: pool, schema: schemaName, logger: slog.New(slog.DiscardHandler),
 		queues: map[string]*memory.Queue{}, broken: map[Incident]*atomic.Bool{}, services: map[string]*service{},
 	}
-	for _, incident := range []Incident{BadDeploy, Outage, OldKey, NewFormat, Duplicates, NoBroker, Accounts} {
+	for _, incident := range []Incident{BadDeploy, Outage, OldKey, NewFormat, Duplicates, NoBroker, Accounts, NoTemplate} {
 		s.broken[incident] = &atomic.Bool{}
 	}
 	for _, name := range []string{shipping, search, ledger} {
