@@ -19,7 +19,7 @@ func TestPages_NameAHaltedConsumer(t *testing.T) {
 	const stop = `UPDATE activity_processes SET seen_at = now() - interval '40 s', stopped_at = now() - interval '40 s';`
 	tests := []struct{ name, change, want string }{
 		{name: "Running", change: `SELECT`},
-		{name: "Paused", change: `UPDATE consumers SET paused_at = now()`, want: "is paused by an operator"},
+		{name: "Paused", change: `UPDATE consumers SET paused_at = now()`, want: "is paused"},
 		{name: "Stopped", change: stop, want: "is not running"},
 		{name: "Retired", change: stop + `UPDATE consumers SET retired_at = now()`, want: "is retired"},
 	}
@@ -41,7 +41,7 @@ func TestPages_NameAHaltedConsumer(t *testing.T) {
 			ann := b.visit(t, "ann")
 
 			pages := []*page{ann.cause()}
-			for _, path := range []string{"", "consumer?name=shipping", "accounts", "account?consumer=shipping&name=acct_7", "waiting", "message?letter=1"} {
+			for _, path := range []string{"", "consumer?name=shipping", "accounts", "account?consumer=shipping&name=acct_7", "waiting", "message?letter=1", "pause?consumer=shipping"} {
 				pages = append(pages, ann.get(path))
 			}
 			pages = append(pages, ann.get("waiting").press("Run 1 now"), ann.cause().press("Replay all"), ann.get("message?letter=1"))

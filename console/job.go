@@ -50,9 +50,15 @@ func (j jobState) Orphaned() bool {
 // again after the page was shown, the versions differ, and [Handler.continueJob] leaves the job stopped.
 func (j jobState) Version() string { return strconv.FormatInt(j.EndedAt.UnixMicro(), 10) }
 
+// AwaitsResults reports whether the job may be holding its letters back until a replay succeeds: see
+// [repair.Config.MaxFailures].
+func (j jobState) AwaitsResults() bool {
+	return j.MaxFailures > 0 && j.Left() > 0 && j.Succeeded() == 0 && j.Pending()+j.Failed() >= int64(j.MaxFailures)
+}
+
 // Remaining estimates the time until the last letter starts, or is 0.
 func (j jobState) Remaining() time.Duration {
-	if j.Rate <= 0 || j.State != repair.Running {
+	if j.Rate <= 0 || j.State != repair.Running || j.AwaitsResults() {
 		return 0
 	}
 	return time.Duration(float64(j.Left()) / j.Rate * float64(time.Second))

@@ -90,7 +90,7 @@ func TestJob_ConsumerIsAway(t *testing.T) {
 
 		job := b.visit(t, "ann").cause().press("Replay all", "rate", "1000").await("10 of 300 started")
 
-		job.form("Stop")
+		job.omits("left to queue").form("Stop")
 		if paused {
 			job.says(http.StatusOK, "“shipping” is paused by an operator")
 			_, err := consumers.Resume(t.Context(), b.Pool, "shipping", "ben")
