@@ -22,7 +22,12 @@ import (
 
 // Seen is the version of a call or an event that a view showed to the operator. An action with
 // a Seen returns [ErrUnchanged] for any other version. With nil, it applies to the current one.
-type Seen struct{ Attempts int64 }
+type Seen struct {
+	Attempts int64
+
+	// Done is set for a call that was shown as done, so that the operator is only adding its result.
+	Done bool
+}
 
 // AsSeen returns the database for a replay, discard, reopening or edit of this letter. That action
 // fails with [inbox.ErrNoDeadLetter] if the letter's state or attempts have changed.
