@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -151,8 +150,8 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 	p.print = func() error { return printCalls(c.stdout, records) }
 	act := actions.NewStore(c.schema)
 	p.apply = func(id chosenCall) error {
-		// With Seen, the action leaves a call unchanged if it was sent again after this command read it.
-		call, err := act.ResolveCall(ctx, conn, id.Ref, r, &actions.Seen{Attempts: int64(id.Attempts)})
+		// With Seen, the action leaves a call unchanged if it was sent again or resolved after this command read it.
+		call, err := act.ResolveCall(ctx, conn, id.Ref, r, &actions.Seen{Attempts: int64(id.Attempts), Done: id.State == calls.Done})
 		if err == nil {
 			resolved = append(resolved, withoutBodies(call))
 		}
@@ -197,7 +196,8 @@ func withoutBodies(r *calls.Record) calls.Record {
 }
 
 // isKnown reports whether a call needs no resolution. A failed or ready call is sent by the next attempt of
-// its message. A done call needs a resolution only if its result was not kept, and it then has an error.
+// its message. A done call needs a resolution only if its result was not kept, and it then has an error. One
+// whose result was left out counts as known, because its handler may need none.
 func isKnown(r *calls.Record) bool {
 	return r.State == calls.Failed || r.State == calls.Ready || r.State == calls.Done && r.Error == ""
 }
@@ -208,28 +208,18 @@ func whyNotResolved(r *calls.Record) string {
 	if r.ResolvedBy != "" {
 		by = ", decided by " + r.ResolvedBy
 	}
-	end := latest(r)
+	end := actions.UnderWayUntil(r)
 	switch {
 	case r.UnderWay && !end.IsZero():
 		return "decide after " + output.Time(end)
 	case r.State == calls.Done && r.Error != "":
 		return "only -done can give it a result"
+	case actions.LacksResult(r):
+		return "it has no result, which -done with -result can add" + by
 	case r.State == calls.Failed || r.State == calls.Ready:
 		return "the call is repeated on the next attempt of its message" + by
 	}
 	return "there is nothing to decide" + by
-}
-
-// latest returns the time by which a call in progress must have ended. It
-// ignores times in the far future, which were set manually and do not block a
-// resolution.
-func latest(r *calls.Record) (end time.Time) {
-	for _, t := range []time.Time{r.LeaseUntil, r.Deadline} {
-		if t.After(end) && t.Before(time.Now().AddDate(300, 0, 0)) {
-			end = t
-		}
-	}
-	return end
 }
 
 // printNextStep explains how the message of a resolved call continues.

@@ -158,6 +158,24 @@ func TestCalls_Resolve(t *testing.T) {
 	requireGolden(t, "calls_resolve_refused.txt", r.stdout)
 }
 
+// An operator marks a call as done without its result. As the help says, the result can be added later.
+func TestCalls_ResolveAddsTheResult(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	ledger(t, db)
+	file := filepath.Join(t.TempDir(), "result")
+	require.NoError(t, os.WriteFile(file, []byte(`{"number":8}`), 0o600))
+	done := []string{"calls", "resolve", "-consumer", "billing", "evt_1", "-done", "-yes", "-schema", db.Schema}
+	require.Zero(t, semel(t, db.URL, done...).code)
+
+	require.Contains(t, unwrapped(semel(t, db.URL, done...).stdout), "-done with -result can add")
+	r := semel(t, db.URL, append(done, "-result", file)...)
+
+	require.Zero(t, r.code, r.stdout)
+	require.Contains(t, mustRun(t, db, "calls", "show", "-consumer", "billing", "evt_1"), `"number":8`)
+}
+
 // Of two conflicting concurrent resolutions, exactly one succeeds.
 func TestCalls_ResolveTwice(t *testing.T) {
 	t.Parallel()

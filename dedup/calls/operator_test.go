@@ -2,6 +2,7 @@ package calls_test
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"sync"
@@ -198,6 +199,35 @@ func TestResolve_ResultAfterwards(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "invoice 7", string(result))
 	require.Len(t, b.provider.requests(), 1)
+}
+
+// An operator resolves a call as done, and leaves out the result that the handler needs. The result can be
+// added later, but not replaced.
+func TestResolve_ResultLeftOut(t *testing.T) {
+	t.Parallel()
+
+	for name, leftOut := range map[string][]byte{"None": nil, "EmptyFile": {}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			b.provider.fails = []error{errors.New("connection reset")}
+			_, err := b.do(t, calls.Options{KeyTTL: calls.NoKeys})
+			require.Error(t, err)
+			b.age(t, hour)
+			require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.WasDone, Result: leftOut}), 1)
+
+			require.Empty(t, b.resolve(t, calls.Resolution{Decision: calls.WasDone}))
+			require.Empty(t, b.resolve(t, calls.Resolution{Decision: calls.NotDone}))
+			require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.WasDone, Result: []byte("invoice 7")}), 1)
+			require.Empty(t, b.resolve(t, calls.Resolution{Decision: calls.WasDone, Result: []byte("invoice 8")}))
+
+			result, err := b.do(t, calls.Options{KeyTTL: calls.NoKeys})
+			require.NoError(t, err)
+			require.Equal(t, "invoice 7", string(result))
+			require.Len(t, b.provider.requests(), 1)
+		})
+	}
 }
 
 func TestResolve_InvalidResolution(t *testing.T) {

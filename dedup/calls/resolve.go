@@ -75,8 +75,8 @@ func (r Resolution) check() error {
 // calls that may be in progress, because their lease or deadline has not expired.
 // A lease or deadline that was manually set never to expire does not prevent the change.
 //
-// With [WasDone], Resolve can also supply the result of a [Done] call whose result the
-// ledger has not kept.
+// With [WasDone], Resolve can also supply the result of a [Done] call that has none, because the
+// ledger has not kept it or an operator left it out. It never replaces a result.
 //
 // Resolve does not resume the message: replay its dead letter afterwards. An
 // error does not undo earlier changes.

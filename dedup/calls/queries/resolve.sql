@@ -1,6 +1,6 @@
 -- Records an operator's decision: state $4 and, for a done call, the result. It
--- applies to calls with an unknown outcome or a result that was not kept. No
--- row: the call needs no decision or may be in progress. A lease or deadline
+-- applies to calls with an unknown outcome, and to done calls without a result.
+-- No row: the call needs no decision or may be in progress. A lease or deadline
 -- over 300 years ahead is a manual edit and is cleared. The new epoch
 -- invalidates earlier owners. $7 is never NULL, even for an unnamed operator.
 -- An unused call (states/unused.sql) that is confirmed as done keeps its result.
@@ -28,6 +28,6 @@ WHERE c.consumer_id = $1
       AND (c.lease_until IS NULL OR c.lease_until NOT BETWEEN clock_timestamp() AND clock_timestamp() + interval '300 years')
       AND (c.deadline IS NULL OR c.deadline NOT BETWEEN clock_timestamp() AND clock_timestamp() + interval '300 years')
       OR c.state = 2
-      AND c.error IS NOT NULL
+      AND (c.error IS NOT NULL OR coalesce(length(c.result), 0) = 0 AND length($5::bytea) > 0)
       AND $4::smallint = 2
   )

@@ -3,6 +3,8 @@ package actions
 import (
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -21,6 +23,16 @@ func (s Store) ResolveCall(ctx context.Context, db inbox.DB, ref calls.Ref, r ca
 		Detail: ref.Step + ": " + string(r.Decision),
 	}
 	err = s.decide(ctx, db, &d, func(tx pgx.Tx) (bool, error) {
+		// After a further attempt, the operator has not checked the outcome of the latest request.
+		if seen != nil {
+			locked, err := tx.Exec(ctx, s.sql("lock_call"), ref.ConsumerID, ref.MessageID, ref.Step, seen.Attempts, seen.Done)
+			if err != nil {
+				return false, fmt.Errorf("lock call %.64q of message %s: %w", ref.Step, ref.MessageID, err)
+			}
+			if locked.RowsAffected() == 0 {
+				return false, nil
+			}
+		}
 		changed, err := s.calls.Resolve(ctx, tx, r, ref)
 		if err != nil || len(changed) == 0 {
 			return false, err
@@ -30,15 +42,29 @@ func (s Store) ResolveCall(ctx context.Context, db inbox.DB, ref calls.Ref, r ca
 			return false, err
 		}
 		d.LetterID = call.LetterID
-		// Resolve has locked the row. If the attempts differ from those that the operator saw, a new
-		// request was sent since, and the operator has not checked its outcome at the provider. The result
-		// false then makes decide roll back the change of Resolve, and return ErrUnchanged.
-		return seen == nil || seen.Attempts == int64(call.Attempts), nil
+		return true, nil
 	})
 	if err != nil {
 		return nil, err
 	}
 	return call, nil
+}
+
+// LacksResult reports whether an operator can still give a done call its result. The record must come from
+// [calls.Store.Load], because a list omits results.
+func LacksResult(call *calls.Record) bool {
+	return call.State == calls.Done && (call.Error != "" || len(call.Result) == 0)
+}
+
+// UnderWayUntil returns the time by which a call in progress must have ended. It ignores times in the far
+// future, which were set manually and do not block a resolution.
+func UnderWayUntil(call *calls.Record) (end time.Time) {
+	for _, t := range []time.Time{call.LeaseUntil, call.Deadline} {
+		if t.After(end) && t.Before(time.Now().AddDate(300, 0, 0)) {
+			end = t
+		}
+	}
+	return end
 }
 
 // ReplayAfterCall replays the open dead letter of a call that [Store.ResolveCall] has returned.

@@ -1,0 +1,10 @@
+-- Locks a call if it is still as the operator saw it: after $4 attempts, and done if $5 is true.
+-- Locks: the call. Index: calls_pkey.
+SELECT
+FROM semel.calls AS c
+WHERE c.consumer_id = $1
+    AND c.message_id = $2
+    AND c.step = $3
+    AND c.attempts = $4::bigint
+    AND (c.state = 2) = $5::bool -- done
+FOR UPDATE
