@@ -38,14 +38,29 @@ function replace(part, next) {
   $$(stops, next)[focused]?.focus({ preventScroll: true });
 }
 
+// The markup of each part as the server sent it. The part itself also has the operator's changes.
+const markupOf = (root) => new Map($$('[data-live]', root).map((part) => [part.id, part.outerHTML]));
+let shown = markupOf(document);
+
+// A part in use that the server now sends differently is marked, and a note says that it is out of date.
 function update(next) {
   const heading = $('h1').textContent;
-  const ids = (root) => $$('[data-live]', root).map((part) => part.id).join();
-  if (ids(document) !== ids(next)) replace($('#page'), $('#page', next));
+  const current = markupOf(next);
+  if ([...shown.keys()].join() !== [...current.keys()].join()) {
+    replace($('#page'), $('#page', next));
+    shown = new Map(current);
+  }
   for (const fresh of $$('[data-live]', next)) {
     const part = document.getElementById(fresh.id);
-    if (part && !inUse(part)) replace(part, fresh);
+    if (!part) continue;
+    const held = Boolean(inUse(part));
+    part.toggleAttribute('data-held', held && shown.get(part.id) !== current.get(part.id));
+    if (held) continue;
+    shown.set(part.id, current.get(part.id));
+    replace(part, fresh);
   }
+  if (!$('[data-held]')) $('#held').replaceChildren();
+  else if (!$('.held')) $('#held').append($('#held-note').content.cloneNode(true));
   document.title = next.title;
   document.body.className = next.body.className;
   // Screen readers hear a new heading, but not each new count.
@@ -75,8 +90,9 @@ async function refresh() {
     if (!alert || (!response.ok && !alert.firstElementChild)) throw new Error('not a page of the console');
     warn(alert);
     if (response.ok) {
-      seconds = Number(next.body.dataset.refresh);
       update(next);
+      // A page that has reached its last state stops refreshing, but not before every part shows that state.
+      seconds = Number(next.body.dataset.refresh) || ($('[data-held]') ? 10 : 0);
     } else turnStale();
   } catch {
     warn($('#offline').content.cloneNode(true));
