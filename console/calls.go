@@ -3,44 +3,110 @@ package console
 import (
 	"context"
 	"errors"
+	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/operator/actions"
 )
 
-// callList is the page of the calls, the requests to external providers, whose outcome is unknown.
+// callList is the page of the calls, the requests to external providers, whose outcome is unknown. It has
+// no forms: its rows move as operators decide, and a browser would restore one call's answer into another's.
 type callList struct {
 	*frame
 	Calls []calls.Record
-	Total int64 // also counts the calls that the page has no room for
-
-	// Decided is the decision that has led the operator to this page, or nil.
-	Decided *audit.Decision
+	Pages pager
+	Total int64 // counts the calls of all pages
 }
 
-func (h *Handler) callsPage(ctx context.Context, r *request) (err error) {
+func (h *Handler) callsPage(ctx context.Context, r *request) error {
 	r.Section, r.Title = "calls", "Calls"
-	v := callList{frame: r.frame}
-	v.Calls, err = h.calls.List(ctx, h.pool, calls.Filter{State: calls.Unknown, Open: true, Limit: maxPanels})
+	filter, err := r.listFilter()
 	if err != nil {
 		return err
 	}
+	unknown, err := h.calls.List(ctx, h.pool, calls.Filter{State: calls.Unknown, Limit: filter.Skip + pageSize + 1})
+	if err != nil {
+		return err
+	}
+	v := callList{frame: r.frame}
+	v.Calls, v.Pages = pageOf(unknown[min(filter.Skip, len(unknown)):], "calls", filter, pageSize)
 	v.Total, err = h.calls.CountUnknown(ctx, h.pool)
 	if err != nil {
 		return err
 	}
-	if ref, err := refOf(r); err == nil { // after a decision, the address names its call
-		v.Decided, err = h.lastDecision(ctx, callsOf(ref))
-		if err != nil {
-			return err
+	return r.show("calls", v)
+}
+
+// callView is the page of one call, in any state.
+type callView struct {
+	*frame
+	Call *calls.Record
+
+	// Decided is the last decision on the call, or nil. Answer is what that operator found.
+	Decided *audit.Decision
+	Answer  string
+
+	// Found and Result are the fields of a refused form, and Mistake says why it was refused.
+	Found, Result, Mistake string
+}
+
+// Unknown reports whether the call needs one of the three answers.
+func (v *callView) Unknown() bool { return v.Call.State == calls.Unknown }
+
+// LacksResult reports whether the call is done without a result, while its message is dead.
+func (v *callView) LacksResult() bool {
+	return actions.LacksResult(v.Call) && v.Call.LetterState == string(dlq.Open)
+}
+
+// RunsUntil returns the time until which the call accepts no decision, or zero.
+func (v *callView) RunsUntil() time.Time {
+	if end := actions.UnderWayUntil(v.Call); v.Call.UnderWay && end.After(v.Now) {
+		return end
+	}
+	return time.Time{}
+}
+
+// readCall returns the page of a call. It does not decode the result, which the page does not show.
+func (h *Handler) readCall(ctx context.Context, r *request, ref calls.Ref) (*callView, error) {
+	r.Section, r.Title = "calls", "Call"
+	call, err := h.calls.WithCodec(nil).Load(ctx, h.pool, ref)
+	if errors.Is(err, calls.ErrNotFound) {
+		return nil, &problem{Status: http.StatusNotFound, Title: "There is no such call", Text: "It never existed, or its retention has ended."}
+	} else if err != nil {
+		return nil, err
+	}
+	v := &callView{frame: r.frame, Call: call}
+	decisions, err := h.decisions.List(ctx, h.pool, audit.Filter{MessageID: ref.MessageID, Limit: pageSize})
+	for i, d := range decisions {
+		answer, sameStep := strings.CutPrefix(d.Detail, ref.Step+": ")
+		if d.Action == audit.ResolveCall && d.ConsumerID == ref.ConsumerID && sameStep {
+			v.Decided, v.Answer = &decisions[i], answer
+			break
 		}
 	}
-	return r.show("calls", v)
+	return v, err
+}
+
+func (h *Handler) callPage(ctx context.Context, r *request) error {
+	ref, err := refOf(r)
+	if err != nil {
+		return err
+	}
+	v, err := h.readCall(ctx, r, ref)
+	if err != nil {
+		return err
+	}
+	if v.Unknown() && v.RunsUntil().IsZero() || v.LacksResult() {
+		r.Refresh = 0 // the form must stay that of the request which the operator is looking up at the provider
+	}
+	return r.show("call", v)
 }
 
 // refOf returns the call that the request's parameters name.
@@ -49,7 +115,7 @@ func refOf(r *request) (calls.Ref, error) {
 	message, messageErr := uuid.Parse(r.value("message"))
 	step, stepErr := r.text("step")
 	if errors.Join(consumerErr, messageErr, stepErr) != nil {
-		return calls.Ref{}, invalid("The form does not name a call.")
+		return calls.Ref{}, invalid("The address does not name a call.")
 	}
 	return calls.Ref{ConsumerID: int32(consumer), MessageID: [16]byte(message), Step: step}, nil
 }
@@ -59,22 +125,21 @@ func callsOf(ref calls.Ref) subject {
 	return subject{message: ref.MessageID, consumer: ref.ConsumerID, only: audit.ResolveCall}
 }
 
-// resolutionOf reads the operator's answer from the form: the provider has carried out the call, it has not,
-// or the operator cannot tell. Only the first answer may come with the provider's result.
-func resolutionOf(r *request) (calls.Resolution, error) {
-	res := calls.Resolution{Decision: calls.Decision(r.value("found")), By: r.Access.Name}
-	if result := strings.TrimSpace(r.value("result")); result != "" {
-		res.Result = []byte(strings.ReplaceAll(result, "\r\n", "\n"))
-	}
+// checkResolution returns the reason why the form's answer cannot be applied, or "". The operator says that
+// the provider has carried out the call, that it has not, or that they cannot tell. Only the first answer may
+// come with the provider's result.
+func checkResolution(res calls.Resolution, seen actions.Seen) string {
 	switch {
 	case res.Decision != calls.WasDone && res.Decision != calls.NotDone && res.Decision != calls.Retry:
-		return res, invalid("Go back and choose one of the three answers.")
+		return "Choose one of the three answers."
 	case res.Result != nil && res.Decision != calls.WasDone:
-		return res, invalid("You pasted an answer of the provider, but did not choose that it carried out the call. Go back and correct one of them.")
+		return "You pasted a response, but did not choose that the provider carried out the call. Correct one of them."
+	case res.Result == nil && seen.Done:
+		return "Paste the provider's response."
 	case len(res.Result) > maxEditable:
-		return res, invalid("The answer is too large for this form. Use semel calls resolve.")
+		return "The response is too large for this form. Use semel calls resolve."
 	}
-	return res, nil
+	return ""
 }
 
 // decideCall resolves a call, and then replays the dead letter of its message.
@@ -83,24 +148,40 @@ func (h *Handler) decideCall(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	resolution, err := resolutionOf(r)
-	if err != nil {
-		return err
+	page := callLink(ref.ConsumerID, ref.MessageID, ref.Step)
+	result := strings.ReplaceAll(strings.TrimSpace(r.value("result")), "\r\n", "\n")
+	r.Sent = result
+	resolution := calls.Resolution{Decision: calls.Decision(r.value("found")), By: r.Access.Name}
+	if result != "" {
+		resolution.Result = []byte(result)
 	}
-	// "seen" is the call's number of attempts as the operator's page showed it. If that number is missing or
-	// differs now, nothing changes, and overtaken tells the operator that the page was out of date.
+	// "seen" and "state" have the call's attempts and state as the operator's page showed them. If the call has
+	// changed since, nothing happens, and overtaken tells the operator that the page was out of date.
 	attempts, err := strconv.ParseInt(r.value("seen"), 10, 64)
 	if err != nil {
-		return h.overtaken(ctx, callsOf(ref), "calls")
+		return h.overtaken(ctx, callsOf(ref), page)
 	}
-	call, err := h.actions.ResolveCall(ctx, h.pool, ref, resolution, &actions.Seen{Attempts: attempts})
+	seen := actions.Seen{Attempts: attempts, Done: r.value("state") == calls.Done.String()}
+	if mistake := checkResolution(resolution, seen); mistake != "" {
+		v, err := h.readCall(ctx, r, ref)
+		if err != nil {
+			return err
+		}
+		// The new form must not carry this answer over to a later request.
+		if int64(v.Call.Attempts) != attempts || v.Call.State.String() != r.value("state") {
+			return h.overtaken(ctx, callsOf(ref), page)
+		}
+		v.Found, v.Result, v.Mistake = r.value("found"), result, mistake
+		return r.render(http.StatusBadRequest, "call", v)
+	}
+	call, err := h.actions.ResolveCall(ctx, h.pool, ref, resolution, &seen)
 	if errors.Is(err, actions.ErrUnchanged) {
-		return h.overtaken(ctx, callsOf(ref), "calls")
+		return h.overtaken(ctx, callsOf(ref), page)
 	} else if err != nil {
 		return err
 	}
 	if err := h.actions.ReplayAfterCall(ctx, h.pool, call, r.Access.Name); err != nil {
 		return err
 	}
-	return r.done(link("calls", "consumer", ref.ConsumerID, "message", ref.MessageID))
+	return r.done(page)
 }

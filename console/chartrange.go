@@ -57,8 +57,8 @@ func isRange(id string) bool {
 }
 
 // chosenRange returns the ID of the range that the sender of r has chosen, or "".
-func chosenRange(r *http.Request) string {
-	cookie, err := r.Cookie(rangeCookie)
+func (h *Handler) chosenRange(r *http.Request) string {
+	cookie, err := r.Cookie(h.public.CookieName(r, rangeCookie))
 	if err != nil || !isRange(cookie.Value) {
 		return ""
 	}
@@ -131,7 +131,7 @@ func (h *Handler) chooseRange(r *request, segment string) error {
 		return invalid("The charts have no such range.")
 	}
 	query.Del(rangeParameter)
-	http.SetCookie(r.w, h.public.Cookie(r.http, rangeCookie, id))
+	http.SetCookie(r.w, h.public.Cookie(r.http, h.public.CookieName(r.http, rangeCookie), id))
 	web.Redirect(r.w, "./"+segment+"?"+query.Encode())
 	return nil
 }

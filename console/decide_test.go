@@ -65,12 +65,13 @@ func TestEvent_Decisions(t *testing.T) {
 
 	b := setup(t)
 	retried, discarded := b.Quarantine(t, "order-1", "too large"), b.Quarantine(t, "order-2", "too large")
-	ann := b.visit(t, "ann").get("outbox").says(http.StatusOK, "given up on 2 events", "1 event waits behind it")
-	ben := b.visit(t, "ben").get("outbox")
+	ann := b.visit(t, "ann").get("outbox").says(http.StatusOK, "given up on 2 events")
+	ben := b.visit(t, "ben").get("outbox").follow("order-1").says(http.StatusOK, "is in quarantine", "1 event waits behind it")
 
-	next := ann.press("Try 1 event").says(http.StatusOK, "ann sent the event for another try")
-	ben.press("Discard 1 event").says(http.StatusConflict, "ann decided first")
-	next.press("Discard 1 event").says(http.StatusOK, "ann discarded the event").follow("Follow the event").says(http.StatusOK, "was discarded")
+	next := ann.follow("order-1").press("Try 1 event").says(http.StatusOK, "ann sent the event for another try", "is waiting for a retry")
+	ben.press("Discard 1 event").says(http.StatusConflict, "ann decided first").follow("current state").says(http.StatusOK, "is waiting for a retry")
+	next.follow("Back to the outbox").follow("order-2").press("Discard 1 event").says(http.StatusOK, "ann discarded the event").
+		follow(discarded).says(http.StatusOK, "was discarded")
 
 	const decided = `SELECT count(*) FROM events JOIN decisions ON event_id = events.id WHERE event_id = $1 AND state = $2 AND decided_by = 'ann'`
 	require.EqualValues(t, 1, b.Count(t, decided, retried, "waiting"))
@@ -98,10 +99,11 @@ func TestCall_Decisions(t *testing.T) {
 			b.visit(t, "ann").get("message?letter=1").says(http.StatusOK, "Decide under Calls.")
 			b.Fixed.Store(true)
 			b.Work(t)
-			ann, ben := b.visit(t, "ann").get("").follow("1 call with unknown outcome"), b.visit(t, "ben").get("calls")
+			ann, ben := b.visit(t, "ann").get("").follow("1 call with unknown outcome").follow("evt-1"), b.visit(t, "ben").call("evt-1")
 
-			ann.says(http.StatusOK, "You need no command").press("Decide").says(http.StatusBadRequest, "choose one")
-			ann.press("Decide", "found", "retry", "result", "R-1").says(http.StatusBadRequest, "You pasted an answer")
+			ann.says(http.StatusOK, "You need no command").press("Decide").says(http.StatusBadRequest, "Choose one")
+			refused := ann.press("Decide", "found", "retry", "result", "R-1").says(http.StatusBadRequest, "You pasted a response")
+			require.Equal(t, "R-1", textField.FindStringSubmatch(refused.html)[1])
 			ann.press("Decide", "found", tt.found, "result", tt.result).says(http.StatusOK, "ann decided on the call")
 			ben.press("Decide", "found", "not-done").says(http.StatusConflict, "ann decided first")
 
@@ -142,9 +144,9 @@ func TestCall_OfASupersededMessage(t *testing.T) {
 	b.LoseAnswer(t, 1)
 	b.Exec(t, `DELETE FROM dead_letters; UPDATE calls SET state = 1; UPDATE processed_messages SET outcome = 2`)
 
-	page := b.visit(t, "ann").get("").follow("1 call with unknown outcome").says(http.StatusOK, "does not run again")
+	page := b.visit(t, "ann").get("").follow("1 call with unknown outcome").follow("evt-1").says(http.StatusOK, "does not run again")
 
-	page.press("Decide", "found", "done").says(http.StatusOK, "ann decided on the call", "No call has an unknown outcome")
+	page.press("Decide", "found", "done").says(http.StatusOK, "ann decided on the call").follow("Back to the calls").says(http.StatusOK, "No call has an unknown outcome")
 }
 
 // An answer about the first request says nothing about a second one.
@@ -155,12 +157,13 @@ func TestCall_NewRequestNeedsNewAnswer(t *testing.T) {
 	b := setup(t)
 	b.LoseAnswer(t, 1)
 	b.Work(t)
-	ben := b.visit(t, "ben").get("calls")
-	b.visit(t, "ann").get("calls").press("Decide", "found", "not-done").says(http.StatusOK)
+	ben := b.visit(t, "ben").call("evt-1")
+	b.visit(t, "ann").call("evt-1").press("Decide", "found", "not-done").says(http.StatusOK)
 	b.Await(t, 2, `SELECT attempts FROM calls WHERE state = 4`)
 	b.Exec(t, `UPDATE calls SET deadline = now()`)
 
 	ben.press("Decide", "found", "not-done").says(http.StatusConflict)
+	ben.press("Decide", "found", "not-done", "result", "R-1").says(http.StatusConflict, "R-1")
 
 	require.EqualValues(t, 4, b.Count(t, `SELECT state FROM calls`))
 }

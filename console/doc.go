@@ -38,6 +38,10 @@
 // If an outage or a failure lasts, it moves to "Needs a person", as a pause does after
 // an hour. If a table is listed under "Could not be checked", the page may miss a problem in it.
 //
+// A page updates itself, except for a part in which the operator uses a form or has selected text. A note
+// says when that part is out of date. The page of a call, an event or a timer does not change while it offers
+// a decision.
+//
 // The pages work without JavaScript. Only a running consumer counts the messages in its broker.
 // Without such a count a page says "unknown", and for a stopped consumer it shows the last count.
 // Lost commits are shown, but only the command semel recover repairs them.

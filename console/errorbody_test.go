@@ -20,7 +20,8 @@ func TestErrorBody(t *testing.T) {
 	require.NotContains(t, ann.get("message?letter=1").html, "Show reason")
 	b.Exec(t, `UPDATE calls SET error_body_at = now(), error_body = $1`, []byte(reason+"<script>alert(1)</script>\u202e"))
 
-	for i, path := range []string{"message?letter=1", "calls"} {
+	call := "call?" + ann.call("evt-1").url.RawQuery
+	for i, path := range []string{"message?letter=1", call} {
 		hidden := b.visit(t, "decider").get(path).says(http.StatusOK, "Only a person who may see payloads")
 		require.NotContains(t, hidden.html, "Show reason")
 		p := ann.get(path)
@@ -32,7 +33,7 @@ func TestErrorBody(t *testing.T) {
 		require.EqualValues(t, i+1, b.Count(t, `SELECT count(*) FROM decisions WHERE action = 'look' AND decided_by = 'ann'`))
 	}
 
-	p := ann.get("calls")
+	p := ann.get(call)
 	b.Exec(t, `ALTER TABLE decisions ADD CHECK (false) NOT VALID`)
 	require.NotContains(t, p.press("Show reason").says(http.StatusServiceUnavailable).html, reason)
 	b.Exec(t, `UPDATE calls SET error_body_codec = 'key-1'`)

@@ -48,6 +48,8 @@ func TestHandler_Privileges(t *testing.T) {
 	for _, path := range pages {
 		ann.get(path).says(http.StatusOK)
 	}
+	ann.call("evt-4").says(http.StatusOK)
+	ann.get("outbox").follow("OrderPacked").says(http.StatusOK)
 	editor := ann.payload().says(http.StatusOK, "secret-1")
 	ann.cause().press("Replay all").says(http.StatusServiceUnavailable, "semel migrate grants")
 	ann.get("waiting").press("Run 1 now").says(http.StatusServiceUnavailable, "semel migrate grants")
@@ -56,8 +58,8 @@ func TestHandler_Privileges(t *testing.T) {
 	ann.get("waiting").press("Run 1 now").says(http.StatusOK, "1 message was made ready")
 	editor.press("Replay 1 corrected", "payload", `"corrected"`).says(http.StatusOK)
 	ann.cause().press("Discard 2", "confirm", "2").await("2 messages discarded")
-	ann.get("calls").press("Decide", "found", "retry").says(http.StatusOK)
+	ann.call("evt-4").press("Decide", "found", "retry").says(http.StatusOK)
 
 	grant(schema.Relay)
-	ann.get("outbox").press("Try 1 event").says(http.StatusOK)
+	ann.get("outbox").follow("OrderPacked").press("Try 1 event").says(http.StatusOK)
 }

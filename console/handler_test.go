@@ -136,11 +136,14 @@ func TestHandler_BadInput(t *testing.T) {
 	b.KillOrders(t, 1, 1)
 	ann := b.visit(t, "ann")
 
+	const noID = "00000000-0000-0000-0000-000000000001"
+
 	for path, status := range map[string]int{
 		"nothing": 404, "job?id=7": 404, "message?letter=7": 404, "job?id=x": 400, "cause": 400, "cause?id=%00": 400,
 		"dead?cause=x": 400, "dead?state=x": 400, "dead?before=-1": 400, "dead?consumer=%ff": 400, "dead?owner=%00": 400,
 		"message?letter=9223372036854775807": 400, "message?q=": 400, "message?q=" + strings.Repeat("x", 5000): 400,
-		"message?q=%00%ff": 200, "decisions?before=1e3": 400, "outbox?decided=x": 200, "calls?message=x": 200,
+		"message?q=%00%ff": 200, "decisions?before=1e3": 400, "outbox?skip=x": 400, "calls?skip=10001": 400, "calls?skip=50": 200,
+		"event?id=x": 400, "event?id=" + noID: 404, "call?consumer=1&message=x": 400, "call?consumer=1&step=a&message=" + noID: 404,
 	} {
 		ann.get(path).says(status)
 	}

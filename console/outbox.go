@@ -3,27 +3,18 @@ package console
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/audit"
-	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
 )
 
-const (
-	// maxPanels is the number of events or calls that one page offers for decision.
-	maxPanels = 20
-
-	// maxBehind is the number of pending events that the page examines, the oldest first, to count those that
-	// wait behind a quarantined event.
-	maxBehind = 100_000
-)
+// maxBehind is the number of pending events that a page examines, the oldest first, to count those that
+// wait behind a quarantined event.
+const maxBehind = 100_000
 
 // outboxState is the backlog of the outbox and the state of its relays, which publish the events. An event
 // is in quarantine when the relays have stopped retrying it. Later events of its aggregate wait behind it.
@@ -107,19 +98,21 @@ func (h *Handler) readOutbox(ctx context.Context, s *snapshot, overview *health.
 type outboxView struct {
 	*frame
 	Quarantined []outbox.Record
+	Pages       pager
 
 	// Behind counts the events that wait behind each quarantined event, by its id.
 	Behind map[string]int64
 
 	// Partial is set if Behind holds only lower bounds.
 	Partial bool
-
-	// Decided is the decision that has led the operator to this page, or nil.
-	Decided *audit.Decision
 }
 
-func (h *Handler) outboxPage(ctx context.Context, r *request) (err error) {
+func (h *Handler) outboxPage(ctx context.Context, r *request) error {
 	r.Section, r.Title = "outbox", "Outbox"
+	filter, err := r.listFilter()
+	if err != nil {
+		return err
+	}
 	if r.Snapshot == nil { // no read of the database has succeeded yet; the overview says so
 		return r.show("overview", overview{frame: r.frame})
 	}
@@ -127,19 +120,14 @@ func (h *Handler) outboxPage(ctx context.Context, r *request) (err error) {
 	// The charts get a time range that fits the start of the outbox's most urgent problem.
 	h.fitCharts(ctx, r.frame, startOfRows(r.Snapshot.rowsWhere(func(r *row) bool { return r.Outbox != nil })))
 	v := outboxView{frame: r.frame, Partial: r.Snapshot.Outbox.Total.Pending > maxBehind}
-	v.Quarantined, err = h.outbox.List(ctx, h.pool, outbox.Filter{State: outbox.StateQuarantined, Limit: maxPanels})
+	quarantined, err := h.outbox.List(ctx, h.pool, outbox.Filter{State: outbox.StateQuarantined, Limit: filter.Skip + pageSize + 1})
 	if err != nil {
 		return err
 	}
+	v.Quarantined, v.Pages = pageOf(quarantined[min(filter.Skip, len(quarantined)):], "outbox", filter, pageSize)
 	v.Behind, err = h.countBehind(ctx, v.Quarantined)
 	if err != nil {
 		return err
-	}
-	if id, err := uuid.Parse(r.value("decided")); err == nil {
-		v.Decided, err = h.lastDecision(ctx, subject{event: id.String()})
-		if err != nil {
-			return err
-		}
 	}
 	return r.show("outbox", v)
 }
@@ -164,30 +152,4 @@ func (h *Handler) countBehind(ctx context.Context, events []outbox.Record) (map[
 		return nil, fmt.Errorf("count the events behind the quarantine: %w", err)
 	}
 	return behind, nil
-}
-
-func (h *Handler) decideEvent(ctx context.Context, r *request) error {
-	parsed, err := uuid.Parse(r.value("event"))
-	if err != nil {
-		return invalid("The form does not name an event.")
-	}
-	// "seen" has the attempts that the operator's page showed. If they differ now, nothing changes.
-	attempts, err := r.id("seen")
-	if err != nil {
-		return err
-	}
-	id, apply := parsed.String(), h.actions.RetryEvent
-	if do := r.value("do"); do == "discard" {
-		apply = h.actions.DiscardEvent
-	} else if do != "retry" {
-		return invalid("The form names no action.")
-	}
-	err = apply(ctx, h.pool, id, r.Access.Name, &actions.Seen{Attempts: attempts})
-	if errors.Is(err, actions.ErrUnchanged) {
-		// The event has changed since the page was sent. The answer says so, and names the last decision on it.
-		return h.overtaken(ctx, subject{event: id}, link("message", "q", id))
-	} else if err != nil {
-		return err
-	}
-	return r.done(link("outbox", "decided", id))
 }

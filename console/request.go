@@ -66,6 +66,10 @@ type frame struct {
 	// Failure says why the snapshot could not be read.
 	Failure string
 
+	// Sent is a text that the operator has typed or pasted into a form. The page of a [problem] shows it, so
+	// that a refusal does not lose it.
+	Sent string
+
 	// chosenRange is the ID of the operator's range for the charts, or empty.
 	chosenRange string
 }
@@ -78,7 +82,7 @@ func (f *frame) Stale() bool {
 // addSnapshot puts the shared snapshot into the request's frame, with the error of its last read.
 func (h *Handler) addSnapshot(ctx context.Context, r *request) {
 	f := r.frame
-	f.chosenRange = chosenRange(r.http)
+	f.chosenRange = h.chosenRange(r.http)
 	state := h.awaitSnapshot(ctx, f.chosenRange)
 	f.Snapshot, f.Late = state.Value, state.Late
 	if state.Err != nil {

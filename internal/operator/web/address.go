@@ -78,6 +78,19 @@ func (a Address) AddSlash(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
+// CookieName adds the console's port in the browser to name. Browsers do not separate cookies by port, so two
+// consoles on one host would otherwise overwrite each other's.
+func (a Address) CookieName(r *http.Request, name string) string {
+	host := r.Host
+	if a.origin != "" {
+		_, host, _ = strings.Cut(a.origin, "://")
+	}
+	if port := (&url.URL{Host: host}).Port(); port != "" {
+		return name + "_" + port
+	}
+	return name
+}
+
 // Cookie returns a cookie that scripts cannot read, and that forms of other sites
 // do not send. It has no path, so the browser limits it to the console's prefix.
 func (a Address) Cookie(r *http.Request, name, value string) *http.Cookie {

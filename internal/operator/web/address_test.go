@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"net/http"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,5 +33,22 @@ func TestParseAddress(t *testing.T) {
 		_, err := web.ParseAddress(text)
 		require.Error(t, err, text)
 		require.NotContains(t, err.Error(), "secret")
+	}
+}
+
+// Two consoles on one host differ by their port in the browser, which a proxy may hide from the console.
+func TestAddress_CookieName(t *testing.T) {
+	t.Parallel()
+
+	for _, tt := range []struct{ public, host, want string }{
+		{"", "localhost:8642", "session_8642"},
+		{"", "[::1]:9000", "session_9000"},
+		{"", "[::1]", "session"},
+		{"https://ops.example:8443/semel/", "127.0.0.1:8642", "session_8443"},
+		{"https://ops.example/", "127.0.0.1:8642", "session"},
+	} {
+		address, err := web.ParseAddress(tt.public)
+		require.NoError(t, err)
+		require.Equal(t, tt.want, address.CookieName(&http.Request{Host: tt.host}, "session"))
 	}
 }

@@ -1,0 +1,110 @@
+package console_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/console"
+	"github.com/semel-go/semel/internal/testkit/codectest"
+	"github.com/semel-go/semel/internal/testkit/consoletest"
+	"github.com/semel-go/semel/internal/testkit/services"
+)
+
+// call opens the unknown call of a message from the list.
+func (v *visitor) call(message string) *page {
+	v.t.Helper()
+	return v.get("calls").follow("for " + message)
+}
+
+// An operator resolves a call as done and leaves the response empty, so the handler fails. The response can
+// be added once, and only from a page that showed the call as done.
+func TestCallPage_ResponseAfterwards(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.LoseAnswer(t, 1)
+	b.Work(t)
+	early := b.visit(t, "ben").call("evt-1")
+	ann := b.visit(t, "ann").call("evt-1").press("Decide", "found", "done").await("is done, without a response")
+	late := b.visit(t, "ben").get("call?" + ann.url.RawQuery)
+	b.Fixed.Store(true)
+
+	early.press("Decide", "found", "done", "result", "R-0").says(http.StatusConflict, "ann decided first", "R-0")
+	ann.press("Add the response").says(http.StatusBadRequest, "Paste the provider's response")
+	done := ann.press("Add the response", "result", "R-1").says(http.StatusOK)
+	late.press("Add the response", "result", "R-2").says(http.StatusConflict, "ann decided first")
+
+	b.Await(t, 1, `SELECT count(*) FROM effects`)
+	require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM calls WHERE result = 'R-1' AND attempts = 1`))
+	require.NotContains(t, done.html, "R-1", "a response is as private as a payload")
+}
+
+// The pages of a call and an event show no stored content to any role, and only a role that may decide can act.
+func TestCallAndEventPages_Rights(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.LoseAnswer(t, 1)
+	b.Exec(t, `UPDATE calls SET result = 'secret', error_body = 'secret', error_body_at = now()`)
+	event := "event?id=" + b.Quarantine(t, "order-1", "too large")
+	call := "call?" + b.visit(t, "ann").call("evt-1").url.RawQuery
+
+	for path, label := range map[string]string{call: "Decide on 1 call", event: "Try 1 event"} {
+		b.visit(t, "guest").get(path).says(http.StatusForbidden)
+		viewer := b.visit(t, "viewer").get(path).says(http.StatusOK, "You may look, but not decide")
+		require.Contains(t, viewer.html, "disabled>"+label)
+		viewer.press(label, "found", "retry").says(http.StatusForbidden, "You may not do this")
+		require.NotContains(t, viewer.html+b.visit(t, "ann").get(path).html, "secret")
+		decided := b.visit(t, "decider").get(path).press(label, "found", "retry").says(http.StatusOK, "decider")
+		require.NotContains(t, decided.html, "secret")
+	}
+	require.EqualValues(t, 2, b.Count(t, `SELECT count(*) FROM decisions WHERE action IN ('resolve_call', 'retry_event')`))
+
+	// A result that the console's codec cannot decode does not hide its call.
+	b.Exec(t, `UPDATE calls SET state = 2, error = NULL, result = 'x', result_codec = 'lost-key'`)
+	_, withCodec := serve(t, b.Pool, console.Config{Schema: b.Schema, Authorize: consoletest.Authorize, Codec: codectest.New("key-1")})
+	visit(t, withCodec+"/ann/").get(call).says(http.StatusOK, "evt-1 is done")
+}
+
+// A request may still be running, or its lease was set by hand never to end. Only the first blocks a decision.
+func TestCallPage_UnderWay(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.LoseAnswer(t, 1)
+	ann := b.visit(t, "ann")
+
+	b.Exec(t, `UPDATE calls SET lease_until = now() + interval '1 hour', lease_owner = gen_random_uuid()`)
+	require.Contains(t, ann.call("evt-1").says(http.StatusOK, "may still be running").html, "disabled>Decide")
+	b.Exec(t, `UPDATE calls SET lease_until = '9999-01-01'`)
+	require.NotContains(t, ann.call("evt-1").html, "disabled>Decide")
+}
+
+// More calls and events need a decision than the lists can page through. The last page says how to reach the
+// others, and each of them has its own page.
+func TestLists_BeyondTheLastPage(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.LoseAnswer(t, 1)
+	ann := b.visit(t, "ann")
+	oldest := "call?" + ann.call("evt-1").url.RawQuery
+	b.Exec(t, `INSERT INTO calls (consumer_id, message_id, step, idempotency_key, state)
+		SELECT consumer_id('shipping'), gen_random_uuid(), 'charge', n::text, 4 FROM generate_series(1, 10050) AS n`)
+	b.Exec(t, `INSERT INTO outbox (id, aggregatetype, aggregateid, type, payload, quarantined_at)
+		SELECT gen_random_uuid(), 'order', n::text, 'OrderPacked', '', now() FROM generate_series(1, 10050) AS n`)
+	newest := b.Quarantine(t, "order-1", "too large")
+
+	for list, links := range map[string][2]string{"calls": {"Older calls", "Newer calls"}, "outbox": {"Newer events", "Older events"}} {
+		last := ann.get(list+"?skip=9950").follow(links[0]).says(http.StatusOK, "The list ends here")
+		require.NotContains(t, last.html, links[0])
+		require.Equal(t, "skip=9950", last.follow(links[1]).url.RawQuery)
+	}
+	ann.get(oldest).says(http.StatusOK, "Decide on 1 call")
+	ann.get("event?id="+newest).says(http.StatusOK, "Try 1 event")
+}

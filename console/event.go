@@ -1,0 +1,80 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/google/uuid"
+
+	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/outbox"
+)
+
+// eventView is the page of one event of the outbox, in any state. It shows no payload and no headers.
+type eventView struct {
+	*frame
+	Event *outbox.Record
+
+	// Behind counts the events that wait behind a quarantined event. With Partial, it is a lower bound.
+	Behind  int64
+	Partial bool
+
+	// Decided is the last decision on the event, or nil.
+	Decided *audit.Decision
+}
+
+func (h *Handler) eventPage(ctx context.Context, r *request) error {
+	r.Section, r.Title = "outbox", "Event"
+	id, err := uuid.Parse(r.value("id"))
+	if err != nil {
+		return invalid("The address does not name an event.")
+	}
+	event, err := h.outbox.Load(ctx, h.pool, id.String())
+	if errors.Is(err, outbox.ErrNotFound) {
+		return &problem{Status: http.StatusNotFound, Title: "There is no such event", Text: "It never existed, or it was archived or purged."}
+	} else if err != nil {
+		return err
+	}
+	v := eventView{frame: r.frame, Event: event, Partial: r.Snapshot == nil || r.Snapshot.Outbox.Total.Pending > maxBehind}
+	v.Decided, err = h.lastDecision(ctx, subject{event: event.ID})
+	if err != nil {
+		return err
+	}
+	if event.State == outbox.StateQuarantined {
+		r.Refresh = 0 // the forms must stay those of the failure that the operator has read
+		behind, err := h.countBehind(ctx, []outbox.Record{*event})
+		if err != nil {
+			return err
+		}
+		v.Behind = behind[event.ID]
+	}
+	return r.show("event", v)
+}
+
+func (h *Handler) decideEvent(ctx context.Context, r *request) error {
+	parsed, err := uuid.Parse(r.value("event"))
+	if err != nil {
+		return invalid("The form does not name an event.")
+	}
+	// "seen" has the attempts that the operator's page showed. If they differ now, nothing changes.
+	attempts, err := r.id("seen")
+	if err != nil {
+		return err
+	}
+	id, apply := parsed.String(), h.actions.RetryEvent
+	if do := r.value("do"); do == "discard" {
+		apply = h.actions.DiscardEvent
+	} else if do != "retry" {
+		return invalid("The form names no action.")
+	}
+	err = apply(ctx, h.pool, id, r.Access.Name, &actions.Seen{Attempts: attempts})
+	if errors.Is(err, actions.ErrUnchanged) {
+		// The event has changed since the page was sent. The answer says so, and names the last decision on it.
+		return h.overtaken(ctx, subject{event: id}, eventLink(id))
+	} else if err != nil {
+		return err
+	}
+	return r.done(eventLink(id))
+}
