@@ -2,7 +2,6 @@ package console
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 )
@@ -122,26 +121,25 @@ func (s *series) Peak() (peak int64) {
 	return peak
 }
 
-// Bars returns an SVG path with one rectangle for each step. The smallest positive value stays visible.
+// Bars returns an SVG path with one rectangle for each finished step. The smallest positive value stays visible.
 func (s *series) Bars() string {
 	var b strings.Builder
 	peak := s.Peak()
 	for i, n := range s.values {
-		if n > 0 {
+		if n > 0 && i < len(s.values)-1 {
 			b.WriteString(s.bar(i, height(n, peak)))
 		}
 	}
 	return b.String()
 }
 
-// Unfinished returns the SVG path of a shaded bar for the last step. That bar is at least as high as the one
-// before it, so that a step which is still filling does not look like a recovery.
+// Unfinished returns the SVG path of the last step's bar, which the page shades because it can still grow.
 func (s *series) Unfinished() string {
 	last := len(s.values) - 1
-	if last < 0 { // nothing was added; otherwise the series has all steps of its axis, which are at least 15
+	if last < 0 { // nothing was added
 		return ""
 	}
-	return s.bar(last, height(slices.Max(s.values[last-1:]), s.Peak()))
+	return s.bar(last, height(s.values[last], s.Peak()))
 }
 
 // bar returns the SVG path of the rectangle for step i. It leaves a gap of 1 to the previous bar.

@@ -8,11 +8,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/console"
+	"github.com/semel-go/semel/internal/testkit/consoletest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
 var (
-	bigChart     = regexp.MustCompile(`<svg class="big"[^>]*><path d="([^"]*)"`)
+	bigChart     = regexp.MustCompile(`<svg class="big"[^>]*><path d="([^"]*)"/><path class="unfinished" d="([^"]*)"`)
 	currentRange = regexp.MustCompile(`<a [^>]*aria-current="true">[^<]*`)
 )
 
@@ -26,7 +28,10 @@ func TestCharts_Range(t *testing.T) {
 	b.KillOrders(t, 1, 5)
 	b.Exec(t, `UPDATE dead_letters SET last_failed_at = now() - (ARRAY['10 minutes', '3 hours', '20 hours', '6 days', '8 days']::interval[])[id]`)
 	ann := b.visit(t, "ann")
-	bars := func(p *page) int { return strings.Count(bigChart.FindStringSubmatch(p.html)[1], "M") }
+	bars := func(p *page) int {
+		paths := strings.Join(bigChart.FindStringSubmatch(p.html)[1:], "")
+		return strings.Count(paths, "M") - strings.Count(paths, "v-0h")
+	}
 	usual := heading.FindString(ann.get("").says(http.StatusOK, "last 6 hours").html)
 
 	for name, want := range map[string]int{"15 minutes": 1, "1 hour": 1, "6 hours": 2, "24 hours": 3, "7 days": 4} {
@@ -40,10 +45,16 @@ func TestCharts_Range(t *testing.T) {
 	ann.get("outbox?range=7d").says(http.StatusOK)
 	ann.get("?range=1y").says(http.StatusBadRequest, "no such range")
 	ben := b.visit(t, "ben")
-	ben.do(http.MethodGet, ben.base, nil, "Cookie", "semel_console_range=1y").says(http.StatusOK, "last 6 hours")
+	cookie := "semel_console_range_" + ben.get("").url.Port()
+	ben.do(http.MethodGet, ben.base, nil, "Cookie", cookie+"=1y").says(http.StatusOK, "last 6 hours")
+	ben.do(http.MethodGet, ben.base, nil, "Cookie", cookie+"=7d").says(http.StatusOK, "last 7 days")
+
+	// Another console on the same host has its own choice.
+	_, other := serve(t, b.Pool, console.Config{Schema: b.Schema, Authorize: consoletest.Authorize})
+	ann.do(http.MethodGet, other+"/ann/", nil).says(http.StatusOK, "last 6 hours")
 }
 
-// An incident of ten minutes had three thin bars without a scale, and the unfinished one looked like its end.
+// An incident has lasted a few minutes. Its chart has a scale, and a bar for each minute.
 func TestCharts_FreshIncident(t *testing.T) {
 	t.Parallel()
 
@@ -53,9 +64,7 @@ func TestCharts_FreshIncident(t *testing.T) {
 
 	p := b.visit(t, "ann").cause().says(http.StatusOK, "peak: 2 in 1 minute")
 
-	require.Equal(t, 7, strings.Count(bigChart.FindStringSubmatch(p.html)[1], "v-34h18.2"))
-	b.Exec(t, `DELETE FROM dead_letters WHERE id = 1`)
-	require.Regexp(t, `class="unfinished" d="M269\.8 36v-(34|17)h`, p.follow("Reload").html, "as high as the minute before")
+	require.Equal(t, 7, strings.Count(bigChart.FindString(p.html), "v-34h18.2"))
 }
 
 // An incident of 6 minutes was three thin bars on 6 hours, because another consumer had an older one.
@@ -96,7 +105,7 @@ func TestCharts_RatesOfAConsumer(t *testing.T) {
 
 	charts := bigChart.FindAllStringSubmatch(p.html, -1)
 	require.Len(t, charts, 2)
-	require.Equal(t, 6, strings.Count(charts[1][1], "M"))
+	require.Equal(t, 6, strings.Count(charts[1][0], "v-34h"))
 	p.says(http.StatusOK, "Handled: 2 a minute", "Failed attempts: 18 a minute", "Duplicates: 0 a minute none reported in the last 15 minutes")
 }
 
