@@ -34,6 +34,7 @@ type timerList struct {
 	*frame
 	listFilter
 	Timers []timer
+	Pages  pager
 }
 
 // readTimers returns at most limit timers that match filter. The filter's text may be a name, an id or a key,
@@ -52,9 +53,7 @@ func (h *Handler) readTimers(ctx context.Context, f *frame, filter listFilter, l
 			v.Timers = append(v.Timers, t)
 		}, h.sql("timers"), args...)
 	})
-	if len(v.Timers) > limit {
-		v.Timers, v.Next = v.Timers[:limit], filter.after("timers", limit)
-	}
+	v.Timers, v.Pages = pageOf(v.Timers, "timers", filter, limit)
 	return v, err
 }
 

@@ -49,6 +49,8 @@ func TestTimers_ListAndFind(t *testing.T) {
 	first := ann.get("").follow("62 scheduled")
 	all := append(listed(first), listed(first.follow("Later timers"))...)
 	require.Len(t, slices.Compact(slices.Sorted(slices.Values(all))), 62)
+	require.Equal(t, listed(first), listed(first.follow("Later timers").follow("Earlier timers")))
+	require.Len(t, listed(ann.get("timers?skip=100").says(http.StatusOK, "no later timers").follow("Earlier timers")), 12)
 	require.Empty(t, listed(first.follow(markup).says(http.StatusOK, markup+" is scheduled")))
 	for text, want := range map[string]int{markup: 1, "cus_7": 1, " expire:5 ": 1, "expire": 0, "%": 0} {
 		require.Len(t, listed(ann.get("timers?find="+url.QueryEscape(text))), want, text)
@@ -106,6 +108,34 @@ func TestTimers_Decide(t *testing.T) {
 			preview("ann").press(button).says(http.StatusOK, done)
 			stale.press(button).says(http.StatusConflict, "ann decided first")
 			require.EqualValues(t, 1, scheduled())
+		})
+	}
+}
+
+// The form that removes a timer says truly whether the program can set that timer again.
+func TestTimers_SetAgainAfterRemoval(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name, says string
+		timer      inbox.Timer
+		want       error
+	}{
+		{name: "Name", timer: inbox.Timer{Name: "renew:7", After: time.Hour}, says: "can set this name again"},
+		{name: "ID", timer: inbox.Timer{ID: "renew:7", After: time.Hour}, says: "gets an error if it sets a timer with this id again", want: inbox.ErrTimerDue},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			b.setTimers(t, tt.timer)
+
+			b.visit(t, "ann").get("timers").follow("renew:7").says(http.StatusOK, tt.says).press("Remove 1 timer").says(http.StatusOK)
+
+			require.ErrorIs(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
+				return inbox.NewTimers(b.Schema, "shipping").Set(t.Context(), tx, tt.timer)
+			}), tt.want)
 		})
 	}
 }
