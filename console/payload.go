@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 )
 
 // These limit the bytes of a payload, or of a provider's answer, on a page. A download has no limit.
@@ -70,8 +71,8 @@ type payloadView struct {
 	// Seen is the version of the letter that Draft is based on.
 	Seen string
 
-	// Mistake says why Draft was refused.
-	Mistake string
+	// Refusal says why Draft was refused, or is nil.
+	Refusal *problem
 }
 
 // edition is a payload that an operator replaced.
@@ -165,9 +166,11 @@ func (h *Handler) download(ctx context.Context, r *request) error {
 	return nil
 }
 
-// edit replaces a payload and replays the message. If it refuses the operator's text, it shows the payload
-// again with that text. Only then does it record a look.
+// edit replaces a payload and replays the message. No refusal loses the operator's text: it returns in the
+// editor if the letter can still be edited, and otherwise below the reason.
 func (h *Handler) edit(ctx context.Context, r *request) error {
+	draft := r.value("payload")
+	r.Sent = strings.ReplaceAll(draft, "\r\n", "\n")
 	l, err := h.letterOf(ctx, r)
 	if err != nil {
 		return err
@@ -176,24 +179,38 @@ func (h *Handler) edit(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	draft := r.value("payload")
 	if !bytes.Contains(l.Message.Payload, []byte("\r\n")) {
 		draft = strings.ReplaceAll(draft, "\r\n", "\n") // undo the browser's line ends
 	}
-	// If the letter has changed since the form was shown, a mistake in the draft does not matter: changeLetter
-	// refuses the edit, and says that the page was out of date.
+	if l.State == dlq.Open && isEditable(l.Message.Payload) && r.value("seen") != versionOf(l) {
+		err := h.overtaken(ctx, subject{message: l.MessageID, consumer: l.ConsumerID}, "")
+		refusal, ok := errors.AsType[*problem](err)
+		if !ok {
+			return err
+		}
+		return h.editAgain(ctx, r, l, draft, &problem{
+			Status: refusal.Status, Title: refusal.Title,
+			Text: "The message has failed again since you opened it. Compare your text with the current payload and error before you send it.",
+		})
+	}
+	// For an out-of-date page, a mistake in the draft does not matter: changeLetter refuses the edit.
 	if mistake := checkDraft(l.Message, draft); mistake != "" && r.value("seen") == versionOf(l) {
-		if err := h.actions.LookAtLetter(ctx, h.pool, l.ID, "to edit", r.Access.Name); err != nil {
-			return err
-		}
-		v, err := h.readPayload(ctx, r, l)
-		if err != nil {
-			return err
-		}
-		v.Draft, v.Mistake = draft, mistake
-		return r.render(http.StatusBadRequest, "payload", v)
+		return h.editAgain(ctx, r, l, draft, &problem{Status: http.StatusBadRequest, Title: "Nothing changed: check the payload", Text: mistake})
 	}
 	return h.changeLetter(ctx, r, l, func(db inbox.DB) error { return h.repair.Edit(ctx, db, l.ID, []byte(draft), r.Access.Name) })
+}
+
+// editAgain shows the editor with a refused draft. That page also has the payload, so it records a look.
+func (h *Handler) editAgain(ctx context.Context, r *request, l *dlq.Letter, draft string, refusal *problem) error {
+	if err := h.actions.LookAtLetter(ctx, h.pool, l.ID, "to edit", r.Access.Name); err != nil {
+		return err
+	}
+	v, err := h.readPayload(ctx, r, l)
+	if err != nil {
+		return err
+	}
+	v.Draft, v.Refusal = draft, refusal
+	return r.render(refusal.Status, "payload", v)
 }
 
 // checkDraft returns the reason why draft cannot replace the payload, or "".
@@ -205,7 +222,7 @@ func checkDraft(msg *handler.Message, draft string) string {
 		return "The payload is unchanged. To replay it as it is, go back to the message."
 	case draft == "":
 		return "The payload is empty."
-	case json.Valid(msg.Payload) || strings.Contains(msg.ContentType, "json"):
+	case actions.IsJSON(msg):
 		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(draft), new(json.RawMessage))); ok {
 			return fmt.Sprintf("The payload is not valid JSON: %s, at byte %d.", syntax, syntax.Offset)
 		}

@@ -128,11 +128,41 @@ func TestPages_TextStaysText(t *testing.T) {
 	ann := b.visit(t, "ann")
 
 	for _, p := range []*page{
-		ann.get(""), ann.get("dead"), ann.cause(), ann.get("outbox"), ann.get("message?letter=1"), ann.payload(),
+		ann.get(""), ann.get("dead"), ann.cause(), ann.get("outbox"), ann.get("outbox").follow("OrderPacked"), ann.get("message?letter=1"), ann.payload(),
 		ann.get("message?q=" + url.QueryEscape(hostile)), ann.get("message?q=x" + url.QueryEscape(hostile)),
 	} {
 		p.says(http.StatusOK, shown)
 		require.NotContains(t, p.html, "<script>")
 		require.NotRegexp(t, "[\u202e\x1b]", textOf(p.html))
+	}
+}
+
+// Only a payload that is one JSON document must stay one after an edit.
+func TestPayload_EditOfOtherFormats(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	const lines = "{\"a\": 1}\n{\"a\": 2}\n"
+	b := setup(t)
+	for i, tt := range []struct {
+		contentType, payload, draft string
+		want                        int
+	}{
+		{"application/x-ndjson", lines, lines + "{}\n", http.StatusOK},
+		{"application/x-ndjson", "{}\n", lines, http.StatusOK},
+		{"application/json", lines, lines + "{}\n", http.StatusOK},
+		{"text/plain", "12345", "12345-A", http.StatusOK},
+		{"", "12345", "012345", http.StatusOK},
+		{"", "[1]", "[1", http.StatusBadRequest},
+		{"application/json", "12345", "012345", http.StatusBadRequest},
+		{"Application/CloudEvents+JSON; charset=utf-8", `{"a": 1,}`, `{"a": 1`, http.StatusBadRequest},
+	} {
+		msg := consoletest.Order(i)
+		msg.ContentType, msg.Payload = tt.contentType, []byte(tt.payload)
+		b.Kill(t, msg)
+
+		p := b.visit(t, "ann").get("message?q="+msg.ID).press("Show payload").press("Replay 1 corrected", "payload", tt.draft)
+
+		require.Equal(t, tt.want, p.status, tt)
 	}
 }
