@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
@@ -21,6 +20,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/actions"
 )
 
 // maxPayloadFile is the maximum size of a corrected payload, in bytes.
@@ -89,11 +89,11 @@ func warnOfPayload(stderr io.Writer, original *handler.Message, payload []byte) 
 // withoutBOM removes a byte order mark, which some editors write and [handler.JSON] accepts.
 func withoutBOM(payload []byte) []byte { return bytes.TrimPrefix(payload, []byte("\ufeff")) }
 
-// isMeantAsJSON reports whether the payload of m looks like JSON. It also accepts damaged JSON, because
-// that is a common reason for an edit.
+// isMeantAsJSON reports whether the payload of m looks like one JSON document. It also accepts a damaged
+// object, because that is a common reason for an edit.
 func isMeantAsJSON(m *handler.Message) bool {
 	text := bytes.TrimSpace(withoutBOM(m.Payload))
-	return json.Valid(text) || bytes.HasPrefix(text, []byte("{")) || strings.Contains(strings.ToLower(m.ContentType), "json")
+	return actions.IsJSON(m) || bytes.HasPrefix(text, []byte("{")) && !json.Valid(text) && !actions.IsJSONLines(text)
 }
 
 // warnOfDoneCalls warns of the calls to providers that the message has already completed. An edited message

@@ -59,6 +59,8 @@ func TestDLQ_EditWarns(t *testing.T) {
 		{original: "\ufeff{}", edited: "\ufeff{1}", warning: strings.Replace(notJSON, "6", "5", 1)},
 		{original: `{"id": 1}`, edited: "{\"id\": \"M\xfcller\"}", warning: notUTF8},
 		{original: `<id>1</id>`, edited: `<id>2</id>`},
+		{original: "{}\n{}\n", edited: "{}\n{}\n{}\n"},
+		{original: `12345`, edited: `12345-A`},
 		{original: `<id>1</id>`, edited: "<id>M\xfcller</id>"},
 	}
 	for _, tt := range tests {
