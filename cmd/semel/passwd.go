@@ -11,7 +11,10 @@ import (
 const passwdNote = `In a terminal, the command asks twice for the password. Otherwise it reads the first
 line of standard input. Add the printed line to the file of "semel console -users":
 
-  semel passwd ann -role act >> users`
+  semel passwd ann -role act >> users
+
+The last line of a name counts, so the same command changes a password or a role.
+To remove a user, delete every line of that name.`
 
 // passwd prints a line for the console's file of users.
 func passwd(c *invocation) runFunc {

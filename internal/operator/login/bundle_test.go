@@ -45,6 +45,7 @@ type testBundle struct {
 	t       *testing.T
 	path    string
 	log     testkit.Log
+	form    *login.Form
 	handler http.Handler
 }
 
@@ -65,7 +66,7 @@ func (b *testBundle) write(content string) {
 func (b *testBundle) start() error {
 	form, err := login.NewForm(b.t.Context(), b.path, web.Address{}, b.log.Logger(slog.LevelInfo))
 	if err == nil {
-		b.handler = form.Wrap(http.HandlerFunc(rights))
+		b.form, b.handler = form, form.Wrap(http.HandlerFunc(rights))
 	}
 	return err
 }

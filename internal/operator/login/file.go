@@ -17,7 +17,7 @@ type file struct {
 	path   string
 	logger *slog.Logger
 
-	// changed receives each new valid content.
+	// changed receives the users of each new content, even if another line of it is invalid.
 	changed func(users)
 
 	// mu guards the fields below. It is held while the file is read, so that an
@@ -56,11 +56,11 @@ func (f *file) load(ctx context.Context) error {
 		return nil
 	}
 	all, err := parseUsers(content)
+	f.changed(all)
 	if err != nil {
 		return fmt.Errorf("read the file of users %s: %w", f.path, err)
 	}
 	f.content, f.users = content, all
-	f.changed(all)
 	actors := 0
 	for _, u := range all {
 		if u.mayAct {

@@ -56,6 +56,21 @@ func NewForm(ctx context.Context, path string, public web.Address, logger *slog.
 	return f, nil
 }
 
+// Watch reads the file of users each second until ctx ends. Requests read it too, but they would miss a
+// user's removal that is undone before the next request, and that user's sessions would go on.
+func (f *Form) Watch(ctx context.Context) {
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			f.file.current(ctx)
+		}
+	}
+}
+
 // Wrap passes the requests of signed-in users to next, and answers all others with the form.
 func (f *Form) Wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -89,7 +104,7 @@ func (f *Form) Wrap(next http.Handler) http.Handler {
 // userOf returns the signed-in user, with the role that the file has now. It tries each session cookie,
 // because a browser sends several of one name if the path of one console lies inside that of another.
 func (f *Form) userOf(r *http.Request, all users) (user, bool) {
-	for _, cookie := range r.CookiesNamed(sessionCookie) {
+	for _, cookie := range f.cookies(r, sessionCookie) {
 		u, ok := f.sessions.find(cookie.Value)
 		if ok && all[u.name].hash == u.hash { // the user still exists, with the password of the sign-in
 			return all[u.name], true
@@ -108,7 +123,7 @@ func (f *Form) invite(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	text := ""
-	if len(r.CookiesNamed(sessionCookie)) > 0 {
+	if len(f.cookies(r, sessionCookie)) > 0 {
 		text = "Your session has ended. If this happens right after a sign-in, the proxy may alternate between several consoles."
 	}
 	f.ask(w, http.StatusUnauthorized, text, fields{Next: web.Segment(r) + "?" + r.URL.RawQuery})
@@ -174,13 +189,17 @@ func (f *Form) refuseForeign(w http.ResponseWriter, r *http.Request) bool {
 }
 
 func (f *Form) endSessions(r *http.Request) {
-	for _, cookie := range r.CookiesNamed(sessionCookie) {
+	for _, cookie := range f.cookies(r, sessionCookie) {
 		f.sessions.end(cookie.Value)
 	}
 }
 
+func (f *Form) cookies(r *http.Request, name string) []*http.Cookie {
+	return r.CookiesNamed(f.public.CookieName(r, name))
+}
+
 func (f *Form) setCookie(w http.ResponseWriter, r *http.Request, name, value string, life time.Duration) {
-	cookie := f.public.Cookie(r, name, value)
+	cookie := f.public.Cookie(r, f.public.CookieName(r, name), value)
 	cookie.MaxAge = int(life.Seconds())
 	http.SetCookie(w, cookie)
 }
@@ -189,7 +208,7 @@ func (f *Form) setCookie(w http.ResponseWriter, r *http.Request, name, value str
 // knows them by a cookie, because behind a proxy all browsers have the same address.
 func (f *Form) throttleOf(r *http.Request, u user) *throttle {
 	mark := browserMark(u)
-	for _, cookie := range r.CookiesNamed(browserCookie) {
+	for _, cookie := range f.cookies(r, browserCookie) {
 		// An unknown user has an empty hash, so a stranger could compute that user's mark.
 		if hmac.Equal([]byte(cookie.Value), []byte(mark)) && u.hash != "" {
 			return f.knownBrowsers

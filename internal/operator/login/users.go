@@ -69,13 +69,16 @@ func Line(name, role, password string) (string, error) {
 	return name + ":" + string(hash) + ":" + role, nil
 }
 
-// parseUsers reads lines of the form name:hash:role. Its errors quote nothing,
-// because any part of a wrong line may be a hash or a password.
+// parseUsers reads lines of the form name:hash:role. The last line of a name counts, so that an appended line
+// changes a password. With an error, it still returns the users of the valid lines.
+//
+// Its errors quote nothing, because any part of a wrong line may be a hash or a password.
 func parseUsers(content string) (users, error) {
 	if strings.HasPrefix(content, "\xff\xfe") || strings.HasPrefix(content, "\xfe\xff") {
 		return nil, errors.New("line 1: the text is UTF-16: save it as UTF-8")
 	}
-	all, firstLine := users{}, map[string]int{}
+	all := users{}
+	var firstErr error
 	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "").Replace(content)
 	for i, line := range strings.Split(lines, "\n") {
 		line = strings.TrimSpace(comment.ReplaceAllString(line, ""))
@@ -83,18 +86,16 @@ func parseUsers(content string) (users, error) {
 			continue
 		}
 		u, err := parseUser(line)
-		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", i+1, err)
+		if err == nil {
+			all[u.name] = u
+		} else if firstErr == nil {
+			firstErr = fmt.Errorf("line %d: %w", i+1, err)
 		}
-		if first, ok := firstLine[u.name]; ok {
-			return nil, fmt.Errorf("line %d: line %d has the same name: remove one of them", i+1, first)
-		}
-		all[u.name], firstLine[u.name] = u, i+1
 	}
-	if len(all) == 0 {
+	if len(all) == 0 && firstErr == nil {
 		return nil, errors.New("it lists no user: add a line from semel passwd")
 	}
-	return all, nil
+	return all, firstErr
 }
 
 // parseUser reads one line. Without a role, as htpasswd writes it, the user only views.

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -37,7 +39,7 @@ func TestUsers_Refused(t *testing.T) {
 
 	tests := []struct{ name, content, want string }{
 		{"OnlyComments", "#" + annLine, "lists no user"},
-		{"Duplicate", annLine + "\r\n" + annLine, "line 3: line 1 has the same name"},
+		{"FirstOfTwoMistakes", annLine + "\r\nben\ncleo\n", "line 3: expected name:hash:role"},
 		{"MD5", annLine + "ben:$apr1$secret$oFXzEUEtqUw3nU6AtYGKD.", "line 2: the second field is an MD5 hash"},
 		{"SHA", "ben:{SHA}secretiq8FBorTWAZ0jy6g129A=", "line 1: the second field is a SHA hash"},
 		{"Argon2", "ben:$argon2id$v=19$m=65536,t=3,p=4$secret$secret", "line 1: the second field is not a bcrypt hash"},
@@ -112,4 +114,46 @@ func TestUsers_UnusableFileRefusesAll(t *testing.T) {
 	require.NoError(t, os.Symlink(mounted, b.path))
 	require.Equal(t, "ann"+acts, ann.sees())
 	require.Equal(t, "401", vera.sees())
+}
+
+// An administrator appends a second line for a user, as the help of semel passwd shows. It replaces the
+// first line, and affects no other user.
+func TestUsers_LastLineCounts(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t, annLine+veraLine)
+	ann, vera := b.browser().signIn("ann", annPassword), b.browser().signIn("vera", veraPassword)
+
+	b.write(annLine + veraLine + "ann:" + veraHash + ":view\n")
+
+	require.Equal(t, "vera"+views, vera.sees())
+	require.Equal(t, "401", ann.sees())
+	require.Equal(t, 401, b.browser().try("ann", annPassword).Code)
+	require.Equal(t, "ann"+views, b.browser().signIn("ann", veraPassword).sees())
+}
+
+// An administrator removes a user's line to end a session, and restores it before any request arrives.
+// The session stays ended, even if the file was unusable in between.
+func TestUsers_RestoredLineRevivesNoSession(t *testing.T) {
+	t.Parallel()
+
+	for name, between := range map[string]string{"Removed": veraLine, "OnlyUser": "", "WithAMistake": veraLine + "#" + annLine + "ben\n"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			synctest.Test(t, func(t *testing.T) {
+				b := setup(t, annLine)
+				go b.form.Watch(t.Context())
+				ann := b.browser().signIn("ann", annPassword)
+				time.Sleep(1500 * time.Millisecond)
+				require.Equal(t, "ann"+acts, ann.sees())
+
+				b.write(between)
+				time.Sleep(time.Second)
+				b.write(annLine)
+
+				require.Equal(t, "401", ann.sees())
+			})
+		})
+	}
 }
