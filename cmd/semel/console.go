@@ -15,8 +15,9 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-const consoleNote = `Without a login, the console listens only on loopback, and every user of this machine
-can act under your name. For a team, give -users, or -user-header with -trusted-proxies.
+const consoleNote = `Without a login, the console listens only on loopback. Its printed address contains a
+secret token, which changes with each start: anyone who has it can act under your name.
+For a team, give -users, or -user-header with -trusted-proxies.
 The audit then records the signed-in name. The console speaks plain HTTP: let a proxy
 end TLS, and give its address as -public-url.
 
@@ -64,7 +65,12 @@ func serveConsole(c *invocation) runFunc {
 		})
 		defer page.Close()
 		monitor.watchConsole(pool, c.schema)
-		address := fmt.Sprintf("http://%s/", listener.Addr())
+		if entrance.watch != nil {
+			ctx, stop := context.WithCancel(ctx)
+			defer stop()
+			go entrance.watch(ctx)
+		}
+		address := fmt.Sprintf("http://%s/%s", listener.Addr(), entrance.path)
 		if public := entrance.public.String(); public != "" {
 			address = fmt.Sprintf("%s (your proxy for %s)", public, address)
 		}
@@ -84,7 +90,7 @@ type entranceFlags struct {
 func declareEntrance(c *invocation) *entranceFlags {
 	f := &entranceFlags{by: c.byFlag()}
 	c.flags.StringVar(&f.listen, "listen", "127.0.0.1:8642", "`address` to listen on, beyond loopback only with a login; port 0 chooses a free one")
-	c.flags.StringVar(&f.publicURL, "public-url", "", "the console's `URL` in the browser, if a proxy stands before it")
+	c.flags.StringVar(&f.publicURL, "public-url", "", "the console's `URL` in the browser, if a proxy stands before it; needs a login")
 	c.flags.StringVar(&f.users, "users", "", "login with the names and password hashes in this `file`; see \"semel passwd\"")
 	c.flags.StringVar(&f.header, "user-header", "", "login at a proxy, which sends the user's name in this `header`")
 	c.flags.Func("trusted-proxies", "comma-separated IP `addresses` and networks whose -user-header is believed", appendItems(&f.proxies))
@@ -116,9 +122,14 @@ type entrance struct {
 	// public is the console's URL in the browser, from -public-url.
 	public web.Address
 
-	// wrap puts the login before the console. Without a login it checks the Host header instead, so that a
-	// foreign site cannot point its own name at loopback and read the pages.
+	// path follows the first slash of the console's address. It is empty with a login.
+	path string
+
+	// wrap puts the login before the console. Without a login it checks the secret path and the Host header.
 	wrap func(http.Handler) http.Handler
+
+	// watch follows the file of users until its context ends. It is nil without such a file.
+	watch func(context.Context)
 
 	// authorize returns the name and the rights of a request's operator.
 	authorize func(*http.Request) console.Access
@@ -137,6 +148,9 @@ func (f *entranceFlags) entrance(ctx context.Context, c *invocation, logger *slo
 	if !isLocal && !f.hasLogin() {
 		return nil, c.usage("-listen %q: %s; other addresses need a login, -users or -user-header", input.Masked(f.listen), web.ErrNotLoopback)
 	}
+	if f.publicURL != "" && !f.hasLogin() {
+		return nil, c.usage("-public-url needs a login, because other people can reach that address: give -users or -user-header")
+	}
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, c.usage("-listen %q: not an address with a port, such as :8642", input.Masked(f.listen))
 	}
@@ -149,7 +163,7 @@ func (f *entranceFlags) entrance(ctx context.Context, c *invocation, logger *slo
 		if err != nil {
 			return nil, err
 		}
-		e.wrap = form.Wrap
+		e.wrap, e.watch = form.Wrap, form.Watch
 	case f.header != "":
 		header, err := f.headerLogin(c, public, logger)
 		if err != nil {
@@ -162,14 +176,13 @@ func (f *entranceFlags) entrance(ctx context.Context, c *invocation, logger *slo
 			return nil, err
 		}
 		identify = func(*http.Request) console.Access { return access }
-		e.wrap = func(page http.Handler) http.Handler { return web.GuardHost(page, public.Host()) }
+		secret := web.NewSecretPath()
+		e.path = string(secret) + "/"
+		e.wrap = func(page http.Handler) http.Handler { return web.GuardHost(secret.Guard(page), "") }
 	}
 	e.authorize = func(r *http.Request) console.Access { return f.capped(identify(r)) }
 
 	shared := !isLocal || f.publicURL != "" // other machines may reach the console
-	if shared && !f.hasLogin() {
-		logger.WarnContext(ctx, "console has a public address but no login", slog.String("public_url", public.String()))
-	}
 	if shared && !public.Secure() {
 		logger.WarnContext(ctx, "console is reached over plain HTTP: passwords, sessions and payloads are not encrypted", slog.String("listen", address))
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -23,11 +24,14 @@ type consoleVisitor struct {
 	t       *testing.T
 	address string
 	client  *http.Client
+	log     *testkit.Log
 }
 
 func startConsole(t *testing.T, db *pgtest.DB, args ...string) *consoleVisitor {
 	t.Helper()
 	cmd := program(t.Context(), db.URL, append([]string{"console", "-schema", db.Schema, "-listen", "127.0.0.1:0"}, args...)...)
+	log := &testkit.Log{}
+	cmd.Stderr = log
 	stdout, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())
@@ -38,7 +42,8 @@ func startConsole(t *testing.T, db *pgtest.DB, args ...string) *consoleVisitor {
 	require.NoError(t, err)
 	return &consoleVisitor{
 		t:       t,
-		address: regexp.MustCompile(`http://127\.0\.0\.1:\d+/`).FindString(line),
+		log:     log,
+		address: regexp.MustCompile(`http://127\.0\.0\.1:\d+/(\w+/)?`).FindString(line),
 		client:  &http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true}},
 	}
 }
@@ -123,15 +128,63 @@ func TestConsole_Header(t *testing.T) {
 	require.False(t, proxy.may("payload", "X-User", "vera"))
 }
 
-// A proxy sent the name of its upstream as Host, and the manual did not expect the refusal.
+// A proxy on this machine sends the name of its upstream as Host. The refusal names the setting.
 func TestConsole_PublicURLKeepsTheGuard(t *testing.T) {
 	t.Parallel()
 
-	v := startConsole(t, pgtest.New(t), "-by", "ann", "-public-url", "https://ops.example")
+	v := startConsole(t, pgtest.New(t), "-user-header", "X-User", "-trusted-proxies", "127.0.0.1", "-public-url", "https://ops.example")
 
-	require.Contains(t, v.send("", nil, "Host", "OPS.example:443"), "<bdi>ann</bdi>")
-	require.Contains(t, v.send("", nil, "Host", "other.example"), "answers only to localhost")
-	require.Contains(t, v.send("", nil, "Host", "semel"), "the host of -public-url")
+	require.Contains(t, v.send("", nil, "X-User", "ann", "Host", "OPS.example:443"), "<bdi>ann</bdi>")
+	require.Contains(t, v.send("", nil, "X-User", "ann", "Host", "other.example"), "answers only to localhost")
+	require.Contains(t, v.send("", nil, "X-User", "ann", "Host", "semel"), "the host of -public-url")
+}
+
+// Another user of the machine knows the port of a console without a login. Only the printed address opens it.
+func TestConsole_OnlyThePrintedAddress(t *testing.T) {
+	t.Parallel()
+
+	db := pgtest.New(t)
+	ann, other := startConsole(t, db, "-by", "ann"), startConsole(t, db, "-by", "ben", "-no-payloads")
+	split := regexp.MustCompile(`^(http://[^/]+/)(\w*)`)
+	parts := split.FindStringSubmatch(ann.address)
+	stranger := &consoleVisitor{t: t, address: parts[1], client: ann.client}
+
+	require.Contains(t, ann.send("", nil), "<bdi>ann</bdi>")
+	for _, path := range []string{"", "calls", "decide-letter", "style.css", split.FindStringSubmatch(other.address)[2] + "/", parts[2] + "x/"} {
+		for _, form := range []url.Values{nil, {}} {
+			require.Equal(t, "Open the whole address that semel console printed. It changes with each start.\n", stranger.send(path, form), path)
+		}
+	}
+	require.Contains(t, stranger.send(parts[2], nil), "<bdi>ann</bdi>", "without the last slash")
+	require.Equal(t, [2]bool{true, true}, [2]bool{ann.may("decide-call"), ann.may("error-body")})
+	require.Equal(t, [2]bool{true, false}, [2]bool{other.may("decide-call"), other.may("error-body")})
+	require.NotContains(t, ann.log.String(), parts[2])
+}
+
+// An operator uses two consoles on one host in one browser. Each keeps its session. One of them then notices,
+// without a request, that the operator's line was removed for a moment.
+func TestConsole_Sessions(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	db, users := pgtest.New(t), filepath.Join(t.TempDir(), "users")
+	line, err := runPasswd(t, "correct horse\n", "ann")
+	require.NoError(t, err, line)
+	require.NoError(t, os.WriteFile(users, []byte(line), 0o600))
+	staging, production := startConsole(t, db, "-users", users), startConsole(t, db, "-users", users)
+	production.client = staging.client
+
+	for _, v := range []*consoleVisitor{staging, production} {
+		v.send("sign-in", url.Values{"name": {"ann"}, "password": {"correct horse"}})
+	}
+	require.Contains(t, staging.send("", nil), "<bdi>ann</bdi>")
+	staging.send("sign-out", url.Values{})
+	require.Contains(t, production.send("", nil), "<bdi>ann</bdi>")
+
+	require.NoError(t, os.WriteFile(users, []byte("#"+line), 0o600))
+	testkit.Await(t, "a read of the file of users", func() bool { return production.log.Has("lists no user") })
+	require.NoError(t, os.WriteFile(users, []byte(line), 0o600))
+	require.Contains(t, production.send("", nil), "Your session has ended")
 }
 
 func TestPasswd_Refused(t *testing.T) {

@@ -42,7 +42,7 @@ func TestConsole(t *testing.T) {
 		require.Equal(t, want, status, host)
 		require.Equal(t, want == http.StatusOK, strings.Contains(body, "<bdi>ann</bdi>"), host)
 	}
-	for _, action := range []string{"decide-letter", "payload"} {
+	for _, action := range []string{"decide-letter", "decide-call", "decide-event", "payload", "error-body", "edit"} {
 		_, body := send(http.MethodPost, action, "")
 		require.Contains(t, body, "You may not do this")
 	}

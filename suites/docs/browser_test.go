@@ -42,6 +42,9 @@ func useConsole(t *testing.T, address string, actions []string) {
 	}
 }
 
+// consoleToken matches the secret part of the address that semel console prints.
+var consoleToken = regexp.MustCompile(`/[A-Z2-7]{26}/`)
+
 // A browser shows one page of the console, without JavaScript.
 type browser struct {
 	client  *http.Client

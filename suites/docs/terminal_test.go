@@ -36,6 +36,7 @@ var (
 	}{
 		{regexp.MustCompile(`\d{4}[-/]\d\d[-/]\d\d \d\d:\d\d:\d\dZ?`), "TIME"},
 		{killCommand, "kill -9 PID"},
+		{consoleToken, "/TOKEN/"},
 		{regexp.MustCompile(`\s+$`), ""},
 	}
 )

@@ -52,7 +52,7 @@ func TestTutorial(t *testing.T) {
 		s := steps[i]
 		t.Logf("terminal %s, %s block: %.60q", s.terminal, s.language, s.block)
 		if actions := browserAction.FindAllString(s.prose, -1); actions != nil {
-			useConsole(t, r.console, actions)
+			useConsole(t, r.console+consoleToken.FindString(r.terminal(t, s.terminal).output.String()), actions)
 		}
 		switch {
 		case s.language == "go" || s.language == "diff":
@@ -154,7 +154,7 @@ func (r *reader) localize(t *testing.T, page string) string {
 			addresses = append(addresses, address)
 		}
 	}
-	r.console = "http://" + addresses[2] + "/"
+	r.console = "http://" + addresses[2]
 
 	replacements := []string{
 		pageDatabase, `"$TUTORIAL_DATABASE"`, // keeps the password out of the log
