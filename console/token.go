@@ -12,6 +12,10 @@ import (
 // The token is derived from a random cookie and the operator's name.
 // Another site can read neither the cookie nor the page. The server keeps no
 // state, so each replica accepts the forms of the others.
+//
+// [http.CrossOriginProtection] is not enough: it accepts a request that has neither Origin nor
+// Sec-Fetch-Site. Behind a proxy that forwards only cookies and listed headers, every browser's request
+// looks like that.
 const (
 	tokenCookie = "semel_console"
 	tokenField  = "token"
