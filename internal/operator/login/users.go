@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/crypto/bcrypt"
 )
@@ -74,9 +75,6 @@ func Line(name, role, password string) (string, error) {
 //
 // Its errors quote nothing, because any part of a wrong line may be a hash or a password.
 func parseUsers(content string) (users, error) {
-	if strings.HasPrefix(content, "\xff\xfe") || strings.HasPrefix(content, "\xfe\xff") {
-		return nil, errors.New("line 1: the text is UTF-16: save it as UTF-8")
-	}
 	all := users{}
 	var firstErr error
 	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\ufeff", "").Replace(content)
@@ -100,6 +98,9 @@ func parseUsers(content string) (users, error) {
 
 // parseUser reads one line. Without a role, as htpasswd writes it, the user only views.
 func parseUser(line string) (user, error) {
+	if !utf8.ValidString(line) {
+		return user{}, errors.New("the text is not UTF-8: save it as UTF-8")
+	}
 	name, rest, ok := strings.Cut(line, ":")
 	if !ok {
 		return user{}, errors.New("expected name:hash:role")
@@ -110,29 +111,13 @@ func parseUser(line string) (user, error) {
 	}
 	name, hash, role = strings.TrimSpace(name), strings.TrimSpace(hash), strings.TrimSpace(role)
 	if !bcryptHash.MatchString(hash) {
-		return user{}, fmt.Errorf("the second field is %s: make the line with semel passwd or htpasswd -B", kindOf(hash))
+		return user{}, errors.New("the second field is not a bcrypt hash: make the line with semel passwd or htpasswd -B")
 	}
 	cost, err := bcrypt.Cost([]byte(hash))
 	if err != nil || cost > maxCost {
 		return user{}, fmt.Errorf("the bcrypt cost must be between %d and %d", bcrypt.MinCost, maxCost)
 	}
 	return user{name: name, hash: hash, cost: cost, mayAct: role == Act}, CheckUser(name, role)
-}
-
-// kindOf describes a text that is not a bcrypt hash.
-func kindOf(hash string) string {
-	begins := func(prefix string) bool { return strings.HasPrefix(hash, prefix) }
-	switch {
-	case hash == "":
-		return "empty"
-	case begins("$2"), begins("$$2"):
-		return "a damaged bcrypt hash (check its length and its $ signs)"
-	case begins("$apr1$"), begins("$1$"):
-		return "an MD5 hash, not bcrypt"
-	case begins("{SHA}"), begins("{SSHA}"), begins("$5$"), begins("$6$"):
-		return "a SHA hash, not bcrypt"
-	}
-	return "not a bcrypt hash"
 }
 
 // compareFunc is the type of [bcrypt.CompareHashAndPassword].
