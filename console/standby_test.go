@@ -31,13 +31,13 @@ func TestDecision_CancelledWaitForTheStandby(t *testing.T) {
 	service := &consoletest.Service{DB: &pgtest.DB{Schema: schema.Default, Pool: pool}}
 	service.Quarantine(t, "order-1", "too large")
 	_, url := serve(t, pool, console.Config{Authorize: consoletest.Authorize})
-	outbox := visit(t, url+"/ann/").get("outbox")
+	event := visit(t, url+"/ann/").get("outbox").follow("order-1")
 	pair.Standby.Stop()
 
 	answered := make(chan *page, 1)
 	go func() {
 		defer close(answered)
-		answered <- outbox.press("Discard 1 event")
+		answered <- event.press("Discard 1 event")
 	}()
 	for {
 		select {
