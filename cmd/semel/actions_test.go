@@ -2,6 +2,7 @@ package main_test
 
 import (
 	"errors"
+	"fmt"
 	"html"
 	"io"
 	"log/slog"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/console"
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
@@ -59,12 +61,14 @@ type form struct {
 
 func actionsOfBoth(correctedFile string) []twoWays {
 	const letter, cause, timer = "message?letter=1", "cause?id=GROUP", "timer?consumer=shipping&id=t1"
+	call := fmt.Sprintf("call?consumer=%d&message=%s&step=charge", dedup.ConsumerID("shipping"), dedup.MessageID("a1"))
+	event := "event?id=" + eventID(3)
 	resolve := func(name, found string) twoWays {
 		// The console replays the message, and the command must not: its replay would then be refused.
 		return twoWays{
 			name, stageUnknownCall,
 			[]string{"calls resolve -consumer shipping a1 -yes -" + found, "dlq replay 1 -yes"},
-			[]form{{"calls", "decide-call", "Decide", "found=" + found}},
+			[]form{{call, "decide-call", "Decide", "found=" + found}},
 			[]string{"resolve_call: charge: " + found, "replay"},
 		}
 	}
@@ -91,8 +95,8 @@ func actionsOfBoth(correctedFile string) []twoWays {
 		{"StopJob", stageJob, []string{"dlq stop 1"}, []form{{"job?id=1", "stop-job", "Stop", ""}}, []string{"stop_job"}},
 		{"ResumeJob", stageStoppedJob, []string{"dlq resume 1 -yes"}, []form{{"job?id=1", "continue-job", "Continue", ""}}, []string{"continue_job", "discard", "discard"}},
 		{"RunGroupNow", stageDelayed, []string{"inbox run-now -group GROUP -yes"}, []form{{"waiting", "run-now", "Run", ""}}, []string{"run_now: group GROUP"}},
-		{"RetryEvent", stageEvents, []string{"outbox retry -yes " + eventID(3)}, []form{{"outbox", "decide-event", "Try", ""}}, []string{"retry_event"}},
-		{"DiscardEvent", stageEvents, []string{"outbox discard -yes " + eventID(3)}, []form{{"outbox", "decide-event", "Discard", ""}}, []string{"discard_event"}},
+		{"RetryEvent", stageEvents, []string{"outbox retry -yes " + eventID(3)}, []form{{event, "decide-event", "Try", ""}}, []string{"retry_event"}},
+		{"DiscardEvent", stageEvents, []string{"outbox discard -yes " + eventID(3)}, []form{{event, "decide-event", "Discard", ""}}, []string{"discard_event"}},
 		{"Pause", stageLetters, []string{"consumer pause shipping -why deploy -yes"}, []form{{"pause?consumer=shipping", "pause-consumer", "Pause", "why=deploy"}}, []string{"pause: deploy"}},
 		{"Resume", stagePaused, []string{"consumer resume shipping -yes"}, []form{{"pause?consumer=shipping", "resume-consumer", "Resume", ""}}, []string{"resume"}},
 		{"Retire", stageStopped, []string{"consumer retire shipping -yes"}, []form{{"./", "retire-consumer", "Retire", ""}}, []string{"retire"}},
