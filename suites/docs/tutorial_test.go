@@ -52,7 +52,7 @@ func TestTutorial(t *testing.T) {
 		s := steps[i]
 		t.Logf("terminal %s, %s block: %.60q", s.terminal, s.language, s.block)
 		if actions := browserAction.FindAllString(s.prose, -1); actions != nil {
-			useConsole(t, r.console+consoleToken.FindString(r.terminal(t, s.terminal).output.String()), actions)
+			useConsole(t, r.console+consoleToken.FindString(r.terminals["1"].output.String()), actions)
 		}
 		switch {
 		case s.language == "go" || s.language == "diff":
