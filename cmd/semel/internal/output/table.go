@@ -108,17 +108,15 @@ func (t *Table) Flush() error {
 	return err
 }
 
-// widths returns the width of each column. In a fitted table, no width exceeds the screen's. That also holds
-// in a pipe, where a longer cell is printed whole, but the other rows are not padded to its length.
+// widths returns the width of each column, which never exceeds the screen's. That also holds in a pipe, where a
+// longer cell is printed whole, but the other rows are not padded to its length.
 func (t *Table) widths(screen int) []int {
 	widths := make([]int, len(t.rows[0]))
 	for i := range widths {
 		for _, row := range t.rows {
 			widths[i] = max(widths[i], textWidth(row[i]))
 		}
-		if t.shares != nil {
-			widths[i] = min(widths[i], screen)
-		}
+		widths[i] = min(widths[i], screen)
 	}
 	return widths
 }
