@@ -40,7 +40,7 @@ type Erasure struct {
 	// long random id matches beside any punctuation. See also [Erased.Doubtful].
 	//
 	// A value is searched as it is, and with the escapes of JSON, URLs, XML and HTML resolved up to three times.
-	// Accents must have the same Unicode form. Compressed, Base64 and quoted-printable content cannot
+	// Composed and combining accents match each other. Compressed, Base64 and quoted-printable content cannot
 	// match, and neither can text that is not UTF-8.
 	Texts []string
 

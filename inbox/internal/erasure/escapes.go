@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
 )
 
 // A payload may hold a person's data in escaped form: in a URL, ann@example.com is ann%40example.com. The
@@ -37,14 +39,17 @@ type reading struct {
 //
 // The usual reading takes \t, \n and \r for control characters. The layers leave them as they are, because
 // such a backslash may be part of the data. So CORP\tom%2Ebaker also has the reading CORP\tom.baker.
+//
+// An accent may be one character with its letter, or a combining character after it. Each reading has the first
+// form, NFC, so that both forms of a name are equal.
 func readings(value []byte) iter.Seq[reading] {
 	return func(yield func(reading) bool) {
 		usual := unescape(value)
-		if !yield(reading{text: usual, isUsual: true}) {
+		if !yield(reading{text: norm.NFC.Bytes(usual), isUsual: true}) {
 			return
 		}
 		for range 1 + maxLayers {
-			if !bytes.Equal(value, usual) && !yield(reading{text: value}) {
+			if !bytes.Equal(value, usual) && !yield(reading{text: norm.NFC.Bytes(value)}) {
 				return
 			}
 			next := resolveEntities(resolveEscapes(value, quoteEscapes))

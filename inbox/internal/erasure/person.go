@@ -10,6 +10,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
@@ -72,7 +74,7 @@ func newPerson(keys, texts []string) (*person, error) {
 
 func isLongEnough(text string) bool {
 	n := 0
-	for _, r := range string(unescape([]byte(text))) {
+	for _, r := range string(norm.NFC.Bytes(unescape([]byte(text)))) {
 		switch {
 		case unicode.In(r, unicode.Han, unicode.Hangul): // each is a syllable, and a full name has two or three
 			n += 2

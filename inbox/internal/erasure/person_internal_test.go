@@ -47,6 +47,17 @@ func TestFind(t *testing.T) {
 		{text: "Jan Weiß", same: []string{"JAN WEISS", "JAN WEIß"}, another: []string{"Jan Weiss"}},
 		{text: "kır_1", another: []string{"KIR_1"}},
 		{text: "kır@example.com", another: []string{"KIR@EXAMPLE.COM"}},
+		// An accent is one character with its letter, or a combining character. Both forms are the same name.
+		{
+			text: "Jos\u00e9 N\u00fa\u00f1ez",
+			same: []string{
+				"Jose\u0301 Nu\u0301n\u0303ez", "JOSE\u0301 N\u00daN\u0303EZ", `"Jose\u0301 Nu\u0301n\u0303ez"`, "to=Jose%CC%81+Nu%CC%81n%CC%83ez&a=1",
+				"\xff\x0aJose\u0301 Nu\u0301n\u0303ez\x12",
+			},
+			doubtful: []string{"E\u0301rica Jose\u0301 Nu\u0301n\u0303ez"}, another: []string{"Jose Nunez", "Jose\u0300 Nu\u0301n\u0303ez"},
+		},
+		{text: "Jose\u0301 Nu\u0301n\u0303ez", same: []string{"Jos\u00e9 N\u00fa\u00f1ez", "Jos&eacute; N&uacute;&ntilde;ez"}},
+		{text: "Ana Jose", another: []string{"Ana Jose\u0301", `Ana Jose\u0301`}},
 		{text: "Νίκος", similar: []string{"ΝΊΚΟΣ"}},
 		{text: "éric+a@example.com", same: []string{"Éric+a@example.com"}, another: []string{"éric a@example.com"}},
 		{text: "0d809693-7a8e-4929-922e-9faca57951ba", same: []string{"0D809693-7A8E-4929-922E-9FACA57951BA"}},
@@ -126,4 +137,13 @@ func TestFind_QuotesEachDoubt(t *testing.T) {
 		many = fmt.Appendf(many, "%d Mary Ann Lee,", i)
 	}
 	require.Regexp(t, `^.{400,500} \| \.\.\.$`, p.find(many).quote)
+}
+
+// A combining accent is no letter, so it does not make a short text long enough.
+func TestNewPerson_CombiningAccentIsNoLetter(t *testing.T) {
+	t.Parallel()
+
+	_, err := newPerson(nil, []string{"Zoe\u0308"})
+
+	require.ErrorContains(t, err, "at least 4 letters")
 }
