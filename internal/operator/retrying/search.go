@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
 )
 
 // MaxSearch is the number of characters that a search text may have.
@@ -20,14 +22,19 @@ func CheckSearch(text string) error {
 
 // SearchPattern returns a regular expression for PostgreSQL that finds an operator's search
 // text in upper or lower case. It spells out the cases, because ILIKE and lower know only
-// ASCII in a database with the locale C.
+// ASCII in a database with the locale C. It also spells out both Unicode forms of an accented letter.
 func SearchPattern(text string) string {
 	var b strings.Builder
-	for _, r := range text {
+	for _, r := range norm.NFC.String(text) {
 		cases := []string{string(r)}
 		for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
 			if r >= utf8.RuneSelf || other < utf8.RuneSelf { // k also folds to the Kelvin sign, which some encodings lack
 				cases = append(cases, string(other))
+			}
+		}
+		for _, composed := range cases {
+			if combining := norm.NFD.String(composed); combining != composed {
+				cases = append(cases, escaped(combining))
 			}
 		}
 		switch {
@@ -38,6 +45,16 @@ func SearchPattern(text string) string {
 		default:
 			b.WriteRune(r)
 		}
+	}
+	return b.String()
+}
+
+// escaped writes each character as an escape of a regular expression. A database whose encoding lacks combining
+// characters would refuse a pattern that contains one.
+func escaped(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		fmt.Fprintf(&b, `\U%08x`, r)
 	}
 	return b.String()
 }
