@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/provider/twopass"
 	"github.com/semel-go/semel/internal/redact"
 )
@@ -39,7 +40,7 @@ func Log(logger *slog.Logger) Middleware {
 			if from := msg.Origin; msg.ID == "" && from.Position != "" { // id is only a hash then
 				l = l.With(slog.String("topic", from.Topic), slog.Int("partition", int(from.Partition)), slog.Int64("offset", from.Offset))
 			}
-			l.LogAttrs(ctx, slog.LevelDebug, "handler ran",
+			display.BoundedLogger(l).LogAttrs(ctx, slog.LevelDebug, "handler ran",
 				slog.String("message_id", id), slog.String("message_type", msg.Type),
 				slog.Duration("took", time.Since(start)), slog.Any("error", redact.URLs(err)))
 			return err

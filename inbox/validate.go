@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/route"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -51,7 +52,7 @@ func (c Config) withDefaults(maxConns int32) Config {
 	c.ActivityRetention = cmp.Or(c.ActivityRetention, activity.DefaultRetention)
 	c.Retry = c.Retry.withDefaults(c.QuickAttempts, c.Retention)
 	c.Gates = slices.Clone(c.Gates)
-	c.Logger = cmp.Or(c.Logger, slog.Default())
+	c.Logger = display.BoundedLogger(cmp.Or(c.Logger, slog.Default()))
 	return c
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
@@ -65,7 +66,7 @@ func (c Config) withDefaults() Config {
 	c.Grace = cmp.Or(c.Grace, defaultGrace)
 	c.MaxResult = cmp.Or(c.MaxResult, defaultMaxResult)
 	c.StatementTimeout = cmp.Or(c.StatementTimeout, defaultStatementTimeout)
-	c.Logger = cmp.Or(c.Logger, slog.Default())
+	c.Logger = display.BoundedLogger(cmp.Or(c.Logger, slog.Default()))
 	return c
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ThreeDotsLabs/watermill/message"
+
+	"github.com/semel-go/semel/internal/display"
 )
 
 // Config holds the optional settings of a [Bridge]. The zero value works.
@@ -38,6 +40,6 @@ type Delivery struct {
 
 func (c Config) withDefaults() Config {
 	c.DrainTimeout = cmp.Or(c.DrainTimeout, 15*time.Second)
-	c.Logger = cmp.Or(c.Logger, slog.Default())
+	c.Logger = display.BoundedLogger(cmp.Or(c.Logger, slog.Default()))
 	return c
 }

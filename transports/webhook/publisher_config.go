@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/provider/httpconn"
 )
 
@@ -66,7 +67,7 @@ func (c PublisherConfig) withDefaults() PublisherConfig {
 	if c.Clock == nil {
 		c.Clock = time.Now
 	}
-	c.Logger = cmp.Or(c.Logger, slog.Default())
+	c.Logger = display.BoundedLogger(cmp.Or(c.Logger, slog.Default()))
 	if c.Transport == nil {
 		c.Transport = c.transport()
 	}
