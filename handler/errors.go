@@ -7,6 +7,9 @@ import (
 
 // Permanent marks err as a failure that a retry cannot fix. The message goes to
 // the dead letters immediately. Permanent(nil) is nil.
+//
+// An inbox reads up to a million wrapped or joined errors, in up to 10,000 levels. Of a larger error, it keeps
+// only this mark and the text of one cause.
 func Permanent(err error) error {
 	if err == nil {
 		return nil

@@ -3,6 +3,7 @@ package inbox
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"runtime/debug"
 
 	"github.com/semel-go/semel/breaker"
@@ -10,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/redact"
 )
 
 // recovered runs a user's callback and returns its panic, or nil.
@@ -48,8 +50,12 @@ func (m *inflight) restoreFlattened(res result.Result) result.Result {
 	return res
 }
 
-// longestChain is the most errors that one error may wrap.
-const longestChain = 10_000
+// One error may wrap mostErrors others, in deepestChain levels. The functions of package errors would never
+// return for a cyclic error.
+const (
+	deepestChain = 10_000
+	mostErrors   = 1_000_000
+)
 
 // safeToInspect returns err, or a substitute if inspecting err panics or never ends. A typed
 // nil pointer, a careless Is method or a cyclic chain then costs an attempt, not the
@@ -63,8 +69,8 @@ func safeToInspect(err error) (answer error) {
 			answer = fmt.Errorf("error of type %T cannot be read, its methods panic: %v", err, value)
 		}
 	}()
-	if left := longestChain; wrapsMoreThan(err, &left) {
-		return fmt.Errorf("error of type %T cannot be read, it wraps itself", err)
+	if substitute := substituteIfEndless(err); substitute != nil {
+		return substitute
 	}
 	// These are the calls that the engine makes later. Any of them may panic.
 	_ = err.Error()
@@ -76,22 +82,48 @@ func safeToInspect(err error) (answer error) {
 	return err
 }
 
-// wrapsMoreThan reports whether err and the errors that it wraps are more than left. It counts left down,
-// so that all branches of a joined error share one limit.
-func wrapsMoreThan(err error, left *int) bool {
-	*left--
-	if *left < 0 {
-		return true
-	}
-	switch e := err.(type) { //nolint:errorlint // this walks the chain itself
-	case interface{ Unwrap() error }:
-		return wrapsMoreThan(e.Unwrap(), left)
-	case interface{ Unwrap() []error }:
-		for _, joined := range e.Unwrap() {
-			if wrapsMoreThan(joined, left) {
-				return true
+// substituteIfEndless returns nil, unless err is too deep or too large to inspect. Its substitute is permanent if the
+// part that was read is, and quotes the first error that wraps no other. It calls no other Error method, because that
+// of a cyclic error may overflow the stack.
+func substituteIfEndless(err error) error {
+	var first error
+	isPermanent, permanentType := false, reflect.TypeOf(handler.Permanent(err))
+	level, count := []error{err}, 0
+	for depth := 0; depth < deepestChain && len(level) > 0; depth++ {
+		var next []error
+		for _, e := range level {
+			wrapped := unwrapped(e)
+			isPermanent = isPermanent || reflect.TypeOf(e) == permanentType
+			if first == nil && len(wrapped) == 0 {
+				first = e
 			}
+			room := max(mostErrors-count, 0)
+			next, count = append(next, wrapped[:min(len(wrapped), room)]...), count+len(wrapped)
 		}
+		level = next
 	}
-	return false
+	if len(level) == 0 && count <= mostErrors {
+		return nil
+	}
+	substitute := fmt.Errorf("error of type %T cannot be read, it wraps itself or too many errors", err)
+	if first != nil {
+		substitute = fmt.Errorf("%w, such as: %s", substitute, redact.Text(first))
+	}
+	if isPermanent {
+		return handler.Permanent(substitute)
+	}
+	return substitute
+}
+
+// unwrapped returns the errors that err wraps directly.
+func unwrapped(err error) []error {
+	switch e := err.(type) { //nolint:errorlint // the caller walks the chain itself
+	case interface{ Unwrap() error }:
+		if inner := e.Unwrap(); inner != nil {
+			return []error{inner}
+		}
+	case interface{ Unwrap() []error }:
+		return e.Unwrap()
+	}
+	return nil
 }
