@@ -74,7 +74,8 @@
 //
 // A message with a missing or invalid id becomes a dead letter with reason
 // bad_id, and the provider gets status 200. A resend would have the same
-// defect, and providers disable endpoints that keep failing.
+// defect, and providers disable endpoints that keep failing. If a JSON body is truncated, or nested
+// in more than 10,000 levels, its id cannot be read. The dead letter then has the parser's error.
 //
 // # The message
 //

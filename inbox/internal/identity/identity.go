@@ -9,8 +9,11 @@
 package identity
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -180,6 +183,9 @@ func (r *Rules) check(msg *handler.Message, n Names) attempt.Identity {
 		if missing {
 			err = withIDAdvice(err, origin)
 		}
+		if n.err == nil && n.id == "" {
+			err = cmp.Or(unreadableWebhook(msg), err)
+		}
 		identity.ID, identity.Surrogate = Surrogate(msg), true
 		identity.Rejection = fmt.Errorf("%w: %w", result.ErrUnusableID, err)
 	}
@@ -220,6 +226,18 @@ func underAlias(msg *handler.Message) *handler.Message {
 func hasIDHeader(msg *handler.Message) bool {
 	_, ok := msg.Headers.First(handler.HeaderID)
 	return ok
+}
+
+// unreadableWebhook returns an error if the message is a webhook whose JSON body cannot be parsed. That explains a
+// missing id, because most presets read the id from the body.
+func unreadableWebhook(msg *handler.Message) error {
+	if msg.Origin.Transport != "webhook" || !strings.Contains(strings.ToLower(msg.ContentType), "json") {
+		return nil
+	}
+	if err := json.Unmarshal(bytes.TrimPrefix(msg.Payload, []byte("\ufeff")), new(json.RawMessage)); err != nil {
+		return fmt.Errorf("%w: the body is not valid JSON: %w", dedup.ErrBadID, err)
+	}
+	return nil
 }
 
 // withIDAdvice adds to err where a broker's message can carry its id.
