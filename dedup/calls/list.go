@@ -96,7 +96,7 @@ type Filter struct {
 	Open bool
 
 	// Message is the id of a message, or the UUID under which it is claimed. Empty
-	// matches all messages.
+	// matches all messages. It also matches a replayed mismatch, which has reused that id.
 	Message string
 
 	// Limit is the maximum number of calls. Defaults to 100.
