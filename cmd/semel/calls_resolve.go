@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -110,6 +111,10 @@ func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 		if len(open) > 0 {
 			records = open
 		}
+		records, err = ofOneMessage(c, records, message)
+		if err != nil {
+			return err
+		}
 		if len(records) > 1 {
 			return c.usage("message %.255q waits for several calls: choose one with -step: %s", display.Escape(message), steps(records))
 		}
@@ -126,6 +131,24 @@ func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 		}
 	}
 	return err
+}
+
+// ofOneMessage returns the calls of the message that id names. A replayed mismatch has the same id as the first
+// message. If both have calls, only the UUID under which a message is claimed tells them apart.
+func ofOneMessage(c *invocation, records []calls.Record, id string) ([]calls.Record, error) {
+	var uuids []string
+	for i := range records {
+		if claimed := records[i].MessageID.String(); !slices.Contains(uuids, claimed) {
+			uuids = append(uuids, claimed)
+		}
+	}
+	if len(uuids) == 1 {
+		return records, nil
+	}
+	if slices.Contains(uuids, id) && records[0].Message != id {
+		return slices.DeleteFunc(records, func(r calls.Record) bool { return r.MessageID.String() != id }), nil
+	}
+	return nil, c.usage("several messages have the id %.255q: compare their calls with semel show, and name one as %s", display.Escape(id), strings.Join(uuids, " or "))
 }
 
 // resolveCalls previews the calls and, with -yes, resolves them. It returns the changed calls, also with an error.

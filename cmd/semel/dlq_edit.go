@@ -101,6 +101,9 @@ func isMeantAsJSON(m *handler.Message) bool {
 func warnOfDoneCalls(ctx context.Context, c *invocation, conn *pgx.Conn, l *dlq.Letter) error {
 	done, err := calls.NewStore(c.schema).List(ctx, conn, calls.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID), State: calls.Done})
 	for i := range done {
+		if done[i].LetterID != l.ID { // the call of another message with this id
+			continue
+		}
 		fmt.Fprintf(c.stderr, "warning: call %q is already done and is not repeated: the handler gets the new payload with the old result\n", done[i].Step)
 	}
 	return err
