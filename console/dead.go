@@ -156,8 +156,9 @@ func (h *Handler) addChoices(ctx context.Context, v *deadList) error {
 const maxChoices = 200
 
 // choices returns the distinct values in order, at most maxChoices, and adds chosen if they lack it. It omits
-// the empty value.
+// the empty value, and those that are too long for the address of a filter.
 func choices[T ~string](values []T, chosen T) []T {
+	values = slices.DeleteFunc(values, func(v T) bool { return len(v) > maxLinked })
 	slices.Sort(values)
 	values = slices.Compact(values)
 	values = values[:min(len(values), maxChoices)]

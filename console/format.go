@@ -82,8 +82,12 @@ func (c clock) format(t time.Time, layout string) string {
 	return t.Format("2 Jan 2006, " + layout)
 }
 
+// maxLinked bounds a value in an address. A producer can send a key or a type of any size, but no page finds
+// anything by such a long value.
+const maxLinked = 2048
+
 // link returns the relative address of a page. The arguments are pairs of
-// name and value. Empty values are left out.
+// name and value. Empty values are left out, and long ones are cut after maxLinked characters.
 func link(page string, pairs ...any) string {
 	var query []string
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -92,7 +96,7 @@ func link(page string, pairs ...any) string {
 			value = string(data)
 		}
 		if value != "" {
-			query = append(query, fmt.Sprint(pairs[i])+"="+url.QueryEscape(value))
+			query = append(query, fmt.Sprint(pairs[i])+"="+url.QueryEscape(clip(maxLinked, value)))
 		}
 	}
 	if len(query) == 0 {
