@@ -66,6 +66,6 @@ func decodeMatch(row pgx.CollectableRow) (dlq.Letter, error) {
 	l := dlq.Letter{Message: &handler.Message{}, Errors: make([]string, 1)}
 	var died pgtype.Timestamptz
 	err := row.Scan(&l.ID, &l.Consumer, &l.Message.ID, &l.Message.Type, pgscan.Bytes(&l.Message.Key), &l.Attempts, pgscan.Time(&died), &l.Errors[0])
-	l.LastFailedAt = msgrow.UTC(died)
+	l.CreatedAt = msgrow.UTC(died)
 	return l, err
 }

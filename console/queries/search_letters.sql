@@ -2,7 +2,7 @@
 -- Locks nothing. Index: dead_letters_pkey.
 SELECT
     d.id, coalesce(c.name, ''), coalesce(d.message_text, ''), coalesce(d.message_type, ''), d.key, d.attempts,
-    timestamptz_send(d.last_failed_at), coalesce(d.errors[1], '')
+    timestamptz_send(d.created_at), coalesce(d.errors[1], '')
 FROM unnest($1::bigint[]) AS chosen (id)
 CROSS JOIN LATERAL (SELECT * FROM semel.dead_letters AS l WHERE l.id = chosen.id LIMIT 1) AS d
 LEFT JOIN semel.consumers AS c ON c.id = d.consumer_id
