@@ -51,7 +51,7 @@ type messageView struct {
 }
 
 // Found reports whether anything is known about the subject.
-func (v *messageView) Found() bool { return isFound(v.Story) || len(v.Panels) > 0 }
+func (v *messageView) Found() bool { return !v.Story.IsEmpty() || len(v.Panels) > 0 }
 
 // IsLong reports whether the story has several messages, and more steps than fit on a screen. The page then
 // shows its table of messages, and the steps only on demand.
@@ -77,8 +77,6 @@ func (v *messageView) Accounts() int {
 func (v *messageView) WhyNotFound() string {
 	return activity.WhyNotFound + activity.PrefixHint(v.Subject)
 }
-
-func isFound(s *story.Story) bool { return len(s.Messages)+len(s.Events)+len(s.Requests) > 0 }
 
 func (h *Handler) messagePage(ctx context.Context, r *request) (err error) {
 	v := &messageView{frame: r.frame}
@@ -138,7 +136,7 @@ func (h *Handler) findByQuery(ctx context.Context, v *messageView) (err error) {
 		if errors.Is(err, story.ErrBadQuery) {
 			return &problem{Status: http.StatusBadRequest, Title: "This cannot be searched", Text: "Type a message id, an event id, a key or a correlation id of at most 1,024 bytes."}
 		}
-		if err != nil || isFound(v.Story) {
+		if err != nil || !v.Story.IsEmpty() {
 			return err
 		}
 	}
@@ -173,9 +171,9 @@ func (h *Handler) guessKey(ctx context.Context, v *messageView, word, number str
 		case errors.Is(err, story.ErrBadQuery):
 		case err != nil:
 			return err
-		case isFound(found) && v.Guessed:
+		case !found.IsEmpty() && v.Guessed:
 			v.Similar = append(v.Similar, prefix+number)
-		case isFound(found):
+		case !found.IsEmpty():
 			v.Subject, v.Story, v.Guessed = prefix+number, found, true
 		}
 	}

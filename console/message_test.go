@@ -54,7 +54,7 @@ func TestMessage_StateOfACall(t *testing.T) {
 	} {
 		b.Exec(t, `UPDATE calls SET state = $1`, int(state))
 
-		require.Regexp(t, `<li class="`+want[0]+`">.*the call <bdi>[^<]*</bdi> `+want[1], b.visit(t, "ann").get("message?q=order-1").html)
+		require.Regexp(t, `<li class="`+want[0]+`">.*the call <a href="call\?[^"]*"><bdi>[^<]*</bdi></a> `+want[1], b.visit(t, "ann").get("message?q=order-1").html)
 	}
 }
 

@@ -31,7 +31,7 @@ const kindNow story.StepKind = "now"
 // needs an operator, and otherwise "".
 func (m *moment) Shape() string {
 	switch m.Kind {
-	case story.AttemptFailed, story.Dead, story.EventQuarantined:
+	case story.AttemptFailed, story.Dead, story.EventFailed, story.EventQuarantined:
 		return "bad"
 	case story.Stored:
 		return "wait"
@@ -77,12 +77,24 @@ func (m *moment) SameError() bool {
 	return !slices.ContainsFunc(m.Attempts, func(s story.Step) bool { return s.Error != m.Error })
 }
 
-// AwaitsCall reports whether the row's message is dead because the outcome of a
-// call is unknown.
-func (m *moment) AwaitsCall() bool {
-	return m.Message != nil && slices.ContainsFunc(m.Message.Letters, func(l story.Letter) bool {
-		return l.State == string(dlq.Open) && l.Reason == string(dlq.CallUnknown)
-	})
+// Undecided returns the calls on which an operator must decide before a replay of the row's message.
+func (m *moment) Undecided() (open []story.Call) {
+	diedOfCall := slices.ContainsFunc(m.Message.Letters, func(l story.Letter) bool { return l.Reason == string(dlq.CallUnknown) })
+	for _, c := range m.Message.Calls {
+		if c.State == "unknown" || c.State == "started" && diedOfCall {
+			open = append(open, c)
+		}
+	}
+	return open
+}
+
+// callDecision is an operator's answer for the call of one step.
+type callDecision struct{ Step, Answer string }
+
+// OnCall returns the row's decision on a call. Its Answer is empty for any other row.
+func (m *moment) OnCall() (d callDecision) {
+	d.Step, d.Answer = m.CallDecision()
+	return d
 }
 
 // needsOperator reports whether the moment's event is quarantined or, without an
@@ -129,7 +141,7 @@ func momentsOf(s *story.Story) (moments []*moment, lanes int) {
 		}
 	}
 	for i := range s.Messages {
-		if m := &s.Messages[i]; !isSettled(m) {
+		if m := &s.Messages[i]; !m.IsSettled() {
 			add(story.Entry{Step: story.Step{Kind: kindNow}, Message: m})
 		}
 	}
@@ -139,10 +151,6 @@ func momentsOf(s *story.Story) (moments []*moment, lanes int) {
 		}
 	}
 	return moments, min(max(len(consumers), 1), maxLanes)
-}
-
-func isSettled(m *story.Message) bool {
-	return slices.Contains([]string{"processed", "superseded", "skipped", "discarded"}, m.State)
 }
 
 // summary sorts the consumers of a story by the states of their messages. A consumer with a dead message is
@@ -159,9 +167,11 @@ func summarize(s *story.Story) summary {
 		switch {
 		case m.State == "dead" || slices.ContainsFunc(m.Letters, func(l story.Letter) bool { return l.State == "open" }):
 			list = &sum.Dead
+		case m.State == "discarded" && m.Mismatch: // the first message of its id decides
+			continue
 		case m.State == "discarded":
 			list = &sum.Discarded
-		case isSettled(m):
+		case m.IsSettled():
 			list = &sum.Handled
 		}
 		if !slices.Contains(*list, m.Consumer) {

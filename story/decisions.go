@@ -1,13 +1,16 @@
 package story
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // readDecisions is a stage of [Store.Find]. It adds the operators' decisions, such as replays, as steps to
 // the messages that were found, and then to the events. Each row is scanned into s, and appended as a copy.
 func (f *finder) readDecisions(ctx context.Context) error {
 	s := Step{Kind: Decision}
 	targets := []any{utc{&s.At}, &s.Detail, &s.Note, &s.By, &s.Letter}
-	err := f.eachOfTrails(ctx, f.found, f.sql("decisions"), "decisions", targets, func(t *trail) { t.Steps = append(t.Steps, s) })
+	err := f.eachOfTrails(ctx, f.found, f.sql("decisions"), "decisions", targets, func(t *trail) { f.addDecision(t, s) })
 	if err != nil || len(f.story.Events) == 0 {
 		return err
 	}
@@ -24,4 +27,18 @@ func (f *finder) readDecisions(ctx context.Context) error {
 		e := &f.story.Events[event-1]
 		e.Steps = append(e.Steps, s)
 	})
+}
+
+// addDecision adds a decision that is stored under the id of t. It may concern the letter of a mismatch.
+func (f *finder) addDecision(t *trail, s Step) {
+	for _, m := range append(f.mismatchesOf(t), t) {
+		if slices.ContainsFunc(m.Letters, func(l Letter) bool { return l.ID == s.Letter }) {
+			m.Steps = append(m.Steps, s)
+			return
+		}
+	}
+	if s.Letter != 0 && (s.Detail == "replay" || s.Detail == "reopen") {
+		f.limit("Dead letter %d is purged or left out. If it was a mismatch, its handling is missing here, and the first handling has its time.", s.Letter)
+	}
+	t.Steps = append(t.Steps, s)
 }

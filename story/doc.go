@@ -27,6 +27,15 @@
 // With inbox.ActivityAll, such a search finds every message within the activity's retention,
 // at some cost in throughput.
 //
+// # Two messages with one id
+//
+// A mismatch has a known id and other content. It is a message of its own in the story, with its own
+// attempts and calls. Its replay or discard overwrites the time in the first message's record, so that
+// handling has a time only with inbox.ActivityAll, or if it was a replay too.
+//
+// A search by id finds a mismatch through its dead letter. If that is purged, or shadow mode has written
+// none, search for the key. It finds the mismatch if that has made a call.
+//
 // # Timers
 //
 // A timer is a message that a consumer handles later. If a handler sets it, that handler's message is its cause.

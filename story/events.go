@@ -3,6 +3,7 @@ package story
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 )
@@ -74,6 +75,7 @@ func (f *finder) readEvents(ctx context.Context, ids, causes []string) error {
 		utc{&e.QuarantinedAt},
 		utc{&e.DiscardedAt},
 		utc{&e.NextAttemptAt},
+		utc{&e.FirstFailedAt},
 	}
 	return f.each(ctx, f.sql("events"), []any{ids, causes, maxEvents + 1}, targets, func() {
 		switch {
@@ -95,4 +97,24 @@ func withSteps(e Event) Event {
 		{At: e.PublishedAt, Kind: EventPublished, Detail: e.Type},
 	}, func(s Step) bool { return s.At.IsZero() })
 	return e
+}
+
+// addFailures adds one step for the failed attempts, of which the outbox keeps only the number and the last error.
+// If a retry has cleared their time, the step precedes that decision.
+func (e *Event) addFailures() {
+	step := Step{At: e.FirstFailedAt, Kind: EventFailed, Detail: e.Type, Attempt: e.Attempts, Error: e.Error, near: e.CreatedAt}
+	if !e.QuarantinedAt.IsZero() { // the step of the quarantine has the last attempt and its error
+		if e.Attempts <= 1 {
+			return
+		}
+		step.Error = ""
+	}
+	for _, s := range e.Steps {
+		if s.Kind == Decision && s.Detail == "retry_event" {
+			step.near = s.At.Add(-time.Microsecond)
+		}
+	}
+	if e.Attempts > 0 {
+		e.Steps = slices.Insert(e.Steps, min(1, len(e.Steps)), step) // after the writing, if their times are equal
+	}
 }

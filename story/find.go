@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/brokers/producers"
@@ -30,7 +31,7 @@ var ErrBadQuery = errors.New("invalid search")
 // correlation id. It may also be the Idempotency-Key of a request, or a timer's name, which
 // finds the latest timer of that name. Find compares exactly. If no message matches, it tries id as a
 // provider's id of a webhook: it puts the default endpoint of each preset of package webhook before id, as
-// in "stripe:evt_1". If nothing matches, the story is empty.
+// in "stripe:evt_1". It then tries id with composed and with combining accents. If nothing matches, the story is empty.
 //
 // The story follows each match one step further. It has the same message at other
 // consumers, the events that a message wrote, and the writer and receivers of an event.
@@ -42,6 +43,22 @@ func (s Store) Find(ctx context.Context, q Querier, id string) (*Story, error) {
 	if id == "" || len(id) > maxQueryBytes {
 		return nil, fmt.Errorf("%w: it has %d bytes; it must have 1 to %d", ErrBadQuery, len(id), maxQueryBytes)
 	}
+	var found *Story
+	forms := []string{id, norm.NFC.String(id), norm.NFD.String(id)}
+	for i, form := range forms {
+		if slices.Contains(forms[:i], form) {
+			continue
+		}
+		var err error
+		found, err = s.findExactly(ctx, q, form)
+		if err != nil || !found.IsEmpty() {
+			return found, err
+		}
+	}
+	return found, nil
+}
+
+func (s Store) findExactly(ctx context.Context, q Querier, id string) (*Story, error) {
 	f := &finder{reader: s.reader(q), key: []byte(id)}
 	if msgrow.Storable(id) {
 		f.text = id
@@ -51,7 +68,7 @@ func (s Store) Find(ctx context.Context, q Querier, id string) (*Story, error) {
 	for _, stage := range []func(context.Context) error{
 		f.readCatalog, f.matchTimerName, f.matchMessages, f.matchEvents,
 		f.readCandidates, f.matchWebhooks, f.followNames, f.followTimers, f.readWrittenEvents,
-		f.followCorrelations, f.readDecisions, f.readRequests,
+		f.followCorrelations, f.readDecisions, f.readHalts, f.readRequests,
 	} {
 		if err := stage(ctx); err != nil {
 			return nil, fmt.Errorf("find %.64q: %w", id, err)
@@ -83,6 +100,9 @@ type finder struct {
 	// found has the messages that were read so far. finish moves them into story.
 	found []*trail
 	story Story
+
+	// mismatches counts the dead letters of mismatches in found.
+	mismatches int
 }
 
 func (f *finder) readCatalog(ctx context.Context) error {
@@ -159,6 +179,22 @@ func (f *finder) causes() (ids []string) {
 	return slices.Compact(ids)
 }
 
+// readHalts notes the messages whose consumer is paused, stopped or retired.
+func (f *finder) readHalts(ctx context.Context) error {
+	if len(f.found) == 0 {
+		return nil
+	}
+	var consumer int32
+	var state string
+	return f.each(ctx, f.sql("halts"), []any{f.consumers}, []any{&consumer, &state}, func() {
+		for _, t := range f.found {
+			if t.consumerID == consumer {
+				t.Halted = state
+			}
+		}
+	})
+}
+
 // limit adds a sentence to [Story.Limits], which tells the operator about missing parts of the story.
 func (f *finder) limit(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(f.story.Limits, text) {
@@ -182,13 +218,21 @@ func (f *finder) finish() *Story {
 	f.noteSearchByKey()
 	s := &f.story
 	for _, t := range f.found {
+		t.distrustRecord(f.mismatchesOf(t))
 		t.finish()
 	}
 	f.noteDeadTimers()
 	for _, t := range f.found {
+		if t.State == "unsettled" && len(t.Steps) == 0 && f.mismatchesOf(t) != nil {
+			continue // the first message of this id is purged
+		}
+		if t.IsSettled() {
+			t.Halted = ""
+		}
 		s.Messages = append(s.Messages, t.Message)
 	}
 	for i := range s.Events {
+		s.Events[i].addFailures()
 		sortSteps(s.Events[i].Steps)
 	}
 	slices.SortStableFunc(s.Messages, func(a, b Message) int { return firstTime(a.Steps).Compare(firstTime(b.Steps)) })
@@ -200,5 +244,5 @@ func firstTime(steps []Step) time.Time {
 	if len(steps) == 0 {
 		return time.Time{}
 	}
-	return steps[0].At
+	return steps[0].place()
 }

@@ -158,7 +158,8 @@ func TestFind_Copies(t *testing.T) {
 
 	s := b.find(t, "evt_1")
 
-	require.Equal(t, []string{"ledger evt_1 processed"}, states(s))
+	require.Equal(t, []string{"ledger evt_1 processed", "ledger evt_1 dead"}, states(s))
+	require.True(t, s.Messages[1].Mismatch)
 	lines := timeline(s)
 	require.Len(t, lines, 4)
 	require.Equal(t, []string{"ledger evt_1 handled processed", "ledger evt_1 duplicate duplicate"}, lines[:2])

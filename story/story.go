@@ -1,14 +1,16 @@
 package story
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
 // Story is the result of [Store.Find]. Its strings are the application's text: escape
 // them for a page or a terminal.
 type Story struct {
-	Messages []Message // oldest first; at most 100, plus at most 300 timers that follow from them
+	Messages []Message // oldest first; at most 100, plus at most 300 timers that follow from them and 100 mismatches
 	Events   []Event   // oldest first, at most 100
 	Requests []Request // oldest first, at most 100
 
@@ -16,10 +18,18 @@ type Story struct {
 	Limits []string
 }
 
+// IsEmpty reports whether the search has found nothing.
+func (s *Story) IsEmpty() bool { return len(s.Messages)+len(s.Events)+len(s.Requests) == 0 }
+
 // Message is the history of one message at one consumer.
 type Message struct {
 	Consumer string
 	ID       string
+
+	// Mismatch is set for a message that arrived with the ID of another one, and with other content. ClaimedAs,
+	// the UUID under which the tables have a message, tells the two apart.
+	Mismatch  bool
+	ClaimedAs string
 
 	// Type, Key and CorrelationID are empty if they are not recorded. Key need not be
 	// UTF-8, and is cut after 1,024 bytes.
@@ -30,6 +40,10 @@ type Message struct {
 	// of its key). For a timer that is not due it is scheduled. For any other message without an
 	// outcome, it is failing if an attempt has failed, and otherwise unsettled.
 	State string
+
+	// Halted is paused, stopped or retired if the message is unfinished, and its consumer is known to be in
+	// that state. The message then does not run, whatever State and ReadyAt say.
+	Halted string
 
 	ReadyAt time.Time // when a delayed message or a scheduled timer is due
 	Behind  string    // for the state behind, the id of the first message of its key
@@ -57,15 +71,38 @@ type Message struct {
 
 // Step is one thing that happened to a message or an event.
 type Step struct {
-	At      time.Time
+	At      time.Time // zero if the time is not stored
 	Kind    StepKind
 	Detail  string // see the kinds
-	Attempt int    // of AttemptFailed, from 1; a replay begins at 1 again
+	Attempt int    // of AttemptFailed, from 1, and a replay begins at 1 again; for EventFailed, their number
 	Error   string
 	Letter  int64  // the dead letter, for Dead and Decision
 	By      string // the operator, or else the database role, for Decision
 	Note    string // the decision's own detail, such as the new owner
 	Process string // see [Process.Name]; empty if it is not recorded
+
+	AfterReplay bool // for Dead: the message was a dead letter before
+
+	// near places a step without a time among the others.
+	near time.Time
+}
+
+// place returns the time by which the step is sorted.
+func (s Step) place() time.Time {
+	if s.At.IsZero() {
+		return s.near
+	}
+	return s.At
+}
+
+// CallDecision returns the step of the call that a decision has resolved, and the operator's answer: done,
+// not-done or retry. Both are empty for any other step.
+func (s Step) CallDecision() (call, answer string) {
+	i := strings.LastIndex(s.Note, ": ")
+	if s.Kind != Decision || s.Detail != "resolve_call" || i < 0 {
+		return "", ""
+	}
+	return s.Note[:i], s.Note[i+len(": "):]
 }
 
 // StepKind says what happened.
@@ -81,6 +118,7 @@ const (
 	Duplicate        StepKind = "duplicate"         // duplicate or mismatch
 	Called           StepKind = "call"              // the call's step and state, as "charge: done"
 	EventWritten     StepKind = "event_written"     // the event's type
+	EventFailed      StepKind = "event_failed"      // the event's type; see [Event.FirstFailedAt]
 	EventPublished   StepKind = "event_published"   // the event's type
 	EventQuarantined StepKind = "event_quarantined" // the event's type
 	EventDiscarded   StepKind = "event_discarded"   // the event's type
@@ -101,12 +139,19 @@ type Letter struct {
 
 // Call is an outbound call without the provider's response. Package calls describes the fields.
 type Call struct {
+	ConsumerID int32
+	MessageID  [16]byte // as in [Message.ClaimedAs]
+
 	Step           string
 	State          string // ready, started, done, failed or unknown
 	IdempotencyKey string
 	Error          string
 	ResolvedBy     string
 	Attempts       int
+	Generation     int // the number of idempotency keys so far
+
+	// Decided is set if State is an operator's decision, and not the result of a request.
+	Decided bool
 
 	CreatedAt, UpdatedAt time.Time
 }
@@ -123,6 +168,10 @@ type Event struct {
 	Attempts int    // that failed
 
 	CreatedAt, PublishedAt, QuarantinedAt, DiscardedAt, NextAttemptAt time.Time
+
+	// FirstFailedAt is the first failure since an operator last retried the event. A retry clears that time and
+	// QuarantinedAt, but keeps Attempts and Error.
+	FirstFailedAt time.Time
 
 	Steps []Step // oldest first
 }
@@ -150,21 +199,35 @@ func (s *Story) Timeline() []Entry {
 			entries = append(entries, Entry{Step: step, Message: writer, Event: &s.Events[i]})
 		}
 	}
-	slices.SortStableFunc(entries, func(a, b Entry) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(entries, func(a, b Entry) int { return a.place().Compare(b.place()) })
 	return entries
 }
 
 // writerOf returns the message whose handler wrote e, or nil. It also compares the event's source with the
-// consumer, because several consumers may handle one id.
-func (s *Story) writerOf(e *Event) *Message {
+// consumer, because several consumers may handle one id. If a mismatch has reused the id, the writer is the
+// message whose handling began last before the event.
+func (s *Story) writerOf(e *Event) (writer *Message) {
+	var latest time.Time
 	for i := range s.Messages {
-		if m := &s.Messages[i]; m.ID == e.CausationID && m.Consumer == e.Source {
-			return m
+		m := &s.Messages[i]
+		if m.ID != e.CausationID || m.Consumer != e.Source {
+			continue
+		}
+		writer = cmp.Or(writer, m)
+		for _, step := range m.Steps {
+			if step.Kind == Handled && step.At.After(latest) && !step.At.After(e.CreatedAt) {
+				writer, latest = m, step.At
+			}
 		}
 	}
-	return nil
+	return writer
+}
+
+// IsSettled reports whether the message has its final outcome.
+func (m *Message) IsSettled() bool {
+	return slices.Contains([]string{"processed", "superseded", "skipped", "discarded"}, m.State)
 }
 
 func sortSteps(steps []Step) {
-	slices.SortStableFunc(steps, func(a, b Step) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(steps, func(a, b Step) int { return a.place().Compare(b.place()) })
 }

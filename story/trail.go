@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
@@ -20,9 +22,15 @@ type trail struct {
 	// names are the message's ids as text. It has two if the inbox's Config.ID has replaced the producer's id.
 	names []string
 
-	// outcome and processedAt come from its record.
+	// outcome, processedAt and fingerprint come from its record.
 	outcome     string
 	processedAt time.Time
+	fingerprint int64
+
+	// reusedID is set for a mismatch, to the UUID of the first message with its id. reusedAt is set for that first
+	// message if processedAt may be overwritten, to the arrival of the mismatch. See mismatch.go.
+	reusedID string
+	reusedAt time.Time
 
 	// inInbox is the state of its row in the inbox, and storedAt the time of that row.
 	inInbox  string
@@ -63,8 +71,20 @@ func (f *finder) readTrails(ctx context.Context, ids []string, bound int) (cut b
 		return false, err
 	}
 	cut = len(trails) > bound
-	trails = slices.DeleteFunc(trails[:min(len(trails), bound)], f.has)
-	for _, read := range []func(context.Context, []*trail) error{f.readLetters, f.readActivity, f.readCalls} {
+	trails, err = f.withFirstMessages(ctx, trails[:min(len(trails), bound)])
+	if err != nil {
+		return false, err
+	}
+	trails = slices.DeleteFunc(trails, func(t *trail) bool { return same(f.found, t) != nil })
+	mismatches, err := f.readLetters(ctx, trails)
+	if err != nil {
+		return false, err
+	}
+	trails, err = f.withMismatches(ctx, trails, mismatches)
+	if err != nil {
+		return false, err
+	}
+	for _, read := range []func(context.Context, []*trail) error{f.readActivity, f.readCalls} {
 		if err := read(ctx, trails); err != nil {
 			return false, err
 		}
@@ -73,22 +93,30 @@ func (f *finder) readTrails(ctx context.Context, ids []string, bound int) (cut b
 	return cut, nil
 }
 
-func (f *finder) has(t *trail) bool {
-	return slices.ContainsFunc(f.found, func(known *trail) bool {
-		return known.consumerID == t.consumerID && known.claimedAs == t.claimedAs
-	})
+// same returns the one among trails that describes the same message as t, or nil.
+func same(trails []*trail, t *trail) *trail {
+	for _, known := range trails {
+		if known.consumerID == t.consumerID && known.claimedAs == t.claimedAs {
+			return known
+		}
+	}
+	return nil
 }
 
 // readMessages finds the ids at each consumer, with their records and inbox rows.
 func (f *finder) readMessages(ctx context.Context, ids []string, limit int) (trails []*trail, err error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
 	var t trail
 	var l label
 	var recordedID string
-	targets := []any{&t.consumerID, &t.claimedAs, &t.Consumer, &recordedID, &t.outcome, utc{&t.processedAt}, &t.inInbox, utc{&t.storedAt}, utc{&t.ReadyAt}, &t.Behind, &t.WaitsFor, utc{&t.WaitsSince}, &t.SetBy}
+	targets := []any{&t.consumerID, &t.claimedAs, &t.Consumer, &recordedID, &t.outcome, utc{&t.processedAt}, &t.fingerprint, &t.inInbox, utc{&t.storedAt}, utc{&t.ReadyAt}, &t.Behind, &t.WaitsFor, utc{&t.WaitsSince}, &t.SetBy}
 	err = f.each(ctx, f.sql("messages"), []any{ids, f.consumers, limit}, append(targets, l.targets()...), func() {
 		found := t
 		found.learn(label{id: recordedID})
 		found.learn(l)
+		found.noteReusedID()
 		trails = append(trails, &found)
 	})
 	return trails, err
@@ -116,8 +144,10 @@ func (f *finder) eachOfTrails(ctx context.Context, trails []*trail, sql, rows st
 	})
 }
 
-func (f *finder) readLetters(ctx context.Context, trails []*trail) error {
+// readLetters gives each message its dead letter. A mismatch is another message, so its letter begins a new trail.
+func (f *finder) readLetters(ctx context.Context, trails []*trail) (mismatches []*trail, err error) {
 	var d Letter
+	var fingerprint int64
 	var setBy string
 	var l label
 	targets := []any{
@@ -125,13 +155,19 @@ func (f *finder) readLetters(ctx context.Context, trails []*trail) error {
 		utc{&d.CreatedAt},
 		utc{&d.LastFailedAt},
 		utc{&d.ResolvedAt},
-		&setBy,
+		&fingerprint, &setBy,
 	}
-	return f.eachOfTrails(ctx, trails, f.sql("letters"), "dead letters", append(targets, l.targets()...), func(t *trail) {
+	err = f.eachOfTrails(ctx, trails, f.sql("letters"), "dead letters", append(targets, l.targets()...), func(t *trail) {
+		if d.Reason == "mismatch" {
+			t.learn(label{id: l.id})
+			t = mismatchOf(t, fingerprint)
+			t.ID, mismatches = l.id, append(mismatches, t)
+		}
 		t.learn(l)
 		t.SetBy = cmp.Or(t.SetBy, setBy)
 		t.Letters = append(t.Letters, d)
 	})
+	return mismatches, err
 }
 
 func (f *finder) readActivity(ctx context.Context, trails []*trail) error {
@@ -140,7 +176,9 @@ func (f *finder) readActivity(ctx context.Context, trails []*trail) error {
 	var l label
 	targets := []any{utc{&s.At}, &outcome, &s.Attempt, &s.Error, &s.Process}
 	return f.eachOfTrails(ctx, trails, f.sql("activity"), "attempts and copies", append(targets, l.targets()...), func(t *trail) {
-		t.learn(l)
+		if outcome != "mismatch" { // that row has the type and the key of another message
+			t.learn(l)
+		}
 		step := s
 		switch outcome {
 		case "failed":
@@ -148,7 +186,7 @@ func (f *finder) readActivity(ctx context.Context, trails []*trail) error {
 		case "stored":
 			step.Kind = Stored
 		case "dead":
-			step.Kind = Dead
+			step.Kind, step.AfterReplay = Dead, true
 		case "duplicate", "mismatch":
 			step.Kind, step.Detail = Duplicate, outcome
 		default:
@@ -164,9 +202,10 @@ func (f *finder) readActivity(ctx context.Context, trails []*trail) error {
 func (f *finder) readCalls(ctx context.Context, trails []*trail) error {
 	var c Call
 	var id string
-	targets := []any{&c.Step, &c.State, &c.IdempotencyKey, &c.Error, &c.ResolvedBy, &c.Attempts, utc{&c.CreatedAt}, utc{&c.UpdatedAt}, &id}
+	targets := []any{&c.Step, &c.State, &c.IdempotencyKey, &c.Error, &c.ResolvedBy, &c.Attempts, &c.Generation, utc{&c.CreatedAt}, utc{&c.UpdatedAt}, &id}
 	return f.eachOfTrails(ctx, trails, f.sql("calls"), "calls", targets, func(t *trail) {
 		t.learn(label{id: id})
+		c.ConsumerID, c.MessageID = t.consumerID, uuid.MustParse(t.claimedAs)
 		t.Calls = append(t.Calls, c)
 		t.Steps = append(t.Steps, Step{At: c.CreatedAt, Kind: Called, Detail: c.Step + ": " + c.State, Error: c.Error})
 	})
@@ -175,11 +214,12 @@ func (f *finder) readCalls(ctx context.Context, trails []*trail) error {
 // finish derives the message's state, and the steps that its rows imply.
 func (t *trail) finish() {
 	sortSteps(t.Steps)
-	t.ID = t.claimedAs
+	t.ID, t.ClaimedAs, t.Mismatch = cmp.Or(t.reusedID, t.claimedAs), t.claimedAs, t.reusedID != ""
 	if len(t.names) > 0 {
 		t.ID = t.names[0]
 	}
 	t.addDeaths()
+	t.noteDecidedCalls()
 
 	// If the activity does not say when the message was stored, its row in the inbox does. With a dead letter
 	// that is not reliable, because the row's time may then be that of a replay.
@@ -188,13 +228,34 @@ func (t *trail) finish() {
 	}
 	t.State = t.state()
 	if t.State == "processed" || t.State == "superseded" || t.State == "skipped" {
-		if step := t.lastStep(Handled); step != nil {
-			step.At = t.processedAt // the claim precedes the events that the handler wrote
-		} else {
-			t.Steps = append(t.Steps, Step{At: t.processedAt, Kind: Handled, Detail: t.State})
-		}
+		t.addHandling()
 	}
 	sortSteps(t.Steps)
+}
+
+// addHandling adds the step of the message's outcome, unless the activity has it.
+func (t *trail) addHandling() {
+	sortSteps(t.Steps)
+	step, hasTime := t.lastStep(Handled), t.reusedAt.IsZero()
+	switch {
+	case step != nil && hasTime:
+		step.At = t.processedAt // the claim precedes the events that the handler wrote
+	case hasTime:
+		t.Steps = append(t.Steps, Step{At: t.processedAt, Kind: Handled, Detail: t.State})
+	case step == nil:
+		t.Steps = append(t.Steps, t.handlingWithoutRecord())
+	}
+}
+
+// noteDecidedCalls marks the calls that have not changed since an operator resolved them.
+func (t *trail) noteDecidedCalls() {
+	for i := range t.Calls {
+		c := &t.Calls[i]
+		c.Decided = slices.ContainsFunc(t.Steps, func(s Step) bool {
+			step, answer := s.CallDecision()
+			return answer != "" && step == c.Step && !s.At.Before(c.UpdatedAt)
+		})
+	}
 }
 
 // hasCommitted reports whether the handler's writes have committed, which may include timers.
@@ -226,7 +287,7 @@ func (t *trail) addDeaths() {
 		lastReplayFailed := d.LastFailedAt.After(replayed) && d.State != "replaying" && d.State != "resolved"
 		if lastReplayFailed && diedAgain.Before(replayed) {
 			last := death // the activity lacks this death: its process has not written yet, or records nothing
-			last.At, diedAgain = d.LastFailedAt, d.LastFailedAt
+			last.At, last.AfterReplay, diedAgain = d.LastFailedAt, true, d.LastFailedAt
 			t.Steps = append(t.Steps, last)
 		}
 		if !diedAgain.IsZero() {
@@ -244,11 +305,10 @@ func (t *trail) state() string {
 		return t.inInbox
 	}
 	for _, d := range t.Letters {
-		switch {
-		case d.Reason == "mismatch": // a different message that reused the id, so it says nothing about this one
-		case d.State == "discarded":
+		switch d.State {
+		case "discarded":
 			return "discarded"
-		case d.State == "open":
+		case "open":
 			return "dead"
 		}
 	}

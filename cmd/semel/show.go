@@ -53,7 +53,7 @@ func showStory(c *invocation) runFunc {
 			default:
 				printStory(c.stdout, s)
 			}
-			if err == nil && len(s.Messages)+len(s.Events)+len(s.Requests) == 0 {
+			if err == nil && s.IsEmpty() {
 				return fmt.Errorf("nothing found for %.64q: %s%s", input.Masked(c.args[0]), activity.WhyNotFound, activity.PrefixHint(c.args[0]))
 			}
 			return err
@@ -86,6 +86,10 @@ func storyMessage(m story.Message) output.Object {
 		"consumer": m.Consumer, "id": m.ID, "state": m.State,
 		"steps": output.Objects(m.Steps, storyStep), "dead_letters": output.Objects(m.Letters, storyLetter), "calls": output.Objects(m.Calls, storyCall),
 	}
+	if m.Mismatch {
+		o["mismatch"], o["claimed_as"] = true, m.ClaimedAs
+	}
+	o.PutText("consumer_state", m.Halted)
 	o.PutText("type", m.Type)
 	o.PutText("key", m.Key)
 	o.PutText("correlation_id", m.CorrelationID)
@@ -164,8 +168,11 @@ func printStory(w io.Writer, s *story.Story) {
 		printRequest(w, r)
 	}
 	for _, m := range s.Messages {
-		heading("message %s at %s: %s", m.ID, strconv.Quote(m.Consumer), messageState(&m)+deadTimersText(m.DeadTimers))
+		heading("message %s at %s: %s", messageName(&m), strconv.Quote(m.Consumer), messageOutcome(&m))
 		printNames(w, "type", m.Type, "key", m.Key, "correlation id", m.CorrelationID, "a timer of", m.SetBy)
+		if m.Mismatch {
+			printNames(w, "claimed as", m.ClaimedAs)
+		}
 		printSteps(w, m.Steps, m.Calls)
 		for _, l := range m.Letters {
 			printNames(w, "dead letter", fmt.Sprintf("%d is %s", l.ID, l.State), "owner", l.Owner, "decided by", l.DecidedBy, "copies", fmt.Sprint(l.Copies), "from", l.Origin)
@@ -205,6 +212,26 @@ func printNames(w io.Writer, pairs ...string) {
 	if len(parts) > 0 {
 		fmt.Fprintf(w, "  %s\n", strings.Join(parts, ", "))
 	}
+}
+
+// messageName tells a mismatch from the first message with its id.
+func messageName(m *story.Message) string {
+	if m.Mismatch {
+		return m.ID + " (other content)"
+	}
+	return m.ID
+}
+
+// messageOutcome returns the state of a message, with the facts that contradict it.
+func messageOutcome(m *story.Message) string {
+	text := messageState(m)
+	switch {
+	case m.Halted != "" && m.State == "dead":
+		text += ", and the consumer is " + m.Halted
+	case m.Halted != "":
+		text += ", but the consumer is " + m.Halted
+	}
+	return text + deadTimersText(m.DeadTimers)
 }
 
 func messageState(m *story.Message) string {
@@ -274,8 +301,16 @@ func printSteps(w io.Writer, steps []story.Step, calls []story.Call) {
 		default:
 			text, lastError = text+cleanf(": %s", s.Error), s.Error
 		}
-		fmt.Fprintf(w, "  %s  %s\n", output.Time(s.At), text)
+		fmt.Fprintf(w, "  %s  %s\n", stepTime(s), text)
 	}
+}
+
+// stepTime formats the time of a step, always in the same width.
+func stepTime(s story.Step) string {
+	if s.At.IsZero() {
+		return fmt.Sprintf("%-*s", len(output.Time(s.At)), "time not stored")
+	}
+	return output.Time(s.At)
 }
 
 // laterResultText adds the time of the result to a call that needed a retry or an operator. The call's step
@@ -283,7 +318,11 @@ func printSteps(w io.Writer, steps []story.Step, calls []story.Call) {
 // succeeded, and that the later attempts charged again.
 func laterResultText(s story.Step, calls []story.Call) string {
 	for _, c := range calls {
-		if s.Kind == story.Called && s.Detail == c.Step+": done" && (c.Attempts > 1 || c.ResolvedBy != "") {
+		switch {
+		case s.Kind != story.Called || s.Detail != c.Step+": "+c.State:
+		case c.Decided:
+			return ", as an operator decided at " + output.Time(c.UpdatedAt)
+		case c.State == "done" && (c.Attempts > 1 || c.ResolvedBy != ""):
 			return " later, at " + output.Time(c.UpdatedAt)
 		}
 	}
@@ -300,7 +339,15 @@ func stepText(s story.Step) string {
 		return cleanf("became dead letter %s (%s)", fmt.Sprint(s.Letter), s.Detail)
 	case story.Decision:
 		return strings.TrimSuffix(cleanf("%s by %s: %s", s.Detail, s.By, s.Note), ": ")
+	case story.EventFailed:
+		if s.At.IsZero() {
+			return display.Count(s.Attempt, "failed attempt") + " (a retry clears their times, and any quarantine)"
+		}
+		return "began to fail, " + display.Count(s.Attempt, "failed attempt") + " in all"
 	case story.Duplicate:
+		if s.Detail == "mismatch" {
+			return "its id came again with other content, which did not run (mismatch)"
+		}
 		return cleanf("came again (%s)", s.Detail)
 	case story.Called:
 		return cleanf("call %s", s.Detail)

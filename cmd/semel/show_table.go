@@ -21,12 +21,12 @@ func printStoryTable(w io.Writer, s *story.Story) error {
 		var first string
 		var made []string
 		if len(m.Steps) > 0 {
-			first = output.Time(m.Steps[0].At)
+			first = stepTime(m.Steps[0])
 		}
 		for _, c := range m.Calls {
 			made = append(made, c.Step+" is "+c.State)
 		}
-		t.Row(first, m.Consumer, m.ID, messageState(&m)+deadTimersText(m.DeadTimers), strings.Join(made, ", "))
+		t.Row(first, m.Consumer, messageName(&m), messageOutcome(&m), strings.Join(made, ", "))
 	}
 	err := t.Flush()
 	fmt.Fprintf(w, "\n-details adds the steps of each, %s and %s\n", display.Count(len(s.Events), "event"), display.Count(len(s.Requests), "request"))

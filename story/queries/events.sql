@@ -29,12 +29,13 @@ SELECT
         ELSE 'pending'
     END,
     left(coalesce(o.last_error, ''), 2000), o.attempts, timestamptz_send(o.created_at), timestamptz_send(o.published_at),
-    timestamptz_send(o.quarantined_at), timestamptz_send(o.discarded_at), timestamptz_send(o.next_attempt_at)
+    timestamptz_send(o.quarantined_at), timestamptz_send(o.discarded_at), timestamptz_send(o.next_attempt_at),
+    timestamptz_send(o.first_failed_at)
 FROM wanted
 CROSS JOIN LATERAL (
     SELECT
         id, seq, type, aggregatetype, aggregateid, correlation_id, causation_id, source, last_error, attempts,
-        created_at, published_at, quarantined_at, discarded_at, next_attempt_at
+        created_at, published_at, quarantined_at, discarded_at, next_attempt_at, first_failed_at
     FROM semel.outbox
     WHERE id = wanted.id
     LIMIT 1

@@ -8,7 +8,7 @@ SELECT
     c.id, m.id::text, coalesce((SELECT name FROM semel.consumers WHERE id = c.id), 'consumer ' || c.id),
     coalesce(p.message_text, ''),
     CASE p.outcome WHEN 1 THEN 'processed' WHEN 2 THEN 'superseded' WHEN 3 THEN 'skipped' WHEN 4 THEN 'stored' WHEN 5 THEN 'dead' ELSE '' END,
-    timestamptz_send(p.processed_at),
+    timestamptz_send(p.processed_at), coalesce(p.fingerprint, 0),
     CASE WHEN i.seq IS NOT NULL THEN /* states/message.sql */ WHEN t.due_at IS NOT NULL THEN /* states/timer.sql */ ELSE '' END,
     timestamptz_send(coalesce(i.stored_at, t.set_at)),
     timestamptz_send(CASE WHEN i.lease_owner IS NULL AND i.ready_at > now() THEN i.ready_at WHEN t.due_at > now() THEN t.due_at END),
@@ -30,7 +30,7 @@ SELECT
 FROM unnest($1::uuid[]) WITH ORDINALITY AS m (id, rank)
 CROSS JOIN unnest((SELECT $2::int[])) AS c (id)
 LEFT JOIN LATERAL (
-    SELECT message_text, outcome, processed_at
+    SELECT message_text, outcome, processed_at, fingerprint
     FROM semel.processed_messages
     WHERE consumer_id = c.id AND message_id = m.id
     LIMIT 1
