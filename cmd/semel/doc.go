@@ -6,8 +6,9 @@
 // # Output
 //
 // In a terminal, lists cut long texts to fit the line. In a pipe or a file they print them whole,
-// so "semel dlq list | grep timeout" works. A column is padded to at most 120 characters there. In a pipe or a file, the columns that later releases have added
-// appear only with -keys or -wide, so that scripts which count fields are not disturbed.
+// so "semel dlq list | grep timeout" works. A column is padded to at most 120 characters there.
+// In a pipe or a file, the columns that later releases have added appear only with -keys or -wide,
+// so that scripts which count fields are not disturbed.
 // The show commands cut a payload after 16 KiB.
 // With -json they print all its bytes, as payload or as payload_base64.
 //
