@@ -3,6 +3,7 @@ package story
 import (
 	"context"
 	"slices"
+	"time"
 )
 
 // readDecisions is a stage of [Store.Find]. It adds the operators' decisions, such as replays, as steps to
@@ -41,4 +42,24 @@ func (f *finder) addDecision(t *trail, s Step) {
 		f.limit("Dead letter %d is purged or left out. If it was a mismatch, its handling is missing here, and the first handling has its time.", s.Letter)
 	}
 	t.Steps = append(t.Steps, s)
+}
+
+// readJobNotes is a stage of [Store.Find]. It gives each discard by a job the operator's note on that job.
+func (f *finder) readJobNotes(ctx context.Context) error {
+	var discards []*Step
+	var letters []int64
+	var times []time.Time
+	for _, t := range f.found {
+		for i := range t.Steps {
+			if s := &t.Steps[i]; s.Kind == Decision && s.Detail == "discard" && s.Note == "" {
+				discards, letters, times = append(discards, s), append(letters, s.Letter), append(times, s.At)
+			}
+		}
+	}
+	if len(discards) == 0 {
+		return nil
+	}
+	var discard int // the position in discards, from 1
+	var note string
+	return f.each(ctx, f.sql("job_notes"), []any{letters, times}, []any{&discard, &note}, func() { discards[discard-1].Note = note })
 }

@@ -68,7 +68,7 @@ func (s Store) findExactly(ctx context.Context, q Querier, id string) (*Story, e
 	for _, stage := range []func(context.Context) error{
 		f.readCatalog, f.matchTimerName, f.matchMessages, f.matchEvents,
 		f.readCandidates, f.matchWebhooks, f.followNames, f.followTimers, f.readWrittenEvents,
-		f.followCorrelations, f.readDecisions, f.readHalts, f.readRequests,
+		f.followCorrelations, f.readDecisions, f.readJobNotes, f.readHalts, f.readRequests,
 	} {
 		if err := stage(ctx); err != nil {
 			return nil, fmt.Errorf("find %.64q: %w", id, err)
