@@ -19,8 +19,8 @@ func TestFind_NoteOfAJob(t *testing.T) {
 		VALUES ('discard', '{}', '', '', 'ann', '', 1, 0, 0, '0', false, 2);
 		INSERT INTO dead_letter_job_items (job_id, letter_id, refused) VALUES (1, 1, false), (1, 2, true);
 		INSERT INTO decisions (action, event_id, detail) VALUES ('note', '6a6f6200-0000-0000-0000-000000000001', 'test orders');
-		INSERT INTO dead_letters (consumer_id, message_id, message_text, key, reason, state)
-		SELECT 1, message_id('evt_' || n), 'evt_' || n, 'order-1', 'permanent', 'discarded' FROM generate_series(1, 2) AS n`)
+		INSERT INTO dead_letters (consumer_id, message_id, message_text, key, reason, state, resolved_at)
+		SELECT 1, message_id('evt_' || n), 'evt_' || n, 'order-1', 'permanent', 'discarded', now() FROM generate_series(1, 2) AS n`)
 
 	notes := map[string]string{}
 	for _, e := range b.find(t, "order-1").Timeline() {
