@@ -145,7 +145,7 @@ func (in *Inbox) keyedInflight(msg *handler.Message, caller policy.Caller) *infl
 	if in.cfg.Tracer != nil {
 		m.trace = &trace{tracer: in.cfg.Tracer, reporter: &in.reporter, item: &m.Item}
 	}
-	m.line = lines.Member{Board: in.lines, Message: m.Message, FromSource: caller == policy.Source}
+	m.line = lines.Member{Tracker: in.lines, Message: m.Message, FromSource: caller == policy.Source}
 	if len(msg.Key) > 0 {
 		// The lane is odd, because 0 means no lane and a serial consumer uses even numbers. Two keys with the
 		// same hash only wait for each other.
@@ -234,7 +234,7 @@ func (m *inflight) afterLastAttempt(ctx context.Context, outcome handler.Outcome
 	if outcome == 0 || m.CallersTx != nil { // the caller of StoreTx may still roll back
 		return
 	}
-	m.line.End(outcome, m.Plan.Place)
+	m.line.NoteOutcome(outcome, m.Plan.Place)
 	if !m.batched { // settleAndAnswerBatch has done it for the whole batch
 		m.in.journal.RemoveLeftoverMarks(ctx)
 	}
@@ -270,7 +270,7 @@ func (m *inflight) situation(ctx context.Context, res result.Result) policy.Situ
 		s.Draining, s.InterruptedByStall = isClosed(m.run.drain.begun), m.run.interruptions.byStall.Load()
 	}
 	if res.Kind == result.Behind || res.Kind == result.BehindLine {
-		s.LineGoesFirst = m.line.StepsAside(res)
+		s.LineGoesFirst = m.line.WaitsInMemory(res)
 	}
 	if res.Kind == result.TooOld {
 		s.TooOldInARow = int(m.tooOld().Add(1))

@@ -109,8 +109,8 @@ func (in *Inbox) newIntake(database *availability.Database) *intake {
 	return i
 }
 
-func (in *Inbox) newLines(wakePoller chan<- struct{}) *lines.Board {
-	return lines.NewBoard(lines.Config{
+func (in *Inbox) newLines(wakePoller chan<- struct{}) *lines.Tracker {
+	return lines.NewTracker(lines.Config{
 		Rows:             in.rows,
 		DB:               in.watched,
 		Workers:          in.cfg.Workers,

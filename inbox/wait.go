@@ -52,10 +52,10 @@ func (m *inflight) stepAside(ctx context.Context) error {
 	// released. The argument 0 says that the message has no outcome yet.
 	m.releaseCopies(0)
 	m.in.dispatcher.StepAside(&m.entry)
-	for waits := m.line.MayAwaitLine(); waits; {
+	for waits := m.line.MayWaitForDrain(); waits; {
 		select {
-		case <-time.After(m.line.AskAgainIn()):
-			waits = m.line.MayAwaitLine()
+		case <-time.After(m.line.RecheckDelay()):
+			waits = m.line.MayWaitForDrain()
 		case <-m.run.drain.begun:
 			return ErrDraining
 		case <-m.delivery.Revoked:
@@ -65,7 +65,7 @@ func (m *inflight) stepAside(ctx context.Context) error {
 	resumed := time.Now()
 	m.in.dispatcher.Resume(&m.entry)
 	err := m.awaitSlot(ctx, nil, nil, nil)
-	m.line.Passed(time.Since(resumed))
+	m.line.NoteRowWentFirst(time.Since(resumed))
 	return err
 }
 

@@ -75,7 +75,7 @@ func (tx *transaction) recordOutcome(ctx context.Context, p *part) error {
 		r.rows.QueueLock(b, p.Row.Key)
 		stored.QueueWithIndexes(b, func() {
 			r.rows.QueueRemoveTaken(b, p.Row, &p.removed)
-			r.rows.QueueNext(b, p.Row.Key, &p.readied)
+			r.rows.QueueReadyNext(b, p.Row.Key, &p.readied)
 		})
 	}
 	if p.Replay != nil {
@@ -174,7 +174,7 @@ func (r *Runner) swapSettings(ctx context.Context, db stored.DB, values []string
 // confirmGone looks for an inbox row that a DELETE did not find. Usually another process has taken the
 // message over. If the row is still there, a trigger or a row security policy has hidden it from the DELETE.
 func (r *Runner) confirmGone(ctx context.Context, it *Item) result.Result {
-	switch exists, err := r.rows.IsAsTaken(ctx, r.cfg.Pool, it.Row); {
+	switch exists, err := r.rows.IsUnchanged(ctx, r.cfg.Pool, it.Row); {
 	case err != nil:
 		return engineFailed(ctx, "read the message's row in the inbox", err)
 	case !exists:

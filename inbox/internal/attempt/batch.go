@@ -248,7 +248,7 @@ func (tx *transaction) leaveTogether(ctx context.Context) result.Result {
 	r.queueRemoval(b, parts)
 	stored.QueueWithIndexes(b, func() { // keeps the planner from scanning the whole inbox for these statements
 		for _, p := range parts {
-			r.rows.QueueNext(b, p.Row.Key, &p.readied)
+			r.rows.QueueReadyNext(b, p.Row.Key, &p.readied)
 		}
 	})
 	tx.limit(r.cfg.StatementTimeout)

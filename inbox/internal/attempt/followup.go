@@ -72,7 +72,7 @@ func (r *Runner) removeSettled(ctx context.Context, tx pgx.Tx, it *Item) (readie
 	removal, rest := &pgx.Batch{}, &pgx.Batch{}
 	if it.Ordered {
 		r.rows.QueueLock(removal, it.Row.Key)
-		stored.QueueWithIndexes(rest, func() { r.rows.QueueNext(rest, it.Row.Key, &readied) })
+		stored.QueueWithIndexes(rest, func() { r.rows.QueueReadyNext(rest, it.Row.Key, &readied) })
 	}
 	stored.QueueWithIndexes(removal, func() { r.rows.QueueRemoveTaken(removal, it.Row, &removed) })
 	switch {

@@ -221,7 +221,7 @@ func (r *Runner) delay(it *Item) stored.Delay {
 }
 
 // put inserts the row of a claimed message.
-func (r *Runner) put(ctx context.Context, tx pgx.Tx, row *stored.NewRow) (put stored.Put, err error) {
+func (r *Runner) put(ctx context.Context, tx pgx.Tx, row *stored.NewRow) (put stored.PutResult, err error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.StatementTimeout+r.cfg.LockTimeout)
 	defer cancel()
 	b := &pgx.Batch{}

@@ -56,7 +56,7 @@ type part struct {
 
 	// row is inserted together with the claim if the plan is to store. put is the result.
 	row *stored.NewRow
-	put stored.Put
+	put stored.PutResult
 
 	// removed reports that the item's row has left the inbox, and readied that the next row
 	// of its key became ready.

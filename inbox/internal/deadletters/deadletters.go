@@ -191,7 +191,7 @@ func (s Store) Discard(ctx context.Context, tx pgx.Tx, letters []Letter, d Disca
 		// even if a process has leased it. The nil arguments decline the statements' results.
 		rows := s.rowsOf(l)
 		rows.QueueRemove(b, l.Claim.MessageID, pgtype.UUID{}, nil)
-		rows.QueueNext(b, stored.KeyHash(l.Key), nil)
+		rows.QueueReadyNext(b, stored.KeyHash(l.Key), nil)
 	}
 	s.queueForgetCrashes(b, letters)
 	queueGuard(b, tx, letters)
@@ -246,7 +246,7 @@ func (s Store) Remove(ctx context.Context, tx pgx.Tx, w Waiting, by string, limi
 	s.queueKeyLocks(b, claimed)
 	b.Queue(s.sql("remove"), w.Claim.ConsumerID, w.Claim.MessageID, w.Seq, by, w.Errors).
 		QueryRow(func(row pgx.Row) error { return row.Scan(&letter.ID) })
-	s.rowsOf(letter).QueueNext(b, stored.KeyHash(w.Key), nil)
+	s.rowsOf(letter).QueueReadyNext(b, stored.KeyHash(w.Key), nil)
 	s.queueForgetCrashes(b, claimed)
 	err = tx.SendBatch(ctx, b).Close()
 	return letter.ID, err

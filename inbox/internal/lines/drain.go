@@ -14,59 +14,61 @@ import (
 // So while rows are leaving the line (it "advances"), the first delivery of each key steps aside: it waits
 // in memory and lets the rows of its key pass. The later deliveries of that key wait behind it.
 //
-// [heldKeys] knows whether the line advances. [Window] ends the wait if so many deliveries wait that
+// [waitingKeys] knows whether the line advances. [Backpressure] ends the wait if so many deliveries wait that
 // the source stops. After its wait, the delivery claims again, and that claim checks the order.
 //
 // An ordered key that waits behind a retry has the same problem, so it counts as a line of its own.
 
 // Arrive notes that the message is a delivery of the source that has window. nearLimit reports that the
 // broker may soon drop it. unanswered counts the other deliveries of that source.
-func (m *Member) Arrive(window *Window, nearLimit bool, unanswered func() int) {
-	m.window, m.nearLimit = window, nearLimit
-	if !m.Board.keys.IsEmpty() {
-		window.arrive(m.partition(), unanswered()+1)
+func (m *Member) Arrive(backpressure *Backpressure, nearLimit bool, unanswered func() int) {
+	m.backpressure, m.nearLimit = backpressure, nearLimit
+	if !m.Tracker.keys.IsEmpty() {
+		backpressure.arrive(m.partition(), unanswered()+1)
 	}
 }
 
-// StepsAside notes a claim that has met an earlier message of its key. It reports whether the message
+// WaitsInMemory notes a claim that has met an earlier message of its key. It reports whether the message
 // should wait in memory for the rows of a line, instead of being stored behind them.
-func (m *Member) StepsAside(res result.Result) bool {
+func (m *Member) WaitsInMemory(res result.Result) bool {
 	if res.Kind == result.BehindLine {
-		m.Board.keys.Add(m.keyHash(), res.Line)
+		m.Tracker.keys.Add(m.keyHash(), res.Line)
 	}
 	if m.Row != nil || !m.MayJoin() || m.nearLimit {
 		return false
 	}
 	key, isKnown := m.keyInLine()
 	if !isKnown {
-		m.Board.keys.Add(m.keyHash(), ownLine(m.keyHash()))
+		m.Tracker.keys.Add(m.keyHash(), retryLineOf(m.keyHash()))
 	}
 
 	// If the poller has taken a row of the key, the delivery lets that row pass. There is one exception.
 	// A trial of the dependency may hang, and blocks its key meanwhile. So the deliveries of that key are
 	// stored first. In memory they would pile up and stop their source.
-	rowPasses := key.HasRowToPass && !m.Board.schedule.MayHang(key.Line)
-	return rowPasses || m.MayAwaitLine()
+	rowGoesFirst := key.RowGoesFirst && !m.Tracker.scheduler.MayHang(key.Line)
+	return rowGoesFirst || m.MayWaitForDrain()
 }
 
-// ownLine names the line of an ordered key that waits behind a retry. No breaker's line has a NUL in its name.
-func ownLine(key int64) string { return "\x00" + strconv.FormatInt(key, 10) }
+// retryLineOf names the line of an ordered key that waits behind a retry. No breaker's line has a NUL in its name.
+func retryLineOf(key int64) string { return "\x00" + strconv.FormatInt(key, 10) }
 
-// MayAwaitLine reports whether a delivery may wait in memory until its key has left its line.
-func (m *Member) MayAwaitLine() bool {
+// MayWaitForDrain reports whether a delivery may wait in memory until its key has left its line.
+func (m *Member) MayWaitForDrain() bool {
 	key, _ := m.keyInLine()
-	return m.isDraining(key) && m.window.mayWait(m.partition(), m.Board.keys.HasHealthy())
+	return m.isDraining(key) && m.backpressure.mayWait(m.partition(), m.Tracker.keys.HasHealthy())
 }
 
-// AskAgainIn returns the time after which the result of [Member.MayAwaitLine] may have changed.
-func (m *Member) AskAgainIn() time.Duration { return m.Board.keys.ReadDelay() }
+// RecheckDelay returns the time after which the result of [Member.MayWaitForDrain] may have changed.
+func (m *Member) RecheckDelay() time.Duration { return m.Tracker.keys.ReadDelay() }
 
-// Passed notes that a row of the delivery's key has run ahead of it, and has delayed it by took.
-func (m *Member) Passed(took time.Duration) { m.Board.keys.Passed(m.keyHash(), took) }
+// NoteRowWentFirst notes that a row of the delivery's key has run ahead of it, and has delayed it by took.
+func (m *Member) NoteRowWentFirst(took time.Duration) {
+	m.Tracker.keys.NoteRowWentFirst(m.keyHash(), took)
+}
 
 // isDraining reports whether the key's line advances, and its breaker no longer holds it back.
 func (m *Member) isDraining(key keyState) bool {
-	return key.Advances && !m.Board.schedule.IsHeld(key.Line)
+	return key.IsProgressing && !m.Tracker.scheduler.IsHeld(key.Line)
 }
 
 func (m *Member) partition() partition {

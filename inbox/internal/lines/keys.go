@@ -13,42 +13,42 @@ const (
 	// readPerKey for each key.
 	readEvery, readPerKey = 100 * time.Millisecond, 100 * time.Microsecond
 
-	// advanceLasts is how long a line counts as advancing after a message has left it.
-	advanceLasts = time.Second
+	// progressTTL is how long a line counts as advancing after a message has left it.
+	progressTTL = time.Second
 
 	// New deliveries of a key wait in memory while a stored message of that key runs ahead of them, or "passes"
-	// them. Afterwards they get storingShare times that wait to be stored, before the next stored message may
-	// pass; see [heldKeys.Passed]. They get at most maxStoring, because a trial may have hung for much longer.
-	storingShare, maxStoring = 3, time.Second
+	// them. Afterwards they get storeTimeFactor times that wait to be stored, before the next stored message may
+	// pass; see [waitingKeys.NoteRowWentFirst]. They get at most maxStoreTime, because a trial may have hung for much longer.
+	storeTimeFactor, maxStoreTime = 3, time.Second
 
-	// After a key has left its line, it does not count as healthy for the time catchUp.
-	catchUp = time.Minute
+	// After a key has left its line, it does not count as healthy for the time recoveryTime.
+	recoveryTime = time.Minute
 )
 
-// heldKeys is this process's view of the message keys that wait in lines. It tells the engine which messages
+// waitingKeys is this process's view of the message keys that wait in lines. It tells the engine which messages
 // would undo a batch, and whether a line advances. The view comes from the table, so it includes the
 // work of other processes. It may be incomplete or stale, because only a claim decides about the order.
 //
 // A line advances while messages leave it. A key is healthy if its messages are handled without a wait in a
-// line. Deliveries that wait in memory can fill their source, which delays the healthy keys too. So [Window]
+// line. Deliveries that wait in memory can fill their source, which delays the healthy keys too. So [Backpressure]
 // forbids such waits for a longer time if a healthy key is known.
 //
 // Keys are given as their stored hashes. It is safe for concurrent use.
-type heldKeys struct {
-	// count is the size of waiting. A consumer without lines reads nothing else, see [heldKeys.IsEmpty].
+type waitingKeys struct {
+	// count is the size of waiting. A consumer without lines reads nothing else, see [waitingKeys.IsEmpty].
 	count atomic.Int64
 
-	// added has capacity 1. See [heldKeys.Added].
+	// added has capacity 1. See [waitingKeys.Added].
 	added chan struct{}
 
 	mu      sync.Mutex // guards the fields below, and each key
 	waiting map[int64]*key
 
-	// left has the keys that have left their lines within catchUp.
+	// left has the keys that have left their lines within recoveryTime.
 	left map[int64]time.Time
 
-	// advanced has, for each advancing line, the time of the last read that showed its advance.
-	advanced map[string]time.Time
+	// lastProgress has, for each advancing line, the time of the last read that showed its advance.
+	lastProgress map[string]time.Time
 
 	// healthy is the latest key whose message was handled outside the lines, if hasHealthy is set.
 	healthy    int64
@@ -63,14 +63,14 @@ type key struct {
 	// first is the seq of the key's first row at the last read, or 0 before that read.
 	first int64
 
-	// isNewer reports that [heldKeys.Add] has noted the key again since the latest read began. That read may miss
+	// addedDuringRead reports that [waitingKeys.Add] has noted the key again since the latest read began. That read may miss
 	// the new row, so it must not remove the key. A key that was unknown needs no flag: the read omits it.
-	isNewer bool
+	addedDuringRead bool
 
 	// isTaken reports that the poller of this process holds a row of the key.
 	isTaken bool
 
-	// storeUntil is the time until which no row may pass the key's deliveries. See [heldKeys.Passed].
+	// storeUntil is the time until which no row may pass the key's deliveries. See [waitingKeys.NoteRowWentFirst].
 	storeUntil time.Time
 }
 
@@ -78,34 +78,34 @@ type key struct {
 type keyState struct {
 	Line string
 
-	// Advances reports that a message of any key has just left that line.
-	Advances bool
+	// IsProgressing reports that a message of any key has just left that line.
+	IsProgressing bool
 
-	// HasRowToPass reports that the poller of this process holds a row of the key, and that this row
-	// goes before the key's deliveries. See [heldKeys.Passed].
-	HasRowToPass bool
+	// RowGoesFirst reports that the poller of this process holds a row of the key, and that this row
+	// goes before the key's deliveries. See [waitingKeys.NoteRowWentFirst].
+	RowGoesFirst bool
 }
 
-// newHeldKeys returns a view without keys.
-func newHeldKeys() *heldKeys {
-	return &heldKeys{
+// newWaitingKeys returns a view without keys.
+func newWaitingKeys() *waitingKeys {
+	return &waitingKeys{
 		added:   make(chan struct{}, 1),
-		waiting: make(map[int64]*key), left: make(map[int64]time.Time), advanced: make(map[string]time.Time),
+		waiting: make(map[int64]*key), left: make(map[int64]time.Time), lastProgress: make(map[string]time.Time),
 	}
 }
 
 // IsEmpty reports whether no key is known. It takes no lock.
-func (ks *heldKeys) IsEmpty() bool { return ks.count.Load() == 0 }
+func (ks *waitingKeys) IsEmpty() bool { return ks.count.Load() == 0 }
 
-// Added receives after [heldKeys.Add] has added a key.
-func (ks *heldKeys) Added() <-chan struct{} { return ks.added }
+// Added receives after [waitingKeys.Add] has added a key.
+func (ks *waitingKeys) Added() <-chan struct{} { return ks.added }
 
 // Add notes that a message of the key is in a line. Beyond maxKnown keys it does nothing.
-func (ks *heldKeys) Add(hash int64, line string) {
+func (ks *waitingKeys) Add(hash int64, line string) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	if k := ks.waiting[hash]; k != nil {
-		k.line, k.isNewer = line, true
+		k.line, k.addedDuringRead = line, true
 		return
 	}
 
@@ -123,24 +123,24 @@ func (ks *heldKeys) Add(hash int64, line string) {
 }
 
 // State returns the state of a key, and whether it is known to wait in a line.
-func (ks *heldKeys) State(hash int64) (_ keyState, waits bool) {
+func (ks *waitingKeys) State(hash int64) (_ keyState, waits bool) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	k := ks.waiting[hash]
 	if k == nil {
 		return keyState{}, false
 	}
-	return keyState{Line: k.line, Advances: ks.isRecent(ks.advanced[k.line]), HasRowToPass: k.isTaken && !time.Now().Before(k.storeUntil)}, true
+	return keyState{Line: k.line, IsProgressing: ks.isRecent(ks.lastProgress[k.line]), RowGoesFirst: k.isTaken && !time.Now().Before(k.storeUntil)}, true
 }
 
 // isRecent reports whether a line that advanced at this time still counts as advancing. It adds the time
 // between two reads, because only the next read can show a further advance.
-func (ks *heldKeys) isRecent(advance time.Time) bool {
-	return time.Since(advance) < advanceLasts+ks.ReadDelay()
+func (ks *waitingKeys) isRecent(advance time.Time) bool {
+	return time.Since(advance) < progressTTL+ks.ReadDelay()
 }
 
 // SetTaken notes whether the poller holds a row of the key.
-func (ks *heldKeys) SetTaken(hash int64, isTaken bool) {
+func (ks *waitingKeys) SetTaken(hash int64, isTaken bool) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	if k := ks.waiting[hash]; k != nil {
@@ -148,20 +148,20 @@ func (ks *heldKeys) SetTaken(hash int64, isTaken bool) {
 	}
 }
 
-// Passed notes that a stored message has run ahead of the deliveries of its key, and has delayed them by
+// NoteRowWentFirst notes that a stored message has run ahead of the deliveries of its key, and has delayed them by
 // took. The deliveries then get some time to be stored before the next row may pass them. Otherwise a series
 // of slow rows would let only a few deliveries through, and the rest would stay unacknowledged until their
 // source stops.
-func (ks *heldKeys) Passed(hash int64, took time.Duration) {
+func (ks *waitingKeys) NoteRowWentFirst(hash int64, took time.Duration) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	if k := ks.waiting[hash]; k != nil {
-		k.storeUntil = time.Now().Add(min(storingShare*took, maxStoring))
+		k.storeUntil = time.Now().Add(min(storeTimeFactor*took, maxStoreTime))
 	}
 }
 
 // NoteHandled notes that a delivery has ended without a wait in the inbox.
-func (ks *heldKeys) NoteHandled(hash int64) {
+func (ks *waitingKeys) NoteHandled(hash int64) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	if _, hasLeft := ks.left[hash]; !hasLeft && ks.waiting[hash] == nil {
@@ -170,57 +170,57 @@ func (ks *heldKeys) NoteHandled(hash int64) {
 }
 
 // HasHealthy reports whether the consumer has handled a key that the present lines do not affect.
-func (ks *heldKeys) HasHealthy() bool {
+func (ks *waitingKeys) HasHealthy() bool {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	return ks.hasHealthy
 }
 
 // ReadDelay returns the time between two reads. It grows with the keys, so that the reads stay cheap.
-func (ks *heldKeys) ReadDelay() time.Duration {
+func (ks *waitingKeys) ReadDelay() time.Duration {
 	return readEvery + time.Duration(ks.count.Load())*readPerKey
 }
 
 // BeginRead returns the keys whose first rows the poller must read. Only one goroutine may call
-// it and [heldKeys.EndRead].
-func (ks *heldKeys) BeginRead() []int64 {
+// it and [waitingKeys.EndRead].
+func (ks *waitingKeys) BeginRead() []int64 {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	for _, k := range ks.waiting {
-		k.isNewer = false
+		k.addedDuringRead = false
 	}
 	return slices.Collect(maps.Keys(ks.waiting))
 }
 
 // EndRead notes the result of a read. First has the seq of the first row of each key that still waits.
-func (ks *heldKeys) EndRead(hashes []int64, first map[int64]int64) {
+func (ks *waitingKeys) EndRead(hashes []int64, first map[int64]int64) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(ks.advanced, func(_ string, at time.Time) bool { return !ks.isRecent(at) })
-	maps.DeleteFunc(ks.left, func(_ int64, at time.Time) bool { return now.Sub(at) > catchUp })
+	maps.DeleteFunc(ks.lastProgress, func(_ string, at time.Time) bool { return !ks.isRecent(at) })
+	maps.DeleteFunc(ks.left, func(_ int64, at time.Time) bool { return now.Sub(at) > recoveryTime })
 	for _, hash := range hashes {
 		k := ks.waiting[hash]
 		seq, waits := first[hash]
 		// The line has advanced if the key's first row of the last read has left.
 		if !waits || k.first != 0 && seq != k.first {
-			ks.advanced[k.line] = now
+			ks.lastProgress[k.line] = now
 		}
 		k.first = seq
-		if !waits && !k.isNewer {
+		if !waits && !k.addedDuringRead {
 			ks.remove(hash, now)
 		}
 	}
 }
 
 // remove forgets a key that has left its line. The caller holds mu.
-func (ks *heldKeys) remove(hash int64, now time.Time) {
+func (ks *waitingKeys) remove(hash int64, now time.Time) {
 	delete(ks.waiting, hash)
-	delete(ks.advanced, ownLine(hash)) // a key that a dead letter blocks has left too, but does not advance
+	delete(ks.lastProgress, retryLineOf(hash)) // a key that a dead letter blocks has left too, but does not advance
 	switch remaining := ks.count.Add(-1); {
 	case remaining == 0: // the next trouble may concern other keys
 		clear(ks.left)
-		clear(ks.advanced)
+		clear(ks.lastProgress)
 	case len(ks.left) < maxKnown:
 		ks.left[hash] = now
 	}

@@ -10,9 +10,9 @@ import (
 
 type firstRows = map[int64]int64
 
-func read(ks *heldKeys, first firstRows) { ks.EndRead(ks.BeginRead(), first) }
+func read(ks *waitingKeys, first firstRows) { ks.EndRead(ks.BeginRead(), first) }
 
-func stateOf(ks *heldKeys, hash int64) keyState {
+func stateOf(ks *waitingKeys, hash int64) keyState {
 	state, _ := ks.State(hash)
 	return state
 }
@@ -22,20 +22,20 @@ func TestKeys_Advance(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		ks := newHeldKeys()
+		ks := newWaitingKeys()
 		ks.Add(1, "a")
 		ks.Add(2, "a")
 		ks.Add(3, "b")
 		read(ks, firstRows{1: 10, 2: 20, 3: 30})
-		require.False(t, stateOf(ks, 2).Advances)
+		require.False(t, stateOf(ks, 2).IsProgressing)
 
-		advanced := lasts(func(int) bool {
+		lastProgress := lasts(func(int) bool {
 			read(ks, firstRows{1: 11, 2: 20, 3: 30})
-			require.False(t, stateOf(ks, 3).Advances)
-			return stateOf(ks, 2).Advances
+			require.False(t, stateOf(ks, 3).IsProgressing)
+			return stateOf(ks, 2).IsProgressing
 		})
 
-		require.Equal(t, 1200*time.Millisecond, advanced)
+		require.Equal(t, 1200*time.Millisecond, lastProgress)
 	})
 }
 
@@ -43,7 +43,7 @@ func TestKeys_Advance(t *testing.T) {
 func TestKeys_JoinDuringARead(t *testing.T) {
 	t.Parallel()
 
-	ks := newHeldKeys()
+	ks := newWaitingKeys()
 	ks.Add(1, "a")
 	hashes := ks.BeginRead()
 	ks.Add(1, "a")
@@ -58,7 +58,7 @@ func TestKeys_Healthy(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		ks := newHeldKeys()
+		ks := newWaitingKeys()
 		ks.Add(1, "a")
 		ks.NoteHandled(2)
 		require.True(t, ks.HasHealthy())
@@ -86,12 +86,12 @@ func TestKeys_Passed(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		ks := newHeldKeys()
+		ks := newWaitingKeys()
 		ks.Add(1, "a")
 		ks.SetTaken(1, true)
 		for took, want := range map[time.Duration]time.Duration{tick: 3 * tick, time.Hour: time.Second} {
-			ks.Passed(1, took)
-			require.Equal(t, want, lasts(func(int) bool { return !stateOf(ks, 1).HasRowToPass }))
+			ks.NoteRowWentFirst(1, took)
+			require.Equal(t, want, lasts(func(int) bool { return !stateOf(ks, 1).RowGoesFirst }))
 		}
 	})
 }
@@ -100,7 +100,7 @@ func TestKeys_Passed(t *testing.T) {
 func TestKeys_BeyondTheBound(t *testing.T) {
 	t.Parallel()
 
-	ks := newHeldKeys()
+	ks := newWaitingKeys()
 	for hash := range int64(100_000) {
 		ks.Add(hash, "a")
 	}

@@ -14,7 +14,7 @@ import (
 // Member is the relation of one message to the lines. It implements [request.Lines]. Set its exported fields
 // and call [Member.Arrive] before the message runs. It is then safe for concurrent use.
 type Member struct {
-	Board   *Board
+	Tracker *Tracker
 	Message *handler.Message
 
 	// Row is nil unless the message is stored.
@@ -23,24 +23,24 @@ type Member struct {
 	// FromSource reports that the message comes from a source or the poller, and not from a call such as Process.
 	FromSource bool
 
-	// window is set for the delivery of a source. nearLimit reports that the broker may soon drop it.
-	window    *Window
-	nearLimit bool
+	// backpressure is set for the delivery of a source. nearLimit reports that the broker may soon drop it.
+	backpressure *Backpressure
+	nearLimit    bool
 }
 
 // MayJoin reports whether the message waits in a line if a breaker holds it.
-func (m *Member) MayJoin() bool { return m.FromSource && !m.Board.cfg.HeldInMemory }
+func (m *Member) MayJoin() bool { return m.FromSource && !m.Tracker.cfg.HeldInMemory }
 
 // CanWait implements [request.Lines]. A gate has no line: it stops all messages, so storing one would let no
 // other run.
 func (m *Member) CanWait(b request.Breaker) bool {
-	return m.MayJoin() && !slices.ContainsFunc(m.Board.cfg.Gates, func(gate *breaker.Breaker) bool { return gate == b })
+	return m.MayJoin() && !slices.ContainsFunc(m.Tracker.cfg.Gates, func(gate *breaker.Breaker) bool { return gate == b })
 }
 
 // LeavesTrial implements [request.Lines]. A row whose turn has come must be able to make the trial.
 func (m *Member) LeavesTrial(b request.Breaker) bool {
 	isInTurn := m.Row != nil && m.Row.InTurn
-	return m.MayJoin() && !isInTurn && m.Board.schedule.Has(b)
+	return m.MayJoin() && !isInTurn && m.Tracker.scheduler.Has(b)
 }
 
 // HeldElsewhere implements [request.Lines]. Each process has its own breakers, so only the row in a line shows
@@ -50,7 +50,7 @@ func (m *Member) HeldElsewhere(b request.Breaker, failure error) (since time.Tim
 		return time.Time{}
 	}
 	line, joined := m.Row.Line.String, m.Row.TakenAt.Add(-m.Row.InLineFor)
-	if m.mayFailAlone(failure, joined) || !m.Board.schedule.IsInherited(line, b) {
+	if m.mayFailAlone(failure, joined) || !m.Tracker.scheduler.IsInherited(line, b) {
 		return time.Time{}
 	}
 	return joined
@@ -67,7 +67,7 @@ func (m *Member) mayFailAlone(failure error, joined time.Time) bool {
 	// A provider may store a 500, and repeat it for one call for ever. If this row is the only one of its line
 	// that can run, no other can succeed and close the breaker. So if its failure opened the breaker again
 	// after each restart, the row would block its key for ever.
-	return request.MayBeStoredReply(failure) && m.Board.schedule.IsLeftOver(m.Row.Line.String, joined)
+	return request.MayBeStoredReply(failure) && m.Tracker.scheduler.IsLeftOver(m.Row.Line.String, joined)
 }
 
 // LineOf returns the name of the line in which the message would wait for b. clashes reports that another
@@ -77,33 +77,33 @@ func (m *Member) LineOf(b *breaker.Breaker) (line string, clashes bool) {
 	if m.Row != nil {
 		current = m.Row.Line.String
 	}
-	return m.Board.schedule.Name(b, current)
+	return m.Tracker.scheduler.Name(b, current)
 }
 
-// End notes the message's outcome. place is where the policy has planned to store it, or nil.
-func (m *Member) End(outcome handler.Outcome, place *result.Place) {
+// NoteOutcome notes the message's outcome. place is where the policy has planned to store it, or nil.
+func (m *Member) NoteOutcome(outcome handler.Outcome, place *result.Place) {
 	switch {
 	case outcome == handler.Stored && place != nil:
 		m.join(place)
-	case outcome != handler.Stored && m.window != nil && !m.Board.keys.IsEmpty():
+	case outcome != handler.Stored && m.backpressure != nil && !m.Tracker.keys.IsEmpty():
 		// This may show that the consumer also has keys which no line affects. Deliveries then wait in
 		// memory for a shorter time.
-		m.Board.keys.NoteHandled(m.keyHash())
+		m.Tracker.keys.NoteHandled(m.keyHash())
 	}
 }
 
 // join notes that the message is now stored in a line, and wakes the poller to plan the line's turn.
 func (m *Member) join(place *result.Place) {
-	b := m.Board
+	b := m.Tracker
 	if len(m.Message.Key) > 0 {
 		b.keys.Add(m.keyHash(), place.Line)
 	}
 	if place.Breaker == nil {
 		// The message waits only for an earlier one of its key. That one may have left before it could see this
 		// row, so the next poll must look at the key.
-		b.schedule.NoteKey(m.keyHash())
+		b.scheduler.CheckKeyLater(m.keyHash())
 	} else {
-		b.schedule.Join(place)
+		b.scheduler.Join(place)
 		b.cfg.OnJoin(place.Breaker)
 	}
 	b.wakePoller()
@@ -113,7 +113,7 @@ func (m *Member) join(place *result.Place) {
 // breaker would hold it. The backlog of a draining line uses batches, or it might never catch up.
 func (m *Member) ForbidsBatch() bool {
 	key, keyWaits := m.keyInLine()
-	switch row, ordered := m.Row, m.Board.cfg.Ordered; {
+	switch row, ordered := m.Row, m.Tracker.cfg.Ordered; {
 	case row == nil: // under BestEffort, the message of a caller passes the line of its key
 		return keyWaits && (m.FromSource || ordered)
 	case !row.Line.Valid: // under a stricter ordering, a row that runs is the first of its key
@@ -125,10 +125,10 @@ func (m *Member) ForbidsBatch() bool {
 
 // keyInLine returns the state of the message's key, and whether that key is known to wait in a line.
 func (m *Member) keyInLine() (_ keyState, waits bool) {
-	if m.Board.keys.IsEmpty() || len(m.Message.Key) == 0 {
+	if m.Tracker.keys.IsEmpty() || len(m.Message.Key) == 0 {
 		return keyState{}, false
 	}
-	return m.Board.keys.State(m.keyHash())
+	return m.Tracker.keys.State(m.keyHash())
 }
 
 func (m *Member) keyHash() int64 { return stored.KeyHash(m.Message.Key).Int64 }

@@ -21,15 +21,15 @@ type statusError int
 func (e statusError) Error() string       { return fmt.Sprint("status ", int(e)) }
 func (e statusError) HTTPStatusCode() int { return int(e) }
 
-func newBoard(cfg Config) *Board {
+func newBoard(cfg Config) *Tracker {
 	cfg.Workers, cfg.WorkAhead, cfg.OnJoin = 4, 16, func(*breaker.Breaker) {}
-	return NewBoard(cfg)
+	return NewTracker(cfg)
 }
 
 // delivery returns a member for a source's message of the key "k".
-func delivery(b *Board) *Member {
-	m := &Member{Board: b, Message: &handler.Message{Key: []byte("k")}, FromSource: true}
-	m.Arrive(NewWindow(16), false, func() int { return 0 })
+func delivery(b *Tracker) *Member {
+	m := &Member{Tracker: b, Message: &handler.Message{Key: []byte("k")}, FromSource: true}
+	m.Arrive(NewBackpressure(16), false, func() int { return 0 })
 	return m
 }
 
@@ -39,7 +39,7 @@ func rowIn(line string) *stored.Row {
 
 // A process takes a row that another process has held. Its failure confirms that outage, unless it may
 // concern only this message.
-func TestMember_HeldElsewhere(t *testing.T) {
+func TestMember_OutageSeenElsewhere(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
@@ -53,13 +53,13 @@ func TestMember_HeldElsewhere(t *testing.T) {
 		{name: "Forbidden", failure: statusError(403)},
 		{name: "InternalErrorAmongOthers", failure: statusError(500), want: true},
 		{name: "InternalErrorOfTheOnlyRow", failure: statusError(500), adjust: func(m *Member, _ *breaker.Breaker) {
-			m.Board.schedule.byName["bank"].hasOnlyOne = true
+			m.Tracker.scheduler.byName["bank"].hasOneRunnable = true
 		}},
 		{name: "RateLimited", failure: statusError(503), adjust: func(m *Member, _ *breaker.Breaker) { m.Row.RefusedFor = time.Second }},
 		{name: "OtherLine", failure: statusError(503), adjust: func(m *Member, _ *breaker.Breaker) { m.Row.Line.String = "mail" }},
 		{name: "Delivery", failure: statusError(503), adjust: func(m *Member, _ *breaker.Breaker) { m.Row = nil }},
 		{name: "HeldHere", failure: statusError(503), adjust: func(m *Member, bank *breaker.Breaker) {
-			delivery(m.Board).End(handler.Stored, &result.Place{Line: "bank", Breaker: bank})
+			delivery(m.Tracker).NoteOutcome(handler.Stored, &result.Place{Line: "bank", Breaker: bank})
 		}},
 	}
 	for _, tt := range tests {
@@ -67,7 +67,7 @@ func TestMember_HeldElsewhere(t *testing.T) {
 			t.Parallel()
 
 			bank, m := breaker.New("bank", breaker.Config{}), delivery(newBoard(Config{}))
-			m.Board.schedule.Add("bank")
+			m.Tracker.scheduler.Add("bank")
 			m.Row = rowIn("bank")
 			m.Row.InLineFor = time.Hour
 			if tt.adjust != nil {
@@ -105,9 +105,9 @@ func TestMember_BesideALine(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			board := newBoard(tt.cfg)
-			delivery(board).End(handler.Stored, &result.Place{Line: "bank", Breaker: bank})
-			m := delivery(board)
+			tracker := newBoard(tt.cfg)
+			delivery(tracker).NoteOutcome(handler.Stored, &result.Place{Line: "bank", Breaker: bank})
+			m := delivery(tracker)
 			if tt.adjust != nil {
 				tt.adjust(m)
 			}
@@ -118,12 +118,12 @@ func TestMember_BesideALine(t *testing.T) {
 }
 
 // A delivery meets an earlier message of its key in a line. It waits in memory only while that line moves.
-func TestMember_StepsAside(t *testing.T) {
+func TestMember_WaitsInMemory(t *testing.T) {
 	t.Parallel()
 
 	advance := func(m *Member) {
 		for seq := range int64(2) {
-			read(m.Board.keys, firstRows{m.keyHash(): seq + 1})
+			read(m.Tracker.keys, firstRows{m.keyHash(): seq + 1})
 		}
 	}
 	tests := []struct {
@@ -135,7 +135,7 @@ func TestMember_StepsAside(t *testing.T) {
 		{name: "LineStandsStill", adjust: func(*Member) {}},
 		{name: "LineAdvances", adjust: advance, want: true},
 		{name: "LineIsHeldAgain", retryIn: time.Hour, adjust: advance},
-		{name: "PollerHoldsARow", adjust: func(m *Member) { m.Board.Turns().Hold(rowIn("bank")) }, want: true},
+		{name: "PollerHoldsARow", adjust: func(m *Member) { m.Tracker.Turns().Hold(rowIn("bank")) }, want: true},
 		{name: "BrokerMayDropIt", adjust: func(m *Member) { advance(m); m.nearLimit = true }},
 	}
 	for _, tt := range tests {
@@ -143,12 +143,12 @@ func TestMember_StepsAside(t *testing.T) {
 			t.Parallel()
 
 			synctest.Test(t, func(t *testing.T) {
-				board, bank := newBoard(Config{}), breaker.New("bank", breaker.Config{})
-				delivery(board).End(handler.Stored, &result.Place{Line: "bank", Breaker: bank, RetryIn: tt.retryIn})
-				m := delivery(board)
+				tracker, bank := newBoard(Config{}), breaker.New("bank", breaker.Config{})
+				delivery(tracker).NoteOutcome(handler.Stored, &result.Place{Line: "bank", Breaker: bank, RetryIn: tt.retryIn})
+				m := delivery(tracker)
 				tt.adjust(m)
 
-				require.Equal(t, tt.want, m.StepsAside(result.Result{Kind: result.BehindLine, Line: "bank"}))
+				require.Equal(t, tt.want, m.WaitsInMemory(result.Result{Kind: result.BehindLine, Line: "bank"}))
 			})
 		})
 	}
@@ -156,7 +156,7 @@ func TestMember_StepsAside(t *testing.T) {
 
 // An ordered key waits behind a retry, in no breaker's line. Its deliveries wait in memory only while its own
 // rows leave: not while those of another key do, and not behind a dead letter, whose key the reads omit.
-func TestMember_StepsAsideBehindARetry(t *testing.T) {
+func TestMember_WaitsInMemoryBehindARetry(t *testing.T) {
 	t.Parallel()
 
 	own, other := stored.KeyHash([]byte("k")).Int64, stored.KeyHash([]byte("other")).Int64
@@ -175,16 +175,16 @@ func TestMember_StepsAsideBehindARetry(t *testing.T) {
 			t.Parallel()
 
 			synctest.Test(t, func(t *testing.T) {
-				board, behind := newBoard(Config{Ordered: true}), result.Result{Kind: result.Behind}
-				neighbour := delivery(board)
+				tracker, behind := newBoard(Config{Ordered: true}), result.Result{Kind: result.Behind}
+				neighbour := delivery(tracker)
 				neighbour.Message.Key = []byte("other")
-				require.False(t, neighbour.StepsAside(behind))
-				require.False(t, delivery(board).StepsAside(behind))
+				require.False(t, neighbour.WaitsInMemory(behind))
+				require.False(t, delivery(tracker).WaitsInMemory(behind))
 				for _, first := range tt.reads {
-					read(board.keys, first)
+					read(tracker.keys, first)
 				}
 
-				require.Equal(t, tt.want, delivery(board).StepsAside(behind))
+				require.Equal(t, tt.want, delivery(tracker).WaitsInMemory(behind))
 			})
 		})
 	}

@@ -21,7 +21,7 @@ var suffixes = [...]string{"", " (2)", " (3)", " (4)", " (5)", " (6)"}
 
 // Name returns the line for a message that b holds. The message is in the line current, which may
 // be empty. clashes reports that Name had to skip the line of another breaker with the same name.
-func (s *schedule) Name(b *breaker.Breaker, current string) (name string, clashes bool) {
+func (s *scheduler) Name(b *breaker.Breaker, current string) (name string, clashes bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	names := namesOf(b)
@@ -38,7 +38,7 @@ func (s *schedule) Name(b *breaker.Breaker, current string) (name string, clashe
 }
 
 // Has reports whether messages wait for b in a line.
-func (s *schedule) Has(b request.Breaker) bool {
+func (s *scheduler) Has(b request.Breaker) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.indexOfOwn(namesOf(b), b) >= 0
@@ -46,12 +46,12 @@ func (s *schedule) Has(b request.Breaker) bool {
 
 // IsInherited reports whether line has the name of b, although b has held none of its messages.
 // The breaker of another process has then done so.
-func (s *schedule) IsInherited(line string, b request.Breaker) bool {
+func (s *scheduler) IsInherited(line string, b request.Breaker) bool {
 	return slices.Contains(namesOf(b), line) && !s.Has(b)
 }
 
 // indexOfOwn finds the first of these lines that b holds. The caller holds mu.
-func (s *schedule) indexOfOwn(names []string, b request.Breaker) int {
+func (s *scheduler) indexOfOwn(names []string, b request.Breaker) int {
 	return slices.IndexFunc(names, func(name string) bool {
 		l := s.byName[name]
 		return l != nil && l.breaker == b
@@ -78,5 +78,5 @@ func (l *line) belongsToOther(b *breaker.Breaker) bool {
 		return false
 	}
 	areClosed := l.breaker.State() == breaker.Closed && b.State() == breaker.Closed
-	return !areClosed || !b.ClosedAt().After(l.joined)
+	return !areClosed || !b.ClosedAt().After(l.lastJoin)
 }

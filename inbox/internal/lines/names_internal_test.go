@@ -11,11 +11,11 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-func TestSchedule_Name(t *testing.T) {
+func TestScheduler_Name(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		s := newSchedule(4, 16, nil)
+		s := newScheduler(4, 16, nil)
 		join := func(b *breaker.Breaker, current string) string {
 			name, _ := s.Name(b, current)
 			s.Join(&result.Place{Line: name, Breaker: b})

@@ -15,7 +15,7 @@ const searchEvery = 2 * time.Second
 // Turns is a poller's view of the lines. It is safe for concurrent use, except that calls of [Turns.Take]
 // must not overlap.
 type Turns struct {
-	board *Board
+	tracker *Tracker
 
 	// The search for the lines of other processes continues at the name searchFrom, not before nextSearch.
 	searchFrom string
@@ -23,27 +23,29 @@ type Turns struct {
 }
 
 // Turns returns the view of a new poller.
-func (b *Board) Turns() *Turns { return &Turns{board: b} }
+func (b *Tracker) Turns() *Turns { return &Turns{tracker: b} }
 
 // IsEmpty reports whether no line is known.
-func (t *Turns) IsEmpty() bool { return t.board.schedule.IsEmpty() }
+func (t *Turns) IsEmpty() bool { return t.tracker.scheduler.IsEmpty() }
 
 // NextIn returns the time until the next turn is due, but at most longest.
-func (t *Turns) NextIn(longest time.Duration) time.Duration { return t.board.schedule.Wait(longest) }
+func (t *Turns) NextIn(longest time.Duration) time.Duration {
+	return t.tracker.scheduler.NextTurnIn(longest)
+}
 
 // Take leases at most n rows of the lines whose turn is due.
 func (t *Turns) Take(ctx context.Context, owner pgtype.UUID, terms stored.Terms, n int) ([]*stored.Row, error) {
 	if err := t.search(ctx); err != nil {
 		return nil, err
 	}
-	cfg, schedule := &t.board.cfg, t.board.schedule
-	turns, keys := schedule.Begin(n)
+	cfg, scheduler := &t.tracker.cfg, t.tracker.scheduler
+	turns, keys := scheduler.BeginTurns(n)
 	if len(turns)+len(keys) == 0 {
 		return nil, nil
 	}
 	rows, err := cfg.Rows.TakeTurns(ctx, cfg.DB, owner, terms, turns, keys, cfg.MaxInFlightBytes)
 	if err == nil { // after an error, End is not needed: Begin has already planned each line's next turn
-		schedule.End(turns)
+		scheduler.EndTurns(turns)
 	}
 	return rows, err
 }
@@ -53,16 +55,16 @@ func (t *Turns) search(ctx context.Context) error {
 	if time.Now().Before(t.nextSearch) {
 		return nil
 	}
-	cfg := &t.board.cfg
+	cfg := &t.tracker.cfg
 	names, from, err := cfg.Rows.Lines(ctx, cfg.DB, t.searchFrom)
 	t.searchFrom, t.nextSearch = from, time.Now().Add(searchEvery)
-	t.board.schedule.Add(names...)
+	t.tracker.scheduler.Add(names...)
 	return err
 }
 
 // Hold notes that the poller holds a row, whether it is in a line or not.
 func (t *Turns) Hold(row *stored.Row) {
-	keys := t.board.keys
+	keys := t.tracker.keys
 	if row.Key.Valid && row.Line.Valid {
 		keys.Add(row.Key.Int64, row.Line.String)
 	}
@@ -74,7 +76,7 @@ func (t *Turns) Hold(row *stored.Row) {
 // Release notes that the poller no longer holds a row. If the row was in a line, the next row of its key or
 // its line may now run, so Release wakes the poller.
 func (t *Turns) Release(row *stored.Row) {
-	b := t.board
+	b := t.tracker
 	if row.Key.Valid && !b.keys.IsEmpty() {
 		b.keys.SetTaken(row.Key.Int64, false)
 	}
@@ -82,10 +84,10 @@ func (t *Turns) Release(row *stored.Row) {
 		return
 	}
 	if row.Key.Valid {
-		b.schedule.NoteKey(row.Key.Int64)
+		b.scheduler.CheckKeyLater(row.Key.Int64)
 	}
 	if row.InTurn {
-		b.schedule.Done(row.Line.String)
+		b.scheduler.Release(row.Line.String)
 	}
 	b.wakePoller()
 }

@@ -14,7 +14,7 @@ func TestStoreTx_PollsUntilTheCommit(t *testing.T) {
 
 	synctest.Test(t, func(t *testing.T) {
 		p := defaultPoller()
-		p.nextTimers = time.Now().Add(time.Hour)
+		p.nextTimerCheck = time.Now().Add(time.Hour)
 		p.queue.Expect()
 		for _, want := range []int64{10, 10, 20, 40, 80, 160, 320, 640, 1000, 1000} {
 			delay := p.delayAfter(0, 16, time.Hour)

@@ -18,8 +18,8 @@ import (
 //
 //   - A row gets the full lease, which outlasts an attempt, if it has failed or its last lease has expired.
 //     So does a row before a call to a provider that the ledger (package calls) could not safely repeat.
-//   - A poller starts no attempt on a row that it has lost: see [stored.Row.MayBeLost].
-//   - After an outage, pollers give each other time to renew: see [leaseClock].
+//   - A poller starts no attempt on a row that it has lost: see [stored.Row.LeaseMayBeLost].
+//   - After an outage, pollers give each other time to renew: see [graceTracker].
 
 const (
 	// shortLease is the default of a row's first lease.
@@ -56,7 +56,7 @@ func (l Lease) ExtendLease(ctx context.Context) (missing time.Duration) {
 	timed, cancel := context.WithTimeout(ctx, q.LockTimeout)
 	defer cancel()
 	if err := q.Rows.Extend(timed, q.DB.ForLeases(), l.row); err != nil {
-		q.warnOfLease(ctx, err)
+		q.logLeaseError(ctx, err)
 		return l.row.Terms.Full
 	}
 	return 0
@@ -68,56 +68,56 @@ func (l Lease) Renew(ctx context.Context, failedAttempts int) {
 	if failedAttempts > 0 {
 		lease = l.row.Terms.Full
 	}
-	q.warnOfLease(ctx, q.Rows.Renew(ctx, q.DB.ForLeases(), l.row.Owner, lease, l.row.ID))
+	q.logLeaseError(ctx, q.Rows.Renew(ctx, q.DB.ForLeases(), l.row.Owner, lease, l.row.ID))
 }
 
 // Release ends the lease, so that any poller can take the row at once.
 func (l Lease) Release(ctx context.Context) {
 	q := l.queue
-	q.warnOfLease(context.WithoutCancel(ctx), q.Rows.Release(ctx, q.DB, l.row.Owner, l.row.ID))
+	q.logLeaseError(context.WithoutCancel(ctx), q.Rows.Release(ctx, q.DB, l.row.Owner, l.row.ID))
 }
 
-// leaseClock decides whether an expired first lease is a sign of a crash. A gap is a time in which this
+// graceTracker decides whether an expired first lease is a sign of a crash. A gap is a time in which this
 // poller has not reached the database. The lease's owner probably could not reach it either, and may be
 // alive. It is safe for concurrent use.
-type leaseClock struct {
+type graceTracker struct {
 	terms stored.Terms
 
 	mu sync.Mutex // guards the fields below
 
-	// reached is the time of the last successful poll, idle check or renewal.
+	// lastSuccess is the time of the last successful poll, idle check or renewal.
 	// recovered is the time of the first one after the last gap.
-	reached, recovered time.Time
+	lastSuccess, recovered time.Time
 }
 
 // noteSuccess records that the database has answered.
-func (c *leaseClock) noteSuccess() {
+func (c *graceTracker) noteSuccess() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.inGap() {
+	if c.isDisconnected() {
 		c.recovered = time.Now()
 	}
-	c.reached = time.Now()
+	c.lastSuccess = time.Now()
 }
 
 // termsOfPoll returns the terms for the next poll. During a gap, and for two first leases after it, they
 // include a grace time. The poll then treats a first lease as a full one, so that its owner has time to
 // reconnect.
-func (c *leaseClock) termsOfPoll() stored.Terms {
+func (c *graceTracker) termsOfPoll() stored.Terms {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	terms := c.terms
-	if c.inGap() || time.Since(c.recovered) < 2*terms.First {
+	if c.isDisconnected() || time.Since(c.recovered) < 2*terms.First {
 		terms.Grace = terms.Full - terms.First
 	}
 	return terms
 }
 
-func (c *leaseClock) inGap() bool { return time.Since(c.reached) > c.terms.First/2 }
+func (c *graceTracker) isDisconnected() bool { return time.Since(c.lastSuccess) > c.terms.First/2 }
 
-// renewAll renews the leases until ctx ends, three times in each first lease. After a failure it tries again
+// renewLoop renews the leases until ctx ends, three times in each first lease. After a failure it tries again
 // sooner.
-func (p *Poller) renewAll(ctx context.Context) {
+func (p *Poller) renewLoop(ctx context.Context) {
 	first := p.queue.Terms.First
 	var logged pace.Throttle
 	for delay := first / 3; pace.Sleep(delay, ctx.Done()); {
@@ -125,7 +125,7 @@ func (p *Poller) renewAll(ctx context.Context) {
 		if err := p.renew(ctx); err != nil {
 			delay = first / 10
 			if logged.Due() {
-				p.queue.warnOfLease(ctx, err)
+				p.queue.logLeaseError(ctx, err)
 			}
 		}
 	}
@@ -136,7 +136,7 @@ func (p *Poller) renew(ctx context.Context) error {
 		if err := p.queue.Rows.Renew(ctx, p.queue.DB.ForLeases(), p.owner, lease, ids...); err != nil {
 			return err
 		}
-		p.leaseClock.noteSuccess()
+		p.graceTracker.noteSuccess()
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func (p *Poller) releaseReturned(ctx context.Context) {
 	}
 	if err := p.queue.Rows.Release(ctx, p.queue.DB, p.owner, ids...); err != nil {
 		if ctx.Err() != nil || p.logged.Due() {
-			p.queue.warnOfLease(context.WithoutCancel(ctx), err)
+			p.queue.logLeaseError(context.WithoutCancel(ctx), err)
 		}
 		return
 	}
@@ -192,7 +192,7 @@ func (p *Poller) releaseReturned(ctx context.Context) {
 	}
 }
 
-func (q *Queue) warnOfLease(ctx context.Context, err error) {
+func (q *Queue) logLeaseError(ctx context.Context, err error) {
 	if err != nil && ctx.Err() == nil {
 		q.Logger.WarnContext(ctx, "inbox leases not updated: they will expire", slog.Any("error", err))
 	}

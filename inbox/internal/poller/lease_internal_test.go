@@ -22,7 +22,7 @@ func TestLease_GraceAfterAnOutage(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		clock := &defaultPoller().leaseClock
+		clock := &defaultPoller().graceTracker
 		poll := func(seconds int, grace time.Duration) {
 			for range seconds {
 				require.Equal(t, grace, clock.termsOfPoll().Grace)
@@ -55,7 +55,7 @@ func TestLease_Renewals(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		require.Equal(t, want, p.dueForRenewal())
 
-		p.end(healthy, context.Canceled)
+		p.finish(healthy, context.Canceled)
 		time.Sleep(drainTimeout)
 		require.Equal(t, want, p.dueForRenewal())
 
@@ -70,7 +70,7 @@ func TestLease_PollsBackOffFromALockedRow(t *testing.T) {
 
 	synctest.Test(t, func(t *testing.T) {
 		p := defaultPoller()
-		p.nextTimers = time.Now().Add(time.Second)
+		p.nextTimerCheck = time.Now().Add(time.Second)
 		for _, want := range []int64{20, 40, 80, 160, 320, 320} {
 			require.Equal(t, want, p.delayAfter(0, 16, -time.Second).Milliseconds())
 		}

@@ -44,11 +44,11 @@ const (
 	// for. One poll then takes all rows that became ready meanwhile.
 	minPollGap = 5 * time.Millisecond
 
-	// takeAtOnce is the most rows that one poll takes.
-	takeAtOnce = 100
+	// maxRowsPerPoll is the most rows that one poll takes.
+	maxRowsPerPoll = 100
 
-	// forbiddenDelay is the time until a role that may not use the timers tries again.
-	forbiddenDelay = time.Minute
+	// noPrivilegeDelay is the time until a role that may not use the timers tries again.
+	noPrivilegeDelay = time.Minute
 )
 
 // Poller takes rows from a [Queue] during one call of [Poller.Run]. Pause and Resume are safe for concurrent use.
@@ -59,15 +59,15 @@ type Poller struct {
 	// owner identifies the poller in the leases of its rows.
 	owner pgtype.UUID
 
-	// changed has capacity 1. It signals that the poller has stopped holding a row.
-	changed chan struct{}
+	// rowFinished has capacity 1. It signals that the poller has stopped holding a row.
+	rowFinished chan struct{}
 
-	leaseClock leaseClock
-	paused     atomic.Bool
-	logged     pace.Throttle
+	graceTracker graceTracker
+	paused       atomic.Bool
+	logged       pace.Throttle
 
-	// nextTimers is the earliest time at which a poll checks the timers. Only the polls use it.
-	nextTimers time.Time
+	// nextTimerCheck is the earliest time at which a poll checks the timers. Only the polls use it.
+	nextTimerCheck time.Time
 
 	// turns gives the poller the rows that wait in lines.
 	turns *lines.Turns
@@ -75,8 +75,8 @@ type Poller struct {
 	// idleUntil is the time until which an idle check precedes each poll. Only the polls use it.
 	idleUntil time.Time
 
-	// locked is the present delay for a ready row that a poll could not take. Only the polls use it.
-	locked time.Duration
+	// lockedBackoff is the present delay for a ready row that a poll could not take. Only the polls use it.
+	lockedBackoff time.Duration
 
 	mu sync.Mutex // guards the fields below
 
@@ -90,9 +90,9 @@ type Poller struct {
 
 func newPoller(q *Queue) *Poller {
 	return &Poller{
-		queue: q, owner: stored.NewOwner(), changed: make(chan struct{}, 1), turns: q.Lines.Turns(),
+		queue: q, owner: stored.NewOwner(), rowFinished: make(chan struct{}, 1), turns: q.Lines.Turns(),
 		held: make(map[dedup.ID]*stored.Row), returned: make(map[dedup.ID]time.Time),
-		leaseClock: leaseClock{terms: q.Terms, reached: time.Now()},
+		graceTracker: graceTracker{terms: q.Terms, lastSuccess: time.Now()},
 	}
 }
 
@@ -110,26 +110,26 @@ func (p *Poller) Run(ctx context.Context, sink Sink) {
 	p.sink = sink
 	var checking sync.WaitGroup
 	defer checking.Wait()
-	checking.Go(func() { p.queue.checkDates(ctx) })
+	checking.Go(func() { p.queue.repairFutureDates(ctx) })
 
 	// The renewals outlast ctx, because handlers keep running during the drain.
 	var renewing sync.WaitGroup
 	leases, stop := context.WithCancel(context.WithoutCancel(ctx))
-	renewing.Go(func() { p.renewAll(leases) })
-	p.pollUntilEnd(ctx)
-	for p.count() > 0 {
-		<-p.changed
+	renewing.Go(func() { p.renewLoop(leases) })
+	p.pollLoop(ctx)
+	for p.heldCount() > 0 {
+		<-p.rowFinished
 	}
 	stop()
 	renewing.Wait()
 	p.releaseReturned(ctx)
 }
 
-// pollUntilEnd polls when a row is due and when this process has made one ready.
+// pollLoop polls when a row is due and when this process has made one ready.
 // While more rows are ready, it also polls as soon as it has enough room.
-func (p *Poller) pollUntilEnd(ctx context.Context) {
+func (p *Poller) pollLoop(ctx context.Context) {
 	q := p.queue
-	trouble := jitter.New(q.QuickDelay, q.OutageMaxDelay) // the backoff after failed polls
+	errorBackoff := jitter.New(q.QuickDelay, q.OutageMaxDelay) // the backoff after failed polls
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	stuck := stuckRows{queue: q}
@@ -148,13 +148,13 @@ func (p *Poller) pollUntilEnd(ctx context.Context) {
 				continue
 			}
 		case <-q.successors:
-			if !p.worthAPoll() { // the workers have enough rows of other keys
+			if !p.hasRoomForPoll() { // the workers have enough rows of other keys
 				q.Wake()
 				continue
 			}
 			p.idleUntil = time.Time{}
-		case <-p.changed:
-			if !more || !p.worthAPoll() {
+		case <-p.rowFinished:
+			if !more || !p.hasRoomForPoll() {
 				continue
 			}
 		}
@@ -167,16 +167,16 @@ func (p *Poller) pollUntilEnd(ctx context.Context) {
 			continue
 		}
 		// A row is stuck if it waits for an earlier row of its key that is gone. resume makes such rows ready.
-		resumed := stuck.resume(ctx)
+		repaired := stuck.repair(ctx)
 		polled = time.Now()
 		if next, ok := p.poll(ctx, room); ok {
-			trouble.Reset()
-			more = next == 0 || resumed // the successor of a resumed row may be stuck next
-			if !more || p.worthAPoll() {
+			errorBackoff.Reset()
+			more = next == 0 || repaired // the successor of a resumed row may be stuck next
+			if !more || p.hasRoomForPoll() {
 				timer.Reset(next)
 			}
 		} else {
-			timer.Reset(trouble.NextBackOff())
+			timer.Reset(errorBackoff.NextBackOff())
 		}
 	}
 }
@@ -193,7 +193,7 @@ func (p *Poller) isStillIdle(ctx context.Context) bool {
 		p.sink.NoticeOutage(ctx)
 	}
 	if idle {
-		p.leaseClock.noteSuccess()
+		p.graceTracker.noteSuccess()
 	}
 	return idle
 }
@@ -212,7 +212,7 @@ func (p *Poller) poll(ctx context.Context, n int) (next time.Duration, ok bool) 
 	p.releaseReturned(ctx)
 	rows, due, err := p.take(ctx, n)
 	if err != nil {
-		p.warnOfPoll(ctx, err)
+		p.logPollError(ctx, err)
 	}
 	if err != nil && q.suggestsOutage(ctx, err) {
 		p.sink.NoticeOutage(ctx)
@@ -225,15 +225,15 @@ func (p *Poller) poll(ctx context.Context, n int) (next time.Duration, ok bool) 
 	p.idleUntil = time.Time{}
 	if len(rows) == 0 {
 		// The idle check also reads the timers. So it must not be used while the role lacks that privilege,
-		// which moves nextTimers far ahead.
-		mayReadTimers := time.Until(p.nextTimers) <= idlePollDelay
+		// which moves nextTimerCheck far ahead.
+		mayReadTimers := time.Until(p.nextTimerCheck) <= idlePollDelay
 		if err == nil && mayReadTimers && p.isEmpty() && p.turns.IsEmpty() {
 			p.idleUntil = time.Now().Add(maxIdleTime)
 		}
 		return next, err == nil
 	}
 	p.sink.Taken(ctx, len(rows))
-	letters := q.loadAhead(ctx, rows)
+	letters := q.prefetchLetters(ctx, rows)
 	defer p.sink.Dispatch() // starts the rows that have waited for each other, to form a batch
 	for _, row := range rows {
 		ok = p.deliver(ctx, row, letters[row.LetterID]) || ok
@@ -247,7 +247,7 @@ func (p *Poller) delayAfter(taken, room int, due time.Duration) time.Duration {
 	expected := &p.queue.expected
 	expected.arrived(taken)
 	if taken > 0 || due > 0 {
-		p.locked = 0
+		p.lockedBackoff = 0
 	}
 	if taken == room { // the poll was full, so more rows may be ready
 		return 0
@@ -255,11 +255,11 @@ func (p *Poller) delayAfter(taken, room int, due time.Duration) time.Duration {
 
 	// If a row is due but the poll did not take it, another transaction has locked it. Polling again at
 	// once would be a busy loop, so the delay doubles while a row is due and polls take nothing.
-	p.locked = min(max(2*p.locked, lockedDelay), lockedMaxDelay)
-	untilNextRow := max(due, p.locked)
+	p.lockedBackoff = min(max(2*p.lockedBackoff, lockedDelay), lockedMaxDelay)
+	untilNextRow := max(due, p.lockedBackoff)
 
 	// A timer that is overdue must not cause a busy loop either.
-	untilTimerCheck := max(time.Until(p.nextTimers), lockedDelay)
+	untilTimerCheck := max(time.Until(p.nextTimerCheck), lockedDelay)
 
 	// Nothing wakes the poller when another process stores a row, or when a caller of StoreTx commits.
 	// So it looks for new rows regularly, and sooner while it expects such a commit.
@@ -277,7 +277,7 @@ func (q *Queue) suggestsOutage(ctx context.Context, err error) bool {
 	return errors.Is(err, primary.ErrSilent) || q.DB.IsLimited() && ctx.Err() == nil
 }
 
-func (p *Poller) warnOfPoll(ctx context.Context, err error) {
+func (p *Poller) logPollError(ctx context.Context, err error) {
 	if ctx.Err() == nil && p.logged.Due() {
 		p.queue.Logger.WarnContext(ctx, "inbox poll failed: retrying", slog.Any("error", err))
 	}
@@ -294,9 +294,9 @@ func (p *Poller) take(ctx context.Context, n int) (rows []*stored.Row, due time.
 	if err != nil {
 		return nil, 0, err
 	}
-	rows, due, err = q.Rows.Take(ctx, q.DB, p.owner, p.leaseClock.termsOfPoll(), n-len(inTurn), q.MaxInFlightBytes)
+	rows, due, err = q.Rows.Take(ctx, q.DB, p.owner, p.graceTracker.termsOfPoll(), n-len(inTurn), q.MaxInFlightBytes)
 	if err == nil {
-		p.leaseClock.noteSuccess()
+		p.graceTracker.noteSuccess()
 	}
 	return append(inTurn, rows...), due, err
 }
@@ -304,7 +304,7 @@ func (p *Poller) take(ctx context.Context, n int) (rows []*stored.Row, due time.
 // moveDueTimers moves at most n due timers into the inbox. It checks when a known timer is due,
 // and otherwise once a second. So the polls of a busy inbox pay nothing for timers.
 func (p *Poller) moveDueTimers(ctx context.Context, n int) error {
-	if time.Now().Before(p.nextTimers) {
+	if time.Now().Before(p.nextTimerCheck) {
 		return nil
 	}
 	// With any ordering but BestEffort, a timer must wait behind the stored messages of its key.
@@ -313,15 +313,15 @@ func (p *Poller) moveDueTimers(ctx context.Context, n int) error {
 	case sqlstate.Is(err, sqlstate.Forbidden):
 		// An application without timers needs no grant on their table. It can handle all other messages.
 		p.queue.Logger.WarnContext(ctx, "timers cannot be handled: the role lacks a privilege", slog.Any("error", err))
-		p.nextTimers = time.Now().Add(forbiddenDelay)
+		p.nextTimerCheck = time.Now().Add(noPrivilegeDelay)
 		return nil
 	case sqlstate.Of(err) != "": // the server answers, so other messages may still be taken
-		p.warnOfPoll(ctx, err)
+		p.logPollError(ctx, err)
 		due, err = idlePollDelay, nil
 	case err != nil:
 		due = idlePollDelay
 	}
-	p.nextTimers = time.Now().Add(min(due, idlePollDelay))
+	p.nextTimerCheck = time.Now().Add(min(due, idlePollDelay))
 	return err
 }
 
@@ -348,7 +348,7 @@ func (p *Poller) deliver(ctx context.Context, row *stored.Row, letter *dlq.Lette
 			p.queue.Logger.WarnContext(ctx, "stored messages cannot be read: retrying", slog.Any("error", err))
 		}
 		p.queue.postponeUnreadable(ctx, row, err)
-		p.end(row, nil)
+		p.finish(row, nil)
 		return false
 	}
 
@@ -356,22 +356,22 @@ func (p *Poller) deliver(ctx context.Context, row *stored.Row, letter *dlq.Lette
 	// or it could overtake that row.
 	err = cmp.Or(err, context.Cause(ctx))
 	if err == nil {
-		d := &handler.Delivery{Message: msg, Settled: func() { p.end(row, nil) }, Returned: func(err error) { p.end(row, err) }}
+		d := &handler.Delivery{Message: msg, Settled: func() { p.finish(row, nil) }, Returned: func(err error) { p.finish(row, err) }}
 		p.turns.Hold(row)
 		err = p.sink.Enqueue(ctx, d, row, letter)
 	}
 	if err != nil {
-		p.end(row, err)
+		p.finish(row, err)
 	}
 	return true
 }
 
-// end stops holding a row. If returned is not nil, the message was not handled, and its lease is released
+// finish stops holding a row. If returned is not nil, the message was not handled, and its lease is released
 // later.
 //
 // If a retry had a short delay, a later poll may have taken the same message already. That newer row stays
 // held.
-func (p *Poller) end(row *stored.Row, returned error) {
+func (p *Poller) finish(row *stored.Row, returned error) {
 	defer p.turns.Release(row)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -381,7 +381,7 @@ func (p *Poller) end(row *stored.Row, returned error) {
 	if returned != nil {
 		p.returned[row.ID] = time.Now().Add(p.queue.Terms.Full)
 	}
-	signal(p.changed)
+	signal(p.rowFinished)
 }
 
 // room returns the number of rows that the next poll may take.
@@ -389,14 +389,14 @@ func (p *Poller) room() int {
 	if p.paused.Load() {
 		return 0
 	}
-	return min(max(p.queue.WorkAhead-p.count(), 0), takeAtOnce)
+	return min(max(p.queue.WorkAhead-p.heldCount(), 0), maxRowsPerPoll)
 }
 
-// worthAPoll reports whether there is room for enough rows. During a backlog, the poller would otherwise
+// hasRoomForPoll reports whether there is room for enough rows. During a backlog, the poller would otherwise
 // poll after each message.
-func (p *Poller) worthAPoll() bool { return p.room() >= min(p.queue.WorkAhead/4, takeAtOnce) }
+func (p *Poller) hasRoomForPoll() bool { return p.room() >= min(p.queue.WorkAhead/4, maxRowsPerPoll) }
 
-func (p *Poller) count() int {
+func (p *Poller) heldCount() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.held)

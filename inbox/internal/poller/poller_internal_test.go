@@ -20,7 +20,7 @@ func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 func queueOn(db *pgtest.DB) *Queue {
 	rows, pool := stored.New(db.Schema, time.Minute).Of(dedup.ConsumerID("shipping")), primary.Watch(db.Pool)
 	return NewQueue(Config{
-		DB: pool, Rows: rows, Lines: lines.NewBoard(lines.Config{Rows: rows, DB: pool}), Terms: defaultTerms(),
+		DB: pool, Rows: rows, Lines: lines.NewTracker(lines.Config{Rows: rows, DB: pool}), Terms: defaultTerms(),
 		Logger: slog.New(slog.DiscardHandler), MaxInFlightBytes: 1 << 20,
 	})
 }
@@ -36,7 +36,7 @@ func TestPoll_DueInThousandsOfYears(t *testing.T) {
 		require.NoError(t, err)
 
 		p := newPoller(queue)
-		p.nextTimers = time.Now().Add(time.Hour) // otherwise the next look at the timers decides
+		p.nextTimerCheck = time.Now().Add(time.Hour) // otherwise the next look at the timers decides
 
 		due, ok := p.poll(t.Context(), 10)
 		require.True(t, ok)

@@ -24,7 +24,7 @@ type Config struct {
 	DB       *primary.Pool
 	Rows     *stored.Table
 	Letters  dlq.Store
-	Lines    *lines.Board
+	Lines    *lines.Tracker
 
 	// Wakeups must have capacity 1. A signal on it has the effect of [Queue.Wake].
 	Wakeups chan struct{}

@@ -56,9 +56,9 @@ func (q *Queue) LoadLetter(ctx context.Context, id int64) (*dlq.Letter, error) {
 	return letter, err
 }
 
-// loadAhead reads in one round trip the dead letters that the rows of a poll replay, if they are small. It
+// prefetchLetters reads in one round trip the dead letters that the rows of a poll replay, if they are small. It
 // ignores errors. The poller reads each missing letter separately, and reports the error of that read.
-func (q *Queue) loadAhead(ctx context.Context, rows []*stored.Row) (letters map[int64]*dlq.Letter) {
+func (q *Queue) prefetchLetters(ctx context.Context, rows []*stored.Row) (letters map[int64]*dlq.Letter) {
 	var ids []int64
 	for _, row := range rows {
 		if row.LetterID != 0 {
@@ -95,10 +95,10 @@ func (q *Queue) postponeUnreadable(ctx context.Context, row *stored.Row, cause e
 	// the row gets no turn until its delay is over. The other fields keep the row's history.
 	if row.Line.Valid {
 		place := &result.Place{Line: row.Line.String, Tried: true, RefusedFor: row.RefusedFor, Suspect: row.Suspect || row.Abandoned}
-		q.warnOfLease(ctx, q.Rows.Join(context.WithoutCancel(ctx), q.DB, row, place, delay))
+		q.logLeaseError(ctx, q.Rows.Join(context.WithoutCancel(ctx), q.DB, row, place, delay))
 		return
 	}
-	q.warnOfLease(ctx, q.Rows.Postpone(context.WithoutCancel(ctx), q.DB, row, delay))
+	q.logLeaseError(ctx, q.Rows.Postpone(context.WithoutCancel(ctx), q.DB, row, delay))
 }
 
 // needsOperator reports whether a row stays unreadable until an operator acts.

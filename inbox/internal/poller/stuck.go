@@ -28,8 +28,8 @@ const (
 	// sweepEvery is the time between two sweeps.
 	sweepEvery = 10 * time.Minute
 
-	// checkDatesEvery is the shortest time between two searches for rows that are dated in the future.
-	checkDatesEvery = time.Minute
+	// repairDatesEvery is the shortest time between two searches for rows that are dated in the future.
+	repairDatesEvery = time.Minute
 )
 
 // stuckRows readies the rows that wait for a predecessor that is gone. It belongs to the poller.
@@ -39,14 +39,14 @@ const (
 // does not ready the next one. Without the search, that row could wait for ever.
 type stuckRows struct {
 	queue                 *Queue
-	search                stored.Search
+	search                stored.KeyScan
 	nextSearch, nextSweep time.Time
 	logged                pace.Throttle
 }
 
-// resume sweeps and takes a step of the search, each if it is due. It reports whether
+// repair sweeps and takes a step of the search, each if it is due. It reports whether
 // the step readied any rows. It ignores errors, because the next poll reports them.
-func (s *stuckRows) resume(ctx context.Context) bool {
+func (s *stuckRows) repair(ctx context.Context) bool {
 	q := s.queue
 	ctx, cancel := context.WithTimeout(ctx, q.StatementTimeout)
 	defer cancel()
@@ -58,7 +58,7 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 	if began.Before(s.nextSearch) {
 		return false
 	}
-	n, _ := q.Rows.ResumeFirst(ctx, q.DB, &s.search)
+	n, _ := q.Rows.ReadyStuck(ctx, q.DB, &s.search)
 	if n == 0 {
 		delay := searchDelayFactor * time.Since(began)
 		if s.search.AtStart() {
@@ -81,27 +81,27 @@ func (s *stuckRows) resume(ctx context.Context) bool {
 // is rare.
 func (s *stuckRows) sweep(ctx context.Context) {
 	q := s.queue
-	if n, _ := q.Rows.Unpark(ctx, q.DB); n > 0 {
+	if n, _ := q.Rows.DeleteStaleParked(ctx, q.DB); n > 0 {
 		q.Logger.WarnContext(ctx, "removed parked messages whose dead letter is closed or missing", slog.Int64("messages", n))
 	}
 	if q.Ordered || !q.MayEndOrder(ctx) {
 		return
 	}
-	if n, _ := q.Rows.ResumeAll(ctx, q.DB); n > 0 {
+	if n, _ := q.Rows.ReadyAllBehind(ctx, q.DB); n > 0 {
 		q.Logger.WarnContext(ctx, "readied messages whose ordering is off", slog.Int64("messages", n))
 	}
 }
 
-// checkDates readies the rows that were written while the database's clock was fast, until ctx ends.
+// repairFutureDates readies the rows that were written while the database's clock was fast, until ctx ends.
 // It reads all delayed rows. So it runs beside the polls, and less often if those rows are many.
-func (q *Queue) checkDates(ctx context.Context) {
+func (q *Queue) repairFutureDates(ctx context.Context) {
 	for {
 		began := time.Now()
-		if n, _ := q.Rows.ResumeFuture(ctx, q.DB); n > 0 {
+		if n, _ := q.Rows.ReadyFutureDated(ctx, q.DB); n > 0 {
 			q.Logger.WarnContext(ctx, "readied messages that are dated in the future", slog.Int64("messages", n))
 			q.Wake()
 		}
-		if !pace.Sleep(max(checkDatesEvery, searchDelayFactor*time.Since(began)), ctx.Done()) {
+		if !pace.Sleep(max(repairDatesEvery, searchDelayFactor*time.Since(began)), ctx.Done()) {
 			return
 		}
 	}

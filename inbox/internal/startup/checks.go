@@ -177,7 +177,7 @@ func (c *Checks) readSequences(ctx context.Context, conn *pgxpool.Conn) ([]seque
 		// Drawn is NULL if the role may not read the sequence. Highest is 0 for an empty table, whose sequence
 		// cannot be behind.
 		if s.Table == sequences.Inbox && !s.Drawn.Valid && s.Highest > 0 {
-			all[i].Drawn, err = c.cfg.Rows.DrawSeq(ctx, tx)
+			all[i].Drawn, err = c.cfg.Rows.NextSeq(ctx, tx)
 		}
 	}
 	return all, err

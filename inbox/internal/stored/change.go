@@ -25,17 +25,17 @@ func (t *Table) SetAttempts(ctx context.Context, db DB, r *Row, attempts int) er
 	return err
 }
 
-// IsAsTaken reports whether the row is still in the inbox as the poller took it: for example, its message has not
-// become a dead letter meanwhile. If the lease may have ended ([Row.MayBeLost]), IsAsTaken also checks that no
+// IsUnchanged reports whether the row is still in the inbox as the poller took it: for example, its message has not
+// become a dead letter meanwhile. If the lease may have ended ([Row.LeaseMayBeLost]), IsUnchanged also checks that no
 // other poller has taken the row.
-func (t *Table) IsAsTaken(ctx context.Context, db DB, r *Row) (bool, error) {
-	n, err := t.exec(ctx, db, t.sql("is_as_taken"), r.ID, r.Seq, r.LetterID, r.replay, r.ownerToCheck(), r.Attempts)
+func (t *Table) IsUnchanged(ctx context.Context, db DB, r *Row) (bool, error) {
+	n, err := t.exec(ctx, db, t.sql("is_unchanged"), r.ID, r.Seq, r.LetterID, r.storedAt, r.ownerToCheck(), r.Attempts)
 	return n > 0, err
 }
 
-// QueueGone queues the check of [Table.IsAsTaken]. It sets gone if the row has changed or disappeared.
-func (t *Table) QueueGone(b *pgx.Batch, r *Row, gone *bool) {
-	q := b.Queue(t.sql("is_as_taken"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay, r.ownerToCheck(), r.Attempts)
+// QueueIsGone queues the check of [Table.IsUnchanged]. It sets gone if the row has changed or disappeared.
+func (t *Table) QueueIsGone(b *pgx.Batch, r *Row, gone *bool) {
+	q := b.Queue(t.sql("is_unchanged"), t.consumer, r.ID, r.Seq, r.LetterID, r.storedAt, r.ownerToCheck(), r.Attempts)
 	q.Exec(func(tag pgconn.CommandTag) error {
 		*gone = tag.RowsAffected() == 0
 		return nil
@@ -59,7 +59,7 @@ func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row) {
 // QueueRemoveTaken queues the removal of a row that is still as it was taken, even if
 // another poller holds its lease.
 func (t *Table) QueueRemoveTaken(b *pgx.Batch, r *Row, removed *bool) {
-	setFound(b.Queue(t.sql("remove_taken"), t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
+	setFound(b.Queue(t.sql("remove_taken"), t.consumer, r.ID, r.Seq, r.LetterID, r.storedAt), removed)
 }
 
 // QueueRemoveAllTaken is [Table.QueueRemoveTaken] for rows that replay no dead letter. It calls
@@ -136,7 +136,7 @@ func (t *Table) queueEnqueue(b *pgx.Batch, replays []Replay, lease Lease) {
 	}
 	q := b.Queue(t.sql("enqueue"), t.consumer, UUIDs(ids), hashes, keys, letters, lease.Owner, Interval(lease.For))
 	if r := replays[0].Row; r != nil {
-		q.QueryRow(func(row pgx.Row) error { return row.Scan(&r.Seq, pgscan.Bytes(&r.replay)) })
+		q.QueryRow(func(row pgx.Row) error { return row.Scan(&r.Seq, pgscan.Bytes(&r.storedAt)) })
 	}
 }
 

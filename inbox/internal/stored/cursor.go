@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// If a read from the start of the index passes at most cheapRead entries, every poll begins there.
-	cheapRead = 1000
+	// If a read from the start of the index passes at most maxCheapEntries entries, every poll begins there.
+	maxCheapEntries = 1000
 
-	// Otherwise each entry delays the next such read by pausePerEntry, which is about 50 times the cost of
+	// Otherwise each entry delays the next such read by delayPerEntry, which is about 50 times the cost of
 	// reading the entry. The longest pause equals the default lease, because a crash can delay a message for
 	// that long anyway.
-	pausePerEntry = 4 * time.Microsecond
-	longestPause  = time.Minute
+	delayPerEntry    = 4 * time.Microsecond
+	maxFullReadDelay = time.Minute
 
 	// While a row is leased, its due time is the end of that lease. So a row that is handled and deleted leaves a
 	// dead index entry at a time in the future. To avoid those entries, a poll that begins at the floor (see
@@ -44,12 +44,12 @@ type cursor struct {
 
 	// settled is the time up to which the floor may move: all transactions that were writing at that time have
 	// ended. mark is the next candidate. Its time becomes settled when its transactions have ended too.
-	settled time.Time
-	mark    writers
+	safeUntil time.Time
+	candidate writers
 
 	// restart is the local time of the next read from the start, and pause the wait before it.
-	restart time.Time
-	pause   time.Duration
+	nextFullRead  time.Time
+	fullReadDelay time.Duration
 
 	lastPollTookRows bool
 }
@@ -78,8 +78,8 @@ type poll struct {
 
 	// left is the earliest due time among the rows that the poll has not taken. until is the time from now to
 	// the next due row. Each may be NULL.
-	left  pgtype.Timestamptz
-	until pgtype.Interval
+	earliestLeft pgtype.Timestamptz
+	nextDueIn    pgtype.Interval
 }
 
 func (p *poll) isFromStart() bool { return p.from.InfinityModifier == pgtype.NegativeInfinity }
@@ -87,8 +87,8 @@ func (p *poll) isFromStart() bool { return p.from.InfinityModifier == pgtype.Neg
 // begin returns the next poll. It reads from the start if the floor is unknown, or if such a read is due. An
 // unknown floor is the zero time, whose Unix time is negative.
 func (c *cursor) begin(now time.Time) *poll {
-	if c.floor.Unix() <= 0 || !now.Before(c.restart) {
-		c.restart = now.Add(c.pause) // if this read times out, the next poll still has the floor
+	if c.floor.Unix() <= 0 || !now.Before(c.nextFullRead) {
+		c.nextFullRead = now.Add(c.fullReadDelay) // if this read times out, the next poll still has the floor
 		return &poll{from: pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}}
 	}
 	ahead := idleAhead
@@ -100,24 +100,24 @@ func (c *cursor) begin(now time.Time) *poll {
 
 // end moves the cursor after a poll has committed. It reports whether that poll's floor was valid.
 func (c *cursor) end(p *poll, now time.Time) (valid bool) {
-	clockWentBack := p.writers.at.Before(c.mark.at)
+	clockWentBack := p.writers.at.Before(c.candidate.at)
 	if !p.server.Is(c.server) || clockWentBack {
 		*c = cursor{server: p.server} // the cursor's times and transaction ids no longer apply
 		if !p.isFromStart() {
 			return false
 		}
 	}
-	if p.writers.oldest >= c.mark.next { // all transactions of the mark have ended
-		c.settled, c.mark = c.mark.at, p.writers
+	if p.writers.oldest >= c.candidate.next { // all transactions of the mark have ended
+		c.safeUntil, c.candidate = c.candidate.at, p.writers
 	}
-	c.floor, c.lastPollTookRows = c.settled, p.taken > 0
-	c.lower(p.left)
+	c.floor, c.lastPollTookRows = c.safeUntil, p.taken > 0
+	c.lower(p.earliestLeft)
 	if p.isFromStart() {
-		c.pause = 0
-		if p.entries > cheapRead {
-			c.pause = min(time.Duration(p.entries)*pausePerEntry, longestPause)
+		c.fullReadDelay = 0
+		if p.entries > maxCheapEntries {
+			c.fullReadDelay = min(time.Duration(p.entries)*delayPerEntry, maxFullReadDelay)
 		}
-		c.restart = now.Add(c.pause)
+		c.nextFullRead = now.Add(c.fullReadDelay)
 	}
 	return true
 }

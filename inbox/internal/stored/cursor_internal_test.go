@@ -26,7 +26,7 @@ func TestCursor(t *testing.T) {
 	}{
 		{name: "FollowsTheLastPoll", last: func(*poll) {}, now: 4, want: 2},
 		{name: "WaitsForAWriter", last: func(p *poll) { p.writers.oldest = 19 }, now: 4, want: 1},
-		{name: "StaysAtALeftRow", last: func(p *poll) { p.left = pgtype.Timestamptz{Time: second(1), Valid: true} }, now: 4, want: 1},
+		{name: "StaysAtALeftRow", last: func(p *poll) { p.earliestLeft = pgtype.Timestamptz{Time: second(1), Valid: true} }, now: 4, want: 1},
 		{name: "ReturnsToTheStart", last: func(*poll) {}, now: 62, want: start},
 		{name: "OtherServer", last: func(p *poll) { p.server = durable.Server{Started: second(3)} }, now: 4, want: start, invalid: true},
 		{name: "ClockWentBack", last: func(p *poll) { p.writers.at = second(1) }, now: 4, want: start, invalid: true},
@@ -64,7 +64,7 @@ func TestCursor_CheapReadsNeedNoFloor(t *testing.T) {
 	for n := range int64(5) {
 		p := c.begin(time.Unix(1, 0))
 		require.True(t, p.isFromStart())
-		p.writers, p.entries = writers{at: time.Unix(n+1, 0), oldest: n, next: n}, cheapRead
+		p.writers, p.entries = writers{at: time.Unix(n+1, 0), oldest: n, next: n}, maxCheapEntries
 		c.end(p, time.Unix(1, 0))
 	}
 }

@@ -41,7 +41,7 @@ func TestIsIdle(t *testing.T) {
 		require.NoError(t, err)
 		_, changeErr := tx.Exec(t.Context(), tt.change)
 		table := New(db.Schema, time.Minute).Of(1)
-		table.cursors.rows.pause = tt.pause
+		table.cursors.rows.fullReadDelay = tt.pause
 
 		idle, err := table.IsIdle(t.Context(), tx, time.Hour)
 

@@ -41,7 +41,7 @@ func ClaimWithIndexes(claim string) string {
 // enable_seqscan in a RETURNING clause, which runs only if a row is deleted. So if removed ends up false,
 // scans are still off, and the caller must roll back.
 func (t *Table) QueueRemoveClaimed(b *pgx.Batch, r *Row, removed *bool) {
-	setFound(b.Queue(t.removeClaimed, t.consumer, r.ID, r.Seq, r.LetterID, r.replay), removed)
+	setFound(b.Queue(t.removeClaimed, t.consumer, r.ID, r.Seq, r.LetterID, r.storedAt), removed)
 }
 
 // sendWithIndexes sends the statement that queue adds, in one round trip. It is for the poller's statements

@@ -15,12 +15,12 @@ import (
 
 // This file keeps the order within a key. The key's rows are ordered by their seq. With ordered messages,
 // normally only the first row has a ready time, and the transaction that removes it makes the next one ready.
-// If that was missed, for example because an operator deleted a row, [Table.ResumeFirst] repairs the key.
+// If that was missed, for example because an operator deleted a row, [Table.ReadyStuck] repairs the key.
 //
 // execWithIndexes and sendWithIndexes turn off sequential scans for their statements: see indexes.go.
 
-// Last is the seq of a message that is not stored: all stored ones come before it.
-const Last int64 = math.MaxInt64
+// UnstoredSeq is the seq of a message that is not stored: all stored ones come before it.
+const UnstoredSeq int64 = math.MaxInt64
 
 // KeyHash returns the hash by which the table finds the rows of a key. It is NULL for an empty key.
 func KeyHash(key []byte) pgtype.Int8 {
@@ -49,42 +49,42 @@ func (t *Table) QueueLockAll(b *pgx.Batch, keys []pgtype.Int8) {
 	}
 }
 
-// QueueBehind queues the check whether the key has a row before seq.
-func (t *Table) QueueBehind(b *pgx.Batch, key pgtype.Int8, seq int64, behind *bool) {
+// QueueHasEarlier queues the check whether the key has a row before seq.
+func (t *Table) QueueHasEarlier(b *pgx.Batch, key pgtype.Int8, seq int64, behind *bool) {
 	setFound(b.Queue(t.sql("behind"), t.consumer, key, seq), behind)
 }
 
 // HasKey reports whether the key has a row.
 func (t *Table) HasKey(ctx context.Context, db DB, key []byte) (bool, error) {
-	n, err := t.exec(ctx, db, t.sql("behind"), KeyHash(key), Last)
+	n, err := t.exec(ctx, db, t.sql("behind"), KeyHash(key), UnstoredSeq)
 	return n > 0, err
 }
 
-// QueueNext queues the statement that makes the first row of a locked key ready.
-func (t *Table) QueueNext(b *pgx.Batch, key pgtype.Int8, readied *bool) {
+// QueueReadyNext queues the statement that makes the first row of a locked key ready.
+func (t *Table) QueueReadyNext(b *pgx.Batch, key pgtype.Int8, readied *bool) {
 	if key.Valid {
 		setFound(b.Queue(t.sql("ready_next"), t.consumer, key), readied)
 	}
 }
 
-// Unpark deletes parked rows whose dead letter is settled or missing.
-func (t *Table) Unpark(ctx context.Context, db DB) (int64, error) {
+// DeleteStaleParked deletes parked rows whose dead letter is settled or missing.
+func (t *Table) DeleteStaleParked(ctx context.Context, db DB) (int64, error) {
 	return t.execWithIndexes(ctx, db, t.sql("unpark_settled"))
 }
 
-// Search is the position of a walk through all keys that have waiting rows, see [Table.ResumeFirst]. The zero
+// KeyScan is the position of a walk through all keys that have waiting rows, see [Table.ReadyStuck]. The zero
 // value is before the first key.
-type Search struct{ reached pgtype.Int8 }
+type KeyScan struct{ reached pgtype.Int8 }
 
 // AtStart reports whether the next step begins a new walk.
-func (s Search) AtStart() bool { return !s.reached.Valid }
+func (s KeyScan) AtStart() bool { return !s.reached.Valid }
 
-// keysPerStep bounds a step of a [Search], because the poller takes no rows during that step.
+// keysPerStep bounds a step of a [KeyScan], because the poller takes no rows during that step.
 const keysPerStep = 1000
 
-// ResumeFirst takes one step of s. It makes the first row of each key in that step ready,
+// ReadyStuck takes one step of s. It makes the first row of each key in that step ready,
 // if the row waits for a predecessor that is gone. After an error, s is unchanged.
-func (t *Table) ResumeFirst(ctx context.Context, db DB, s *Search) (readied int64, err error) {
+func (t *Table) ReadyStuck(ctx context.Context, db DB, s *KeyScan) (readied int64, err error) {
 	from := s.reached.Int64
 	if s.AtStart() {
 		from = math.MinInt64
@@ -101,19 +101,19 @@ func (t *Table) ResumeFirst(ctx context.Context, db DB, s *Search) (readied int6
 	return readied, nil
 }
 
-// ResumeAll makes all rows ready that wait behind another, except those in a line. It serves a consumer that
+// ReadyAllBehind makes all rows ready that wait behind another, except those in a line. It serves a consumer that
 // has changed to the ordering BestEffort, in which a stored message does not block its key.
-func (t *Table) ResumeAll(ctx context.Context, db DB) (int64, error) {
-	return t.resumeInBatches(ctx, db, t.sql("resume_behind"))
+func (t *Table) ReadyAllBehind(ctx context.Context, db DB) (int64, error) {
+	return t.readyInBatches(ctx, db, t.sql("resume_behind"))
 }
 
-// ResumeFuture makes the rows ready that were written while the server's clock was fast.
-func (t *Table) ResumeFuture(ctx context.Context, db DB) (int64, error) {
-	return t.resumeInBatches(ctx, db, t.sql("resume_future"))
+// ReadyFutureDated makes the rows ready that were written while the server's clock was fast.
+func (t *Table) ReadyFutureDated(ctx context.Context, db DB) (int64, error) {
+	return t.readyInBatches(ctx, db, t.sql("resume_future"))
 }
 
-// resumeInBatches repeats sql until it changes less than a full batch, and returns the number of changed rows.
-func (t *Table) resumeInBatches(ctx context.Context, db DB, sql string) (total int64, err error) {
+// readyInBatches repeats sql until it changes less than a full batch, and returns the number of changed rows.
+func (t *Table) readyInBatches(ctx context.Context, db DB, sql string) (total int64, err error) {
 	const atOnce = 5000
 	for n := int64(atOnce); n == atOnce && err == nil; total += n {
 		n, err = t.execWithIndexes(ctx, db, sql, atOnce)
@@ -126,7 +126,7 @@ func (t *Table) resumeInBatches(ctx context.Context, db DB, sql string) (total i
 // lie before the time at which that poll would otherwise begin, the floor of the [cursor].
 func (t *Table) noteReadied(n int64) {
 	if n > 0 {
-		t.cursors.datedBack.Store(true)
+		t.cursors.backdated.Store(true)
 	}
 }
 

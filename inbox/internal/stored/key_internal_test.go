@@ -20,10 +20,10 @@ func TestResumeFirst_WalksInSteps(t *testing.T) {
 	require.NoError(t, err)
 	table := New(db.Schema, time.Minute).Of(7)
 
-	var search Search
+	var search KeyScan
 	var steps []int64
 	for len(steps) == 0 || !search.AtStart() && len(steps) < 10 {
-		readied, err := table.ResumeFirst(t.Context(), db.Pool, &search)
+		readied, err := table.ReadyStuck(t.Context(), db.Pool, &search)
 		require.NoError(t, err)
 		steps = append(steps, readied)
 	}

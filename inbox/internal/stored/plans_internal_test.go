@@ -71,7 +71,7 @@ func TestPlans_BesideWaitingRows(t *testing.T) {
 		{"PutBehind", q.sql("put_behind"), `0, ` + id + `, ` + owner, []string{byKey, byID}},
 		{"ResumeStuck", q.sql("resume_stuck"), `0, 0, 1000`, []string{behind, byKey, "Tid Scan"}},
 		{"ResumeBehind", q.sql("resume_behind"), `0, 5000`, []string{behind, "Tid Scan"}},
-		{"ResumeFuture", q.sql("resume_future"), `0, 5000`, []string{byTime, "Tid Scan"}},
+		{"ReadyFutureDated", q.sql("resume_future"), `0, 5000`, []string{byTime, "Tid Scan"}},
 		{"Remove", q.sql("remove"), `0, ` + id + `, NULL`, []string{byID}},
 		{"RemoveTaken", q.sql("remove_taken"), `0, ` + id + `, 1, 0, NULL`, []string{byID}},
 		{"RemoveAllTaken", q.sql("remove_all_taken"), `0, ARRAY[` + id + `]::uuid[], '{1}'`, []string{byID, "Tid Scan"}},
@@ -142,13 +142,13 @@ func TestPlans_UpdatesOfANewConsumer(t *testing.T) {
 	const rowsRead = `SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_user_tables WHERE relid = 'inbox_messages'::regclass`
 
 	before := count(rowsRead)
-	readied, err := table.ResumeFirst(t.Context(), tx, &Search{})
+	readied, err := table.ReadyStuck(t.Context(), tx, &KeyScan{})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, readied)
 	require.Less(t, count(rowsRead)-before, 100, "a step of the search")
 
 	before = count(rowsRead)
-	_, err = table.ResumeAll(t.Context(), tx)
+	_, err = table.ReadyAllBehind(t.Context(), tx)
 	require.NoError(t, err)
 	require.Less(t, count(rowsRead)-before, 100, "a sweep")
 
@@ -180,16 +180,16 @@ func TestPlans_UpkeepMadeForAnEmptyInbox(t *testing.T) {
 		run    func(context.Context, *Table, DB) (int64, error)
 	}{
 		{name: "Search", change: `ready_at = NULL`, run: func(ctx context.Context, table *Table, db DB) (int64, error) {
-			return table.ResumeFirst(ctx, db, &Search{})
+			return table.ReadyStuck(ctx, db, &KeyScan{})
 		}},
 		{name: "Sweep", change: `ready_at = NULL`, run: func(ctx context.Context, table *Table, db DB) (int64, error) {
-			return table.ResumeAll(ctx, db)
+			return table.ReadyAllBehind(ctx, db)
 		}},
 		{name: "Dates", change: `ready_at = now() + '1 day', stored_at = now() + '1 day'`, run: func(ctx context.Context, table *Table, db DB) (int64, error) {
-			return table.ResumeFuture(ctx, db)
+			return table.ReadyFutureDated(ctx, db)
 		}},
-		{name: "Unpark", change: `ready_at = NULL, parked_at = now(), dead_letter_id = key_hash`, run: func(ctx context.Context, table *Table, db DB) (int64, error) {
-			return table.Unpark(ctx, db)
+		{name: "DeleteStaleParked", change: `ready_at = NULL, parked_at = now(), dead_letter_id = key_hash`, run: func(ctx context.Context, table *Table, db DB) (int64, error) {
+			return table.DeleteStaleParked(ctx, db)
 		}},
 		{name: "Renew", change: `lease_owner = '` + owner.String() + `'`, run: func(ctx context.Context, table *Table, db DB) (int64, error) {
 			return affected, table.Renew(ctx, db, owner, time.Hour, leased...)

@@ -21,9 +21,9 @@ const lockedTimerDelay = 100 * time.Millisecond
 type cursors struct {
 	rows, timers cursor
 
-	// datedBack reports that a statement of this process may have given a row a ready time in the past. That time
+	// backdated reports that a statement of this process may have given a row a ready time in the past. That time
 	// may lie before the floor of the [cursor], so the next poll reads from the start.
-	datedBack atomic.Bool
+	backdated atomic.Bool
 }
 
 // Take leases at most n ready rows of at most maxBytes, and returns the time until the
@@ -35,7 +35,7 @@ type cursors struct {
 // a plan with old statistics reads the whole backlog.
 func (t *Table) Take(ctx context.Context, db DB, owner pgtype.UUID, terms Terms, n, maxBytes int) (taken []*Row, due time.Duration, err error) {
 	c := &t.cursors.rows
-	if t.cursors.datedBack.Swap(false) {
+	if t.cursors.backdated.Swap(false) {
 		c.floor = time.Time{}
 	}
 	began := time.Now()
@@ -73,7 +73,7 @@ func (t *Table) MoveDueTimers(ctx context.Context, db DB, n int, ordered bool) (
 	if err != nil || p.taken == n { // after n timers, more may be due at once
 		return 0, err
 	}
-	if p.left.Valid { // the poll had to leave a timer that is due
+	if p.earliestLeft.Valid { // the poll had to leave a timer that is due
 		due = min(due, lockedTimerDelay)
 	}
 	return due, nil
@@ -86,7 +86,7 @@ func (t *Table) MoveDueTimers(ctx context.Context, db DB, n int, ordered bool) (
 // IsIdle returns false without asking the database. It must not overlap with a poll.
 func (t *Table) IsIdle(ctx context.Context, db DB, ahead time.Duration) (bool, error) {
 	// A cursor has a pause only if its last read from the start was expensive.
-	if t.cursors.rows.pause > 0 || t.cursors.timers.pause > 0 {
+	if t.cursors.rows.fullReadDelay > 0 || t.cursors.timers.fullReadDelay > 0 {
 		return false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
@@ -117,7 +117,7 @@ func (t *Table) poll(ctx context.Context, db DB, c *cursor, p *poll, index, next
 	})
 	take(b)
 	b.Queue(next, t.consumer, p.from, p.ahead).QueryRow(func(row pgx.Row) error {
-		return row.Scan(pgscan.Time(&p.left), pgscan.Interval(&p.until))
+		return row.Scan(pgscan.Time(&p.earliestLeft), pgscan.Interval(&p.nextDueIn))
 	})
 	b.Queue(t.sql("poll_end"), index).QueryRow(func(row pgx.Row) error { return row.Scan(p.server.Targets(&after)...) })
 	b.Queue("commit")
@@ -128,8 +128,8 @@ func (t *Table) poll(ctx context.Context, db DB, c *cursor, p *poll, index, next
 	switch valid := c.end(p, time.Now()); {
 	case !valid: // the floor did not apply, so poll again at once
 		return 0, nil
-	case p.until.Valid:
-		return duration(p.until), nil
+	case p.nextDueIn.Valid:
+		return duration(p.nextDueIn), nil
 	case p.ahead.Valid: // nothing is due as far as the poll has looked
 		return duration(p.ahead), nil
 	}

@@ -74,7 +74,7 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 	take := func(t *testing.T, times int) (rows []*Row, ids []string) {
 		t.Helper()
 		for range times {
-			table.cursors.rows.restart, table.cursors.timers.restart = time.Now().Add(time.Hour), time.Now().Add(time.Hour)
+			table.cursors.rows.nextFullRead, table.cursors.timers.nextFullRead = time.Now().Add(time.Hour), time.Now().Add(time.Hour)
 			_, err := table.MoveDueTimers(ctx, db, 10, false)
 			require.NoError(t, err)
 			taken, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 10, 1<<20)
@@ -101,8 +101,8 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 	t.Run("Flat", func(t *testing.T) {
 		take(t, 2)
 		require.Greater(t, db.entries, 3*passed, "the first polls read from the start")
-		require.NotZero(t, table.cursors.rows.pause)
-		require.NotZero(t, table.cursors.timers.pause)
+		require.NotZero(t, table.cursors.rows.fullReadDelay)
+		require.NotZero(t, table.cursors.timers.fullReadDelay)
 
 		db.entries = 0
 		store(t, pool, "message")
@@ -139,19 +139,19 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 	t.Run("Resumed", func(t *testing.T) {
 		exec(t, pool, `INSERT INTO inbox_messages (consumer_id, message_id, message_text, key_hash) VALUES (1, gen_random_uuid(), 'stuck', 1)`)
 		take(t, 3)
-		_, err := table.ResumeFirst(ctx, pool, &Search{})
+		_, err := table.ReadyStuck(ctx, pool, &KeyScan{})
 		require.NoError(t, err)
 		requireTaken(t, "stuck")
 	})
 	t.Run("DatedBackElsewhere", func(t *testing.T) {
 		exec(t, pool, `UPDATE inbox_messages SET ready_at = now() - interval '1 day' WHERE message_text = 'message'`)
 		exec(t, pool, `INSERT INTO timers (consumer_id, message_id, message_text, due_at) VALUES (1, gen_random_uuid(), 'overdue', now() - interval '1 hour')`)
-		table.cursors.timers.restart = time.Now()
+		table.cursors.timers.nextFullRead = time.Now()
 		_, err := table.MoveDueTimers(ctx, db, 10, false)
 		require.NoError(t, err)
 		requireTaken(t, "overdue")
 
-		table.cursors.rows.restart = time.Now()
+		table.cursors.rows.nextFullRead = time.Now()
 		rows, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 10, 1<<20)
 		require.NoError(t, err)
 		require.Len(t, rows, 1)

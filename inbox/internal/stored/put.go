@@ -69,12 +69,12 @@ type NewRow struct {
 	OnlyOn durable.Server
 }
 
-// Put is the result of [Table.QueuePut]. Ready reports that the row has a ready time, so it is neither parked
+// PutResult is the result of [Table.QueuePut]. Ready reports that the row has a ready time, so it is neither parked
 // nor behind its key.
-type Put struct{ Inserted, Ready bool }
+type PutResult struct{ Inserted, Ready bool }
 
 // QueuePut queues the lock of the key and the insert behind its rows.
-func (t *Table) QueuePut(b *pgx.Batch, r *NewRow, put *Put) {
+func (t *Table) QueuePut(b *pgx.Batch, r *NewRow, put *PutResult) {
 	msg, key := r.Message, KeyHash(r.Message.Key)
 	if r.LetterID != 0 { // a parked row needs only the key, because its dead letter has the message
 		msg = &handler.Message{Key: msg.Key}

@@ -81,9 +81,9 @@ func (t *Table) HasPending(ctx context.Context, db DB, age, lease time.Duration)
 	return n > 0, err
 }
 
-// DrawSeq returns the next seq, for a role that may not read the sequence. It gets the value by inserting a
+// NextSeq returns the next seq, for a role that may not read the sequence. It gets the value by inserting a
 // row, so the caller must roll tx back.
-func (t *Table) DrawSeq(ctx context.Context, tx pgx.Tx) (seq pgtype.Int8, err error) {
+func (t *Table) NextSeq(ctx context.Context, tx pgx.Tx) (seq pgtype.Int8, err error) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	err = tx.QueryRow(ctx, t.sql("draw_seq"), pgx.QueryExecModeExec, t.consumer).Scan(&seq)

@@ -7,19 +7,19 @@ import (
 )
 
 const (
-	// period is the time over which a [Window] watches a partition. The window compares two periods to decide
+	// period is the time over which a [Backpressure] watches a partition. The window compares two periods to decide
 	// that the partition has stopped.
 	period = time.Second
 
 	// When a partition has stopped, its deliveries are stored and do not wait. That time is called a relief. It
 	// lets the source go on to the messages of healthy keys, which are the keys that wait for no line. The
-	// relief lasts longRelief if such keys are known. If none is known, storing may only slow the line down. But
-	// healthy keys could come later in the partition, so the relief begins at shortRelief and doubles with each
+	// relief lasts longCooldown if such keys are known. If none is known, storing may only slow the line down. But
+	// healthy keys could come later in the partition, so the relief begins at shortCooldown and doubles with each
 	// stop.
-	longRelief, shortRelief = 20 * time.Second, time.Second
+	longCooldown, shortCooldown = 20 * time.Second, time.Second
 )
 
-// Window decides whether the deliveries of one source may wait in memory for a line that advances.
+// Backpressure decides whether the deliveries of one source may wait in memory for a line that advances.
 //
 // A source stops when it has too many unacknowledged messages. That also stops the healthy keys, which wait
 // for no line.
@@ -30,13 +30,13 @@ const (
 // one. That mistake is cheap, because such a source has only few deliveries to store.
 //
 // It is safe for concurrent use.
-type Window struct {
+type Backpressure struct {
 	// maxArrivals is how many deliveries may arrive during a wait. It ends the wait before the source is full,
 	// because a full Kafka source resumes only when it is half empty.
 	maxArrivals int
 
 	mu       sync.Mutex // guards the fields below, and each watch
-	arrivals int        // arrivals counts the calls of [Window.arrive].
+	arrivals int        // arrivals counts the calls of [Backpressure.arrive].
 	watches  map[partition]*watch
 }
 
@@ -59,17 +59,17 @@ type watch struct {
 	peak, lastPeak int
 	hasLast        bool
 
-	// relief is the length of the last relief, or 0.
-	relief time.Duration
+	// cooldown is the length of the last relief, or 0.
+	cooldown time.Duration
 }
 
-// NewWindow returns the window of a source of which the engine holds at most maxInFlight deliveries.
-func NewWindow(maxInFlight int) *Window {
-	return &Window{maxArrivals: maxInFlight / 2, watches: make(map[partition]*watch)}
+// NewBackpressure returns the window of a source of which the engine holds at most maxInFlight deliveries.
+func NewBackpressure(maxInFlight int) *Backpressure {
+	return &Backpressure{maxArrivals: maxInFlight / 2, watches: make(map[partition]*watch)}
 }
 
 // arrive notes a delivery. Held counts the source's unanswered deliveries, including this one.
-func (w *Window) arrive(p partition, held int) {
+func (w *Backpressure) arrive(p partition, held int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.arrivals++
@@ -79,8 +79,8 @@ func (w *Window) arrive(p partition, held int) {
 }
 
 // mayWait reports whether a delivery of p may wait, or go on waiting. A waiting delivery must ask
-// regularly. HasHealthy is the result of [heldKeys.HasHealthy].
-func (w *Window) mayWait(p partition, hasHealthy bool) bool {
+// regularly. HasHealthy is the result of [waitingKeys.HasHealthy].
+func (w *Backpressure) mayWait(p partition, hasHealthy bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
@@ -93,17 +93,17 @@ func (w *Window) mayWait(p partition, hasHealthy bool) bool {
 		// This was the first period, or the partition still delivers. The next period begins.
 		watch.began, watch.peak, watch.lastPeak, watch.hasLast = now, 0, watch.peak, true
 	case hasHealthy:
-		watch.relieve(now, longRelief)
+		watch.beginCooldown(now, longCooldown)
 	default:
-		watch.relieve(now, min(max(2*watch.relief, shortRelief), longRelief))
+		watch.beginCooldown(now, min(max(2*watch.cooldown, shortCooldown), longCooldown))
 	}
 	return !now.Before(watch.began)
 }
 
 // watchOf returns the present watch of a partition, or begins one. The caller holds mu.
-func (w *Window) watchOf(p partition, now time.Time) *watch {
-	if current := w.watches[p]; current == nil || current.isOver(now) {
-		maps.DeleteFunc(w.watches, func(_ partition, other *watch) bool { return other.isOver(now) })
+func (w *Backpressure) watchOf(p partition, now time.Time) *watch {
+	if current := w.watches[p]; current == nil || current.isStale(now) {
+		maps.DeleteFunc(w.watches, func(_ partition, other *watch) bool { return other.isStale(now) })
 		w.watches[p] = &watch{began: now, arrivalsBefore: w.arrivals}
 	}
 	return w.watches[p]
@@ -113,10 +113,10 @@ func (w *Window) watchOf(p partition, now time.Time) *watch {
 // or the same peak in two periods.
 func (w *watch) hasRoom() bool { return w.peak != 0 && w.peak != w.lastPeak }
 
-// relieve begins a relief, in which deliveries are stored and do not wait.
-func (w *watch) relieve(now time.Time, relief time.Duration) {
-	w.began, w.relief, w.hasLast = now.Add(relief), relief, false
+// beginCooldown begins a relief, in which deliveries are stored and do not wait.
+func (w *watch) beginCooldown(now time.Time, cooldown time.Duration) {
+	w.began, w.cooldown, w.hasLast = now.Add(cooldown), cooldown, false
 }
 
-// isOver reports whether no delivery has asked for several periods.
-func (w *watch) isOver(now time.Time) bool { return now.Sub(w.began) > 3*period }
+// isStale reports whether no delivery has asked for several periods.
+func (w *watch) isStale(now time.Time) bool { return now.Sub(w.began) > 3*period }

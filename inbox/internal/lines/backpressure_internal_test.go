@@ -19,7 +19,7 @@ func lasts(holds func(ticks int) bool) time.Duration {
 	return time.Since(began)
 }
 
-func TestWindow_EndsAWaitThatStopsTheSource(t *testing.T) {
+func TestBackpressure_EndsAWaitThatStopsTheSource(t *testing.T) {
 	t.Parallel()
 
 	own, other := partition{Number: 1}, partition{Number: 2}
@@ -41,7 +41,7 @@ func TestWindow_EndsAWaitThatStopsTheSource(t *testing.T) {
 			t.Parallel()
 
 			synctest.Test(t, func(t *testing.T) {
-				w := NewWindow(tt.maxInFlight)
+				w := NewBackpressure(tt.maxInFlight)
 
 				waited := lasts(func(n int) bool {
 					w.arrive(tt.from, tt.held(n))
@@ -57,12 +57,12 @@ func TestWindow_EndsAWaitThatStopsTheSource(t *testing.T) {
 
 // A stopped source stores its deliveries for long if healthy keys gain by it. If none is known,
 // that time must grow, or the source would never get through a bulk import to find them.
-func TestWindow_Relief(t *testing.T) {
+func TestBackpressure_Relief(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
 		for hasHealthy, seconds := range map[bool][]int{true: {20, 20}, false: {1, 2, 4, 8, 16, 20, 20}} {
-			w := NewWindow(100)
+			w := NewBackpressure(100)
 			for _, want := range seconds {
 				require.Equal(t, 2*time.Second, lasts(func(int) bool { return w.mayWait(partition{}, hasHealthy) }))
 				require.Equal(t, time.Duration(want)*time.Second, lasts(func(int) bool { return !w.mayWait(partition{}, hasHealthy) }))

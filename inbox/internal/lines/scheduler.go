@@ -21,14 +21,14 @@ const (
 	retryDelay = time.Second
 )
 
-// schedule decides when each line of a consumer has a turn. It does no I/O, and is safe for concurrent use.
+// scheduler decides when each line of a consumer has a turn. It does no I/O, and is safe for concurrent use.
 //
 // A line rests while its breaker asks for a wait. Then it gets turns, in which the poller takes some
 // of its messages. A message that is held again returns to its place, and the line rests again.
-type schedule struct {
-	// perLine and inAll bound the messages that the poller holds from one line, and from all lines together.
+type scheduler struct {
+	// maxPerLine and maxTotal bound the messages that the poller holds from one line, and from all lines together.
 	// So other stored messages always have room.
-	perLine, inAll int
+	maxPerLine, maxTotal int
 
 	// maxTrials bounds the open breakers that are tested at once, because each trial may hang until its timeout.
 	maxTrials int
@@ -36,7 +36,7 @@ type schedule struct {
 	// wake tells the poller that a full breaker has a free slot again.
 	wake chan<- struct{}
 
-	// created stands for the start of this process, see [schedule.IsLeftOver].
+	// created stands for the start of this process, see [scheduler.IsLeftOver].
 	created time.Time
 
 	mu     sync.Mutex // guards the fields below, and each line
@@ -46,7 +46,7 @@ type schedule struct {
 	// keys holds the hashes of the keys that the poller must check. A stored message waits behind the earlier
 	// messages of its key, and those may have left meanwhile. If so, the poller makes that message ready when it
 	// takes the next turns.
-	keys map[int64]bool
+	keysToCheck map[int64]bool
 }
 
 // line is this process's view of one line.
@@ -55,9 +55,9 @@ type line struct {
 
 	// breaker is the one that has held the line's messages in this process, or nil. joined is the time at which
 	// it held the latest. isOpen is set if the breaker was open at such a time, until it is seen closed.
-	breaker *breaker.Breaker
-	joined  time.Time
-	isOpen  bool
+	breaker  *breaker.Breaker
+	lastJoin time.Time
+	isOpen   bool
 
 	// isUntested reports that the line was found in the table, and none of its messages has run here.
 	// Another process's breaker may be open, so the first turn is a trial.
@@ -66,18 +66,18 @@ type line struct {
 	// slots is set once the breaker's cap on concurrent requests has held a message.
 	slots request.Cap
 
-	// heldUntil is the end of the wait that the breaker has asked for. Each turn resets it.
-	heldUntil time.Time
+	// pausedUntil is the end of the wait that the breaker has asked for. Each turn resets it.
+	pausedUntil time.Time
 
 	// emptyUntil is the time until which a turn would find no message. Each change resets it.
 	emptyUntil time.Time
 
 	// refused reports that the latest message has joined although the breaker holds nothing back, as when a
 	// rate limit refuses only that message. The next turn may then prefer untried messages. Each turn resets it.
-	refused bool
+	wasRateLimited bool
 
-	// hasOnlyOne is [stored.Found.HasOnlyOne] of the last turn.
-	hasOnlyOne bool
+	// hasOneRunnable is [stored.LineState.HasOneRunnable] of the last turn.
+	hasOneRunnable bool
 
 	lastTurn time.Time
 
@@ -86,17 +86,17 @@ type line struct {
 	taken, trials int
 }
 
-// newSchedule returns the lines of a consumer with these settings. The poller may hold one more message of a line
+// newScheduler returns the lines of a consumer with these settings. The poller may hold one more message of a line
 // than there are workers, so that the next one is at hand when a worker becomes free.
-func newSchedule(workers, workAhead int, wake chan<- struct{}) *schedule {
-	return &schedule{
-		perLine: workers + 1, inAll: max(workAhead/2, 1), maxTrials: max(workers/2, 1), wake: wake, created: time.Now(),
-		byName: make(map[string]*line), keys: make(map[int64]bool),
+func newScheduler(workers, workAhead int, wake chan<- struct{}) *scheduler {
+	return &scheduler{
+		maxPerLine: workers + 1, maxTotal: max(workAhead/2, 1), maxTrials: max(workers/2, 1), wake: wake, created: time.Now(),
+		byName: make(map[string]*line), keysToCheck: make(map[int64]bool),
 	}
 }
 
 // Add notes lines that the poller has found in the table, such as those of other processes.
-func (s *schedule) Add(names ...string) {
+func (s *scheduler) Add(names ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, name := range names {
@@ -107,7 +107,7 @@ func (s *schedule) Add(names ...string) {
 }
 
 // Join notes that a breaker has held a message, which now has this place.
-func (s *schedule) Join(p *result.Place) {
+func (s *scheduler) Join(p *result.Place) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.named(p.Line)
@@ -117,19 +117,19 @@ func (s *schedule) Join(p *result.Place) {
 	if l.belongsToOther(p.Breaker) && !isLastName(l.name) {
 		return
 	}
-	l.breaker, l.joined, l.isOpen = p.Breaker, time.Now(), l.isOpen || p.Breaker.State() != breaker.Closed
-	l.refused, l.isUntested = p.RetryIn <= 0 && p.Full == nil, false
+	l.breaker, l.lastJoin, l.isOpen = p.Breaker, time.Now(), l.isOpen || p.Breaker.State() != breaker.Closed
+	l.wasRateLimited, l.isUntested = p.RetryIn <= 0 && p.Full == nil, false
 	if p.Full != nil {
 		l.slots = p.Full
 	}
-	if p.RetryIn > 0 && l.heldUntil.IsZero() { // otherwise steady arrivals could postpone the turn for ever
-		l.heldUntil = time.Now().Add(p.RetryIn)
+	if p.RetryIn > 0 && l.pausedUntil.IsZero() { // otherwise steady arrivals could postpone the turn for ever
+		l.pausedUntil = time.Now().Add(p.RetryIn)
 	}
 }
 
 // named returns the line of that name, or a new one. If maxKnown lines are known, it does not keep the new
 // one. The caller holds mu.
-func (s *schedule) named(name string) *line {
+func (s *scheduler) named(name string) *line {
 	l := s.byName[name]
 	if l == nil {
 		l = &line{name: name}
@@ -140,39 +140,39 @@ func (s *schedule) named(name string) *line {
 	return l
 }
 
-// Begin returns the turns that are due, for at most room messages, and the keys of [schedule.NoteKey].
-// Only one goroutine may call it and [schedule.End].
-func (s *schedule) Begin(room int) (turns []stored.Turn, keys []int64) {
+// BeginTurns returns the turns that are due, for at most room messages, and the keys of [scheduler.CheckKeyLater].
+// Only one goroutine may call it and [scheduler.EndTurns].
+func (s *scheduler) BeginTurns(room int) (turns []stored.Turn, keys []int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	room = min(room, s.inAll-s.taken)
+	room = min(room, s.maxTotal-s.taken)
 	due := s.due(now)
 	due = due[:min(len(due), room)]
 	for _, l := range due {
-		if limit := min(s.roomOf(l), room/len(due)); limit > 0 { // a request may just have taken the last slot
+		if limit := min(s.capacityOf(l), room/len(due)); limit > 0 { // a request may just have taken the last slot
 			turns = append(turns, l.beginTurn(limit, now))
 		}
 	}
-	keys = slices.Collect(maps.Keys(s.keys))
-	clear(s.keys)
+	keys = slices.Collect(maps.Keys(s.keysToCheck))
+	clear(s.keysToCheck)
 	return turns, keys
 }
 
 // due returns the lines that may have a turn, beginning with the one that has waited longest. The caller holds mu.
-func (s *schedule) due(now time.Time) (due []*line) {
-	var rested []*line
+func (s *scheduler) due(now time.Time) (due []*line) {
+	var unpaused []*line
 	for _, l := range s.byName {
 		if l.isOpen && l.breaker.State() == breaker.Closed { // the dependency has recovered, so the wait is over
-			l.isOpen, l.heldUntil = false, time.Time{}
+			l.isOpen, l.pausedUntil = false, time.Time{}
 		}
-		if s.roomOf(l) > 0 && l.wait(now) <= 0 {
-			rested = append(rested, l)
+		if s.capacityOf(l) > 0 && l.pauseLeft(now) <= 0 {
+			unpaused = append(unpaused, l)
 		}
 	}
-	slices.SortFunc(rested, func(a, b *line) int { return a.lastTurn.Compare(b.lastTurn) })
+	slices.SortFunc(unpaused, func(a, b *line) int { return a.lastTurn.Compare(b.lastTurn) })
 	trials := s.trialsLeft()
-	for _, l := range rested {
+	for _, l := range unpaused {
 		switch {
 		case !l.needsTrial():
 			due = append(due, l)
@@ -183,13 +183,13 @@ func (s *schedule) due(now time.Time) (due []*line) {
 	return due
 }
 
-// End notes the answers to turns. [schedule.Done] must follow for each message that they took.
-func (s *schedule) End(turns []stored.Turn) {
+// EndTurns notes the answers to turns. [scheduler.Release] must follow for each message that they took.
+func (s *scheduler) EndTurns(turns []stored.Turn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, turn := range turns {
-		l, found := s.byName[turn.Line], turn.Found
-		l.hasOnlyOne = found.HasOnlyOne
+		l, found := s.byName[turn.Line], turn.Result
+		l.hasOneRunnable = found.HasOneRunnable
 		l.taken += found.Taken
 		s.taken += found.Taken
 		// beginTurn has set emptyUntil. If it is zero again, Join or Done has run during the turn, and the
@@ -198,15 +198,15 @@ func (s *schedule) End(turns []stored.Turn) {
 		case changedMeanwhile, found.Taken > 0:
 			l.emptyUntil = time.Time{}
 		case found.Exists, l.taken > 0:
-			l.emptyUntil = time.Now().Add(found.Next)
+			l.emptyUntil = time.Now().Add(found.NextDueIn)
 		default:
 			delete(s.byName, l.name)
 		}
 	}
 }
 
-// Done notes that the poller no longer holds a message of a turn.
-func (s *schedule) Done(name string) {
+// Release notes that the poller no longer holds a message of a turn.
+func (s *scheduler) Release(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.byName[name]
@@ -215,39 +215,39 @@ func (s *schedule) Done(name string) {
 	l.emptyUntil, l.isUntested = time.Time{}, false
 }
 
-// NoteKey notes that a message of this key has left a line, or has begun to wait behind another.
-func (s *schedule) NoteKey(hash int64) {
+// CheckKeyLater notes that a message of this key has left a line, or has begun to wait behind another.
+func (s *scheduler) CheckKeyLater(hash int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.keys) < maxKnown {
-		s.keys[hash] = true
+	if len(s.keysToCheck) < maxKnown {
+		s.keysToCheck[hash] = true
 	}
 }
 
-// Wait returns the time until the next turn is due, but at most longest.
-func (s *schedule) Wait(longest time.Duration) time.Duration {
+// NextTurnIn returns the time until the next turn is due, but at most longest.
+func (s *scheduler) NextTurnIn(longest time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, mayTry := time.Now(), s.trialsLeft() > 0
 	for _, l := range s.byName {
-		if s.roomOf(l) > 0 && (mayTry || !l.needsTrial()) {
-			longest = min(longest, l.wait(now))
+		if s.capacityOf(l) > 0 && (mayTry || !l.needsTrial()) {
+			longest = min(longest, l.pauseLeft(now))
 		}
 	}
 	return longest
 }
 
 // IsHeld reports whether this process's breaker holds the line back, by a wait or by its cap on concurrent
-// requests. Once the cap has held one message, the line counts as held until [schedule.End] forgets the line.
-func (s *schedule) IsHeld(name string) bool {
+// requests. Once the cap has held one message, the line counts as held until [scheduler.EndTurns] forgets the line.
+func (s *scheduler) IsHeld(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.byName[name]
-	return l != nil && (l.slots != nil || time.Now().Before(l.heldUntil))
+	return l != nil && (l.slots != nil || time.Now().Before(l.pausedUntil))
 }
 
 // MayHang reports whether the line's breaker is open after a timeout, so that its next trial may hang too.
-func (s *schedule) MayHang(name string) bool {
+func (s *scheduler) MayHang(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.byName[name]
@@ -262,27 +262,27 @@ func isTimeout(err error) bool {
 
 // IsLeftOver reports whether a message joined its line before this process started, and is the only one of
 // that line that can run. joined is the time at which it joined.
-func (s *schedule) IsLeftOver(name string, joined time.Time) bool {
+func (s *scheduler) IsLeftOver(name string, joined time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.byName[name]
-	return l != nil && l.hasOnlyOne && joined.Before(s.created)
+	return l != nil && l.hasOneRunnable && joined.Before(s.created)
 }
 
 // IsEmpty reports whether no line is known.
-func (s *schedule) IsEmpty() bool {
+func (s *scheduler) IsEmpty() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.byName) == 0
 }
 
-// roomOf returns how many more messages of l may be taken. The caller holds mu.
-func (s *schedule) roomOf(l *line) int {
-	limit := s.perLine
+// capacityOf returns how many more messages of l may be taken. The caller holds mu.
+func (s *scheduler) capacityOf(l *line) int {
+	limit := s.maxPerLine
 	if l.needsTrial() {
 		limit = 1
 	}
-	room := min(limit-l.taken, s.inAll-s.taken)
+	room := min(limit-l.taken, s.maxTotal-s.taken)
 	if l.slots != nil { // a taken message may not have its slot yet
 		room = min(room, l.slots.Size()-l.taken, l.slots.Free(s.wake))
 	}
@@ -290,7 +290,7 @@ func (s *schedule) roomOf(l *line) int {
 }
 
 // trialsLeft returns how many more open breakers may be tested now. The caller holds mu.
-func (s *schedule) trialsLeft() int {
+func (s *scheduler) trialsLeft() int {
 	left := s.maxTrials
 	for _, l := range s.byName {
 		if l.needsTrial() && l.taken > 0 {
@@ -309,20 +309,20 @@ func (l *line) beginTurn(limit int, now time.Time) stored.Turn {
 	turn := stored.Turn{Line: l.name, Limit: limit, IsTrial: l.needsTrial()}
 	switch {
 	case l.needsTrial():
-		rotation := [...]stored.First{stored.OldestUntried, stored.NewestUntried, stored.Tried}
-		turn.First = rotation[l.trials%len(rotation)]
+		rotation := [...]stored.Preference{stored.PreferOldestUntried, stored.PreferNewestUntried, stored.PreferTried}
+		turn.Prefer = rotation[l.trials%len(rotation)]
 		l.trials++
-	case l.refused && l.heldUntil.IsZero():
-		turn.First = stored.OldestUntried
+	case l.wasRateLimited && l.pausedUntil.IsZero():
+		turn.Prefer = stored.PreferOldestUntried
 	}
-	l.refused = false
-	l.lastTurn, l.heldUntil, l.emptyUntil = now, time.Time{}, now.Add(retryDelay)
+	l.wasRateLimited = false
+	l.lastTurn, l.pausedUntil, l.emptyUntil = now, time.Time{}, now.Add(retryDelay)
 	return turn
 }
 
 func (l *line) needsTrial() bool { return l.isOpen || l.isUntested }
 
 // wait returns the time for which the line must still rest before its next turn.
-func (l *line) wait(now time.Time) time.Duration {
-	return max(l.heldUntil.Sub(now), l.emptyUntil.Sub(now), 0)
+func (l *line) pauseLeft(now time.Time) time.Duration {
+	return max(l.pausedUntil.Sub(now), l.emptyUntil.Sub(now), 0)
 }

@@ -15,41 +15,41 @@ import (
 )
 
 // Held messages arrive all the time, and each reports a further wait. The line still gets its turn.
-func TestSchedule_ArrivalsPostponeNoTurn(t *testing.T) {
+func TestScheduler_ArrivalsPostponeNoTurn(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
-		s, b := newSchedule(4, 16, nil), breaker.New("a", breaker.Config{})
+		s, b := newScheduler(4, 16, nil), breaker.New("a", breaker.Config{})
 		for range 10 {
 			s.Join(&result.Place{Line: "a", Breaker: b, RetryIn: time.Second})
-			turns, _ := s.Begin(16)
+			turns, _ := s.BeginTurns(16)
 			require.Empty(t, turns)
 			time.Sleep(100 * time.Millisecond)
 		}
 
-		turns, _ := s.Begin(16)
+		turns, _ := s.BeginTurns(16)
 
 		require.Equal(t, []stored.Turn{{Line: "a", Limit: 5}}, turns)
 	})
 }
 
 // Many lines are due at once. They take turns, and leave half of the worker's room to other messages.
-func TestSchedule_ShareTheWorker(t *testing.T) {
+func TestScheduler_ShareTheWorker(t *testing.T) {
 	t.Parallel()
 
-	s, names := newSchedule(4, 4, nil), []string{"a", "b", "c", "d"}
+	s, names := newScheduler(4, 4, nil), []string{"a", "b", "c", "d"}
 	s.Add(names...)
 	var served []string
 	for range 2 {
-		turns, _ := s.Begin(4)
+		turns, _ := s.BeginTurns(4)
 		for i := range turns {
-			turns[i].Found = stored.Found{Exists: true, Taken: turns[i].Limit}
+			turns[i].Result = stored.LineState{Exists: true, Taken: turns[i].Limit}
 		}
-		s.End(turns)
-		require.Equal(t, time.Hour, s.Wait(time.Hour))
+		s.EndTurns(turns)
+		require.Equal(t, time.Hour, s.NextTurnIn(time.Hour))
 		for _, turn := range turns {
 			served = append(served, turn.Line)
-			s.Done(turn.Line)
+			s.Release(turn.Line)
 		}
 	}
 
@@ -57,56 +57,56 @@ func TestSchedule_ShareTheWorker(t *testing.T) {
 }
 
 // A message joins while a turn finds its line empty. Only the next turn may forget that line.
-func TestSchedule_JoinDuringATurn(t *testing.T) {
+func TestScheduler_JoinDuringATurn(t *testing.T) {
 	t.Parallel()
 
-	s := newSchedule(4, 16, nil)
+	s := newScheduler(4, 16, nil)
 	s.Add("a")
-	turns, _ := s.Begin(16)
+	turns, _ := s.BeginTurns(16)
 	s.Join(&result.Place{Line: "a", Breaker: breaker.New("a", breaker.Config{})})
-	s.End(turns)
+	s.EndTurns(turns)
 	require.False(t, s.IsEmpty())
 
-	turns, _ = s.Begin(16)
-	s.End(turns)
+	turns, _ = s.BeginTurns(16)
+	s.EndTurns(turns)
 	require.True(t, s.IsEmpty())
 }
 
 // A few messages are always refused, and due again before the last of them has run. They must not take every turn.
-func TestSchedule_RefusalLetsOthersTry(t *testing.T) {
+func TestScheduler_RefusalLetsOthersTry(t *testing.T) {
 	t.Parallel()
 
-	s := newSchedule(1, 16, nil)
+	s := newScheduler(1, 16, nil)
 	s.Join(&result.Place{Line: "a", Breaker: breaker.New("a", breaker.Config{})})
 
-	turns, _ := s.Begin(16)
+	turns, _ := s.BeginTurns(16)
 
-	require.Equal(t, stored.OldestUntried, turns[0].First)
+	require.Equal(t, stored.PreferOldestUntried, turns[0].Prefer)
 }
 
 // Another process has begun a line, whose provider may hang. One message tests it before the others follow.
-func TestSchedule_FoundLineBeginsWithATrial(t *testing.T) {
+func TestScheduler_FoundLineBeginsWithATrial(t *testing.T) {
 	t.Parallel()
 
-	s := newSchedule(4, 16, nil)
+	s := newScheduler(4, 16, nil)
 	s.Add("a")
-	turns, _ := s.Begin(16)
-	require.Equal(t, []stored.Turn{{Line: "a", Limit: 1, First: stored.OldestUntried, IsTrial: true}}, turns)
-	turns[0].Found = stored.Found{Exists: true, Taken: 1}
-	s.End(turns)
-	s.Done("a")
+	turns, _ := s.BeginTurns(16)
+	require.Equal(t, []stored.Turn{{Line: "a", Limit: 1, Prefer: stored.PreferOldestUntried, IsTrial: true}}, turns)
+	turns[0].Result = stored.LineState{Exists: true, Taken: 1}
+	s.EndTurns(turns)
+	s.Release("a")
 	s.Add("a")
 
-	turns, _ = s.Begin(16)
+	turns, _ = s.BeginTurns(16)
 
 	require.Equal(t, []stored.Turn{{Line: "a", Limit: 5}}, turns)
 }
 
-func TestSchedule_MayHangAfterATimeout(t *testing.T) {
+func TestScheduler_MayHangAfterATimeout(t *testing.T) {
 	t.Parallel()
 
 	for cause, want := range map[error]bool{context.DeadlineExceeded: true, errors.New("connection refused"): false} {
-		s, b := newSchedule(4, 16, nil), breaker.New("a", breaker.Config{Failures: 1})
+		s, b := newScheduler(4, 16, nil), breaker.New("a", breaker.Config{Failures: 1})
 		require.Error(t, b.Do(t.Context(), func(context.Context) error { return cause }))
 
 		s.Join(&result.Place{Line: "a", Breaker: b})

@@ -2,11 +2,11 @@
 // messages, or rows, that wait for one breaker form its line. In a turn, some rows of a line may run: to test
 // the dependency, or because it accepts calls again.
 //
-// A [Board] serves a consumer, [Turns] its poller, a [Window] one source, and a [Member] one message:
+// A [Tracker] serves a consumer, [Turns] its poller, a [Backpressure] one source, and a [Member] one message:
 //
-//  1. The policy plans a message's place in a line, an attempt stores it there, and [Member.End] notes that.
+//  1. The policy plans a message's place in a line, an attempt stores it there, and [Member.NoteOutcome] notes that.
 //  2. Before each poll, [Turns.Take] leases the rows whose turn is due. They run as all stored messages do.
-//  3. While a line drains, [Member.StepsAside] lets new deliveries of its keys wait in memory instead of
+//  3. While a line drains, [Member.WaitsInMemory] lets new deliveries of its keys wait in memory instead of
 //     joining it, so that it becomes empty.
 //
 // The table has the messages. This package has only this process's view of them, because breakers and rate
@@ -22,7 +22,7 @@ import (
 	"github.com/semel-go/semel/internal/pace"
 )
 
-// Config configures a [Board].
+// Config configures a [Tracker].
 type Config struct {
 	Rows *stored.Table
 	DB   stored.DB
@@ -44,27 +44,27 @@ type Config struct {
 	OnJoin func(*breaker.Breaker)
 }
 
-// Board is this process's view of a consumer's lines and their keys. It is safe for concurrent use.
-type Board struct {
-	cfg      Config
-	schedule *schedule
-	keys     *heldKeys
+// Tracker is this process's view of a consumer's lines and their keys. It is safe for concurrent use.
+type Tracker struct {
+	cfg       Config
+	scheduler *scheduler
+	keys      *waitingKeys
 }
 
-// NewBoard returns a board without lines.
-func NewBoard(cfg Config) *Board {
-	return &Board{cfg: cfg, schedule: newSchedule(cfg.Workers, cfg.WorkAhead, cfg.WakePoller), keys: newHeldKeys()}
+// NewTracker returns a board without lines.
+func NewTracker(cfg Config) *Tracker {
+	return &Tracker{cfg: cfg, scheduler: newScheduler(cfg.Workers, cfg.WorkAhead, cfg.WakePoller), keys: newWaitingKeys()}
 }
 
 // HasLine reports whether messages wait for dependency in a line.
-func (b *Board) HasLine(dependency *breaker.Breaker) bool { return b.schedule.Has(dependency) }
+func (b *Tracker) HasLine(dependency *breaker.Breaker) bool { return b.scheduler.Has(dependency) }
 
 // WatchKeys regularly reads the first row of each key that waits in a line, until ctx ends. A change of
 // that row shows that the line advances, also through the work of other processes.
 //
 // It ignores errors, because the next poll reports them. Without a read, no line counts as advancing, so no
 // delivery waits.
-func (b *Board) WatchKeys(ctx context.Context) {
+func (b *Tracker) WatchKeys(ctx context.Context) {
 	for pace.Sleep(b.keys.ReadDelay(), ctx.Done()) {
 		for b.keys.IsEmpty() {
 			select {
@@ -80,7 +80,7 @@ func (b *Board) WatchKeys(ctx context.Context) {
 	}
 }
 
-func (b *Board) wakePoller() {
+func (b *Tracker) wakePoller() {
 	select {
 	case b.cfg.WakePoller <- struct{}{}:
 	default:
