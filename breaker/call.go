@@ -76,9 +76,9 @@ func (c *Call) Done(ctx context.Context, err error) error {
 // has had no answer since. Waiting for more failures would use up that message's attempts.
 func (c *Call) noteOtherOutage(ctx context.Context, err error) (confirms bool) {
 	b := c.breaker
-	// held is the time at which the other process made the message wait, or zero. HeldElsewhere must run
+	// held is the time at which the other process made the message wait, or zero. OutageSeenElsewhere must run
 	// before the lock is taken, because it calls the inbox, which locks breakers.
-	held := request.LinesOf(ctx).HeldElsewhere(b, err)
+	held := request.LinesOf(ctx).OutageSeenElsewhere(b, err)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c.confirms = !c.trial && held.After(b.answered)

@@ -23,12 +23,12 @@ func (b *Breaker) Do(ctx context.Context, fn func(ctx context.Context) error) er
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if b.State() != Closed && request.LeavesTrial(ctx, b) {
-		return request.Give(ctx, &OpenError{Breaker: b})
+	if b.State() != Closed && request.IsTrialReserved(ctx, b) {
+		return request.RecordError(ctx, &OpenError{Breaker: b})
 	}
 	call, err := b.Start()
 	if err != nil {
-		return request.Give(ctx, err)
+		return request.RecordError(ctx, err)
 	}
 	defer call.Abort()
 	callCtx := ctx
@@ -37,9 +37,9 @@ func (b *Breaker) Do(ctx context.Context, fn func(ctx context.Context) error) er
 		callCtx, cancel = context.WithTimeoutCause(ctx, b.cfg.TrialTimeout, errHung)
 		defer cancel()
 	}
-	err = call.Done(ctx, request.Run(callCtx, fn))
+	err = call.Done(ctx, request.RunObserved(callCtx, fn))
 	if Of(err) == b {
-		return request.Give(ctx, err)
+		return request.RecordError(ctx, err)
 	}
 	return err
 }

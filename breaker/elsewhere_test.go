@@ -31,7 +31,7 @@ func TestBreaker_HeldElsewhere(t *testing.T) {
 		{name: "FailureAfterAnAnswer", err: failure, answeredSince: true, want: breaker.Closed},
 		{name: "RefusalAfterAnAnswer", err: breaker.Refused(failure), answeredSince: true, want: breaker.Closed},
 		{name: "RefusalsAreOff", cfg: breaker.Config{Refusals: -1}, err: breaker.Refused(failure), want: breaker.Closed},
-		{name: "RateLimit", err: request.Refusal(failure), want: breaker.Closed},
+		{name: "RateLimit", err: request.RateLimited(failure), want: breaker.Closed},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

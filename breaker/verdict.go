@@ -64,13 +64,13 @@ func judge(e evidence, isFailure func(error) bool) verdict {
 		return unknown
 	case e.callerErr != nil, errors.Is(err, ErrOpen): // the caller has cancelled, or another breaker has rejected the call
 		return unknown
-	case request.IsOfLedger(err):
+	case request.IsFromLedger(err):
 		return unknown
 	case e.askedForStep: // middleware has replaced ErrPending; no second run would follow an expired deadline
 		return unknown
 	case request.IsStoredReply(err): // the provider works, because it has resent the error of this idempotency key
 		return answered
-	case request.IsRefusal(err):
+	case request.IsRateLimited(err):
 		return limited
 	case isRefused(err):
 		return refused

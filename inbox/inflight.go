@@ -205,8 +205,8 @@ func (in *Inbox) storedInflight(row *stored.Row, msg *handler.Message, letter *d
 func (m *inflight) withRequests(ctx context.Context) context.Context {
 	m.inSchema = control.InSchema{Context: ctx, Schema: m.in.cfg.Schema}
 	r := &m.requests
-	r.Context, r.Lines, r.WasRefused = &m.inSchema, &m.line, m.Row != nil && m.Row.RefusedFor > 0
-	r.IsCallers = m.caller != policy.Source
+	r.Context, r.Lines, r.WasRateLimited = &m.inSchema, &m.line, m.Row != nil && m.Row.RefusedFor > 0
+	r.FromCaller = m.caller != policy.Source
 	if m.Row.HasShortLease() {
 		r.ShortLease = &m.lease
 	}

@@ -122,7 +122,7 @@ func (x *exchange) fail(err error, invalid bool) error {
 	e := x.describe(err)
 	e.notSent = x.connecting.Load() && !x.connected.Load()
 	if !e.notSent && !invalid {
-		x.noteOpenWrite()
+		x.noteUncertainWrite()
 	}
 	switch {
 	case x.caller.Context().Err() != nil: // the breaker judges a cancellation or a deadline itself
@@ -142,7 +142,7 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 	x.returned, x.signal = true, s
 	ctx := x.caller.Context()
 	if resp.StatusCode >= http.StatusInternalServerError {
-		x.noteOpenWrite()
+		x.noteUncertainWrite()
 	}
 
 	// Check finds the exchange in the context of resp.Request. A success needs none. But if the caller has
@@ -157,7 +157,7 @@ func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 	}
 	switch status := s.status; {
 	case x.limited:
-		_ = x.call.Done(ctx, request.Refusal(statusError(resp)))
+		_ = x.call.Done(ctx, request.RateLimited(statusError(resp)))
 
 	case isFailure(status):
 		x.failed = x.countFailure(ctx, resp)
@@ -199,7 +199,7 @@ func (x *exchange) mayBeLimit(ctx context.Context, resp *http.Response) bool {
 	}
 	_, named := retryAfter(resp.Header, time.Now())
 	c := request.CallOf(ctx)
-	return named || x.signal.custom || c == nil || !c.RefusalNeedsOperator()
+	return named || x.signal.custom || c == nil || !c.RateLimitNeedsOperator()
 }
 
 // countFailure reports a failure status to the breaker. It returns false if the breaker
@@ -221,7 +221,7 @@ func (x *exchange) finish(err error) error {
 		if err == nil {
 			_ = x.call.Done(x.caller.Context(), nil)
 		} else {
-			x.noteOpenWrite()
+			x.noteUncertainWrite()
 			x.err = x.recordError(x.describe(err))
 		}
 		x.stop()
@@ -232,10 +232,10 @@ func (x *exchange) finish(err error) error {
 	return x.err
 }
 
-// noteOpenWrite tells the ledger of package dedup/calls that the request has failed, but may have taken effect.
-func (x *exchange) noteOpenWrite() {
+// noteUncertainWrite tells the ledger of package dedup/calls that the request has failed, but may have taken effect.
+func (x *exchange) noteUncertainWrite() {
 	if c := request.CallOf(x.caller.Context()); c != nil && !isRead(x.caller) {
-		c.Log.NoteOpenWrite()
+		c.Log.NoteUncertainWrite()
 	}
 }
 
@@ -245,7 +245,7 @@ func (x *exchange) recordError(e *RequestError) error {
 	if breaker.Of(err) == x.breaker {
 		err = handler.Unavailable(err)
 	}
-	return request.Give(x.caller.Context(), err)
+	return request.RecordError(x.caller.Context(), err)
 }
 
 // describe adds the target to err. It substitutes errTimeout if the timeout

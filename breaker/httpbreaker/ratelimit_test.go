@@ -95,12 +95,12 @@ func TestRateLimit_RetryAfter(t *testing.T) {
 				require.ErrorAs(t, err, new(*breaker.FailureError))
 				stats := h.breaker.Stats()
 				if tt.wantWait == 0 {
-					require.False(t, request.IsRefusal(err))
+					require.False(t, request.IsRateLimited(err))
 					require.Equal(t, breaker.Open, stats.State)
 					require.Zero(t, stats.RateLimited)
 					return
 				}
-				require.True(t, request.IsRefusal(err))
+				require.True(t, request.IsRateLimited(err))
 				wait, _ := handler.RetryDelay(err)
 				require.Equal(t, tt.wantWait, wait)
 				require.Equal(t, breaker.Stats{Name: stats.Name, Since: stats.Since, State: breaker.Closed, Calls: 3, RateLimited: 3}, stats)
@@ -172,7 +172,7 @@ func TestRateLimit_RepeatedRefusalsHoldNoOther(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			h.serve = refuse
 			for _, message := range refused {
-				require.True(t, request.IsRefusal(h.post(t.Context(), message)))
+				require.True(t, request.IsRateLimited(h.post(t.Context(), message)))
 			}
 			h.serve = answer(http.StatusOK)
 			return h.post(t.Context(), 9)
@@ -212,7 +212,7 @@ func TestRateLimit_RefusesEverything(t *testing.T) {
 		require.Equal(t, 121*time.Second, time.Since(began))
 
 		time.Sleep(time.Hour)
-		require.False(t, request.IsRefusal(h.post(t.Context(), 0)))
+		require.False(t, request.IsRateLimited(h.post(t.Context(), 0)))
 		require.Equal(t, breaker.Open, h.breaker.State())
 	})
 }
@@ -235,7 +235,7 @@ func TestRateLimit_NoOutage(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newLimitedHost("1", httpbreaker.Config{})
 				for range 600 {
-					require.True(t, request.IsRefusal(h.post(t.Context(), 0)))
+					require.True(t, request.IsRateLimited(h.post(t.Context(), 0)))
 					between(t.Context(), h)
 				}
 			})
@@ -294,9 +294,9 @@ func TestRateLimit_BeyondMaxBreakers(t *testing.T) {
 			h.serve = refuse
 			refuse(w, r)
 		}
-		require.True(t, request.IsRefusal(post("first")))
+		require.True(t, request.IsRateLimited(post("first")))
 		require.False(t, h.log.Has("MaxBreakers"))
-		require.True(t, request.IsRefusal(post("second")))
+		require.True(t, request.IsRateLimited(post("second")))
 
 		for name, want := range map[string]string{"first": "first", "second": request.SharedName} {
 			err := post(name)
@@ -317,7 +317,7 @@ func TestRateLimit_RowRemembersTheRefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newLimitedHost("60", httpbreaker.Config{})
 		for message := range byte(5) {
-			require.Error(t, h.post(&request.Message{Context: t.Context(), Lines: requestkit.Lines{}, WasRefused: true}, message+1))
+			require.Error(t, h.post(&request.Message{Context: t.Context(), Lines: requestkit.Lines{}, WasRateLimited: true}, message+1))
 		}
 
 		require.Equal(t, 5, h.requests)

@@ -43,7 +43,7 @@ func TestSDKClient_FailsAsCheck(t *testing.T) {
 		require.True(t, ok, "%v", err)
 		return []any{
 			statusErr.StatusCode, string(statusErr.Body), waits, handler.IsPermanent(err), handler.IsUnavailable(err),
-			breaker.Of(err) != nil, request.IsRefusal(err), request.IsStoredReply(err),
+			breaker.Of(err) != nil, request.IsRateLimited(err), request.IsStoredReply(err),
 		}
 	}
 	for _, tt := range tests {

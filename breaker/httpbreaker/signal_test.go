@@ -56,14 +56,14 @@ func TestRateLimit_Forms(t *testing.T) {
 
 				err := h.post(t.Context(), 1)
 
-				require.Equal(t, tt.wantSeconds > 0, request.IsRefusal(err))
+				require.Equal(t, tt.wantSeconds > 0, request.IsRateLimited(err))
 				wait, _ := handler.RetryDelay(err)
 				require.Equal(t, tt.wantSeconds, wait.Seconds())
 
 				tt.cfg.RateLimitWait = -1
 				off := newLimitedHost("", tt.cfg)
 				off.serve = tt.serve
-				require.False(t, request.IsRefusal(off.post(t.Context(), 1)))
+				require.False(t, request.IsRateLimited(off.post(t.Context(), 1)))
 				require.Equal(t, tt.wantSeconds > 0, off.breaker.Stats().Failures == 1)
 			})
 		})

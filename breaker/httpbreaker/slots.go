@@ -48,7 +48,7 @@ type slot struct {
 type ticket struct {
 	slots    *slots
 	attempt  *handler.Cause
-	patience request.Patience
+	patience request.SlotWait
 
 	// granted is closed when the request gets its slot. slot is set from then until the request's end.
 	slot    *slot
@@ -83,7 +83,7 @@ func (ss *slots) isInUse() bool {
 }
 
 // Take implements [request.Slot]. If the breaker would reject the request, it does not wait.
-func (t *ticket) Take(ctx context.Context, p request.Patience) error {
+func (t *ticket) Take(ctx context.Context, p request.SlotWait) error {
 	if t == nil {
 		return nil
 	}
@@ -104,8 +104,8 @@ func (t *ticket) Take(ctx context.Context, p request.Patience) error {
 }
 
 // enter reports whether t has a slot. Otherwise it queues t, unless p is NoWait. A higher p goes first:
-// see [request.Patience].
-func (ss *slots) enter(t *ticket, p request.Patience) bool {
+// see [request.SlotWait].
+func (ss *slots) enter(t *ticket, p request.SlotWait) bool {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	if t.slot != nil || ss.grant(t) {
@@ -121,7 +121,7 @@ func (ss *slots) enter(t *ticket, p request.Patience) bool {
 	return false
 }
 
-// wait waits for the slot of a queued ticket, and reports whether it came in time. [request.Patience]
+// wait waits for the slot of a queued ticket, and reports whether it came in time. [request.SlotWait]
 // explains the timeouts.
 func (t *ticket) wait(ctx context.Context) bool {
 	var timeout <-chan time.Time

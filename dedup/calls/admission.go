@@ -52,15 +52,15 @@ type admission struct {
 	// begun reports that a request may have been sent.
 	begun bool
 
-	// followsOpenWrite reports that a request has begun after a write with an unknown outcome, and
+	// followsUncertainWrite reports that a request has begun after a write with an unknown outcome, and
 	// refusedResend that the function's context was cancelled for that reason.
-	followsOpenWrite, refusedResend bool
+	followsUncertainWrite, refusedResend bool
 
 	// stopped is the reason why the function's context was cancelled at a request that was held back.
 	stopped error
 
 	// limit is the last rate limit that has held back the first request, or has refused any request.
-	limit request.Limit
+	limit request.RateLimit
 
 	// release, if set, frees the slot of the latest request. The call keeps that slot for its next
 	// request. Otherwise the wait for a new slot could use up the call's time, although an earlier request
@@ -80,7 +80,7 @@ type runResult struct {
 	stopped error
 
 	// limit is the last rate limit that it has met, or nil.
-	limit request.Limit
+	limit request.RateLimit
 }
 
 // run calls f with a context through which the admission sees its requests.
@@ -123,7 +123,7 @@ func (a *admission) begin() {
 }
 
 // end frees the call's slot after the function has returned, and returns the results of run.
-func (a *admission) end() (request.Limit, error) {
+func (a *admission) end() (request.RateLimit, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.ended = true
@@ -154,19 +154,19 @@ func (a *admission) Admit(ctx context.Context, o *request.Outbound) error {
 		return a.admitWithoutStop(ctx, o, wait)
 	}
 	defer a.mu.Unlock()
-	return a.admitOrStop(ctx, o, wait, r.CanLeave)
+	return a.admitOrStop(ctx, o, wait, r.CanJoinLine)
 }
 
 // describe records a request, and returns the facts for its wait. It is called with mu held.
-func (a *admission) describe(ctx context.Context, o *request.Outbound) request.Request {
+func (a *admission) describe(ctx context.Context, o *request.Outbound) request.Situation {
 	b := o.Limit.Breaker()
 	sentOnlyReads := a.sentOnlyReads()
-	wouldRepeat := o.Enter(a.call.Log) || !sentOnlyReads
-	r := request.Request{
-		From:     request.FirstOfCall,
-		CanLeave: a.repeatable && request.LinesOf(ctx).CanWait(b),
-		HasSent:  wouldRepeat || request.WouldRepeat(ctx, b),
-		IsBrief:  lacksSlot(ctx, o) || o.Limit.EndsSoon(ctx),
+	wouldRepeat := o.Record(a.call.Log) || !sentOnlyReads
+	r := request.Situation{
+		From:        request.FirstOfCall,
+		CanJoinLine: a.repeatable && request.LinesOf(ctx).CanWait(b),
+		WouldRepeat: wouldRepeat || request.WouldRepeat(ctx, b),
+		IsBrief:     lacksSlot(ctx, o) || o.Limit.EndsSoon(ctx),
 	}
 	if a.begun || wouldRepeat {
 		r.From = request.LaterInCall
@@ -216,7 +216,7 @@ func (a *admission) admitOrStop(ctx context.Context, o *request.Outbound, wait r
 	switch {
 	case wait.Limit == request.NoSleep, a.suspend == nil: // no crash during a sleep can need an operator
 		sleep()
-	case lacksSlot(ctx, o), o.Limit.Lasts(): // suspend costs two statements, so it runs only if the request must wait
+	case lacksSlot(ctx, o), o.Limit.IsActive(): // suspend costs two statements, so it runs only if the request must wait
 		a.stopped = a.suspend(sleep)
 	}
 
@@ -256,12 +256,12 @@ func (a *admission) sentOnlyOne() bool {
 	return a.wire.counts().all <= 1 && !a.call.Log.FollowsWrite() && !a.call.Log.WasRedirected()
 }
 
-// Refused implements [request.Admission].
-func (a *admission) Refused(limit request.Limit) {
+// NoteRateLimit implements [request.Admission].
+func (a *admission) NoteRateLimit(limit request.RateLimit) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.limit = limit
 }
 
-// RefusalNeedsOperator implements [request.Admission].
-func (a *admission) RefusalNeedsOperator() bool { return a.needsOperator != nil && a.needsOperator() }
+// RateLimitNeedsOperator implements [request.Admission].
+func (a *admission) RateLimitNeedsOperator() bool { return a.needsOperator != nil && a.needsOperator() }

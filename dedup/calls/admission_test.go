@@ -108,7 +108,7 @@ func TestRateLimit_FunctionRunsOnce(t *testing.T) {
 // noCap is the slot of a breaker without MaxConcurrent.
 type noCap struct{}
 
-func (noCap) Take(context.Context, request.Patience) error { return nil }
+func (noCap) Take(context.Context, request.SlotWait) error { return nil }
 func (noCap) Keep() (release func())                       { return func() {} }
 
 // sleepingHold is a hold that ends when its function returns.
@@ -116,7 +116,7 @@ type sleepingHold func()
 
 func (h sleepingHold) Wait(context.Context, request.Sleep) error { h(); return nil }
 func (sleepingHold) EndsSoon(context.Context) bool               { return true }
-func (sleepingHold) Lasts() bool                                 { return true }
+func (sleepingHold) IsActive() bool                              { return true }
 func (sleepingHold) Breaker() request.Breaker                    { return nil }
 
 // A process freezes while its request sleeps. Another makes the call without an operator, so the first must not send.

@@ -120,7 +120,7 @@ func (t *try) followsEffect(err error) bool {
 // that nothing was done only if it has answered the attempt's only request. It proves nothing if it is a
 // stored reply to an earlier request, or if err itself declares the outcome unknown.
 func (t *try) rejectedByRateLimit(err error) bool {
-	limited := request.Status(err) == statusTooManyRequests || request.IsRefusal(err)
+	limited := request.Status(err) == statusTooManyRequests || request.IsRateLimited(err)
 	contradicted := request.IsStoredReply(err) || errors.Is(err, handler.ErrCallUnknown)
 	return t.opts.RateLimitMeansNotDone && limited && t.admission.sentOnlyOne() && !contradicted
 }

@@ -67,7 +67,7 @@ func isFreeRepeat(err error) bool {
 }
 
 func isRateLimit(err error) bool {
-	return request.IsRefusal(err) || errors.Is(err, request.ErrHeld)
+	return request.IsRateLimited(err) || errors.Is(err, request.ErrHeld)
 }
 
 // hasWaitMark reports whether err has a wrapper for which the engine may let the message wait: that of

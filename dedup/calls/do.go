@@ -36,11 +36,11 @@ import (
 // run side by side.
 func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call Func, o Options) ([]byte, error) {
 	if err := l.Check(step, o); err != nil {
-		return nil, request.OfLedger(err)
+		return nil, request.FromLedger(err)
 	}
 	t, err := l.newTry(ctx, msg, step, o.withDefaults())
 	if err != nil {
-		return nil, request.OfLedger(err)
+		return nil, request.FromLedger(err)
 	}
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -57,7 +57,7 @@ func (l *Ledger) Do(ctx context.Context, msg *handler.Message, step string, call
 	}
 	result, err := l.run(ctx, t, call)
 	if !t.ranUserCode { // a breaker around Do must not judge the provider by this error
-		err = request.OfLedger(err)
+		err = request.FromLedger(err)
 	}
 	// If the outcome is still open, markExpiry tells the inbox how long the key allows a repeat.
 	return result, t.markExpiry(err, l.cfg.Grace)

@@ -26,7 +26,7 @@ const maxKnownLimits = 10_000
 // knownLimits remembers the limits that calls have met. The zero value is ready, and safe for concurrent use.
 type knownLimits struct {
 	mu     sync.Mutex // guards byCall
-	byCall map[callID]request.Limit
+	byCall map[callID]request.RateLimit
 }
 
 type callID struct {
@@ -36,11 +36,11 @@ type callID struct {
 
 func (c Call) id() callID { return callID{c.Consumer, c.Step, c.MessageID} }
 
-func (k *knownLimits) remember(c Call, limit request.Limit) {
+func (k *knownLimits) remember(c Call, limit request.RateLimit) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.byCall == nil || len(k.byCall) == maxKnownLimits {
-		k.byCall = make(map[callID]request.Limit)
+		k.byCall = make(map[callID]request.RateLimit)
 	}
 	k.byCall[c.id()] = limit
 }
@@ -56,11 +56,11 @@ func (k *knownLimits) wait(ctx context.Context, c Call) error {
 		return nil
 	}
 	b := limit.Breaker()
-	r := request.Request{From: request.Handler, CanLeave: request.LinesOf(ctx).CanWait(b), HasSent: request.WouldRepeat(ctx, b)}
+	r := request.Situation{From: request.Handler, CanJoinLine: request.LinesOf(ctx).CanWait(b), WouldRepeat: request.WouldRepeat(ctx, b)}
 	err := limit.Wait(ctx, request.Plan(r).Limit)
 	if err != nil {
 		k.remember(c, limit)
-		return request.Give(ctx, err)
+		return request.RecordError(ctx, err)
 	}
 	return nil
 }

@@ -129,7 +129,7 @@ func TestRateLimit_NeedsNoOperator(t *testing.T) {
 func beginHold(t *testing.T, send calls.Func) {
 	t.Helper()
 	_, err := send(t.Context(), "")
-	require.True(t, request.IsRefusal(err))
+	require.True(t, request.IsRateLimited(err))
 }
 
 // doInLine makes the call for a message that can join a line.
@@ -151,7 +151,7 @@ func TestRateLimit_KnownHoldRecordsNothing(t *testing.T) {
 			b, send := setup(t), answering(t, "120", "", 429)
 			keyless := calls.Options{KeyTTL: calls.NoKeys, RateLimitMeansNotDone: true}
 			if first == "Refused" {
-				require.True(t, request.IsRefusal(b.doInLine(t, send, keyless)))
+				require.True(t, request.IsRateLimited(b.doInLine(t, send, keyless)))
 			}
 			beginHold(t, send)
 

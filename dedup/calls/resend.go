@@ -15,7 +15,7 @@ var errResend = errors.New("a further request was not sent, because an earlier w
 // hasOpenWrite reports whether a write has ended with an unknown outcome. httpbreaker reports that for its
 // requests. Of another client, the ledger sees only that a response has not begun.
 func (a *admission) hasOpenWrite() bool {
-	return a.call.Log.HasOpenWrite() || a.wire.counts().awaitsAnswer && !a.call.Log.InExchange()
+	return a.call.Log.HasUncertainWrite() || a.wire.counts().awaitsAnswer && !a.call.Log.InExchange()
 }
 
 // checkResend returns errResend if the next request must not be sent. It then cancels the function's
@@ -24,8 +24,8 @@ func (a *admission) checkResend(isRead bool) error {
 	if !a.hasOpenWrite() {
 		return nil
 	}
-	a.call.Log.NoteOpenWrite() // the response to this request will say nothing about that write
-	a.followsOpenWrite = true
+	a.call.Log.NoteUncertainWrite() // the response to this request will say nothing about that write
+	a.followsUncertainWrite = true
 	isProtected := a.call.HasKey && (!a.expectsHeader || !a.wire.counts().lacksKey())
 	if isRead || isProtected {
 		return nil
@@ -49,7 +49,7 @@ func (a *admission) noteConn(info httptrace.GotConnInfo) {
 func (a *admission) mayHaveResent() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.followsOpenWrite
+	return a.followsUncertainWrite
 }
 
 // explainRefusal adds errResend to the function's error, which often says only "context canceled".

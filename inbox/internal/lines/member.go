@@ -37,15 +37,15 @@ func (m *Member) CanWait(b request.Breaker) bool {
 	return m.MayJoin() && !slices.ContainsFunc(m.Tracker.cfg.Gates, func(gate *breaker.Breaker) bool { return gate == b })
 }
 
-// LeavesTrial implements [request.Lines]. A row whose turn has come must be able to make the trial.
-func (m *Member) LeavesTrial(b request.Breaker) bool {
+// IsTrialReserved implements [request.Lines]. A row whose turn has come must be able to make the trial.
+func (m *Member) IsTrialReserved(b request.Breaker) bool {
 	isInTurn := m.Row != nil && m.Row.InTurn
 	return m.MayJoin() && !isInTurn && m.Tracker.scheduler.Has(b)
 }
 
-// HeldElsewhere implements [request.Lines]. Each process has its own breakers, so only the row in a line shows
+// OutageSeenElsewhere implements [request.Lines]. Each process has its own breakers, so only the row in a line shows
 // that another process has found the dependency unavailable. It returns the time at which the row joined.
-func (m *Member) HeldElsewhere(b request.Breaker, failure error) (since time.Time) {
+func (m *Member) OutageSeenElsewhere(b request.Breaker, failure error) (since time.Time) {
 	if m.Row == nil || !m.Row.Line.Valid || m.Row.RefusedFor > 0 { // a rate limit is no outage
 		return time.Time{}
 	}

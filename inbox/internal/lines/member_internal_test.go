@@ -74,7 +74,7 @@ func TestMember_OutageSeenElsewhere(t *testing.T) {
 				tt.adjust(m, bank)
 			}
 
-			require.Equal(t, tt.want, !m.HeldElsewhere(bank, tt.failure).IsZero())
+			require.Equal(t, tt.want, !m.OutageSeenElsewhere(bank, tt.failure).IsZero())
 		})
 	}
 }
@@ -112,7 +112,7 @@ func TestMember_BesideALine(t *testing.T) {
 				tt.adjust(m)
 			}
 
-			require.Equal(t, tt.want, rules{m.CanWait(bank), m.LeavesTrial(bank), m.ForbidsBatch()})
+			require.Equal(t, tt.want, rules{m.CanWait(bank), m.IsTrialReserved(bank), m.ForbidsBatch()})
 		})
 	}
 }

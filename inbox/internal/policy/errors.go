@@ -39,7 +39,7 @@ func (d *decider) handlerFailed(err error) Action {
 	// message fails again and again although the dependency recovers, see [Relapses].
 	b, notSent := breaker.Of(err), errors.As(err, new(*breaker.OpenError))
 	refusedByBreaker := notSent && !d.r.Expired
-	limited := request.IsRefusal(err) && !handler.IsPermanent(err) || notSent && errors.Is(err, request.ErrHeld)
+	limited := request.IsRateLimited(err) && !handler.IsPermanent(err) || notSent && errors.Is(err, request.ErrHeld)
 	ownFault := b != nil && !notSent && !limited && d.countRelapse(b)
 	mayBeOutage := d.r.ConnLost || sqlstate.IsOutage(err) || handler.IsOutage(err)
 	switch {

@@ -73,7 +73,7 @@ func (d *decider) rateLimited(cause error) Action {
 	d.limits++
 	asked, _ := handler.RetryDelay(cause)
 	delay := max(asked, doubled(d.c.QuickDelay, d.c.QuickMaxDelay, d.limits-1))
-	if request.IsRefusal(cause) { // otherwise the request was held back, and never sent
+	if request.IsRateLimited(cause) { // otherwise the request was held back, and never sent
 		// The count d.limits is lost while a message waits in a line, but its row keeps RefusedFor, the sum of
 		// the earlier waits. Waiting at least that long keeps the delay doubling: 1, 1, 2, 4 and so on.
 		delay = max(delay, min(d.s.RefusedFor, d.c.QuickMaxDelay))
@@ -83,7 +83,7 @@ func (d *decider) rateLimited(cause error) Action {
 		}
 	}
 	switch b := breaker.Of(cause); {
-	case d.mayJoin(b) && request.IsRefusal(cause): // the limit may concern only this message
+	case d.mayJoin(b) && request.IsRateLimited(cause): // the limit may concern only this message
 		return d.join(b, 0, delay, cause)
 	case d.mayJoin(b):
 		return d.join(b, asked, 0, cause)

@@ -14,7 +14,7 @@ import (
 )
 
 func refusedFor(b *breaker.Breaker, wait time.Duration) error {
-	return handler.RetryAfter(wait, request.Refusal(&breaker.FailureError{Breaker: b, Err: errors.New("status 429")}))
+	return handler.RetryAfter(wait, request.RateLimited(&breaker.FailureError{Breaker: b, Err: errors.New("status 429")}))
 }
 
 func heldFor(b *breaker.Breaker, wait time.Duration) error {

@@ -19,8 +19,8 @@ type Call struct {
 	// IsRepeat reports that the provider may have seen the call's idempotency key before.
 	IsRepeat bool
 
-	// isExplained is set inside the function of Breaker.Do, see [Run].
-	isExplained *atomic.Bool
+	// isObserved is set inside the function of Breaker.Do, see [RunObserved].
+	isObserved *atomic.Bool
 }
 
 // Admission is the ledger's part in the requests of a call. It must be safe for concurrent use.
@@ -28,12 +28,12 @@ type Admission interface {
 	// Admit is [Outbound.Admit] for a request of the call.
 	Admit(ctx context.Context, o *Outbound) error
 
-	// Refused reports that the host has asked for a wait.
-	Refused(limit Limit)
+	// NoteRateLimit reports that the host has asked for a wait.
+	NoteRateLimit(limit RateLimit)
 
-	// RefusalNeedsOperator reports whether an operator must resolve the call after a 429 to its latest
+	// RateLimitNeedsOperator reports whether an operator must resolve the call after a 429 to its latest
 	// request.
-	RefusalNeedsOperator() bool
+	RateLimitNeedsOperator() bool
 }
 
 type callKey struct{}
@@ -72,27 +72,27 @@ func EndExchange(ctx context.Context) {
 	}
 }
 
-// Run calls fn for Breaker.Do. Unless the provider has idempotency keys, a [Call] must assume that fn has had
+// RunObserved calls fn for Breaker.Do. Unless the provider has idempotency keys, a [Call] must assume that fn has had
 // an effect. It need not if fn has made HTTP requests or used another breaker, because those are in its log.
-func Run(ctx context.Context, fn func(context.Context) error) error {
+func RunObserved(ctx context.Context, fn func(context.Context) error) error {
 	outer := CallOf(ctx)
 	if outer == nil || outer.HasKey {
 		return fn(ctx)
 	}
-	outer.explain()
+	outer.markObserved()
 	outer.Log.update((*entries).begin)
 
 	c := *outer // other goroutines of the call must not explain this function
-	c.isExplained = new(atomic.Bool)
-	err := fn(httptrace.WithClientTrace(WithCall(ctx, &c), &httptrace.ClientTrace{WroteHeaders: c.explain}))
-	if !IsNotSent(err) && !c.isExplained.Load() {
+	c.isObserved = new(atomic.Bool)
+	err := fn(httptrace.WithClientTrace(WithCall(ctx, &c), &httptrace.ClientTrace{WroteHeaders: c.markObserved}))
+	if !IsNotSent(err) && !c.isObserved.Load() {
 		c.Log.update(func(e *entries) { e.writes++ })
 	}
 	return err
 }
 
-func (c *Call) explain() {
-	if c.isExplained != nil {
-		c.isExplained.Store(true)
+func (c *Call) markObserved() {
+	if c.isObserved != nil {
+		c.isObserved.Store(true)
 	}
 }

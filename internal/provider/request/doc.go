@@ -5,5 +5,5 @@
 //     context values.
 //   - The breakers write to the [Log] of both: the requests that they admit, and the errors that they return.
 //   - [Plan] decides how a request waits that cannot be sent yet.
-//   - The marks on an error, such as [Refusal], tell its readers what it means.
+//   - The marks on an error, such as [RateLimited], tell its readers what it means.
 package request

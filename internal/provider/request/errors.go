@@ -8,16 +8,16 @@ import (
 // ErrHeld is wrapped by the error of a request that was not sent, because its host has asked for a wait.
 var ErrHeld = errors.New("the host limits the rate")
 
-// Refusal marks err as the answer of a provider that is healthy, and asks for a wait.
-func Refusal(err error) error { return &refusalError{err} }
+// RateLimited marks err as the answer of a provider that is healthy, and asks for a wait.
+func RateLimited(err error) error { return &rateLimitedError{err} }
 
-// IsRefusal reports whether err, or an error it wraps, was marked by [Refusal].
-func IsRefusal(err error) bool { return errors.As(err, new(*refusalError)) }
+// IsRateLimited reports whether err, or an error it wraps, was marked by [RateLimited].
+func IsRateLimited(err error) bool { return errors.As(err, new(*rateLimitedError)) }
 
-type refusalError struct{ err error }
+type rateLimitedError struct{ err error }
 
-func (e *refusalError) Error() string { return e.err.Error() }
-func (e *refusalError) Unwrap() error { return e.err }
+func (e *rateLimitedError) Error() string { return e.err.Error() }
+func (e *rateLimitedError) Unwrap() error { return e.err }
 
 // Expiring marks the error of a call that must be repeated within left. After that the provider
 // may have forgotten its idempotency key, and the call may need an operator. The ledger sets this
@@ -47,17 +47,17 @@ func IsNotSent(err error) bool {
 	return errors.As(err, &unsent) && unsent.NotSent()
 }
 
-// OfLedger marks err as the ledger's own answer, for which it has run no code of the user. Such an error says
-// nothing about the provider's health. OfLedger(nil) is nil.
-func OfLedger(err error) error {
+// FromLedger marks err as the ledger's own answer, for which it has run no code of the user. Such an error says
+// nothing about the provider's health. FromLedger(nil) is nil.
+func FromLedger(err error) error {
 	if err == nil {
 		return nil
 	}
 	return &ledgerError{err}
 }
 
-// IsOfLedger reports whether err, or an error it wraps, was marked by [OfLedger].
-func IsOfLedger(err error) bool { return errors.As(err, new(*ledgerError)) }
+// IsFromLedger reports whether err, or an error it wraps, was marked by [FromLedger].
+func IsFromLedger(err error) bool { return errors.As(err, new(*ledgerError)) }
 
 type ledgerError struct{ err error }
 

@@ -14,26 +14,26 @@ import (
 // This is the one place where Semel reads the text of an error. It looks only for an error that a breaker has
 // given to a request of the same attempt or call.
 
-// maxGiven bounds the errors that a log remembers. If a breaker or a rate limit holds a request back, a
+// maxRecorded bounds the errors that a log remembers. If a breaker or a rate limit holds a request back, a
 // client may repeat that request in a loop.
-const maxGiven = 16
+const maxRecorded = 16
 
-// Give returns err, which must not be nil, and remembers it in the logs of ctx.
-func Give(ctx context.Context, err error) error {
+// RecordError returns err, which must not be nil, and remembers it in the logs of ctx.
+func RecordError(ctx context.Context, err error) error {
 	if m := MessageOf(ctx); m != nil {
-		m.Log.give(err)
+		m.Log.recordError(err)
 	}
 	if c := CallOf(ctx); c != nil {
-		c.Log.give(err)
+		c.Log.recordError(err)
 	}
 	return err
 }
 
-// give replaces the newest error beyond maxGiven, because clients report their first or their last error.
-func (l *Log) give(err error) {
+// recordError replaces the newest error beyond maxRecorded, because clients report their first or their last error.
+func (l *Log) recordError(err error) {
 	l.lock()
 	defer l.mu.Unlock()
-	l.given = append(l.given[:min(len(l.given), maxGiven-1)], err)
+	l.recorded = append(l.recorded[:min(len(l.recorded), maxRecorded-1)], err)
 }
 
 // Restore returns an error with the text of err, which also wraps the newest given error that this text
@@ -62,9 +62,9 @@ func (l *Log) quotedIn(err error, quotes func(text, quote string) bool) error {
 		return nil
 	}
 	l.lock()
-	given := slices.Clone(l.given) // their methods may be user code, which must not run under the lock
+	recorded := slices.Clone(l.recorded) // their methods may be user code, which must not run under the lock
 	l.mu.Unlock()
-	for _, candidate := range slices.Backward(given) {
+	for _, candidate := range slices.Backward(recorded) {
 		if errors.Is(err, candidate) {
 			return nil
 		}

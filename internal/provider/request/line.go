@@ -24,14 +24,14 @@ type Lines interface {
 	// CanWait reports whether the message can wait in the line of b.
 	CanWait(b Breaker) bool
 
-	// LeavesTrial reports whether other messages wait in the line of b, and must make its next trial: the call
+	// IsTrialReserved reports whether other messages wait in the line of b, and must make its next trial: the call
 	// that tests whether b can close again. The inbox limits how many workers their trials occupy.
-	LeavesTrial(b Breaker) bool
+	IsTrialReserved(b Breaker) bool
 
-	// HeldElsewhere lets b, a breaker of this process, learn of an outage from another process. It returns the
+	// OutageSeenElsewhere lets b, a breaker of this process, learn of an outage from another process. It returns the
 	// time at which that process's breaker for the same dependency made the message wait. If the message now
 	// fails here too, that confirms the outage. The result is zero if the failure cannot confirm one.
-	HeldElsewhere(b Breaker, failure error) (since time.Time)
+	OutageSeenElsewhere(b Breaker, failure error) (since time.Time)
 }
 
 // LinesOf returns the lines of the message of ctx. Outside an inbox, they hold no message.
@@ -42,13 +42,13 @@ func LinesOf(ctx context.Context) Lines {
 	return noLines{}
 }
 
-// LeavesTrial reports whether b, which is not closed, must reject a call of ctx although its trial is due.
-func LeavesTrial(ctx context.Context, b Breaker) bool {
-	return b.RetryIn() == 0 && LinesOf(ctx).LeavesTrial(b)
+// IsTrialReserved reports whether b, which is not closed, must reject a call of ctx although its trial is due.
+func IsTrialReserved(ctx context.Context, b Breaker) bool {
+	return b.RetryIn() == 0 && LinesOf(ctx).IsTrialReserved(b)
 }
 
 type noLines struct{}
 
-func (noLines) CanWait(Breaker) bool                   { return false }
-func (noLines) LeavesTrial(Breaker) bool               { return false }
-func (noLines) HeldElsewhere(Breaker, error) time.Time { return time.Time{} }
+func (noLines) CanWait(Breaker) bool                         { return false }
+func (noLines) IsTrialReserved(Breaker) bool                 { return false }
+func (noLines) OutageSeenElsewhere(Breaker, error) time.Time { return time.Time{} }

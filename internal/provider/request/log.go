@@ -26,14 +26,14 @@ type entries struct {
 	// redirected is set by [NoteRedirect].
 	redirected bool
 
-	// openWrite is set by [Log.NoteOpenWrite].
-	openWrite bool
+	// uncertainWrite is set by [Log.NoteUncertainWrite].
+	uncertainWrite bool
 
 	// exchanges counts the requests of httpbreaker that wait for their response.
 	exchanges int
 
-	// given holds the errors of [Give].
-	given []error
+	// recorded holds the errors of [RecordError].
+	recorded []error
 }
 
 // lock acquires mu for a method that needs the entries.
@@ -83,16 +83,16 @@ func (l *Log) WasRedirected() bool {
 	return l.redirected
 }
 
-// NoteOpenWrite records a write that may have taken effect, although it got a 5xx or no complete response.
-func (l *Log) NoteOpenWrite() {
-	l.update(func(e *entries) { e.openWrite = true })
+// NoteUncertainWrite records a write that may have taken effect, although it got a 5xx or no complete response.
+func (l *Log) NoteUncertainWrite() {
+	l.update(func(e *entries) { e.uncertainWrite = true })
 }
 
-// HasOpenWrite reports whether [Log.NoteOpenWrite] was called.
-func (l *Log) HasOpenWrite() bool {
+// HasUncertainWrite reports whether [Log.NoteUncertainWrite] was called.
+func (l *Log) HasUncertainWrite() bool {
 	l.lock()
 	defer l.mu.Unlock()
-	return l.openWrite
+	return l.uncertainWrite
 }
 
 // InExchange reports whether a request of httpbreaker waits for its response: see [BeginExchange].
@@ -110,9 +110,9 @@ func (l *Log) NoteWritten(isWrite bool) {
 	l.sawWrite = l.sawWrite || isWrite
 }
 
-// enter records a request to b, and returns the result of wouldRepeat for the earlier ones. If the request is
+// record records a request to b, and returns the result of wouldRepeat for the earlier ones. If the request is
 // not sent, call withdraw.
-func (l *Log) enter(b Breaker, isRead bool) (wouldRepeat bool, withdraw func()) {
+func (l *Log) record(b Breaker, isRead bool) (wouldRepeat bool, withdraw func()) {
 	l.lock()
 	defer l.mu.Unlock()
 	e := l.entries // the request may outlive a Reset

@@ -20,11 +20,11 @@ type Message struct {
 	// next run skips the calls that have completed.
 	Log Log
 
-	// IsCallers reports that the message belongs to a call such as Process, and not to a source or the poller.
-	IsCallers bool
+	// FromCaller reports that the message belongs to a call such as Process, and not to a source or the poller.
+	FromCaller bool
 
-	// WasRefused reports that a rate limit has refused the message before, perhaps in another process.
-	WasRefused bool
+	// WasRateLimited reports that a rate limit has refused the message before, perhaps in another process.
+	WasRateLimited bool
 }
 
 // Lease keeps other workers away from a stored message. With a short lease, another process can take over soon

@@ -5,7 +5,7 @@ import "context"
 // Outbound is one HTTP request on its way through the transport of package httpbreaker.
 type Outbound struct {
 	Slot  Slot
-	Limit Limit
+	Limit RateLimit
 
 	// IsRead reports a GET or a HEAD.
 	IsRead bool
@@ -25,20 +25,20 @@ func (o *Outbound) Admit(ctx context.Context) error {
 
 func (o *Outbound) await(ctx context.Context) error {
 	if c := CallOf(ctx); c != nil { // only the ledger knows whether its call may run again
-		c.explain()
+		c.markObserved()
 		return c.Admit(ctx, o)
 	}
-	r := Request{From: Outside}
-	if m := MessageOf(ctx); m != nil && !m.IsCallers {
-		r = Request{From: Handler, CanLeave: m.Lines.CanWait(o.Limit.Breaker()), HasSent: o.Enter(&m.Log)}
+	r := Situation{From: Outside}
+	if m := MessageOf(ctx); m != nil && !m.FromCaller {
+		r = Situation{From: Handler, CanJoinLine: m.Lines.CanWait(o.Limit.Breaker()), WouldRepeat: o.Record(&m.Log)}
 	}
 	return Plan(r).Await(ctx, o.Slot, o.Limit)
 }
 
-// Enter records the request in l. It reports whether a wait in the line would repeat an earlier request of l
+// Record records the request in l. It reports whether a wait in the line would repeat an earlier request of l
 // that should be sent only once.
-func (o *Outbound) Enter(l *Log) (wouldRepeat bool) {
-	wouldRepeat, o.withdraw = l.enter(o.Limit.Breaker(), o.IsRead)
+func (o *Outbound) Record(l *Log) (wouldRepeat bool) {
+	wouldRepeat, o.withdraw = l.record(o.Limit.Breaker(), o.IsRead)
 	return wouldRepeat
 }
 

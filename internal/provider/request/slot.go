@@ -6,16 +6,16 @@ import (
 	"fmt"
 )
 
-// Patience says how long a request waits for a slot: a place under the cap that
+// SlotWait says how long a request waits for a slot: a place under the cap that
 // httpbreaker.Config.MaxConcurrent puts on concurrent requests. A request's time is the time until the
 // deadline of its context.
-type Patience int8
+type SlotWait int8
 
 // The kinds of patience.
 const (
 	// NoWait fails the request at once. Its message can then wait in the inbox, where it occupies no worker:
 	// see line.go.
-	NoWait Patience = iota
+	NoWait SlotWait = iota
 
 	// ShortWait waits for a quarter of the request's time. The rest is kept for the provider's answer, because
 	// a request that times out after it was sent has an unknown outcome.
@@ -33,7 +33,7 @@ const (
 // Slot is the place of one request under its breaker's cap on concurrent requests.
 type Slot interface {
 	// Take returns nil once the request has its slot, also if it had it before or there is no cap.
-	Take(ctx context.Context, p Patience) error
+	Take(ctx context.Context, p SlotWait) error
 
 	// Keep follows a successful Take. It reserves the slot for the attempt's next requests, until release is called.
 	Keep() (release func())

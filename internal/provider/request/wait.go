@@ -16,15 +16,15 @@ const (
 	LaterInCall               // It is a further request of such a call.
 )
 
-// Request has the facts on which [Plan] decides.
-type Request struct {
+// Situation has the facts on which [Plan] decides.
+type Situation struct {
 	From Origin
 
-	// CanLeave reports that the message can wait in the breaker's line, and that its code may be stopped here.
-	CanLeave bool
+	// CanJoinLine reports that the message can wait in the breaker's line, and that its code may be stopped here.
+	CanJoinLine bool
 
-	// HasSent reports that the message's next run would repeat a request that it should send only once.
-	HasSent bool
+	// WouldRepeat reports that the message's next run would repeat a request that it should send only once.
+	WouldRepeat bool
 
 	// IsBrief reports that the request would wait for a slot, or for a rate limit that ends soon. Only the
 	// first request of a call needs it, because the ledger must know beforehand whether that one sleeps.
@@ -43,29 +43,29 @@ const (
 
 // Wait says how a request waits for its slot, and then for a rate limit.
 type Wait struct {
-	Slot  Patience
+	Slot  SlotWait
 	Limit Sleep
 }
 
 // Plan chooses the wait of a request.
-func Plan(r Request) Wait {
+func Plan(r Situation) Wait {
 	switch {
-	case r.CanLeave && !r.HasSent: // nothing would be repeated, so the worker is freed at once
+	case r.CanJoinLine && !r.WouldRepeat: // nothing would be repeated, so the worker is freed at once
 		return Wait{NoWait, NoSleep}
 	case r.From == LaterInCall: // a failure would leave the call's outcome unknown
 		return Wait{MustSend, FullSleep}
-	case r.From == FirstOfCall && r.CanLeave && !r.IsBrief: // the limit would outlast the sleep
+	case r.From == FirstOfCall && r.CanJoinLine && !r.IsBrief: // the limit would outlast the sleep
 		return Wait{NoWait, NoSleep}
-	case r.From == Handler && r.CanLeave:
+	case r.From == Handler && r.CanJoinLine:
 		return Wait{FullWait, SleepIfBrief}
-	case r.From == Outside, r.From == Handler && r.HasSent:
+	case r.From == Outside, r.From == Handler && r.WouldRepeat:
 		return Wait{FullWait, FullSleep}
 	}
 	return Wait{ShortWait, FullSleep} // leaves most of the time for the request itself
 }
 
 // Await waits for the slot, and then for the rate limit, which may have begun meanwhile.
-func (w Wait) Await(ctx context.Context, s Slot, limit Limit) error {
+func (w Wait) Await(ctx context.Context, s Slot, limit RateLimit) error {
 	if err := s.Take(ctx, w.Slot); err != nil {
 		return err
 	}

@@ -20,21 +20,21 @@ func TestPlan(t *testing.T) {
 	)
 	tests := []struct {
 		name    string
-		request request.Request
+		request request.Situation
 		want    request.Wait
 	}{
-		{"Outside", request.Request{From: request.Outside}, full},
-		{"HandlerWithALine", request.Request{From: request.Handler, CanLeave: true}, leaves},
-		{"HandlerWithoutALine", request.Request{From: request.Handler}, short},
-		{"HandlerAfterAMail", request.Request{From: request.Handler, CanLeave: true, HasSent: true}, ifBrief},
-		{"HandlerAfterAMailWithoutALine", request.Request{From: request.Handler, HasSent: true}, full},
-		{"CallWithALine", request.Request{From: request.FirstOfCall, CanLeave: true, IsBrief: true}, leaves},
-		{"CallWithoutALine", request.Request{From: request.FirstOfCall}, short},
-		{"CallAfterAMailInABriefLimit", request.Request{From: request.FirstOfCall, CanLeave: true, HasSent: true, IsBrief: true}, short},
-		{"CallAfterAMailInALongLimit", request.Request{From: request.FirstOfCall, CanLeave: true, HasSent: true}, leaves},
-		{"CallAfterItsLookup", request.Request{From: request.LaterInCall, CanLeave: true}, leaves},
-		{"CallAfterItsLookupWithoutALine", request.Request{From: request.LaterInCall}, mustSend},
-		{"CallAfterItsWrite", request.Request{From: request.LaterInCall, CanLeave: true, HasSent: true}, mustSend},
+		{"Outside", request.Situation{From: request.Outside}, full},
+		{"HandlerWithALine", request.Situation{From: request.Handler, CanJoinLine: true}, leaves},
+		{"HandlerWithoutALine", request.Situation{From: request.Handler}, short},
+		{"HandlerAfterAMail", request.Situation{From: request.Handler, CanJoinLine: true, WouldRepeat: true}, ifBrief},
+		{"HandlerAfterAMailWithoutALine", request.Situation{From: request.Handler, WouldRepeat: true}, full},
+		{"CallWithALine", request.Situation{From: request.FirstOfCall, CanJoinLine: true, IsBrief: true}, leaves},
+		{"CallWithoutALine", request.Situation{From: request.FirstOfCall}, short},
+		{"CallAfterAMailInABriefLimit", request.Situation{From: request.FirstOfCall, CanJoinLine: true, WouldRepeat: true, IsBrief: true}, short},
+		{"CallAfterAMailInALongLimit", request.Situation{From: request.FirstOfCall, CanJoinLine: true, WouldRepeat: true}, leaves},
+		{"CallAfterItsLookup", request.Situation{From: request.LaterInCall, CanJoinLine: true}, leaves},
+		{"CallAfterItsLookupWithoutALine", request.Situation{From: request.LaterInCall}, mustSend},
+		{"CallAfterItsWrite", request.Situation{From: request.LaterInCall, CanJoinLine: true, WouldRepeat: true}, mustSend},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

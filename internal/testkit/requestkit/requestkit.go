@@ -22,8 +22,8 @@ func (l Lines) Message(ctx context.Context) *request.Message {
 // CanWait implements [request.Lines].
 func (l Lines) CanWait(request.Breaker) bool { return l.HasLine }
 
-// LeavesTrial implements [request.Lines].
-func (Lines) LeavesTrial(request.Breaker) bool { return false }
+// IsTrialReserved implements [request.Lines].
+func (Lines) IsTrialReserved(request.Breaker) bool { return false }
 
-// HeldElsewhere implements [request.Lines].
-func (l Lines) HeldElsewhere(request.Breaker, error) time.Time { return l.HeldSince }
+// OutageSeenElsewhere implements [request.Lines].
+func (l Lines) OutageSeenElsewhere(request.Breaker, error) time.Time { return l.HeldSince }
