@@ -138,7 +138,7 @@ func TestRateLimit_TakenOverDuringSleep(t *testing.T) {
 		return b.provider.call(ctx, key)
 	}, keyless)
 
-	require.ErrorIs(t, err, calls.ErrInHand)
+	require.ErrorIs(t, err, calls.ErrInProgress)
 	require.Len(t, b.provider.requests(), 1)
 	require.Equal(t, "done", b.row(t).State)
 }

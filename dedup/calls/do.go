@@ -185,7 +185,7 @@ func (l *Ledger) notTaken(ctx context.Context, t *try) error {
 	case t.stored.settled:
 		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrSettled))
 	default:
-		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrInHand))
+		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrInProgress))
 	}
 }
 
@@ -193,7 +193,7 @@ func (l *Ledger) notTaken(ctx context.Context, t *try) error {
 func (l *Ledger) intendAndSend(ctx context.Context, t *try, call Func) error {
 	if err := l.commitIntent(ctx, t); err != nil {
 		t.outcome = t.notSent(err)
-		t.held = !errors.Is(err, ErrInHand) // an expired lease, or that of another worker, needs no release
+		t.held = !errors.Is(err, ErrInProgress) // an expired lease, or that of another worker, needs no release
 		return err
 	}
 	l.send(ctx, t, call)
@@ -214,7 +214,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 		// The process stalled after the intent, so another worker may have taken
 		// over.
 		t.outcome = t.notSent(handler.InFlight(fmt.Errorf("%s: process stalled for %s before sending: %w",
-			t.call.name(), wallSince(t.began).Round(time.Millisecond), ErrInHand)))
+			t.call.name(), wallSince(t.began).Round(time.Millisecond), ErrInProgress)))
 		return
 	}
 
@@ -253,7 +253,7 @@ func wallSince(began time.Time) time.Duration { return time.Now().Round(0).Sub(b
 // awaitDeadline makes the message wait until the provider may be asked.
 func (t *try) awaitDeadline() outcome {
 	return outcome{state: t.row().state, err: handler.InFlight(fmt.Errorf("%s: the last attempt may be in progress until %s: %w",
-		t.call.name(), t.call.Deadline.UTC().Format(time.RFC3339), ErrInHand))}
+		t.call.name(), t.call.Deadline.UTC().Format(time.RFC3339), ErrInProgress))}
 }
 
 // unknown returns the outcome of a call that an operator must resolve.

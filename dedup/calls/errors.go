@@ -9,10 +9,10 @@ var (
 	// outcome.
 	ErrSettled = errors.New("message is already settled: call not made")
 
-	// ErrInHand is returned by [Ledger.Do] while another worker holds the lease,
+	// ErrInProgress is returned by [Ledger.Do] while another worker holds the lease,
 	// or while an earlier attempt may be in progress. It is marked by
 	// [handler.InFlight].
-	ErrInHand = errors.New("call is held by another attempt")
+	ErrInProgress = errors.New("call is held by another attempt")
 
 	// ErrNotKept is returned by [Ledger.Do] and [Ledger.Result] when a call is
 	// done but its result was too large or could not be encoded. It is marked by

@@ -54,7 +54,7 @@ func (l *Ledger) commitIntent(ctx context.Context, t *try) error {
 	l.trace(ctx, BeforeIntent, t.call)
 	row, attempt, err := l.intend(ctx, t)
 	if errors.Is(err, errLeaseLost) {
-		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrInHand))
+		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrInProgress))
 	}
 	if err != nil {
 		return err

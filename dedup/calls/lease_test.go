@@ -52,7 +52,7 @@ func TestLease_Held(t *testing.T) {
 	thaw := b.frozen(t, calls.Options{KeyTTL: hour}, []byte("invoice 7"), nil)
 
 	_, err := b.do(t, calls.Options{KeyTTL: hour})
-	require.ErrorIs(t, err, calls.ErrInHand)
+	require.ErrorIs(t, err, calls.ErrInProgress)
 	require.True(t, handler.IsInFlight(err))
 
 	require.NoError(t, thaw().err)
@@ -105,7 +105,7 @@ func TestLease_AfterACrash(t *testing.T) {
 
 	b.age(t, 59*time.Second)
 	_, err := b.do(t, calls.Options{KeyTTL: hour})
-	require.ErrorIs(t, err, calls.ErrInHand)
+	require.ErrorIs(t, err, calls.ErrInProgress)
 	b.age(t, time.Second)
 	_, err = b.do(t, calls.Options{KeyTTL: hour})
 	require.NoError(t, err)
@@ -130,9 +130,9 @@ func TestLease_LateOwner(t *testing.T) {
 		{name: "BothDone", next: done, result: []byte("late"), want: "invoice 1", state: "done"}, // one result for both
 		{name: "LateDone", next: fails(errReset), result: []byte("late"), want: "late", state: "done"},
 		{name: "LateDoneAfterUnknown", next: fails(handler.ErrCallUnknown), result: []byte("late"), want: "late", state: "done"},
-		{name: "LateRefusal", next: done, err: handler.Permanent(errReset), is: calls.ErrInHand, state: "done"},
-		{name: "LateRefusalOfUnknown", next: fails(errReset), err: handler.Permanent(errReset), is: calls.ErrInHand, state: "started"},
-		{name: "LateUnknown", next: done, err: handler.ErrCallUnknown, is: calls.ErrInHand, state: "done"},
+		{name: "LateRefusal", next: done, err: handler.Permanent(errReset), is: calls.ErrInProgress, state: "done"},
+		{name: "LateRefusalOfUnknown", next: fails(errReset), err: handler.Permanent(errReset), is: calls.ErrInProgress, state: "started"},
+		{name: "LateUnknown", next: done, err: handler.ErrCallUnknown, is: calls.ErrInProgress, state: "done"},
 		{name: "LateError", next: done, err: errReset, is: errReset, state: "done"},
 		{name: "LateDoneAfterARefusal", next: fails(handler.Permanent(errReset)), result: []byte("late"), want: "late", state: "done"}, // it was done after all
 	}
@@ -268,7 +268,7 @@ func TestLease_StalledBeforeIntent(t *testing.T) {
 
 	_, err := b.do(t, calls.Options{KeyTTL: hour})
 
-	require.ErrorIs(t, err, calls.ErrInHand)
+	require.ErrorIs(t, err, calls.ErrInProgress)
 	require.Len(t, b.provider.requests(), 1)
 	_, err = b.do(t, calls.Options{KeyTTL: hour})
 	require.ErrorIs(t, err, handler.ErrCallUnknown)
@@ -300,7 +300,7 @@ func TestLease_LostWhileAsking(t *testing.T) {
 	close(answers)
 
 	late := <-done
-	require.ErrorIs(t, late.err, calls.ErrInHand)
+	require.ErrorIs(t, late.err, calls.ErrInProgress)
 	require.Len(t, b.provider.requests(), 2)
 }
 

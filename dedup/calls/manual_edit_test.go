@@ -68,7 +68,7 @@ func TestManualEdit_AskFirst(t *testing.T) {
 
 			_, err := b.do(t, o)
 
-			require.ErrorIs(t, err, calls.ErrInHand)
+			require.ErrorIs(t, err, calls.ErrInProgress)
 			require.Len(t, l.asked, 1)
 			b.age(t, callTime)
 			l.answer = calls.Unclear
@@ -96,7 +96,7 @@ func TestManualEdit_DistantDeadline(t *testing.T) {
 
 			for range 2 { // the release must preserve the deadline
 				_, err := b.do(t, o)
-				require.ErrorIs(t, err, calls.ErrInHand)
+				require.ErrorIs(t, err, calls.ErrInProgress)
 			}
 			require.Empty(t, l.asked)
 			records, err := b.store().List(t.Context(), b.Pool, calls.Filter{Open: true})
@@ -127,7 +127,7 @@ func TestManualEdit_DistantLease(t *testing.T) {
 			b.exec(t, `UPDATE calls SET lease_until = $1::text::timestamptz, created_at = '1000-01-01Z'`, until)
 
 			_, err := b.do(t, calls.Options{KeyTTL: hour})
-			require.ErrorIs(t, err, calls.ErrInHand)
+			require.ErrorIs(t, err, calls.ErrInProgress)
 			records, err := b.store().List(t.Context(), b.Pool, calls.Filter{Open: true})
 			require.NoError(t, err)
 			require.Len(t, records, 1)

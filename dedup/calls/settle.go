@@ -55,7 +55,7 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 	case !ours && (e.state == Failed || e.state == Unknown):
 		// The lease was lost, so this final outcome was not written. The message waits, and reads the row
 		// again.
-		return nil, handler.InFlight(fmt.Errorf("%s: lease expired: %w", t.call.name(), ErrInHand))
+		return nil, handler.InFlight(fmt.Errorf("%s: lease expired: %w", t.call.name(), ErrInProgress))
 	}
 	return nil, e.err
 }
@@ -138,5 +138,5 @@ func (l *Ledger) doneLate(ctx context.Context, t *try) ([]byte, error) {
 	}
 	l.cfg.Logger.ErrorContext(ctx, "call succeeded after it was recorded as not done: possible duplicate effect", slog.String("step", t.call.Step),
 		slog.String("consumer", t.call.Consumer), slog.String("message_id", t.call.MessageID.String()), slog.Int("generation", t.call.Generation))
-	return nil, handler.InFlight(errors.Join(fmt.Errorf("%s succeeded after it was recorded as not done", t.call.name()), ErrInHand))
+	return nil, handler.InFlight(errors.Join(fmt.Errorf("%s succeeded after it was recorded as not done", t.call.name()), ErrInProgress))
 }

@@ -172,7 +172,7 @@ func TestUnknown_NotAskedWhileInProgress(t *testing.T) {
 	b.lost(t, o)
 
 	_, err := b.do(t, o)
-	require.ErrorIs(t, err, calls.ErrInHand)
+	require.ErrorIs(t, err, calls.ErrInProgress)
 	require.True(t, handler.IsInFlight(err))
 	require.ErrorContains(t, err, "the last attempt may be in progress until")
 	require.Empty(t, l.asked)
@@ -180,7 +180,7 @@ func TestUnknown_NotAskedWhileInProgress(t *testing.T) {
 
 	b.age(t, 10*time.Minute) // within the grace period
 	_, err = b.do(t, o)
-	require.ErrorIs(t, err, calls.ErrInHand)
+	require.ErrorIs(t, err, calls.ErrInProgress)
 	b.age(t, 5*time.Second)
 	_, err = b.do(t, o)
 	require.NoError(t, err)
@@ -262,7 +262,7 @@ func TestAskFirst(t *testing.T) {
 		o := calls.Options{AskFirst: true, WasItDone: l.ask}
 		b.lost(t, o)
 		_, err := b.do(t, o) // AskFirst applies even within KeyTTL
-		require.ErrorIs(t, err, calls.ErrInHand)
+		require.ErrorIs(t, err, calls.ErrInProgress)
 		require.Len(t, l.asked, 1)
 		b.age(t, callTime)
 		_, err = b.do(t, o)
