@@ -72,8 +72,7 @@ func (s Store) step(ctx context.Context, db inbox.DB, sel Selection, by string, 
 		if _, err := s.configure(ctx, tx, 0); err != nil {
 			return err
 		}
-		// completed inserts the SQL fragments that this statement shares with the survey.
-		return pgscan.Into(ctx, tx, []any{&last, &chosen, &r.Ready}, s.completed(s.sql("run_now")),
+		return pgscan.Into(ctx, tx, []any{&last, &chosen, &r.Ready}, s.withFragments(s.sql("run_now")),
 			sel.ConsumerID, SearchPattern(sel.Search), after, stepSize, sel.Group, sel.At, by)
 	})
 	r.Busy = chosen - r.Ready

@@ -34,9 +34,9 @@ func NewStore(schemaName string) Store {
 	return Store{sql: sqlfiles.Load(queries, schemaName), inbox: inbox.NewStore(schemaName)}
 }
 
-// completed replaces two placeholders in sql with the text of search.sql and cause.sql. [Store.Survey] and
+// withFragments replaces two placeholders in sql with the text of search.sql and cause.sql. [Store.Survey] and
 // [Store.RunNow] share these fragments, so that both select the same messages.
-func (s Store) completed(sql string) string {
+func (s Store) withFragments(sql string) string {
 	return strings.NewReplacer("/* search.sql */", s.sql("search"), "/* cause.sql */", s.sql("cause")).Replace(sql)
 }
 
