@@ -218,7 +218,7 @@ func (t *trail) finish() {
 	if len(t.names) > 0 {
 		t.ID = t.names[0]
 	}
-	t.addDeaths()
+	t.addDeadLetterSteps()
 	t.noteDecidedCalls()
 
 	// If the activity does not say when the message was stored, its row in the inbox does. With a dead letter
@@ -263,10 +263,10 @@ func (t *trail) hasCommitted() bool {
 	return t.outcome == "processed" || t.outcome == "superseded" || t.outcome == "skipped"
 }
 
-// addDeaths adds the deaths that the activity lacks. A message dies when it becomes a dead letter, and
-// again when a replay fails. A letter keeps the times of the first and the last death, and the latest
-// error.
-func (t *trail) addDeaths() {
+// addDeadLetterSteps adds the steps of the kind Dead that the activity lacks. A message has one when it
+// becomes a dead letter, and another for each failed replay. A letter keeps the times of the first and
+// the last of them, and the latest error.
+func (t *trail) addDeadLetterSteps() {
 	slices.SortFunc(t.Letters, func(a, b Letter) int { return cmp.Compare(a.ID, b.ID) })
 	for _, d := range t.Letters {
 		death := Step{At: d.CreatedAt, Kind: Dead, Detail: d.Reason, Error: d.Error, Letter: d.ID}
