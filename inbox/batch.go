@@ -66,14 +66,8 @@ func (b *batcher) accepts(it *attempt.Item, isSuspect bool) bool {
 	return it.Plan.Work == result.Handle && neverFailed && !isNamedTimer(it.Message)
 }
 
-// runTransaction makes the attempt of one message or of a batch, and sets results[i] for items[i]. Then it
-// adapts the size of later batches to the result.
-func (b *batcher) runTransaction(ctx context.Context, items []*attempt.Item, results []result.Result) {
-	began := time.Now()
-	b.runner.Run(ctx, items, results)
-	for i := range results {
-		results[i].Began = began
-	}
+// adaptSize counts an attempt that has just ended, and adapts the size of later batches to its results.
+func (b *batcher) adaptSize(ctx context.Context, items []*attempt.Item, results []result.Result, began time.Time) {
 	if b.cfg.MaxBatch == 1 {
 		return
 	}
@@ -125,7 +119,7 @@ func (in *Inbox) settleAndAnswerBatch(group []*lanes.Entry) {
 	for i, m := range batch {
 		items[i], m.batched = &m.Item, true
 	}
-	in.batcher.runTransaction(batch[0].Context, items, results)
+	in.runAttempt(batch[0].Context, items, results)
 	in.journal.RemoveLeftoverMarks(batch[0].Context)
 	for i, m := range batch {
 		m.continueAlone(m.Context, results[i])

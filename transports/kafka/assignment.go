@@ -123,7 +123,8 @@ func (a *assignment) deliverLoop(ctx context.Context) {
 	for ctx.Err() == nil {
 		d, wait := a.nextDelivery()
 		if d != nil {
-			if err := a.member.offsetWriter.deliver(ctx, d.forSink(), d.server); err != nil {
+			checked := a.member.offsetWriter.withCheckedServer(ctx, d.server)
+			if err := a.member.sink.Deliver(checked, d.forSink()); err != nil {
 				d.refused(err)
 			}
 			continue
@@ -397,7 +398,7 @@ type delivery struct {
 	entry      *entry
 	topicID    topicID
 
-	// server is the database server that the offset writer has checked for this assignment: see [offsetWriter.deliver].
+	// server is the database server that the offset writer has checked for this assignment: see [offsetWriter.withCheckedServer].
 	server durable.Server
 
 	// ended is guarded by the assignment's mutex.

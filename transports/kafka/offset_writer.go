@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/tables/buckets"
@@ -121,15 +120,15 @@ func newOffsetWriter(ctx context.Context, m *member) *offsetWriter {
 // isOff reports whether the sink keeps no offsets. That never changes during a run.
 func (w *offsetWriter) isOff() bool { return w.offsets == nil }
 
-// deliver passes a delivery to the sink. The context tells the sink which database server the
+// withCheckedServer returns the context of a delivery. It tells the sink which database server the
 // assignment has checked. If the sink meets another one, it returns the delivery with
-// [lostcommits.ErrUnchecked]. Unlike the rounds of the offset writer, deliver runs in the assignment's
+// [lostcommits.ErrUnchecked]. Unlike the rounds of the offset writer, it runs in the assignment's
 // goroutine.
-func (w *offsetWriter) deliver(ctx context.Context, d *handler.Delivery, server durable.Server) error {
-	if !w.isOff() {
-		ctx = w.offsets.Bind(ctx, server)
+func (w *offsetWriter) withCheckedServer(ctx context.Context, server durable.Server) context.Context {
+	if w.isOff() {
+		return ctx
 	}
-	return w.member.sink.Deliver(ctx, d)
+	return w.offsets.Bind(ctx, server)
 }
 
 // run makes a round at each interval and on request, until ctx ends. A round loads missing checkpoints
