@@ -389,3 +389,12 @@ func (m *inflight) runAnyway(ctx context.Context, action policy.Action) {
 	m.SentAt = time.Time{} // turns the check of the message's age off
 	m.Identity = identity.ForShadow(m.Message, m.Identity, action.Outcome, action.Err)
 }
+
+// resetTooOld restarts the count of messages in a row that were too old ([Config.TooOld]), unless that
+// count has halted the source.
+func (m *inflight) resetTooOld() {
+	halted := m.run != nil && m.run.interruptions.halted.Load()
+	if !halted && m.tooOld().Load() != 0 {
+		m.tooOld().Store(0)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/attempt"
 )
 
 // Observer receives the events of the engine, the code that handles the messages of an [Inbox]. Use it for
@@ -152,3 +153,17 @@ const (
 	// It is also the round trip that the [handler.Queued] handlers of a batch share.
 	StepBatch
 )
+
+// eventAt maps each point of an attempt to its event.
+var eventAt = [...]EventKind{
+	attempt.Claimed: Claimed, attempt.Handled: Handled, attempt.Leaving: Leaving, attempt.Storing: Storing,
+	attempt.Parking: Parking, attempt.Committing: Committing, attempt.Committed: Committed,
+}
+
+// Reached implements [attempt.Hooks].
+func (m *inflight) Reached(ctx context.Context, p attempt.Point, number int) {
+	if p == attempt.Claimed {
+		m.resetTooOld()
+	}
+	m.in.reporter.observe(ctx, Event{Kind: eventAt[p], Message: m.Message, Attempt: number})
+}

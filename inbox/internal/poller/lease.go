@@ -3,14 +3,10 @@ package poller
 import (
 	"context"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/stored"
-	"github.com/semel-go/semel/internal/pace"
 )
 
 // By default a row's first lease is short, so that other pollers soon take over after a crash.
@@ -114,83 +110,6 @@ func (c *graceTracker) termsOfPoll() stored.Terms {
 }
 
 func (c *graceTracker) isDisconnected() bool { return time.Since(c.lastSuccess) > c.terms.First/2 }
-
-// renewLoop renews the leases until ctx ends, three times in each first lease. After a failure it tries again
-// sooner.
-func (p *Poller) renewLoop(ctx context.Context) {
-	first := p.queue.Terms.First
-	var logged pace.Throttle
-	for delay := first / 3; pace.Sleep(delay, ctx.Done()); {
-		delay = first / 3
-		if err := p.renew(ctx); err != nil {
-			delay = first / 10
-			if logged.Due() {
-				p.queue.logLeaseError(ctx, err)
-			}
-		}
-	}
-}
-
-func (p *Poller) renew(ctx context.Context) error {
-	for lease, ids := range p.dueForRenewal() {
-		if err := p.queue.Rows.Renew(ctx, p.queue.DB.ForLeases(), p.owner, lease, ids...); err != nil {
-			return err
-		}
-		p.graceTracker.noteSuccess()
-	}
-	return nil
-}
-
-// dueForRenewal returns the ids of the rows to renew, grouped by the duration of their lease. It returns
-// none if all rows were just taken, as under steady traffic. A renewal would then only disturb the batches
-// that remove them.
-func (p *Poller) dueForRenewal() map[time.Duration][]dedup.ID {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	first := p.queue.Terms.First
-	byLease, due := make(map[time.Duration][]dedup.ID), false
-	for id, row := range p.held {
-		byLease[row.Lease()] = append(byLease[row.Lease()], id)
-		due = due || time.Since(row.TakenAt) > first/10
-	}
-
-	// Rows that came back unhandled are renewed too, because a shutdown releases them only after its last
-	// handler has ended. end is the latest time at which such a row's lease may end, so a renewal that would
-	// reach beyond it is left out.
-	for id, end := range p.returned {
-		if time.Until(end) > first {
-			byLease[first], due = append(byLease[first], id), true
-		}
-	}
-	if !due {
-		return nil
-	}
-	return byLease
-}
-
-// releaseReturned ends the leases of the rows that came back unhandled. If that fails, the next poll
-// tries again. A failover returns rows and breaks connections at the same time, and their keys would
-// otherwise wait for the end of the lease.
-func (p *Poller) releaseReturned(ctx context.Context) {
-	p.mu.Lock()
-	maps.DeleteFunc(p.returned, func(_ dedup.ID, end time.Time) bool { return time.Now().After(end) })
-	ids := slices.Collect(maps.Keys(p.returned))
-	p.mu.Unlock()
-	if len(ids) == 0 {
-		return
-	}
-	if err := p.queue.Rows.Release(ctx, p.queue.DB, p.owner, ids...); err != nil {
-		if ctx.Err() != nil || p.logged.Due() {
-			p.queue.logLeaseError(context.WithoutCancel(ctx), err)
-		}
-		return
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, id := range ids {
-		delete(p.returned, id)
-	}
-}
 
 func (q *Queue) logLeaseError(ctx context.Context, err error) {
 	if err != nil && ctx.Err() == nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 )
 
@@ -111,4 +112,18 @@ func setFound(q *pgx.QueuedQuery, found *bool) {
 // Interval is d as an argument of a statement.
 func Interval(d time.Duration) pgtype.Interval {
 	return pgtype.Interval{Microseconds: d.Microseconds(), Valid: true}
+}
+
+// QueueServer is [durable.Queue], and also reads [durable.Server.Table].
+func (t *Table) QueueServer(b *pgx.Batch, s *durable.Server) {
+	b.Queue(t.sql("server")).QueryRow(func(row pgx.Row) error { return row.Scan(s.Targets()...) })
+}
+
+// UUIDs converts ids to a type that pgx can send in every exec mode.
+func UUIDs(ids []dedup.ID) []pgtype.UUID {
+	list := make([]pgtype.UUID, len(ids))
+	for i, id := range ids {
+		list[i] = pgtype.UUID{Bytes: id, Valid: true}
+	}
+	return list
 }

@@ -1,6 +1,15 @@
 package stored
 
-import "time"
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+)
 
 // Turn asks the table for messages of one line, and receives its answer.
 type Turn struct {
@@ -42,4 +51,60 @@ type LineState struct {
 
 	// NextDueIn is the time until another turn is useful, if this one took nothing.
 	NextDueIn time.Duration
+}
+
+// TakeTurns leases the rows of each turn, and reports in the turn's field Result what it has found in that
+// line. keys has the hashes of the keys whose previous message may have ended. TakeTurns first makes the next
+// row of each such key ready, so that a turn can take it.
+//
+// It takes one round trip. As in [Table.Take], a lost commit is harmless.
+func (t *Table) TakeTurns(ctx context.Context, db DB, owner pgtype.UUID, terms Terms, turns []Turn, keys []int64, maxBytes int) (taken []*Row, err error) {
+	// The batch ignores the end of ctx. A cancellation could leave rows leased without this process knowing, and
+	// they would later count as abandoned.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.timeout)
+	defer cancel()
+	began := time.Now()
+	b := &pgx.Batch{}
+	b.Queue("begin isolation level read committed")
+	b.Queue(t.sql("line_begin"))
+	for _, key := range keys {
+		b.Queue(t.sql("line_next"), t.consumer, key)
+	}
+	for i := range turns {
+		turn := &turns[i]
+
+		// The last two arguments choose the order: whether messages that were not tried yet go first, and whether
+		// the newest of those are taken instead of the oldest.
+		args := []any{t.consumer, turn.Line, owner, Interval(terms.First), Interval(terms.Full), turn.Limit, int64(maxBytes / len(turns)), turn.Prefer != PreferTried, turn.Prefer == PreferNewestUntried}
+		b.Queue(t.sql("line_take"), args...).Query(func(rows pgx.Rows) error {
+			own, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Row, error) { return scan(row, owner) })
+			for _, row := range own {
+				row.IsTrial = turn.IsTrial
+			}
+			taken, turn.Result.Taken = append(taken, own...), len(own)
+			return err
+		})
+		t.queueLineState(b, turn)
+	}
+	var server durable.Server
+	t.QueueServer(b, &server)
+	b.Queue("commit")
+	if err := db.SendBatch(ctx, b).Close(); err != nil {
+		return nil, err
+	}
+	for _, row := range taken {
+		row.Server, row.Terms, row.TakenAt, row.InTurn = server, terms, began, true
+	}
+	return taken, nil
+}
+
+// queueLineState queues the read that completes turn.Result.
+func (t *Table) queueLineState(b *pgx.Batch, turn *Turn) {
+	b.Queue(t.sql("line_state"), t.consumer, turn.Line).QueryRow(func(row pgx.Row) error {
+		var next pgtype.Interval
+		var messages int
+		err := row.Scan(&messages, pgscan.Interval(&next))
+		turn.Result.Exists, turn.Result.HasOneRunnable, turn.Result.NextDueIn = messages > 0, messages == 1, duration(next)
+		return err
+	})
 }

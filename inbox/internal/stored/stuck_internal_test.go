@@ -9,7 +9,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
-func TestResumeFirst_WalksInSteps(t *testing.T) {
+func TestReadyStuck_WalksInSteps(t *testing.T) {
 	t.Parallel()
 
 	// Each key has two rows that wait, and none that is ready. The hashes lie on both sides of zero.
