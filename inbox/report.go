@@ -6,25 +6,16 @@ import (
 	"log/slog"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/identity"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// report passes an action on to the counters, the log, the observer and the poller. The engine calls it after
-// each attempt. An action is Stalled after an error that looks like an outage although the database is
-// available, or while another process makes the message's call: see internal/policy/database.go.
+// report passes the action that follows an attempt to the counters, the log, the observer and the poller.
 func (m *inflight) report(ctx context.Context, res result.Result, a policy.Action) {
 	in := m.in
 	in.reporter.countAction(ctx, &m.Item, a)
-	if a.Stalled && m.caller != policy.Store {
-		// intake.stalled is the set of messages that have stalled since the last handled one. Many of them
-		// point to a common fault, so each message must count only once. In shadow mode each delivery of a
-		// copy gets a new ID, while lockedID keeps the original one. A message that has no id yet is counted
-		// under a hash of its position or content.
-		in.intake.stalled.count(in.reporter.counters.handled(), cmp.Or(m.lockedID, m.ID, identity.Surrogate(m.Message)))
-	}
 	if a.Stalled {
+		m.countStall()
 		m.reportStall(ctx, res, a)
 	}
 	if a.Note == policy.CommonFault && m.run != nil {

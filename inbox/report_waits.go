@@ -7,12 +7,30 @@ import (
 	"log/slog"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/internal/identity"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/tables/activity"
 )
+
+// This file tells operators why a message is not progressing although it has not failed.
+//
+// A stall is a retry that uses no attempt. It follows an error that looks like an outage although the
+// database is available, or a call that another process is making: see internal/policy/database.go.
+
+// countStall adds the message to the set of those that have stalled since the last handled one. Many stalled
+// messages point to a common fault, so each must count only once, under an id that its duplicates share.
+func (m *inflight) countStall() {
+	if m.caller == policy.Store {
+		return
+	}
+	// Shadow mode gives each duplicate a new ID, but keeps the original in lockedID. A message that has no id
+	// yet is counted under a hash of its position or content.
+	id := cmp.Or(m.lockedID, m.ID, identity.Surrogate(m.Message))
+	m.in.intake.stalled.count(m.in.reporter.counters.handled(), id)
+}
 
 // reportStall logs why a message must be repeated although the probe of the database succeeds. One cause is
 // a full disk. The probe does not notice it if Semel's own tables are on another disk, or have free pages.
@@ -28,9 +46,12 @@ func (m *inflight) reportStall(ctx context.Context, res result.Result, a policy.
 	}
 }
 
-// reportWait tells operators about a wait in memory that holds up other keys, until the caller calls end.
-// There are two such waits: for the one breaker that all names beyond a transport's MaxBreakers share, and
-// the long wait of a serial consumer.
+// reportWait shows operators a wait in memory that blocks other keys, until the caller calls end. There
+// are two such waits:
+//
+//   - A transport with more than MaxBreakers names gives the others one shared breaker. A wait for that
+//     breaker also delays healthy providers.
+//   - A serial consumer handles nothing else while one message waits. A long wait is called a standstill.
 func (m *inflight) reportWait(a policy.Action) (end func()) {
 	if a.Breaker != nil && a.Breaker.Name() == request.SharedName {
 		return m.in.activity.Wait(activity.SharedBreaker, request.SharedName)

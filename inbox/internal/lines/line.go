@@ -31,6 +31,10 @@ type line struct {
 	// emptyUntil is the time until which a turn would find no message. Each change resets it.
 	emptyUntil time.Time
 
+	// changedDuringTurn reports that a message has joined or been released since the latest turn began. The
+	// result of that turn may then be out of date.
+	changedDuringTurn bool
+
 	// refused reports that the latest message has joined although the breaker holds nothing back, as when a
 	// rate limit refuses only that message. The next turn may then prefer untried messages. Each turn resets it.
 	wasRateLimited bool
@@ -60,10 +64,13 @@ func (l *line) beginTurn(limit int, now time.Time) stored.Turn {
 	case l.wasRateLimited && l.pausedUntil.IsZero():
 		turn.Prefer = stored.PreferOldestUntried
 	}
-	l.wasRateLimited = false
+	l.wasRateLimited, l.changedDuringTurn = false, false
 	l.lastTurn, l.pausedUntil, l.emptyUntil = now, time.Time{}, now.Add(retryDelay)
 	return turn
 }
+
+// noteChange records that a message has joined the line or has been released, so a turn may find one.
+func (l *line) noteChange() { l.emptyUntil, l.changedDuringTurn = time.Time{}, true }
 
 func (l *line) needsTrial() bool { return l.isOpen || l.isUntested }
 

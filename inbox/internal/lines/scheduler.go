@@ -74,7 +74,7 @@ func (s *scheduler) Join(p *result.Place) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.named(p.Line)
-	l.emptyUntil = time.Time{}
+	l.noteChange()
 	// Breakers of the same name get numbered lines, see names.go. If this line is another breaker's, the message
 	// will move to a line with a higher number in its turn. The last line has no higher one, so breakers share it.
 	if l.belongsToOther(p.Breaker) && !isLastName(l.name) {
@@ -155,10 +155,8 @@ func (s *scheduler) EndTurns(turns []stored.Turn) {
 		l.hasOneRunnable = found.HasOneRunnable
 		l.taken += found.Taken
 		s.taken += found.Taken
-		// beginTurn has set emptyUntil. If it is zero again, Join or Done has run during the turn, and the
-		// answer may be out of date.
-		switch changedMeanwhile := l.emptyUntil.IsZero(); {
-		case changedMeanwhile, found.Taken > 0:
+		switch {
+		case l.changedDuringTurn, found.Taken > 0: // the line may have more messages, so its next turn is due now
 			l.emptyUntil = time.Time{}
 		case found.Exists, l.taken > 0:
 			l.emptyUntil = time.Now().Add(found.NextDueIn)
@@ -175,7 +173,8 @@ func (s *scheduler) Release(name string) {
 	l := s.byName[name]
 	l.taken--
 	s.taken--
-	l.emptyUntil, l.isUntested = time.Time{}, false
+	l.isUntested = false
+	l.noteChange()
 }
 
 // CheckKeyLater notes that a message of this key has left a line, or has begun to wait behind another.
