@@ -35,35 +35,31 @@ const unpurgedAge = dedup.MinRetention / 2
 // laneSeed seeds the hash that maps a message's key to its lane, the key's queue in the dispatcher.
 var laneSeed = maphash.MakeSeed()
 
-// inflight is one message on its way through the engine, which engine.go outlines. Only the goroutine
-// that runs the message writes to it.
+// inflight is one message on its way through the engine, which engine.go outlines. Its fields are grouped by
+// their writer.
 type inflight struct {
-	// Item is the part that an attempt needs. It has the Message, its identity (such as ID and Known), the Plan
-	// for the next attempt, and the Row of a stored message.
+	// Item is the part that an attempt needs: the Message, its identity, the Plan for the next attempt, and the
+	// Row of a stored message. Its own fields are grouped in the same way.
 	attempt.Item
 
-	in      *Inbox
-	caller  policy.Caller  // caller says where the message came from. The poller counts as a source.
-	entry   lanes.Entry    // entry is the message's place in the dispatcher.
-	history policy.History // history is the policy's state between two attempts.
+	// The goroutine of the source, the poller or the caller sets this group before it queues the message.
+
+	in     *Inbox
+	caller policy.Caller // caller says where the message came from. The poller counts as a source.
 
 	// keyLane is the lane of the message's key, or 0 without a key. A serial consumer uses another: see
 	// [inflight.lane].
 	keyLane uint64
 
+	// keyErr is the panic of Config.Key. Without its key, the message must not be handled or stored.
+	keyErr error
+
 	// run and delivery are set if the message came from a source or from the poller.
 	run      *run
 	delivery *handler.Delivery
 
-	// line is the message's relation to the lines, in which stored messages wait for a breaker.
-	line lines.Member
-
-	// lease is set if the message has a Row.
-	lease poller.Lease
-
-	// requests is the context of the message's user code. Through it, the engine and that code's requests to
-	// providers share facts. It is a field, so that it needs no allocation.
-	requests request.Message
+	// owner is set if the dispatcher starts the message in another goroutine.
+	owner owner
 
 	// inSchema is the parent of that context.
 	inSchema control.InSchema
@@ -72,27 +68,38 @@ type inflight struct {
 	// a handler may change the payload later.
 	size int
 
-	// owner is set if the dispatcher starts the message in another goroutine.
-	owner owner
+	// lease is set if the message has a Row.
+	lease poller.Lease
+
+	// earlierOutage is the result of [availability.Database.Outage] when the message arrived. Each failed probe
+	// has a pointer of its own, so another pointer shows that a probe has failed since.
+	earlierOutage *error
+
+	// line decides whether the message waits for a breaker in a line, as a stored message.
+	line lines.Member
+
+	// trace is nil without Config.Tracer.
+	trace *trace
+
+	// The goroutine that runs the message writes this group. In a batch, that is the batch's goroutine until the
+	// message continues alone.
+
+	// history is the policy's state between two attempts. [inflight.decideAfterAttempt] replaces it.
+	history policy.History
 
 	// began is the time at which the message got its first slot, the right to use a worker.
 	began time.Time
 
-	trace *trace
-
-	// keyErr is the panic of Config.Key. Without its key, the message must not be handled or stored.
-	keyErr error
-
 	// admitted reports that the message has its id, and that its copies in this process wait for it.
 	admitted bool
-
-	// underWay reports that the current attempt has called a prepare step or the handler. A shutdown lets such
-	// an attempt go on, so that a handler can record the result of its step.
-	underWay bool
 
 	// lockedID is the id under which those copies wait. Shadow mode ([Config.Shadow]) runs even a duplicate,
 	// under a new id. It replaces ID, but not lockedID.
 	lockedID dedup.ID
+
+	// underWay reports that the current attempt has called a prepare step or the handler. A shutdown lets such
+	// an attempt go on, so that a handler can record the result of its step.
+	underWay bool
 
 	// overruled reports that the message runs only because of shadow mode, and is counted as such.
 	overruled bool
@@ -103,13 +110,19 @@ type inflight struct {
 	// batched reports that the first attempt ran in a batch, which shares one worker and one transaction.
 	batched bool
 
+	// This group is set up on arrival. The dispatcher, a shared read and the goroutines of user code then
+	// reach it too, each under its own lock.
+
+	// entry is the message's place in the dispatcher, which owns it while the message is queued.
+	entry lanes.Entry
+
 	// place is set if the message takes part in a shared read: one query that looks up the records of many
 	// waiting messages, to find the duplicates among them. See [duplicateShortcut].
 	place readPlace
 
-	// earlierOutage is the result of [availability.Database.Outage] when the message arrived. Each failed probe
-	// has a pointer of its own, so another pointer shows that a probe has failed since.
-	earlierOutage *error
+	// requests is the context of the message's user code. Through it, the engine and that code's requests to
+	// providers share facts. It is a field, so that it needs no allocation.
+	requests request.Message
 }
 
 // owner receives the result of a message that the dispatcher starts in another goroutine. It is the

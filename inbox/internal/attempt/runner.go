@@ -138,14 +138,13 @@ func New(cfg Config, rows *stored.Table) *Runner {
 	}
 }
 
-// Item is one message in an attempt. The runner changes no exported field, with two exceptions: it may
-// replace the Identity (position.go, repeated.go), and it updates Plan.Place ([Runner.checkPlace]).
+// Item is one message in an attempt. Its fields are grouped by their writer. The engine and the runner take
+// turns in the goroutine that runs the message, so they need no lock.
 type Item struct {
-	Identity
-	Message *handler.Message
+	// The engine sets this group when the message arrives. It does not change after the first attempt has begun.
 
-	// Trace, if set, is added to the message when it is stored.
-	Trace handler.Headers
+	Message *handler.Message
+	Hooks   Hooks
 
 	// Row is set if the message is in the inbox, and Replay if that row replays a dead letter.
 	Row    *stored.Row
@@ -158,10 +157,6 @@ type Item struct {
 	// See line.go.
 	FollowsLine bool
 
-	// SentAt is the message's time at the broker. If the message is so old that a purge may have deleted its
-	// record, the result is TooOld. Zero turns that check off.
-	SentAt time.Time
-
 	// OnlyOn, if set, is the server for which the message was read. Another server may lack
 	// the commits of earlier messages, so the message must not run or be stored there.
 	OnlyOn durable.Server
@@ -173,12 +168,34 @@ type Item struct {
 	// CallersTx, if set, is the transaction in which the attempt runs. It then commits nothing.
 	CallersTx pgx.Tx
 
-	// Plan says what the attempt does, and Failures counts the earlier ones that have failed. The policy
-	// writes both between attempts.
-	Plan     *result.Plan
+	// The engine writes this group on arrival, and again later.
+
+	// Identity is set before the first attempt, and is replaced in shadow mode or if the id is unusable. The
+	// runner may replace it too: see position.go and repeated.go.
+	Identity
+
+	// SentAt is the message's time at the broker. If the message is so old that a purge may have deleted its
+	// record, the result is TooOld. Zero turns that check off, as shadow mode does.
+	SentAt time.Time
+
+	// Context is replaced when the message enters a batch.
+	Context context.Context //nolint:containedctx // an argument: each item of a batch has its own
+
+	// The tracer writes this field when the message's span begins.
+
+	// Trace, if set, is added to the message when it is stored.
+	Trace handler.Headers
+
+	// The policy decides this group between attempts. Both fields point into the engine's policy.History, which
+	// the engine initialises on arrival and replaces with each decision.
+
+	// Plan says what the next attempt does. The runner changes only Plan.Place, in [Runner.checkPlace].
+	Plan *result.Plan
+
+	// Failures counts the attempts that have failed.
 	Failures *result.Failures
-	Hooks    Hooks
-	Context  context.Context //nolint:containedctx // an argument: each item of a batch has its own
+
+	// The runner writes this group during an attempt.
 
 	// encoded is the payload as it is stored. It is kept for later attempts, because a codec may call a key
 	// service.
