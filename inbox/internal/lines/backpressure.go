@@ -7,27 +7,27 @@ import (
 )
 
 const (
-	// period is the time over which a [Backpressure] watches a partition. The window compares two periods to decide
-	// that the partition has stopped.
+	// period is the interval over which [Backpressure] observes a partition. It compares two periods to
+	// decide that the partition has stopped.
 	period = time.Second
 
-	// When a partition has stopped, its deliveries are stored and do not wait. That time is called a relief. It
-	// lets the source go on to the messages of healthy keys, which are the keys that wait for no line. The
-	// relief lasts longCooldown if such keys are known. If none is known, storing may only slow the line down. But
-	// healthy keys could come later in the partition, so the relief begins at shortCooldown and doubles with each
-	// stop.
+	// When a partition has stopped, a cooldown begins, in which its deliveries are stored instead of
+	// waiting. That lets the source move on to the messages of healthy keys, which have no rows in a
+	// line. The cooldown lasts longCooldown if such keys are known. If none is known, storing may only
+	// slow the line down. But healthy keys could come later in the partition, so the cooldown begins at
+	// shortCooldown and doubles with each stop.
 	longCooldown, shortCooldown = 20 * time.Second, time.Second
 )
 
-// Backpressure decides whether the deliveries of one source may wait in memory for a line that advances.
+// Backpressure decides whether the deliveries of one source may wait in memory while a line drains.
 //
-// A source stops when it has too many unacknowledged messages. That also stops the healthy keys, which wait
-// for no line.
+// A source stops when it has too many unacknowledged messages. That also stops the healthy keys, which
+// have no rows in a line.
 //
-// The engine does not know that limit: RabbitMQ counts messages, and Kafka the offsets and bytes of
-// each partition. So the window watches for the symptoms. A full source delivers nothing, or one
-// message for each that is acknowledged. A source with little traffic looks the same, and is taken for a full
-// one. That mistake is cheap, because such a source has only few deliveries to store.
+// The engine does not know that limit: RabbitMQ counts messages, and Kafka the offsets and bytes of each
+// partition. So Backpressure watches for the symptoms. A full source delivers nothing, or one message for
+// each acknowledgement. A source with little traffic looks the same, and is treated as full. That mistake
+// is cheap, because such a source has only a few deliveries to store.
 //
 // It is safe for concurrent use.
 type Backpressure struct {
@@ -48,7 +48,7 @@ type partition struct {
 
 // watch observes a partition while its deliveries wait.
 type watch struct {
-	// began is the start of the present period. During a relief it lies in the future.
+	// began is the start of the present period. During a cooldown it lies in the future.
 	began time.Time
 
 	// arrivalsBefore is Window.arrivals at the start of the first period.
@@ -59,16 +59,17 @@ type watch struct {
 	peak, lastPeak int
 	hasLast        bool
 
-	// cooldown is the length of the last relief, or 0.
+	// cooldown is the length of the last cooldown, or 0.
 	cooldown time.Duration
 }
 
-// NewBackpressure returns the window of a source of which the engine holds at most maxInFlight deliveries.
+// NewBackpressure returns the detector for a source of which the engine holds at most maxInFlight
+// deliveries.
 func NewBackpressure(maxInFlight int) *Backpressure {
 	return &Backpressure{maxArrivals: maxInFlight / 2, watches: make(map[partition]*watch)}
 }
 
-// arrive notes a delivery. Held counts the source's unanswered deliveries, including this one.
+// arrive notes a delivery. held counts the source's unanswered deliveries, including this one.
 func (w *Backpressure) arrive(p partition, held int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -78,15 +79,15 @@ func (w *Backpressure) arrive(p partition, held int) {
 	}
 }
 
-// mayWait reports whether a delivery of p may wait, or go on waiting. A waiting delivery must ask
-// regularly. HasHealthy is the result of [waitingKeys.HasHealthy].
+// mayWait reports whether a delivery of p may wait, or go on waiting. A waiting delivery must call
+// it regularly. hasHealthy is the result of [waitingKeys.HasHealthy].
 func (w *Backpressure) mayWait(p partition, hasHealthy bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
 	watch := w.watchOf(p, now)
 	switch {
-	case now.Before(watch.began): // a relief is in progress, so the counts begin after it
+	case now.Before(watch.began): // a cooldown is in progress, so the counts begin after it
 		watch.arrivalsBefore, watch.peak = w.arrivals, 0
 	case now.Sub(watch.began) < period: // the period is not over yet
 	case !watch.hasLast || watch.hasRoom() && w.arrivals-watch.arrivalsBefore <= w.maxArrivals:
@@ -113,10 +114,11 @@ func (w *Backpressure) watchOf(p partition, now time.Time) *watch {
 // or the same peak in two periods.
 func (w *watch) hasRoom() bool { return w.peak != 0 && w.peak != w.lastPeak }
 
-// beginCooldown begins a relief, in which deliveries are stored and do not wait.
+// beginCooldown begins a cooldown, in which deliveries are stored and do not wait.
 func (w *watch) beginCooldown(now time.Time, cooldown time.Duration) {
 	w.began, w.cooldown, w.hasLast = now.Add(cooldown), cooldown, false
 }
 
-// isStale reports whether no delivery has asked for several periods.
+// isStale reports whether [Backpressure.mayWait] has not been called for this partition for several
+// periods.
 func (w *watch) isStale(now time.Time) bool { return now.Sub(w.began) > 3*period }

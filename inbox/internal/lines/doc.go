@@ -1,15 +1,20 @@
-// Package lines has all rules for the messages that wait for a breaker or a rate limit (ADR 32). The stored
-// messages, or rows, that wait for one breaker form its line. In a turn, some rows of a line may run: to test
-// the dependency, or because it accepts calls again.
+// Package lines decides when the messages that wait for a breaker or a rate limit run again (ADR 32).
 //
-// A [Tracker] serves a consumer, [Turns] its poller, a [Backpressure] one source, and a [Member] one message:
+// A line is the queue of stored messages, or rows, that wait for one breaker. The line is paused while
+// its breaker backs off. After that it gets turns: a turn is one query that leases some of its rows.
+// While the breaker is open, a turn takes a single row as a trial, which tests the dependency.
 //
-//  1. The policy plans a message's place in a line, an attempt stores it there, and [Member.NoteOutcome] notes that.
-//  2. Before each poll, [Turns.Take] leases the rows whose turn is due. They run as all stored messages do.
-//  3. While a line drains, [Member.WaitsInMemory] lets new deliveries of its keys wait in memory instead of
-//     joining it, so that it becomes empty.
+// There is one [Tracker] for each consumer, one [Turns] for its poller, one [Backpressure] for each
+// source, and one [Member] for each message. They work together like this:
 //
-// The table has the messages. This package has only this process's view of them, because breakers and rate
-// limits belong to a process. A lost or wrong view costs time, but no message and no order: each claim looks
-// for an earlier message of its key in a line.
+//  1. The policy plans a message's place in a line, an attempt stores it there, and [Member.NoteOutcome]
+//     tells the tracker.
+//  2. Before each poll, [Turns.Take] leases rows of the lines whose turn is due. They run like any other
+//     stored message.
+//  3. While a line drains, [Member.WaitsInMemory] keeps new deliveries of its keys out of it, so that it
+//     can become empty.
+//
+// The messages are in the table. This package holds only one process's view of them, because breakers and
+// rate limits belong to a process. A lost or wrong view causes delay, but cannot lose or reorder a
+// message: each claim checks the table for an earlier message of its key in a line.
 package lines

@@ -7,20 +7,22 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 )
 
-// A delivery whose key waits in a line is normally stored behind it. But a stored message costs three
-// transactions instead of one. After a recovery, steady traffic could feed the line faster than it
-// drains, and the consumer would never return to its ordinary path.
+// A delivery whose key has rows in a line is normally stored behind them. But a stored message costs
+// three transactions instead of one. After a recovery, steady traffic could fill the line faster than it
+// drains, and the consumer would never return to handling deliveries directly.
 //
-// So while rows are leaving the line (it "advances"), the first delivery of each key steps aside: it waits
-// in memory and lets the rows of its key pass. The later deliveries of that key wait behind it.
+// So while the line is progressing, which means that rows are leaving it, the first delivery of each key
+// waits in memory and the rows of its key run first. Later deliveries of that key queue behind it.
 //
-// [waitingKeys] knows whether the line advances. [Backpressure] ends the wait if so many deliveries wait that
-// the source stops. After its wait, the delivery claims again, and that claim checks the order.
+// [waitingKeys] knows whether a line is progressing. [Backpressure] ends the wait if so many deliveries
+// are waiting that the source stops. After its wait the delivery claims again, and that claim checks the
+// order.
 //
-// An ordered key that waits behind a retry has the same problem, so it counts as a line of its own.
+// An ordered key that waits behind a retry has the same problem, so it is treated as a line of its own.
 
-// Arrive notes that the message is a delivery of the source that has window. nearLimit reports that the
-// broker may soon drop it. unanswered counts the other deliveries of that source.
+// Arrive records that the message is a delivery of the source that backpressure watches. nearLimit
+// reports that the broker may soon drop it. unanswered counts that source's other unacknowledged
+// deliveries.
 func (m *Member) Arrive(backpressure *Backpressure, nearLimit bool, unanswered func() int) {
 	m.backpressure, m.nearLimit = backpressure, nearLimit
 	if !m.Tracker.keys.IsEmpty() {
@@ -28,8 +30,8 @@ func (m *Member) Arrive(backpressure *Backpressure, nearLimit bool, unanswered f
 	}
 }
 
-// WaitsInMemory notes a claim that has met an earlier message of its key. It reports whether the message
-// should wait in memory for the rows of a line, instead of being stored behind them.
+// WaitsInMemory is called after a claim has found an earlier message of the same key. It reports whether
+// the message should wait in memory for the rows of a line, instead of being stored behind them.
 func (m *Member) WaitsInMemory(res result.Result) bool {
 	if res.Kind == result.BehindLine {
 		m.Tracker.keys.Add(m.keyHash(), res.Line)
@@ -42,9 +44,9 @@ func (m *Member) WaitsInMemory(res result.Result) bool {
 		m.Tracker.keys.Add(m.keyHash(), retryLineOf(m.keyHash()))
 	}
 
-	// If the poller has taken a row of the key, the delivery lets that row pass. There is one exception.
-	// A trial of the dependency may hang, and blocks its key meanwhile. So the deliveries of that key are
-	// stored first. In memory they would pile up and stop their source.
+	// If the poller has leased a row of the key, that row runs first. The exception is a trial that may
+	// hang, and would block its key meanwhile. The deliveries of that key are stored first, because in
+	// memory they would pile up and stop their source.
 	rowGoesFirst := key.RowGoesFirst && !m.Tracker.scheduler.MayHang(key.Line)
 	return rowGoesFirst || m.MayWaitForDrain()
 }
@@ -61,12 +63,13 @@ func (m *Member) MayWaitForDrain() bool {
 // RecheckDelay returns the time after which the result of [Member.MayWaitForDrain] may have changed.
 func (m *Member) RecheckDelay() time.Duration { return m.Tracker.keys.ReadDelay() }
 
-// NoteRowWentFirst notes that a row of the delivery's key has run ahead of it, and has delayed it by took.
+// NoteRowWentFirst records that a row of the delivery's key has run ahead of it, and has delayed it by
+// took.
 func (m *Member) NoteRowWentFirst(took time.Duration) {
 	m.Tracker.keys.NoteRowWentFirst(m.keyHash(), took)
 }
 
-// isDraining reports whether the key's line advances, and its breaker no longer holds it back.
+// isDraining reports whether the key's line is progressing, and is neither paused nor throttled.
 func (m *Member) isDraining(key keyState) bool {
 	return key.IsProgressing && !m.Tracker.scheduler.IsHeld(key.Line)
 }

@@ -13,25 +13,27 @@ const (
 	// readPerKey for each key.
 	readEvery, readPerKey = 100 * time.Millisecond, 100 * time.Microsecond
 
-	// progressTTL is how long a line counts as advancing after a message has left it.
+	// progressTTL is how long a line counts as progressing after a message has left it.
 	progressTTL = time.Second
 
-	// New deliveries of a key wait in memory while a stored message of that key runs ahead of them, or "passes"
-	// them. Afterwards they get storeTimeFactor times that wait to be stored, before the next stored message may
-	// pass; see [waitingKeys.NoteRowWentFirst]. They get at most maxStoreTime, because a trial may have hung for much longer.
+	// New deliveries of a key wait in memory while a row of that key runs ahead of them. Afterwards they
+	// get storeTimeFactor times that wait to be stored, before the next row may go first: see
+	// [waitingKeys.NoteRowWentFirst]. They get at most maxStoreTime, because a trial may have hung for
+	// much longer.
 	storeTimeFactor, maxStoreTime = 3, time.Second
 
-	// After a key has left its line, it does not count as healthy for the time recoveryTime.
+	// recoveryTime is how long a key does not count as healthy after it has left its line.
 	recoveryTime = time.Minute
 )
 
-// waitingKeys is this process's view of the message keys that wait in lines. It tells the engine which messages
-// would undo a batch, and whether a line advances. The view comes from the table, so it includes the
-// work of other processes. It may be incomplete or stale, because only a claim decides about the order.
+// waitingKeys is this process's view of the message keys that have rows in a line. It tells the engine
+// which messages would roll a batch back, and whether a line is progressing. The view is read from the
+// table, so it includes the work of other processes. It may be incomplete or stale, because only a claim
+// decides the order.
 //
-// A line advances while messages leave it. A key is healthy if its messages are handled without a wait in a
-// line. Deliveries that wait in memory can fill their source, which delays the healthy keys too. So [Backpressure]
-// forbids such waits for a longer time if a healthy key is known.
+// A line is progressing while messages are leaving it. A key is healthy if its messages are handled
+// without entering a line. Deliveries that wait in memory can fill their source, which also delays
+// healthy keys. So [Backpressure] suspends such waits for longer if a healthy key is known.
 //
 // Keys are given as their stored hashes. It is safe for concurrent use.
 type waitingKeys struct {
@@ -47,7 +49,7 @@ type waitingKeys struct {
 	// left has the keys that have left their lines within recoveryTime.
 	left map[int64]time.Time
 
-	// lastProgress has, for each advancing line, the time of the last read that showed its advance.
+	// lastProgress has, for each progressing line, the time of the last read that showed progress.
 	lastProgress map[string]time.Time
 
 	// healthy is the latest key whose message was handled outside the lines, if hasHealthy is set.
@@ -70,7 +72,8 @@ type key struct {
 	// isTaken reports that the poller of this process holds a row of the key.
 	isTaken bool
 
-	// storeUntil is the time until which no row may pass the key's deliveries. See [waitingKeys.NoteRowWentFirst].
+	// storeUntil is the time until which the key's deliveries go before its rows. See
+	// [waitingKeys.NoteRowWentFirst].
 	storeUntil time.Time
 }
 
@@ -109,7 +112,8 @@ func (ks *waitingKeys) Add(hash int64, line string) {
 		return
 	}
 
-	// The healthy key no longer counts if it is this key, or if it was handled before any of the present waits.
+	// The healthy key no longer counts if it is this key, or if it was handled before any of the waiting
+	// keys entered a line.
 	ks.hasHealthy = ks.hasHealthy && ks.healthy != hash && len(ks.waiting) > 0
 	if len(ks.waiting) == maxKnown {
 		return
@@ -133,10 +137,10 @@ func (ks *waitingKeys) State(hash int64) (_ keyState, waits bool) {
 	return keyState{Line: k.line, IsProgressing: ks.isRecent(ks.lastProgress[k.line]), RowGoesFirst: k.isTaken && !time.Now().Before(k.storeUntil)}, true
 }
 
-// isRecent reports whether a line that advanced at this time still counts as advancing. It adds the time
-// between two reads, because only the next read can show a further advance.
-func (ks *waitingKeys) isRecent(advance time.Time) bool {
-	return time.Since(advance) < progressTTL+ks.ReadDelay()
+// isRecent reports whether progress that was seen at this time still counts. It allows for the interval
+// between two reads, because only the next read can show further progress.
+func (ks *waitingKeys) isRecent(progress time.Time) bool {
+	return time.Since(progress) < progressTTL+ks.ReadDelay()
 }
 
 // SetTaken notes whether the poller holds a row of the key.
@@ -148,10 +152,10 @@ func (ks *waitingKeys) SetTaken(hash int64, isTaken bool) {
 	}
 }
 
-// NoteRowWentFirst notes that a stored message has run ahead of the deliveries of its key, and has delayed them by
-// took. The deliveries then get some time to be stored before the next row may pass them. Otherwise a series
-// of slow rows would let only a few deliveries through, and the rest would stay unacknowledged until their
-// source stops.
+// NoteRowWentFirst records that a row has run ahead of the deliveries of its key, and has delayed them by
+// took. The deliveries then get some time to be stored before the next row may go first. Otherwise a
+// series of slow rows would let only a few deliveries through, and the rest would stay unacknowledged
+// until their source stops.
 func (ks *waitingKeys) NoteRowWentFirst(hash int64, took time.Duration) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
@@ -192,7 +196,7 @@ func (ks *waitingKeys) BeginRead() []int64 {
 	return slices.Collect(maps.Keys(ks.waiting))
 }
 
-// EndRead notes the result of a read. First has the seq of the first row of each key that still waits.
+// EndRead notes the result of a read. first has the seq of the first row of each key that still waits.
 func (ks *waitingKeys) EndRead(hashes []int64, first map[int64]int64) {
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
@@ -202,7 +206,7 @@ func (ks *waitingKeys) EndRead(hashes []int64, first map[int64]int64) {
 	for _, hash := range hashes {
 		k := ks.waiting[hash]
 		seq, waits := first[hash]
-		// The line has advanced if the key's first row of the last read has left.
+		// The line has progressed if the key's first row of the last read has left.
 		if !waits || k.first != 0 && seq != k.first {
 			ks.lastProgress[k.line] = now
 		}
@@ -216,9 +220,9 @@ func (ks *waitingKeys) EndRead(hashes []int64, first map[int64]int64) {
 // remove forgets a key that has left its line. The caller holds mu.
 func (ks *waitingKeys) remove(hash int64, now time.Time) {
 	delete(ks.waiting, hash)
-	delete(ks.lastProgress, retryLineOf(hash)) // a key that a dead letter blocks has left too, but does not advance
+	delete(ks.lastProgress, retryLineOf(hash)) // a key that a dead letter blocks has left too, but that is not progress
 	switch remaining := ks.count.Add(-1); {
-	case remaining == 0: // the next trouble may concern other keys
+	case remaining == 0: // the next outage may concern other keys
 		clear(ks.left)
 		clear(ks.lastProgress)
 	case len(ks.left) < maxKnown:

@@ -8,12 +8,13 @@ import (
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
-// line is this process's view of one line.
+// line is this process's view of the stored messages that wait for one breaker. The [scheduler] guards
+// it.
 type line struct {
 	name string
 
-	// breaker is the one that has held the line's messages in this process, or nil. joined is the time at which
-	// it held the latest. isOpen is set if the breaker was open at such a time, until it is seen closed.
+	// breaker has rejected the line's messages in this process, or is nil. lastJoin is the time of its
+	// latest rejection. isOpen is set if it was open at a rejection, and cleared when it is found closed.
 	breaker  *breaker.Breaker
 	lastJoin time.Time
 	isOpen   bool
@@ -22,21 +23,23 @@ type line struct {
 	// Another process's breaker may be open, so the first turn is a trial.
 	isUntested bool
 
-	// slots is set once the breaker's cap on concurrent requests has held a message.
+	// slots is the breaker's concurrency limit. It is nil until that limit has rejected a message.
 	slots request.Cap
 
-	// pausedUntil is the end of the wait that the breaker has asked for. Each turn resets it.
+	// pausedUntil is the end of the breaker's backoff. Each turn clears it.
 	pausedUntil time.Time
 
-	// emptyUntil is the time until which a turn would find no message. Each change resets it.
+	// emptyUntil is the time before which a turn would find no runnable message. [line.noteChange] clears
+	// it.
 	emptyUntil time.Time
 
 	// changedDuringTurn reports that a message has joined or been released since the latest turn began. The
 	// result of that turn may then be out of date.
 	changedDuringTurn bool
 
-	// refused reports that the latest message has joined although the breaker holds nothing back, as when a
-	// rate limit refuses only that message. The next turn may then prefer untried messages. Each turn resets it.
+	// wasRateLimited reports that the latest message joined although the breaker is accepting requests,
+	// as when a rate limit applies to that message alone. The next turn may then prefer untried messages.
+	// Each turn clears it.
 	wasRateLimited bool
 
 	// hasOneRunnable is [stored.LineState.HasOneRunnable] of the last turn.
@@ -44,8 +47,8 @@ type line struct {
 
 	lastTurn time.Time
 
-	// taken counts the line's messages that the poller holds. trials counts the turns that were trials, see
-	// [line.beginTurn].
+	// taken counts the line's messages that the poller holds. trials counts the turns that were trials,
+	// and drives the rotation in [line.beginTurn].
 	taken, trials int
 }
 
@@ -74,7 +77,7 @@ func (l *line) noteChange() { l.emptyUntil, l.changedDuringTurn = time.Time{}, t
 
 func (l *line) needsTrial() bool { return l.isOpen || l.isUntested }
 
-// wait returns the time for which the line must still rest before its next turn.
+// pauseLeft returns the time until the line's next turn is due.
 func (l *line) pauseLeft(now time.Time) time.Duration {
 	return max(l.pausedUntil.Sub(now), l.emptyUntil.Sub(now), 0)
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
-// Member is the relation of one message to the lines. It implements [request.Lines]. Set its exported fields
-// and call [Member.Arrive] before the message runs. It is then safe for concurrent use.
+// Member answers the questions about lines for one message, whether or not it is in one. It implements
+// [request.Lines]. Set its exported fields and call [Member.Arrive] before the message runs. It is then
+// safe for concurrent use.
 type Member struct {
 	Tracker *Tracker
 	Message *handler.Message
@@ -28,7 +29,7 @@ type Member struct {
 	nearLimit    bool
 }
 
-// MayJoin reports whether the message waits in a line if a breaker holds it.
+// MayJoin reports whether the message is stored in a line if a breaker rejects its request.
 func (m *Member) MayJoin() bool { return m.FromSource && !m.Tracker.cfg.HeldInMemory }
 
 // CanWait implements [request.Lines]. A gate has no line: it stops all messages, so storing one would let no
@@ -37,7 +38,7 @@ func (m *Member) CanWait(b request.Breaker) bool {
 	return m.MayJoin() && !slices.ContainsFunc(m.Tracker.cfg.Gates, func(gate *breaker.Breaker) bool { return gate == b })
 }
 
-// IsTrialReserved implements [request.Lines]. A row whose turn has come must be able to make the trial.
+// IsTrialReserved implements [request.Lines]. The trial is reserved for the rows that a turn has taken.
 func (m *Member) IsTrialReserved(b request.Breaker) bool {
 	isInTurn := m.Row != nil && m.Row.InTurn
 	return m.MayJoin() && !isInTurn && m.Tracker.scheduler.Has(b)
@@ -46,7 +47,7 @@ func (m *Member) IsTrialReserved(b request.Breaker) bool {
 // OutageSeenElsewhere implements [request.Lines]. Each process has its own breakers, so only the row in a line shows
 // that another process has found the dependency unavailable. It returns the time at which the row joined.
 func (m *Member) OutageSeenElsewhere(b request.Breaker, failure error) (since time.Time) {
-	if m.Row == nil || !m.Row.Line.Valid || m.Row.RefusedFor > 0 { // a rate limit is no outage
+	if m.Row == nil || !m.Row.Line.Valid || m.Row.RefusedFor > 0 { // a rate limit is not an outage
 		return time.Time{}
 	}
 	line, joined := m.Row.Line.String, m.Row.TakenAt.Add(-m.Row.InLineFor)
@@ -56,7 +57,7 @@ func (m *Member) OutageSeenElsewhere(b request.Breaker, failure error) (since ti
 	return joined
 }
 
-// mayFailAlone reports whether the failure of a row may concern only that message.
+// mayFailAlone reports whether the failure of a row may be specific to its message, and not an outage.
 func (m *Member) mayFailAlone(failure error, joined time.Time) bool {
 	// A 403 often forbids only one request, and must not stop all others. An expired key usually gives 401.
 	const forbidden = 403
@@ -109,12 +110,13 @@ func (m *Member) join(place *result.Place) {
 	b.wakePoller()
 }
 
-// ForbidsBatch reports whether the message would probably undo a batch, because its key or its
-// breaker would hold it. The backlog of a draining line uses batches, or it might never catch up.
+// ForbidsBatch reports whether the message would probably roll a batch back, because its key or its
+// breaker would make it wait. The backlog of a draining line does use batches, or it might never catch
+// up.
 func (m *Member) ForbidsBatch() bool {
 	key, keyWaits := m.keyInLine()
 	switch row, ordered := m.Row, m.Tracker.cfg.Ordered; {
-	case row == nil: // under BestEffort, the message of a caller passes the line of its key
+	case row == nil: // under BestEffort, the message of a caller may overtake the rows of its key
 		return keyWaits && (m.FromSource || ordered)
 	case !row.Line.Valid: // under a stricter ordering, a row that runs is the first of its key
 		return keyWaits && m.FromSource && !ordered

@@ -14,43 +14,47 @@ import (
 )
 
 const (
-	// maxKnown bounds the memory of lines and of keys. The poller's searches find the others later.
+	// maxKnown limits the lines and keys that are kept in memory. The poller's searches find the others
+	// later.
 	maxKnown = 10_000
 
 	// retryDelay is the wait before a line's next turn, if the statement of its last turn has failed.
 	retryDelay = time.Second
 )
 
-// scheduler decides when each line of a consumer has a turn. It does no I/O, and is safe for concurrent use.
+// scheduler decides from which lines the poller may take messages, and how many. It does no I/O, and is
+// safe for concurrent use.
 //
-// A line rests while its breaker asks for a wait. Then it gets turns, in which the poller takes some
-// of its messages. A message that is held again returns to its place, and the line rests again.
+// A [line] is the queue of stored messages that wait for one breaker. It is paused while that breaker
+// backs off. Afterwards it gets turns, in each of which the poller leases some of its messages. If the
+// breaker rejects one of them again, that message returns to its place and the line is paused again.
+//
+// While the breaker is open, a turn is a trial: it takes one message, to test the dependency.
 type scheduler struct {
-	// maxPerLine and maxTotal bound the messages that the poller holds from one line, and from all lines together.
-	// So other stored messages always have room.
+	// maxPerLine and maxTotal limit the messages that the poller holds from one line, and from all lines
+	// together. This leaves capacity for other stored messages.
 	maxPerLine, maxTotal int
 
 	// maxTrials bounds the open breakers that are tested at once, because each trial may hang until its timeout.
 	maxTrials int
 
-	// wake tells the poller that a full breaker has a free slot again.
+	// wake signals the poller when a breaker at its concurrency limit has a free slot again.
 	wake chan<- struct{}
 
-	// created stands for the start of this process, see [scheduler.IsLeftOver].
+	// created approximates the start of this process: see [scheduler.IsLeftOver].
 	created time.Time
 
 	mu     sync.Mutex // guards the fields below, and each line
 	byName map[string]*line
 	taken  int // taken counts the messages that the poller holds from all lines.
 
-	// keys holds the hashes of the keys that the poller must check. A stored message waits behind the earlier
-	// messages of its key, and those may have left meanwhile. If so, the poller makes that message ready when it
-	// takes the next turns.
+	// keysToCheck has the hashes of keys whose first stored message may be waiting for a predecessor that
+	// has left. The poller makes such a message ready when it takes the next turns.
 	keysToCheck map[int64]bool
 }
 
-// newScheduler returns the lines of a consumer with these settings. The poller may hold one more message of a line
-// than there are workers, so that the next one is at hand when a worker becomes free.
+// newScheduler returns a scheduler without lines. The poller may hold one more message of a line than
+// there are workers, so that the next one is available as soon as a worker is free.
 func newScheduler(workers, workAhead int, wake chan<- struct{}) *scheduler {
 	return &scheduler{
 		maxPerLine: workers + 1, maxTotal: max(workAhead/2, 1), maxTrials: max(workers/2, 1), wake: wake, created: time.Now(),
@@ -69,14 +73,15 @@ func (s *scheduler) Add(names ...string) {
 	}
 }
 
-// Join notes that a breaker has held a message, which now has this place.
+// Join records that a breaker has rejected a message, which is now stored at p.
 func (s *scheduler) Join(p *result.Place) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.named(p.Line)
 	l.noteChange()
-	// Breakers of the same name get numbered lines, see names.go. If this line is another breaker's, the message
-	// will move to a line with a higher number in its turn. The last line has no higher one, so breakers share it.
+	// Breakers of the same name get numbered lines: see names.go. If this line belongs to another
+	// breaker, the message moves to a higher number after its next turn. All further breakers share the
+	// last number.
 	if l.belongsToOther(p.Breaker) && !isLastName(l.name) {
 		return
 	}
@@ -122,11 +127,11 @@ func (s *scheduler) BeginTurns(room int) (turns []stored.Turn, keys []int64) {
 	return turns, keys
 }
 
-// due returns the lines that may have a turn, beginning with the one that has waited longest. The caller holds mu.
+// due returns the lines that may have a turn now, least recently served first. The caller holds mu.
 func (s *scheduler) due(now time.Time) (due []*line) {
 	var unpaused []*line
 	for _, l := range s.byName {
-		if l.isOpen && l.breaker.State() == breaker.Closed { // the dependency has recovered, so the wait is over
+		if l.isOpen && l.breaker.State() == breaker.Closed { // the dependency has recovered, so the pause ends
 			l.isOpen, l.pausedUntil = false, time.Time{}
 		}
 		if s.capacityOf(l) > 0 && l.pauseLeft(now) <= 0 {
@@ -146,7 +151,8 @@ func (s *scheduler) due(now time.Time) (due []*line) {
 	return due
 }
 
-// EndTurns notes the answers to turns. [scheduler.Release] must follow for each message that they took.
+// EndTurns records the results of turns. The caller must call [scheduler.Release] for each message that
+// they took.
 func (s *scheduler) EndTurns(turns []stored.Turn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -177,7 +183,8 @@ func (s *scheduler) Release(name string) {
 	l.noteChange()
 }
 
-// CheckKeyLater notes that a message of this key has left a line, or has begun to wait behind another.
+// CheckKeyLater adds a key to keysToCheck, after one of its messages has left a line or has begun to wait
+// behind another.
 func (s *scheduler) CheckKeyLater(hash int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -199,8 +206,8 @@ func (s *scheduler) NextTurnIn(longest time.Duration) time.Duration {
 	return longest
 }
 
-// IsHeld reports whether this process's breaker holds the line back, by a wait or by its cap on concurrent
-// requests. Once the cap has held one message, the line counts as held until [scheduler.EndTurns] forgets the line.
+// IsHeld reports whether this process's breaker has paused the line, or throttles it with its concurrency
+// limit. Once that limit has rejected a message, the line counts as throttled until it is empty.
 func (s *scheduler) IsHeld(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -222,8 +229,8 @@ func isTimeout(err error) bool {
 	return errors.As(err, &timeout) && timeout.Timeout() || request.Status(err) == gatewayTimeout
 }
 
-// IsLeftOver reports whether a message joined its line before this process started, and is the only one of
-// that line that can run. joined is the time at which it joined.
+// IsLeftOver reports whether a message that joined its line at the given time predates this process, and
+// is the line's only runnable message.
 func (s *scheduler) IsLeftOver(name string, joined time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -245,7 +252,7 @@ func (s *scheduler) capacityOf(l *line) int {
 		limit = 1
 	}
 	room := min(limit-l.taken, s.maxTotal-s.taken)
-	if l.slots != nil { // a taken message may not have its slot yet
+	if l.slots != nil { // a leased message may not have taken its slot yet
 		room = min(room, l.slots.Size()-l.taken, l.slots.Free(s.wake))
 	}
 	return room

@@ -45,11 +45,11 @@ func NewTracker(cfg Config) *Tracker {
 // HasLine reports whether messages wait for dependency in a line.
 func (b *Tracker) HasLine(dependency *breaker.Breaker) bool { return b.scheduler.Has(dependency) }
 
-// WatchKeys regularly reads the first row of each key that waits in a line, until ctx ends. A change of
-// that row shows that the line advances, also through the work of other processes.
+// WatchKeys regularly reads the first row of each key that waits in a line, until ctx ends. If that row
+// has changed, the line is progressing, perhaps through the work of another process.
 //
-// It ignores errors, because the next poll reports them. Without a read, no line counts as advancing, so no
-// delivery waits.
+// It ignores errors, because the next poll reports them. Without a successful read no line counts as
+// progressing, so no delivery waits in memory.
 func (b *Tracker) WatchKeys(ctx context.Context) {
 	for pace.Sleep(b.keys.ReadDelay(), ctx.Done()) {
 		for b.keys.IsEmpty() {

@@ -33,8 +33,8 @@ func (e *expectedRows) arrived(n int) {
 	e.count = max(e.count-n, 0)
 }
 
-// delay returns the longest time until the next poll. While a row is expected, the poller waits as long again
-// as it has waited since the latest add. So the delay doubles from poll to poll, up to idlePollDelay.
+// delay returns the longest time until the next poll. While a row is expected, that is the time since the
+// latest add. So the delay doubles from poll to poll, up to idlePollDelay.
 func (e *expectedRows) delay() time.Duration {
 	e.mu.Lock()
 	defer e.mu.Unlock()

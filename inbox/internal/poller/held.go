@@ -11,9 +11,11 @@ import (
 	"github.com/semel-go/semel/internal/pace"
 )
 
-// hold begins to hold the taken rows, and returns those that are new. A row is Abandoned if its previous
-// lease has expired. If this poller still holds such a row, the message is already in the engine, and the
-// poll has only renewed its lease.
+// This file has the rows that a poller holds: it has leased them, and the engine has not finished with them.
+
+// hold adds the taken rows to held, and returns those that are new. A row is Abandoned if its previous
+// lease has expired. If this poller still holds such a row, its message is already in the engine, and the
+// poll has only renewed the lease.
 func (p *Poller) hold(taken []*stored.Row) []*stored.Row {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -25,11 +27,11 @@ func (p *Poller) hold(taken []*stored.Row) []*stored.Row {
 	return taken
 }
 
-// finish stops holding a row. If returned is not nil, the message was not handled, and its lease is released
-// later.
+// finish removes a row from held. If returned is not nil, the message was not handled, and its lease is
+// released later.
 //
-// If a retry had a short delay, a later poll may have taken the same message already. That newer row stays
-// held.
+// After a retry with a short delay, a later poll may already have taken the same message. That newer row
+// stays in held.
 func (p *Poller) finish(row *stored.Row, returned error) {
 	defer p.turns.Release(row)
 	p.mu.Lock()

@@ -58,7 +58,8 @@ func (l Lease) ExtendLease(ctx context.Context) (missing time.Duration) {
 	return 0
 }
 
-// Renew precedes a further attempt, because the poller cannot renew the lease while an attempt locks the row.
+// Renew must be called before a further attempt, because the poller cannot renew the lease while an
+// attempt locks the row.
 func (l Lease) Renew(ctx context.Context, failedAttempts int) {
 	q, lease := l.queue, l.row.Lease()
 	if failedAttempts > 0 {
@@ -73,16 +74,16 @@ func (l Lease) Release(ctx context.Context) {
 	q.logLeaseError(context.WithoutCancel(ctx), q.Rows.Release(ctx, q.DB, l.row.Owner, l.row.ID))
 }
 
-// graceTracker decides whether an expired first lease is a sign of a crash. A gap is a time in which this
-// poller has not reached the database. The lease's owner probably could not reach it either, and may be
-// alive. It is safe for concurrent use.
+// graceTracker decides whether an expired first lease is a sign of a crash. If this poller has been
+// disconnected from the database, the lease's owner probably has been too, and may be alive. It then gets
+// a grace period. It is safe for concurrent use.
 type graceTracker struct {
 	terms stored.Terms
 
 	mu sync.Mutex // guards the fields below
 
-	// lastSuccess is the time of the last successful poll, idle check or renewal.
-	// recovered is the time of the first one after the last gap.
+	// lastSuccess is the time of the last successful poll, idle check or renewal. recovered is the time
+	// of the first success after the last disconnection.
 	lastSuccess, recovered time.Time
 }
 
@@ -96,9 +97,9 @@ func (c *graceTracker) noteSuccess() {
 	c.lastSuccess = time.Now()
 }
 
-// termsOfPoll returns the terms for the next poll. During a gap, and for two first leases after it, they
-// include a grace time. The poll then treats a first lease as a full one, so that its owner has time to
-// reconnect.
+// termsOfPoll returns the terms for the next poll. During a disconnection, and for two first leases after
+// it, they include a grace period. The poll then treats a first lease as a full one, so that its owner
+// has time to reconnect.
 func (c *graceTracker) termsOfPoll() stored.Terms {
 	c.mu.Lock()
 	defer c.mu.Unlock()

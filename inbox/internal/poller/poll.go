@@ -43,7 +43,7 @@ func (p *Poller) poll(ctx context.Context, n int) (next time.Duration, ok bool) 
 	}
 	p.sink.Taken(ctx, len(rows))
 	letters := q.prefetchLetters(ctx, rows)
-	defer p.sink.Dispatch() // starts the rows that have waited for each other, to form a batch
+	defer p.sink.Dispatch() // starts the rows together, so that they can form a batch
 	for _, row := range rows {
 		ok = p.deliver(ctx, row, letters[row.LetterID]) || ok
 	}
@@ -65,7 +65,7 @@ func (p *Poller) logPollError(ctx context.Context, err error) {
 	}
 }
 
-// take leases at most n rows: first those of lines whose turn has come, then other ready rows,
+// take leases at most n rows: first those that have waited for a breaker, then other ready rows,
 // which include the due timers. It also returns the time until the next row may be due.
 func (p *Poller) take(ctx context.Context, n int) (rows []*stored.Row, due time.Duration, err error) {
 	q := p.queue
@@ -107,8 +107,8 @@ func (p *Poller) moveDueTimers(ctx context.Context, n int) error {
 	return err
 }
 
-// deliver passes a row to the engine and reports whether it could be read. The argument letter is the dead
-// letter that the row replays, if that is loaded already.
+// deliver passes a row to the engine, and reports whether it could be read. letter is the dead letter
+// that the row replays, if that is already loaded.
 func (p *Poller) deliver(ctx context.Context, row *stored.Row, letter *dlq.Letter) bool {
 	msg, letter, err := p.queue.read(ctx, row, letter)
 	if err != nil && ctx.Err() == nil {

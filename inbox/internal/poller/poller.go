@@ -26,22 +26,23 @@ const (
 	// (see package stored), and [stuckRows.sweep] runs only before a poll.
 	maxIdleTime = 30 * time.Second
 
-	// lockedDelay is the shortest delay after a poll that was not full. A ready row that
-	// it did not take is locked, so polling at once would be a busy loop.
+	// lockedDelay is the shortest delay after a poll that was not full. A ready row that the poll did not
+	// take is locked, so polling at once would be a busy loop.
 	lockedDelay = 20 * time.Millisecond
 
-	// lockedMaxDelay bounds that delay, which doubles while polls take nothing. A slow handler
-	// keeps its row locked beyond the first lease.
+	// lockedMaxDelay caps that delay, which doubles while polls take nothing. A slow handler can keep its
+	// row locked after the first lease has expired.
 	lockedMaxDelay = 320 * time.Millisecond
 
-	// minPollGap is the shortest time between a poll and the next one that this process asks
-	// for. One poll then takes all rows that became ready meanwhile.
+	// minPollGap is the shortest time between a poll and one that a wake-up triggers. One poll then takes
+	// all rows that became ready meanwhile.
 	minPollGap = 5 * time.Millisecond
 
-	// maxRowsPerPoll is the most rows that one poll takes.
+	// maxRowsPerPoll limits the rows that one poll takes.
 	maxRowsPerPoll = 100
 
-	// noPrivilegeDelay is the time until a role that may not use the timers tries again.
+	// noPrivilegeDelay is the interval between checks of the timers while the role lacks the privilege
+	// for them.
 	noPrivilegeDelay = time.Minute
 )
 
@@ -69,16 +70,17 @@ type Poller struct {
 	// idleUntil is the time until which an idle check precedes each poll. Only the polls use it.
 	idleUntil time.Time
 
-	// lockedBackoff is the present delay for a ready row that a poll could not take. Only the polls use it.
+	// lockedBackoff is the current delay for a ready row that a poll could not take. Only the polls use
+	// it.
 	lockedBackoff time.Duration
 
 	mu sync.Mutex // guards the fields below
 
-	// held has the rows that the engine has not answered yet. The poller renews their leases.
+	// held has the rows that the engine has not settled or returned yet. The poller renews their leases.
 	held map[dedup.ID]*stored.Row
 
-	// returned has the rows that came back unhandled, each with the latest end of its lease.
-	// Each poll tries to release them until then.
+	// returned has the rows that the engine has returned unhandled, each with the latest possible end of
+	// its lease. Each poll tries to release them until then.
 	returned map[dedup.ID]time.Time
 }
 
@@ -119,11 +121,11 @@ func (p *Poller) Run(ctx context.Context, sink Sink) {
 	p.releaseReturned(ctx)
 }
 
-// pollLoop polls when a row is due and when this process has made one ready.
-// While more rows are ready, it also polls as soon as it has enough room.
+// pollLoop polls when a row is due, and when this process has made one ready. During a backlog it also
+// polls as soon as it has capacity for enough rows.
 func (p *Poller) pollLoop(ctx context.Context) {
 	q := p.queue
-	errorBackoff := jitter.New(q.QuickDelay, q.OutageMaxDelay) // the backoff after failed polls
+	errorBackoff := jitter.New(q.QuickDelay, q.OutageMaxDelay)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	stuck := stuckRows{queue: q}
@@ -160,12 +162,13 @@ func (p *Poller) pollLoop(ctx context.Context) {
 		if room == 0 || p.isStillIdle(ctx) {
 			continue
 		}
-		// A row is stuck if it waits for an earlier row of its key that is gone. resume makes such rows ready.
+		// A row is stuck if it waits for an earlier row of its key that is gone. repair makes such rows
+		// ready.
 		repaired := stuck.repair(ctx)
 		polled = time.Now()
 		if next, ok := p.poll(ctx, room); ok {
 			errorBackoff.Reset()
-			more = next == 0 || repaired // the successor of a resumed row may be stuck next
+			more = next == 0 || repaired // the successor of a repaired row may be stuck next
 			if !more || p.hasRoomForPoll() {
 				timer.Reset(next)
 			}
@@ -192,8 +195,8 @@ func (p *Poller) isStillIdle(ctx context.Context) bool {
 	return idle
 }
 
-// delayAfter records a poll, and returns the time until the next one. Room is the number of rows that
-// the poll asked for, and taken the number that it got. Due is the time until the next row is ready.
+// delayAfter records a poll that asked for room rows and got taken, and returns the time until the next
+// poll. due is the time until the next row is ready.
 func (p *Poller) delayAfter(taken, room int, due time.Duration) time.Duration {
 	expected := &p.queue.expected
 	expected.arrived(taken)
@@ -227,6 +230,6 @@ func (p *Poller) room() int {
 	return min(max(p.queue.WorkAhead-p.heldCount(), 0), maxRowsPerPoll)
 }
 
-// hasRoomForPoll reports whether there is room for enough rows. During a backlog, the poller would otherwise
-// poll after each message.
+// hasRoomForPoll reports whether the poller has capacity for enough rows to justify a poll. During a
+// backlog it would otherwise poll after each message.
 func (p *Poller) hasRoomForPoll() bool { return p.room() >= min(p.queue.WorkAhead/4, maxRowsPerPoll) }

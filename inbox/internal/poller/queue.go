@@ -51,7 +51,7 @@ type Sink interface {
 	// BeforePoll is called about once a second, or more often, even if no poll follows.
 	BeforePoll(ctx context.Context)
 
-	// Taken announces the rows of a poll.
+	// Taken reports how many rows a poll has taken, before they are enqueued.
 	Taken(ctx context.Context, rows int)
 
 	// Enqueue queues the message of a row. letter is nil unless the row is a replay. The message may wait
@@ -59,7 +59,7 @@ type Sink interface {
 	Enqueue(ctx context.Context, d *handler.Delivery, row *stored.Row, letter *dlq.Letter) error
 	Dispatch()
 
-	// NoticeOutage follows an error that may be an outage of the database.
+	// NoticeOutage is called after an error that may mean an outage of the database.
 	NoticeOutage(ctx context.Context)
 }
 
@@ -106,7 +106,8 @@ func (q *Queue) WakeFor(delay time.Duration) {
 	}
 }
 
-// Expect makes the poller look more often for a while, for a row whose commit it cannot see.
+// Expect makes the poller poll more often for a while, because a row is being stored in a transaction
+// whose commit it cannot see.
 func (q *Queue) Expect() {
 	q.expected.add()
 	q.Wake()

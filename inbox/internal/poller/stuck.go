@@ -9,13 +9,14 @@ import (
 	"github.com/semel-go/semel/internal/pace"
 )
 
-// A stored message can be stuck: it waits for a predecessor that is gone, or for a wrong time. The
-// poller repairs that in three ways. To ready a row means to make it due.
+// A stored message can be stuck: it waits for a predecessor that is gone, or for a wrong time. The poller
+// repairs that in three ways. To ready a row means to make it due.
 //
-//   - The search walks through the keys in small steps, and readies a first row whose predecessor is gone.
-//   - The sweep is rarer. It removes outdated parked rows, which keep the place of a dead letter and block
-//     its key. With BestEffort, it also readies the rows that wait because of an earlier, stricter ordering.
-//   - The check of dates readies rows that were written while the database's clock was fast.
+//   - The search scans the keys in small steps, and readies a first row whose predecessor is gone.
+//   - The sweep runs less often. It removes stale parked rows, which keep the place of a dead letter and
+//     block its key. With BestEffort, it also readies the rows that wait because of an earlier, stricter
+//     ordering.
+//   - [Queue.repairFutureDates] readies rows that were written while the database's clock was ahead.
 
 const (
 	// searchEvery is the shortest delay after the search has reached the last key.
@@ -92,8 +93,8 @@ func (s *stuckRows) sweep(ctx context.Context) {
 	}
 }
 
-// repairFutureDates readies the rows that were written while the database's clock was fast, until ctx ends.
-// It reads all delayed rows. So it runs beside the polls, and less often if those rows are many.
+// repairFutureDates readies the rows that were written while the database's clock was ahead, until ctx
+// ends. It reads all delayed rows. So it runs in its own goroutine, and less often if there are many.
 func (q *Queue) repairFutureDates(ctx context.Context) {
 	for {
 		began := time.Now()

@@ -22,9 +22,9 @@ func (t *Table) SetAttempts(ctx context.Context, db DB, r *Row, attempts int) er
 	return err
 }
 
-// IsUnchanged reports whether the row is still in the inbox as the poller took it: for example, its message has not
-// become a dead letter meanwhile. If the lease may have ended ([Row.LeaseMayBeLost]), IsUnchanged also checks that no
-// other poller has taken the row.
+// IsUnchanged reports whether the row is still in the inbox as the poller took it: for example, its
+// message has not become a dead letter meanwhile. If [Row.LeaseMayBeLost], it also checks that no other
+// poller has taken the row.
 func (t *Table) IsUnchanged(ctx context.Context, db DB, r *Row) (bool, error) {
 	n, err := t.exec(ctx, db, t.sql("is_unchanged"), r.ID, r.Seq, r.LetterID, r.storedAt, r.ownerToCheck(), r.Attempts)
 	return n > 0, err

@@ -9,11 +9,12 @@ import (
 )
 
 const (
-	// If a read from the start of the index passes at most maxCheapEntries entries, every poll begins there.
+	// If a full read, one from the start of the index, passes at most maxCheapEntries, every poll is a
+	// full read.
 	maxCheapEntries = 1000
 
-	// Otherwise each entry delays the next such read by delayPerEntry, which is about 50 times the cost of
-	// reading the entry. The longest pause equals the default lease, because a crash can delay a message for
+	// Otherwise each entry delays the next full read by delayPerEntry, which is about 50 times the cost
+	// of reading it. maxFullReadDelay equals the default lease, because a crash can delay a message for
 	// that long anyway.
 	delayPerEntry    = 4 * time.Microsecond
 	maxFullReadDelay = time.Minute
@@ -42,19 +43,20 @@ type cursor struct {
 	floor  time.Time
 	server durable.Server
 
-	// settled is the time up to which the floor may move: all transactions that were writing at that time have
-	// ended. mark is the next candidate. Its time becomes settled when its transactions have ended too.
+	// safeUntil is the time up to which the floor may move: all transactions that were writing at that
+	// time have ended. The time of candidate becomes safeUntil when its transactions have ended too.
 	safeUntil time.Time
 	candidate writers
 
-	// restart is the local time of the next read from the start, and pause the wait before it.
+	// nextFullRead is the local time of the next read from the start of the index, and fullReadDelay the
+	// interval between such reads.
 	nextFullRead  time.Time
 	fullReadDelay time.Duration
 
 	lastPollTookRows bool
 }
 
-// writers describes the transactions at a time of the server.
+// writers describes the transactions that were writing at one time, by the server's clock.
 type writers struct {
 	at time.Time
 
@@ -76,8 +78,8 @@ type poll struct {
 	taken   int
 	entries int64
 
-	// left is the earliest due time among the rows that the poll has not taken. until is the time from now to
-	// the next due row. Each may be NULL.
+	// earliestLeft is the earliest due time among the rows that the poll has not taken. nextDueIn is the
+	// time from now to the next due row. Each may be NULL.
 	earliestLeft pgtype.Timestamptz
 	nextDueIn    pgtype.Interval
 }
@@ -107,7 +109,7 @@ func (c *cursor) end(p *poll, now time.Time) (valid bool) {
 			return false
 		}
 	}
-	if p.writers.oldest >= c.candidate.next { // all transactions of the mark have ended
+	if p.writers.oldest >= c.candidate.next { // all transactions of the candidate have ended
 		c.safeUntil, c.candidate = c.candidate.at, p.writers
 	}
 	c.floor, c.lastPollTookRows = c.safeUntil, p.taken > 0

@@ -16,10 +16,8 @@ import (
 // This file keeps the order within a key. The key's rows are ordered by their seq. With ordered messages,
 // normally only the first row has a ready time, and the transaction that removes it makes the next one ready.
 // If that was missed, for example because an operator deleted a row, [Table.ReadyStuck] repairs the key.
-//
-// execWithIndexes and sendWithIndexes turn off sequential scans for their statements: see indexes.go.
 
-// UnstoredSeq is the seq of a message that is not stored: all stored ones come before it.
+// UnstoredSeq stands for the seq of a message that is not stored. All stored messages come before it.
 const UnstoredSeq int64 = math.MaxInt64
 
 // KeyHash returns the hash by which the table finds the rows of a key. It is NULL for an empty key.

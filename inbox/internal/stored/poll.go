@@ -85,7 +85,7 @@ func (t *Table) MoveDueTimers(ctx context.Context, db DB, n int, ordered bool) (
 // The idle check reads each index from its start, and moves no [cursor]. While such reads are expensive,
 // IsIdle returns false without asking the database. It must not overlap with a poll.
 func (t *Table) IsIdle(ctx context.Context, db DB, ahead time.Duration) (bool, error) {
-	// A cursor has a pause only if its last read from the start was expensive.
+	// A cursor has a fullReadDelay only if its last read from the start was expensive.
 	if t.cursors.rows.fullReadDelay > 0 || t.cursors.timers.fullReadDelay > 0 {
 		return false, nil
 	}

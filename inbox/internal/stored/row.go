@@ -39,24 +39,26 @@ type Row struct {
 	// Abandoned reports that the last lease expired, so its process may have crashed.
 	Abandoned bool
 
-	// Line is set if the row is in a line, see line.go. InTurn reports that the row was taken in a turn: a
-	// query that takes rows only from that line.
+	// Line names the line in which the row waits for a breaker. InTurn reports that a [Turn] of that line
+	// has taken the row, and not an ordinary poll.
 	Line   pgtype.Text
 	InTurn bool
 
 	// InLineFor is the time since the row first joined a line.
 	InLineFor time.Duration
 
-	// IsTrial reports that this turn tests a breaker that is not closed, or a line of another process.
+	// IsTrial reports that the row tests a dependency: its breaker is not closed, or another process
+	// created its line.
 	IsTrial bool
 
-	// RefusedFor is the sum of the waits that a rate limit has imposed on the message in its line.
+	// RefusedFor is the total time for which a rate limit has delayed the message in its line.
 	RefusedFor time.Duration
 
 	// Suspect reports that the message may have crashed a process before it joined its line.
 	Suspect bool
 
-	// NeedsRepeat reports that a provider has seen its call, and the time for a repeat is limited.
+	// NeedsRepeat reports that the message has an unfinished call, which must be repeated before its
+	// idempotency key expires.
 	NeedsRepeat bool
 
 	// Server granted the lease.

@@ -8,16 +8,17 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// DeleteStaleParked deletes parked rows whose dead letter is settled or missing.
+// DeleteStaleParked deletes the parked rows whose dead letter is closed or missing, which unblocks their
+// keys.
 func (t *Table) DeleteStaleParked(ctx context.Context, db DB) (int64, error) {
 	return t.execWithIndexes(ctx, db, t.sql("unpark_settled"))
 }
 
-// KeyScan is the position of a walk through all keys that have waiting rows, see [Table.ReadyStuck]. The zero
-// value is before the first key.
+// KeyScan is the position of an incremental scan of the keys that have waiting rows: see
+// [Table.ReadyStuck]. The zero value is before the first key.
 type KeyScan struct{ reached pgtype.Int8 }
 
-// AtStart reports whether the next step begins a new walk.
+// AtStart reports whether the next step begins a new scan.
 func (s KeyScan) AtStart() bool { return !s.reached.Valid }
 
 // keysPerStep bounds a step of a [KeyScan], because the poller takes no rows during that step.
@@ -48,7 +49,7 @@ func (t *Table) ReadyAllBehind(ctx context.Context, db DB) (int64, error) {
 	return t.readyInBatches(ctx, db, t.sql("resume_behind"))
 }
 
-// ReadyFutureDated makes the rows ready that were written while the server's clock was fast.
+// ReadyFutureDated makes the rows ready that were written while the server's clock was ahead.
 func (t *Table) ReadyFutureDated(ctx context.Context, db DB) (int64, error) {
 	return t.readyInBatches(ctx, db, t.sql("resume_future"))
 }

@@ -11,11 +11,12 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// Turn asks the table for messages of one line, and receives its answer.
+// Turn is one query that leases messages of a line, the queue of stored messages that wait for one
+// breaker. Package lines plans it, and [Table.TakeTurns] runs it and sets Result.
 type Turn struct {
 	Line string
 
-	// Limit is the most messages to take.
+	// Limit is the maximum number of messages to take. Prefer chooses among them.
 	Limit  int
 	Prefer Preference
 
@@ -23,15 +24,15 @@ type Turn struct {
 	// not closed, or if the line is new to this process.
 	IsTrial bool
 
-	// Result is the table's answer.
+	// Result is the state of the line after the turn.
 	Result LineState
 }
 
-// Preference says which messages of a line a turn prefers.
+// Preference says which messages of a line a turn takes first.
 type Preference int8
 
-// A message counts as tried if the breaker has let its last attempt through, or if one of its calls must be
-// repeated before the idempotency key expires. See result.Place. Each comment gives the reason to prefer
+// A message counts as tried if the breaker let its last attempt through, or if one of its calls must be
+// repeated before the idempotency key expires: see result.Place. Each comment gives the reason to prefer
 // those messages.
 const (
 	PreferTried         Preference = iota // The provider has seen these, and will forget their idempotency keys.
@@ -41,21 +42,23 @@ const (
 
 // LineState is the state of a line after a turn.
 type LineState struct {
+	// Exists reports that the line still has messages.
 	Exists bool
 
-	// HasOneRunnable reports that all messages but one wait behind their key.
+	// HasOneRunnable reports that only one message can run. Any others wait behind an earlier message of
+	// their key.
 	HasOneRunnable bool
 
-	// Taken counts the messages of the turn.
+	// Taken counts the messages that the turn has leased.
 	Taken int
 
 	// NextDueIn is the time until another turn is useful, if this one took nothing.
 	NextDueIn time.Duration
 }
 
-// TakeTurns leases the rows of each turn, and reports in the turn's field Result what it has found in that
-// line. keys has the hashes of the keys whose previous message may have ended. TakeTurns first makes the next
-// row of each such key ready, so that a turn can take it.
+// TakeTurns leases the rows of each turn, and sets its Result. keys has the hashes of the keys whose
+// previous message may have ended. TakeTurns first makes the next row of each such key ready, so that a
+// turn can take it.
 //
 // It takes one round trip. As in [Table.Take], a lost commit is harmless.
 func (t *Table) TakeTurns(ctx context.Context, db DB, owner pgtype.UUID, terms Terms, turns []Turn, keys []int64, maxBytes int) (taken []*Row, err error) {

@@ -18,16 +18,17 @@ type Call struct {
 	// IsRepeat reports that the provider may have seen the call's idempotency key before.
 	IsRepeat bool
 
-	// isObserved is set inside the function of Breaker.Do, see [RunObserved].
+	// isObserved is nil outside the function of Breaker.Do. Inside, it is set once the Log shows that
+	// function's requests: see [RunObserved].
 	isObserved *atomic.Bool
 }
 
-// Admission is the ledger's part in the requests of a call. It must be safe for concurrent use.
+// Admission lets the ledger control the requests of a call. It must be safe for concurrent use.
 type Admission interface {
 	// Admit is [Outbound.Admit] for a request of the call.
 	Admit(ctx context.Context, o *Outbound) error
 
-	// NoteRateLimit reports that the host has asked for a wait.
+	// NoteRateLimit records that the host has answered with a rate limit.
 	NoteRateLimit(limit RateLimit)
 
 	// RateLimitNeedsOperator reports whether an operator must resolve the call after a 429 to its latest

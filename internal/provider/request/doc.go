@@ -1,9 +1,11 @@
-// Package request is the contract between the inbox's engine, the breakers and the ledger of calls about a
-// request to a provider. It imports neither them nor net/http. Each rule has one owner:
+// Package request lets the inbox's engine, the breakers and the ledger of calls share facts about a
+// request to a provider. It imports neither them nor net/http. "The path of an outbound call" in
+// docs/contributing/design.md has the sequence.
 //
-//   - The engine puts a [Message] into the context of user code, and the ledger a [Call]. There are no other
-//     context values.
-//   - The breakers write to the [Log] of both: the requests that they admit, and the errors that they return.
-//   - [Plan] decides how a request waits that cannot be sent yet.
-//   - The marks on an error, such as [RateLimited], tell its readers what it means.
+//   - The engine puts a [Message] into the context of user code, and the ledger a [Call]. This package
+//     has no other context values.
+//   - The breakers write to the [Log] of both: the requests that they admit, and the errors that they
+//     return.
+//   - [Plan] decides how a request waits if it cannot be sent yet.
+//   - Wrappers such as [RateLimited] tell the readers of an error what it means.
 package request

@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// ErrHeld is wrapped by the error of a request that was not sent, because its host has asked for a wait.
+// ErrHeld is wrapped by the error of a request that was not sent because of its host's rate limit.
 var ErrHeld = errors.New("the host limits the rate")
 
-// RateLimited marks err as the answer of a provider that is healthy, and asks for a wait.
+// RateLimited marks err as the response of a provider that is healthy, but limits the rate.
 func RateLimited(err error) error { return &rateLimitedError{err} }
 
 // IsRateLimited reports whether err, or an error it wraps, was marked by [RateLimited].
@@ -47,7 +47,7 @@ func IsNotSent(err error) bool {
 	return errors.As(err, &unsent) && unsent.NotSent()
 }
 
-// FromLedger marks err as the ledger's own answer, for which it has run no code of the user. Such an error says
+// FromLedger marks an error that the ledger has produced without running user code. Such an error says
 // nothing about the provider's health. FromLedger(nil) is nil.
 func FromLedger(err error) error {
 	if err == nil {

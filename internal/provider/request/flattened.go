@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// The type of a request's error tells the ledger whether it was sent, and the engine whether its message must
-// wait. But many providers' clients format that error with %v, which flattens it to its text. So a [Log]
-// remembers the errors that its requests were given, and finds the original by its text.
+// The type of a request's error tells the ledger whether the request was sent, and the engine whether its
+// message must wait. But many providers' clients format that error with %v, which flattens it to its
+// text. So a [Log] records the errors of its requests, and finds the original by its text.
 //
-// This is the one place where Semel reads the text of an error. It looks only for an error that a breaker has
-// given to a request of the same attempt or call.
+// This is the one place where Semel reads the text of an error. It looks only for an error that a breaker
+// has returned for a request of the same attempt or call.
 
-// maxRecorded bounds the errors that a log remembers. If a breaker or a rate limit holds a request back, a
-// client may repeat that request in a loop.
+// maxRecorded limits the errors in a log. If a breaker or a rate limit rejects a request, a client may
+// retry it in a loop.
 const maxRecorded = 16
 
-// RecordError returns err, which must not be nil, and remembers it in the logs of ctx.
+// RecordError records err in the logs of ctx, and returns it. err must not be nil.
 func RecordError(ctx context.Context, err error) error {
 	if m := MessageOf(ctx); m != nil {
 		m.Log.recordError(err)
@@ -29,16 +29,17 @@ func RecordError(ctx context.Context, err error) error {
 	return err
 }
 
-// recordError replaces the newest error beyond maxRecorded, because clients report their first or their last error.
+// recordError overwrites the newest error once the log is full, because clients report their first or
+// their last error.
 func (l *Log) recordError(err error) {
 	l.lock()
 	defer l.mu.Unlock()
 	l.recorded = append(l.recorded[:min(len(l.recorded), maxRecorded-1)], err)
 }
 
-// Restore returns an error with the text of err, which also wraps the newest given error that this text
-// quotes. It returns err if there is none, or if isFinal holds for either of them. A final verdict of the
-// user's code must stay as it is, and a text is too weak a reason for a new one.
+// Restore returns an error with the text of err, which also wraps the newest recorded error that this
+// text quotes. It returns err if there is none, or if isFinal holds for either of them. A final error of
+// user code must keep its meaning, and a matching text is too weak a reason to make an error final.
 func (m *Message) Restore(err error, isFinal func(error) bool) error {
 	return m.Log.restore(err, strings.Contains, isFinal)
 }
@@ -56,7 +57,7 @@ func (l *Log) restore(err error, quotes func(text, quote string) bool, isFinal f
 	return err
 }
 
-// quotedIn returns the newest given error that err quotes, unless err still wraps it.
+// quotedIn returns the newest recorded error that err quotes, unless err still wraps it.
 func (l *Log) quotedIn(err error, quotes func(text, quote string) bool) error {
 	if err == nil {
 		return nil

@@ -19,13 +19,14 @@ type Breaker interface {
 	RetryIn() time.Duration
 }
 
-// Lines is the relation of one message to the lines of its inbox. It is safe for concurrent use.
+// Lines answers the questions about the inbox's lines for one message. It is safe for concurrent use.
 type Lines interface {
 	// CanWait reports whether the message can wait in the line of b.
 	CanWait(b Breaker) bool
 
-	// IsTrialReserved reports whether other messages wait in the line of b, and must make its next trial: the call
-	// that tests whether b can close again. The inbox limits how many workers their trials occupy.
+	// IsTrialReserved reports whether the next trial of b is reserved for the messages in its line. A
+	// trial is the call that tests whether b can close again. The inbox limits how many workers the
+	// trials of lines occupy.
 	IsTrialReserved(b Breaker) bool
 
 	// OutageSeenElsewhere lets b, a breaker of this process, learn of an outage from another process. It returns the
@@ -34,7 +35,7 @@ type Lines interface {
 	OutageSeenElsewhere(b Breaker, failure error) (since time.Time)
 }
 
-// LinesOf returns the lines of the message of ctx. Outside an inbox, they hold no message.
+// LinesOf returns the [Lines] of the message of ctx. Outside an inbox, no message can wait in a line.
 func LinesOf(ctx context.Context) Lines {
 	if m := MessageOf(ctx); m != nil {
 		return m.Lines

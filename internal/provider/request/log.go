@@ -2,8 +2,8 @@ package request
 
 import "sync"
 
-// Log records the requests of one attempt of a message, or of one [Call]. A read is a GET or a HEAD. Every
-// other request is a write, which may change something at the provider.
+// Log records the requests of one attempt of a message, or of one [Call]. A read is a GET or a HEAD.
+// Every other request is a write, which may change something at the provider.
 //
 // The zero value is ready to use. It is safe for concurrent use.
 type Log struct {
@@ -14,13 +14,14 @@ type Log struct {
 }
 
 type entries struct {
-	// writes and reads count the requests that a breaker has admitted, or that wait for that.
+	// writes and reads count the requests that a breaker has admitted, or that are waiting for admission.
 	writes int
 	reads  map[Breaker]int
 
 	// sawWrite is set by [Log.NoteWritten].
 	sawWrite bool
 
+	// followsWrite is the result of [Log.FollowsWrite].
 	followsWrite bool
 
 	// redirected is set by [NoteRedirect].
@@ -58,8 +59,8 @@ func (l *Log) HasWrite() bool {
 	return l.hasWrite()
 }
 
-// FollowsWrite reports whether any request has begun after a write. The last answer then says nothing about
-// that write.
+// FollowsWrite reports whether any request has begun after a write. The last response then says nothing
+// about that write.
 func (l *Log) FollowsWrite() bool {
 	l.lock()
 	defer l.mu.Unlock()
@@ -110,8 +111,8 @@ func (l *Log) NoteWritten(isWrite bool) {
 	l.sawWrite = l.sawWrite || isWrite
 }
 
-// record records a request to b, and returns the result of wouldRepeat for the earlier ones. If the request is
-// not sent, call withdraw.
+// record adds a request to b, and returns the result of wouldRepeat for the earlier ones. If the request
+// is not sent, call withdraw.
 func (l *Log) record(b Breaker, isRead bool) (wouldRepeat bool, withdraw func()) {
 	l.lock()
 	defer l.mu.Unlock()
@@ -135,8 +136,9 @@ func (l *Log) update(f func(*entries)) {
 
 func (e *entries) hasWrite() bool { return e.writes > 0 || e.sawWrite }
 
-// wouldRepeat reports whether it does harm if the code waits in the line of b, and then runs again from its
-// start. A repeated write may take effect twice. A repeated read from b uses up the limit for which it waits.
+// wouldRepeat reports whether it is harmful to stop the user code, wait in the line of b, and run the
+// code again from its start. A repeated write may take effect twice. A repeated read from b uses up the
+// rate limit for which the message has waited.
 func (e *entries) wouldRepeat(b Breaker) bool { return e.hasWrite() || e.reads[b] > 0 }
 
 func (e *entries) begin() {

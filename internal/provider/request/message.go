@@ -23,7 +23,7 @@ type Message struct {
 	// FromCaller reports that the message belongs to a call such as Process, and not to a source or the poller.
 	FromCaller bool
 
-	// WasRateLimited reports that a rate limit has refused the message before, perhaps in another process.
+	// WasRateLimited reports that the message has met a rate limit before, perhaps in another process.
 	WasRateLimited bool
 }
 

@@ -13,8 +13,8 @@ type Outbound struct {
 	withdraw func()
 }
 
-// Admit waits for the request's slot and for the end of its rate limit, or returns an error that holds the
-// request back. If an admitted request is not sent after all, call [Outbound.Withdraw].
+// Admit waits for the request's slot and for the end of its rate limit. It returns an error if the
+// request must not be sent now. If an admitted request is not sent after all, call [Outbound.Withdraw].
 func (o *Outbound) Admit(ctx context.Context) error {
 	err := o.await(ctx)
 	if err != nil {
@@ -35,8 +35,8 @@ func (o *Outbound) await(ctx context.Context) error {
 	return Plan(r).Await(ctx, o.Slot, o.Limit)
 }
 
-// Record records the request in l. It reports whether a wait in the line would repeat an earlier request of l
-// that should be sent only once.
+// Record adds the request to l. It reports whether a wait in the line would repeat an earlier request of
+// l that should be sent only once.
 func (o *Outbound) Record(l *Log) (wouldRepeat bool) {
 	wouldRepeat, o.withdraw = l.record(o.Limit.Breaker(), o.IsRead)
 	return wouldRepeat

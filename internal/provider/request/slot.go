@@ -11,13 +11,13 @@ import (
 // deadline of its context.
 type SlotWait int8
 
-// The kinds of patience.
+// The ways to wait for a slot.
 const (
 	// NoWait fails the request at once. Its message can then wait in the inbox, where it occupies no worker:
 	// see line.go.
 	NoWait SlotWait = iota
 
-	// ShortWait waits for a quarter of the request's time. The rest is kept for the provider's answer, because
+	// ShortWait waits for a quarter of the request's time. The rest is kept for the provider's response, because
 	// a request that times out after it was sent has an unknown outcome.
 	ShortWait
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 )
 
-// A provider with idempotency keys may store its first answer to a key, even an error, and send it again for
-// every repeat. That answer is a stored reply.
+// A provider with idempotency keys may store its first response to a key, even an error, and send it again for
+// every repeat. That response is a stored reply.
 
 // statusInternal is the status of a request that failed while the provider executed it.
 // 502, 503 and 504 usually come from a gateway, which stores nothing.
@@ -19,7 +19,7 @@ func IsStoredReply(err error) bool {
 }
 
 // SuspectsStoredReply reports whether err may be a stored reply without a mark:
-// status 500 in answer to a repeat.
+// status 500 in response to a repeat.
 func SuspectsStoredReply(ctx context.Context, err error) bool {
 	c := CallOf(ctx)
 	return c != nil && c.IsRepeat && MayBeStoredReply(err)
@@ -28,7 +28,7 @@ func SuspectsStoredReply(ctx context.Context, err error) bool {
 // MayBeStoredReply reports whether err has the status that a provider may store without a mark.
 func MayBeStoredReply(err error) bool { return Status(err) == statusInternal }
 
-// Status returns the HTTP status of the answer that err reports, or 0.
+// Status returns the HTTP status of the response that err reports, or 0.
 func Status(err error) int {
 	var answer interface{ HTTPStatusCode() int }
 	if !errors.As(err, &answer) {

@@ -10,10 +10,10 @@ type Origin int8
 
 // The origins.
 const (
-	Outside     Origin = iota // It is outside the ledger, and no source or poller will bring its message again.
-	Handler                   // It is outside the ledger, in the user code of any other message.
-	FirstOfCall               // It is the first request of a ledger's call.
-	LaterInCall               // It is a further request of such a call.
+	Outside     Origin = iota // Not through the ledger, and no source or poller will redeliver its message.
+	Handler                   // Not through the ledger, in the user code of any other message.
+	FirstOfCall               // The first request of a ledger's call.
+	LaterInCall               // A later request of such a call.
 )
 
 // Situation has the facts on which [Plan] decides.
@@ -38,7 +38,7 @@ type Sleep int8
 const (
 	NoSleep      Sleep = iota // It fails at once.
 	SleepIfBrief              // It sleeps if the limit ends soon, and otherwise fails at once.
-	FullSleep                 // It sleeps for as long as a request may, and fails if the limit still lasts.
+	FullSleep                 // It sleeps for as long as a request may, and fails if the limit is still active.
 )
 
 // Wait says how a request waits for its slot, and then for a rate limit.
