@@ -291,11 +291,6 @@ func (b *Breaker) wait() time.Duration {
 		return b.cfg.OpenFor
 	}
 
-	// half is the shortest result, and half of the longest. It is OpenFor << shift, but at most OpenMax / 2.
-	// The form of the condition avoids an overflow.
-	half := b.cfg.OpenMax / 2
-	if shift := b.failedTrials - 1; shift < 62 && b.cfg.OpenFor <= half>>shift {
-		half = b.cfg.OpenFor << shift
-	}
+	half := jitter.Longest(b.cfg.OpenFor, b.cfg.OpenMax/2, b.failedTrials)
 	return half + jitter.Draw(half, half, 1) // Draw returns a random time from 0 to half
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/jitter"
 )
 
 // The wait before a held message is repeated doubles from firstWait to longestWait.
@@ -55,7 +56,7 @@ func (r *run) settle(delivery context.Context, msg *handler.Message) bool {
 	defer cancel(nil)
 	defer context.AfterFunc(r.handlers, func() { cancel(context.Cause(r.handlers)) })()
 
-	for wait := firstWait; ; wait = min(2*wait, longestWait) {
+	for n := 1; ; n++ {
 		_, err := r.in.Process(ctx, msg)
 		if err == nil {
 			return true
@@ -63,13 +64,13 @@ func (r *run) settle(delivery context.Context, msg *handler.Message) bool {
 		if isClosed(r.draining) || r.handlers.Err() != nil {
 			return false
 		}
-		if wait == firstWait {
+		if n == 1 {
 			r.log.WarnContext(ctx, "middleware holds an unsettled message and repeats it", idOf(msg), slog.Any("error", err))
 		}
 		select {
 		case <-r.draining:
 			return false
-		case <-time.After(wait):
+		case <-time.After(jitter.Longest(firstWait, longestWait, n)):
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package jitter implements Semel's only backoff: full jitter. The n-th delay
+// Package jitter computes all of Semel's backoffs, with cenkalti/backoff. With full jitter, the n-th delay
 // is drawn uniformly from 0 to min(ceiling, base·2ⁿ⁻¹), where n counts from 1.
 // This spreads simultaneous retries better than a fixed schedule
 // (https://aws.amazon.com/blogs/architecture/exponential-backoff-and-jitter/).
@@ -17,27 +17,45 @@ import (
 // The library draws from interval·(1±RandomizationFactor), so intervals at
 // half the ceiling and a factor of 1 give exactly [0, ceiling].
 func New(base, ceiling time.Duration) *backoff.ExponentialBackOff {
-	b := &backoff.ExponentialBackOff{
-		InitialInterval:     min(base, ceiling) / 2,
-		RandomizationFactor: 1,
-		Multiplier:          2,
-		MaxInterval:         ceiling / 2,
-		MaxElapsedTime:      0, // the default stops after 15 minutes
-		Stop:                backoff.Stop,
-		Clock:               backoff.SystemClock,
-	}
-	b.Reset()
-	return b
+	b := exponential(base/2, ceiling/2)
+	b.RandomizationFactor = 1
+	return &b
 }
 
 // Draw returns the n-th delay, for callers that store their own attempt count.
-// n counts from 1. A lower value, for example from a manually edited row, is
-// treated as 1.
+// It is random, from 0 to [Longest].
 func Draw(base, ceiling time.Duration, n int) time.Duration {
-	// limit is base << shift, but at most ceiling. The form of the condition avoids an overflow.
-	limit := ceiling
-	if shift := max(n, 1) - 1; shift < 62 && base <= ceiling>>shift {
-		limit = base << shift
+	return rand.N(Longest(base, ceiling, n) + 1)
+}
+
+// Longest returns the n-th delay without jitter: min(ceiling, base·2ⁿ⁻¹). It serves callers that
+// need the bound itself, or apply their own jitter.
+//
+// n counts from 1. A lower value, for example from a manually edited row, is treated as 1.
+// If base is not positive, the result is ceiling.
+func Longest(base, ceiling time.Duration, n int) time.Duration {
+	if base <= 0 {
+		return ceiling
 	}
-	return rand.N(limit + 1)
+	// The library cannot skip to a step. The loop reaches any ceiling within 63 steps, however large n is.
+	b := exponential(base, ceiling)
+	delay := b.NextBackOff()
+	for ; n > 1 && delay < ceiling; n-- {
+		delay = b.NextBackOff()
+	}
+	return delay
+}
+
+// exponential returns a backoff without jitter that doubles from base to ceiling, and never gives up.
+func exponential(base, ceiling time.Duration) backoff.ExponentialBackOff {
+	b := backoff.ExponentialBackOff{
+		InitialInterval: min(base, ceiling),
+		Multiplier:      2,
+		MaxInterval:     ceiling,
+		MaxElapsedTime:  0, // the default stops after 15 minutes
+		Stop:            backoff.Stop,
+		Clock:           backoff.SystemClock,
+	}
+	b.Reset()
+	return b
 }

@@ -115,6 +115,51 @@ func TestDraw_AnyNumber(t *testing.T) {
 	}
 }
 
+// The library computes in floating point, one step at a time. The result must still be exactly
+// min(ceiling, base·2ⁿ⁻¹): next to the ceiling, where the product would overflow, and for any n.
+func TestLongest_EqualsTheFormula(t *testing.T) {
+	t.Parallel()
+
+	formula := func(base, ceiling time.Duration, n int) time.Duration {
+		if shift := max(n, 1) - 1; base > 0 && base <= ceiling>>shift {
+			return base << shift
+		}
+		return ceiling
+	}
+	steps := []int{math.MinInt, -1, 1000, math.MaxInt32, math.MaxInt}
+	for n := range 70 {
+		steps = append(steps, n)
+	}
+	tests := []struct {
+		name          string
+		base, ceiling time.Duration
+	}{
+		{name: "QuickAttempts", base: 50 * time.Millisecond, ceiling: time.Second},
+		{name: "StoredRetries", base: time.Second, ceiling: 12 * time.Hour},
+		{name: "Breaker", base: 2 * time.Second, ceiling: 15 * time.Second},
+		{name: "CeilingIsAStep", base: time.Second, ceiling: 8 * time.Second},
+		{name: "CeilingJustAboveAStep", base: time.Second, ceiling: 8*time.Second + 1},
+		{name: "CeilingJustBelowAStep", base: time.Second, ceiling: 8*time.Second - 1},
+		{name: "OddNanoseconds", base: 333_333_333, ceiling: 3650*24*time.Hour + 1},
+		{name: "BaseIsCeiling", base: time.Second, ceiling: time.Second},
+		{name: "BaseAboveCeiling", base: time.Minute, ceiling: time.Second},
+		{name: "WidestRange", base: 1, ceiling: math.MaxInt64},
+		{name: "WouldOverflow", base: 3 * time.Hour, ceiling: math.MaxInt64},
+		{name: "ZeroCeiling", base: time.Second},
+		{name: "ZeroBase", ceiling: time.Second},
+		{name: "NegativeBase", base: -time.Second, ceiling: time.Second},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			for _, n := range steps {
+				require.Equal(t, formula(tt.base, tt.ceiling, n), jitter.Longest(tt.base, tt.ceiling, n), "step %d", n)
+			}
+		})
+	}
+}
+
 type clock struct{ now time.Time }
 
 func (c clock) Now() time.Time { return c.now }

@@ -8,6 +8,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
@@ -72,7 +73,7 @@ func (d *decider) waitForDependency(b *breaker.Breaker, cause error) Action {
 func (d *decider) rateLimited(cause error) Action {
 	d.limits++
 	asked, _ := handler.RetryDelay(cause)
-	delay := max(asked, doubled(d.c.QuickDelay, d.c.QuickMaxDelay, d.limits-1))
+	delay := max(asked, jitter.Longest(d.c.QuickDelay, d.c.QuickMaxDelay, d.limits))
 	if request.IsRateLimited(cause) { // otherwise the request was held back, and never sent
 		// The count d.limits is lost while a message waits in a line, but its row keeps RefusedFor, the sum of
 		// the earlier waits. Waiting at least that long keeps the delay doubling: 1, 1, 2, 4 and so on.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/jitter"
 )
 
 // Config.RetryOf can give each error its own limits and delays: a rule. One message may fail with
@@ -103,7 +104,7 @@ func (a allowance) exhausted() bool { return a.attemptsLeft <= 0 || a.ageLeft <=
 
 // ceiling is the longest delay in the inbox after so many failed attempts.
 func (rule retryRule) ceiling(failed int) time.Duration {
-	return doubled(rule.Delay, rule.MaxDelay, failed-rule.quick)
+	return jitter.Longest(rule.Delay, rule.MaxDelay, failed-rule.quick+1)
 }
 
 // Window bounds the sum of the delays of a message that always fails. The delays are random, so shortest

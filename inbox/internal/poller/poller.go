@@ -70,9 +70,9 @@ type Poller struct {
 	// idleUntil is the time until which an idle check precedes each poll. Only the polls use it.
 	idleUntil time.Time
 
-	// lockedBackoff is the current delay for a ready row that a poll could not take. Only the polls use
+	// lockedPolls is the step of the backoff for a ready row that polls cannot take. Only the polls use
 	// it.
-	lockedBackoff time.Duration
+	lockedPolls int
 
 	mu sync.Mutex // guards the fields below
 
@@ -201,7 +201,7 @@ func (p *Poller) delayAfter(taken, room int, due time.Duration) time.Duration {
 	expected := &p.queue.expected
 	expected.arrived(taken)
 	if taken > 0 || due > 0 {
-		p.lockedBackoff = 0
+		p.lockedPolls = 0
 	}
 	if taken == room { // the poll was full, so more rows may be ready
 		return 0
@@ -209,8 +209,8 @@ func (p *Poller) delayAfter(taken, room int, due time.Duration) time.Duration {
 
 	// If a row is due but the poll did not take it, another transaction has locked it. Polling again at
 	// once would be a busy loop, so the delay doubles while a row is due and polls take nothing.
-	p.lockedBackoff = min(max(2*p.lockedBackoff, lockedDelay), lockedMaxDelay)
-	untilNextRow := max(due, p.lockedBackoff)
+	p.lockedPolls++
+	untilNextRow := max(due, jitter.Longest(lockedDelay, lockedMaxDelay, p.lockedPolls))
 
 	// A timer that is overdue must not cause a busy loop either.
 	untilTimerCheck := max(time.Until(p.nextTimerCheck), lockedDelay)
