@@ -11,9 +11,8 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// A producer sends JSON with a byte order mark, in UTF-16, or compressed.
-// The first is decoded, and the error for the others names the encoding.
-func TestJSON_Encodings(t *testing.T) {
+// A producer sends JSON with a byte order mark. It is decoded, and the mark counts in an error's position.
+func TestJSON_ByteOrderMark(t *testing.T) {
 	t.Parallel()
 
 	var got []int
@@ -21,48 +20,36 @@ func TestJSON_Encodings(t *testing.T) {
 		got = value
 		return nil
 	})
+
 	require.NoError(t, h(t.Context(), nil, &handler.Message{Payload: []byte("\ufeff[7]")}))
 	require.Equal(t, []int{7}, got)
-
-	for payload, want := range map[string]string{
-		"\xff\xfe[\x00]\x00":            "UTF-16",
-		"\xfe\xff\x00[\x00]":            "UTF-16",
-		"[\x00]\x00":                    "UTF-16",
-		"\x00[\x00]":                    "UTF-16",
-		"\xff\xfe\x00\x007\x00\x00\x00": "UTF-32",
-		"\x00\x00\x00[\x00\x00\x00]":    "UTF-32",
-		"\x1f\x8b\x08\x00":              "gzip",
-		"\x78\x9c\x01":                  "deflate",
-		"\x28\xb5\x2f\xfd":              "zstd",
-		"\x0b\x01\x80":                  `declared as "br"`,
-		"\ufeff[x":                      "at byte 5",
-	} {
-		err := h(t.Context(), nil, &handler.Message{Payload: []byte(payload), Headers: texts("Content-Encoding", "br")})
-		require.ErrorIs(t, err, handler.ErrUndecodable)
-		require.ErrorContains(t, err, want, "%q", payload)
-	}
+	require.ErrorContains(t, h(t.Context(), nil, &handler.Message{Payload: []byte("\ufeff[x")}), "at byte 5")
 }
 
-// A JSON handler gets a tombstone, or the bytes of a schema registry or another serializer.
-// The error names the format and the remedy.
+// A JSON handler gets a tombstone, or a payload in another format. The error adds what the message
+// declares or what is certain of its bytes, with the remedy. It guesses no format.
 func TestJSON_Formats(t *testing.T) {
 	t.Parallel()
 
+	const (
+		convert     = "convert it to plain UTF-8 in the producer or in a middleware"
+		deserialize = "decode it with its deserializer in a handler.Func"
+		notUTF8     = "the payload is not UTF-8; " + convert + ", or " + deserialize
+	)
 	h := handler.JSON(func(context.Context, pgx.Tx, map[string]int, *handler.Message) error { return nil })
 	tests := []struct {
-		name           string
-		msg            handler.Message
-		format, remedy string
+		name   string
+		msg    handler.Message
+		ending string
 	}{
-		{name: "Tombstone", format: "tombstone", remedy: "msg.Payload == nil"},
-		{name: "Empty", msg: handler.Message{Payload: []byte{}}, format: "empty", remedy: "middleware"},
-		{name: "RegistryJSON", msg: handler.Message{Payload: []byte("\x00\x00\x00\x00\x07{}")}, format: "Schema Registry", remedy: "first 5 bytes"},
-		{name: "RegistryAvro", msg: handler.Message{Payload: []byte("\x00\x00\x01\x86\xa1\x02a")}, format: "Schema Registry", remedy: "deserializer"},
-		{name: "Glue", msg: handler.Message{Payload: []byte("\x03\x00a\x00bcdefghijklmno{}")}, format: "Glue Schema Registry", remedy: "deserializer"},
-		{name: "AvroFile", msg: handler.Message{Payload: []byte("Obj\x01\x04")}, format: "Avro", remedy: "handler.Func"},
-		{name: "AvroObject", msg: handler.Message{Payload: []byte("\xc3\x01\x04")}, format: "Avro", remedy: "handler.Func"},
-		{name: "Java", msg: handler.Message{Payload: []byte("\xac\xed\x00\x05t")}, format: "Java", remedy: "handler.Func"},
-		{name: "Declared", msg: handler.Message{Payload: []byte("\x08\x01"), ContentType: "application/x-protobuf"}, format: "x-protobuf", remedy: "handler.Func"},
+		{name: "Tombstone", ending: "Kafka tombstone; handle msg.Payload == nil in a middleware"},
+		{name: "Empty", msg: handler.Message{Payload: []byte{}}, ending: "empty; handle or skip empty payloads in a middleware"},
+		{name: "UTF16", msg: handler.Message{Payload: []byte("\xff\xfe{\x00}\x00")}, ending: notUTF8},
+		{name: "Gzip", msg: handler.Message{Payload: []byte("\x1f\x8b\x08\x00")}, ending: notUTF8},
+		{name: "DeclaredEncoding", msg: handler.Message{Payload: []byte("\x0b\x01\x80"), Headers: texts("Content-Encoding", "br")}, ending: `declared as "br"; ` + convert},
+		{name: "DeclaredType", msg: handler.Message{Payload: []byte("\x08\x96\x01"), ContentType: "application/x-protobuf"}, ending: `x-protobuf"; ` + deserialize},
+		{name: "DeclaredAsJSON", msg: handler.Message{Payload: []byte("{x"), ContentType: "application/json"}, ending: "not JSON at byte 2"},
+		{name: "SchemaRegistry", msg: handler.Message{Payload: []byte("\x00\x00\x00\x00\x07{}")}, ending: "not JSON at byte 1"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -71,8 +58,8 @@ func TestJSON_Formats(t *testing.T) {
 			err := h(t.Context(), nil, &tt.msg)
 
 			require.ErrorIs(t, err, handler.ErrUndecodable)
-			require.ErrorContains(t, err, tt.format)
-			require.ErrorContains(t, err, tt.remedy)
+			require.True(t, handler.IsPermanent(err))
+			require.True(t, strings.HasSuffix(err.Error(), tt.ending), "%v", err)
 		})
 	}
 }

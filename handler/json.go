@@ -23,9 +23,9 @@ var ErrUndecodable = errors.New("payload cannot be decoded")
 // it. A payload that does not decode fails with [ErrUndecodable]; the error
 // names the place and never shows the payload.
 //
-// The payload must be UTF-8, with or without a byte order mark. For UTF-16,
-// UTF-32, compressed payloads and those of a schema registry, the error names the
-// format. A Kafka tombstone fails too: handle a nil payload in a middleware.
+// The payload must be UTF-8, with or without a byte order mark. UTF-16, compressed
+// payloads and those of a schema registry fail: convert them in a middleware.
+// A Kafka tombstone fails too: handle a nil payload in a middleware.
 //
 // These payloads also fail, although encoding/json accepts them, because h would get an empty or
 // a damaged value:
