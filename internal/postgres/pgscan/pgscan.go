@@ -32,6 +32,8 @@ const postgresEpoch = 946_684_800
 
 // timeTarget reads the binary form of a timestamptz: the microseconds since postgresEpoch, in 8 bytes.
 // The highest and the lowest number stand for the two infinities.
+//
+// pgtype's codec would move its target to the heap, which costs each claim an allocation in [Stamp].
 type timeTarget struct{ to *pgtype.Timestamptz }
 
 func (t timeTarget) ScanText(text pgtype.Text) error { return scanText(t, text) }
