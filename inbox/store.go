@@ -38,6 +38,7 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 	if err := in.accept(ctx, "store", msg); err != nil {
 		return 0, err
 	}
+	// For the caller policy.Store, each attempt inserts a row instead of running the handler.
 	outcome, err := in.newInflight(msg, policy.Store).settle(ctx)
 	return outcome, in.wrap("store", msg, err)
 }

@@ -103,7 +103,7 @@ func (t *try) sentNothing(err error) bool {
 func (t *try) onlyPrepared() bool {
 	failed, ok := errors.AsType[*url.Error](t.callErr)
 	isRead := ok && (failed.Op == "Get" || failed.Op == "Head")
-	return !isRead && !t.admission.hasOpenWrite()
+	return !isRead && !t.admission.hasUncertainWrite()
 }
 
 // followsEffect reports whether a request of this attempt may have taken effect before the one that has failed

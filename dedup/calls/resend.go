@@ -12,16 +12,16 @@ import (
 
 var errResend = errors.New("a further request was not sent, because an earlier write without an idempotency key got a 5xx, or has no response")
 
-// hasOpenWrite reports whether a write has ended with an unknown outcome. httpbreaker reports that for its
+// hasUncertainWrite reports whether a write has ended with an unknown outcome. httpbreaker reports that for its
 // requests. Of another client, the ledger sees only that a response has not begun.
-func (a *admission) hasOpenWrite() bool {
+func (a *admission) hasUncertainWrite() bool {
 	return a.call.Log.HasUncertainWrite() || a.wire.counts().awaitsAnswer && !a.call.Log.InExchange()
 }
 
 // checkResend returns errResend if the next request must not be sent. It then cancels the function's
 // context, which also ends the retries of an SDK. It is called with mu held.
 func (a *admission) checkResend(isRead bool) error {
-	if !a.hasOpenWrite() {
+	if !a.hasUncertainWrite() {
 		return nil
 	}
 	a.call.Log.NoteUncertainWrite() // the response to this request will say nothing about that write
