@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -169,10 +170,11 @@ func TestHandler_Accept(t *testing.T) {
 		t.Parallel()
 
 		b := setup(t, preset, webhook.Config{Accept: func(context.Context, *handler.Message) (handler.Outcome, error) {
-			t.SkipNow() // calls runtime.Goexit
+			runtime.Goexit()
 			return handler.Processed, nil
 		}})
 		require.Equal(t, http.StatusServiceUnavailable, b.serve(p.request(t, preset, body, signedAt)).Code)
+		require.Contains(t, b.log.String(), "Accept called runtime.Goexit")
 	})
 }
 
