@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -250,4 +251,202 @@ func TestSchedule_ProcessWithoutItLeavesTheClock(t *testing.T) {
 	b.cfg.Consumers[0].Schedule, b.cfg.Consumers[0].Config.Prepare = rarely, nil
 	b.start(t)
 	b.awaitRows(t, 1, `runs WHERE last - first = interval '1 h'`)
+}
+
+const (
+	scheduleStarted = "schedule started"
+	droppedWarning  = "the changed schedule drops a run"
+)
+
+func loggedTime(key string, at time.Time) string {
+	return key + "=" + at.UTC().Format("2006-01-02T15:04:05")
+}
+
+func (b *testBundle) awaitLog(t *testing.T, parts ...string) {
+	t.Helper()
+	testkit.Await(t, parts[0], func() bool { return b.log.Has(parts...) })
+}
+
+func TestSchedule_StartLogsTheNextRun(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name         string
+		schedule     func(time.Time) time.Time
+		stored, want time.Duration
+	}{
+		{name: "Unchanged", schedule: rarely, stored: time.Hour, want: time.Hour},
+		{name: "Shortened", schedule: rarely, stored: 24 * time.Hour, want: time.Hour},
+		{name: "JitterIsNotDrawnAgain", schedule: hourlyWithJitter, stored: 61 * time.Minute, want: 61 * time.Minute},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b, last := scheduled(t, tt.schedule), time.Now().Truncate(time.Second)
+			b.setClock(t, last, last.Add(tt.stored))
+
+			b.start(t)
+
+			b.awaitLog(t, scheduleStarted, payments, b.db.Schema, loggedTime("next_run", last.Add(tt.want)))
+			require.False(t, b.log.Has(droppedWarning))
+		})
+	}
+}
+
+// Monthly billing moved from the 25th to the 5th, with a deploy on the 10th. That month had no run, and no log line said so.
+func TestSchedule_WarnsOfADroppedRun(t *testing.T) {
+	t.Parallel()
+
+	for name, today := range map[string]int{"AtTheDeploy": 10, "AtTheDroppedTime": 25} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			now := time.Now().UTC().Add(-time.Minute)
+			day := func(n int) time.Time { return now.AddDate(0, 0, n-today) }
+			b := scheduled(t, func(after time.Time) time.Time {
+				n := 5
+				for !day(n).After(after) {
+					n += 30
+				}
+				return day(n)
+			})
+			b.setClock(t, day(25-30), day(25))
+
+			b.start(t)
+
+			nextRun := loggedTime("next_run", day(5+30))
+			b.awaitLog(t, droppedWarning, "WARN", "run-now", b.db.Schema, loggedTime("dropped", day(25)), nextRun)
+			b.awaitLog(t, scheduleStarted, nextRun)
+			b.awaitRows(t, 1, `timers WHERE due_at > now()`)
+			require.Zero(t, b.count(t, `processed WHERE message LIKE 'payments@%'`))
+
+			_, err := inbox.NewStore(b.db.Schema).RunNow(t.Context(), b.db.Pool, payments, clockName)
+			require.NoError(t, err)
+			b.awaitRows(t, 1, `runs`)
+		})
+	}
+}
+
+// During a rolling deploy, an old replica stores its own time after the new one has started.
+func TestSchedule_WarnsOfARunDroppedLater(t *testing.T) {
+	t.Parallel()
+
+	b, due := scheduled(t, rarely), time.Now()
+	b.start(t)
+	b.awaitLog(t, scheduleStarted)
+	b.awaitRows(t, 1, `timers`)
+
+	b.setClock(t, due.Add(-time.Minute), due)
+
+	b.awaitLog(t, droppedWarning, loggedTime("dropped", due))
+}
+
+// An interval counts from the early run. Its former time must not stay stored, to be reported as dropped.
+func TestSchedule_RunNowDropsNothing(t *testing.T) {
+	t.Parallel()
+
+	b, last := scheduled(t, rarely), time.Now().Add(-30*time.Minute)
+	b.setClock(t, last, rarely(last))
+	_, err := inbox.NewStore(b.db.Schema).RunNow(t.Context(), b.db.Pool, payments, clockName)
+	require.NoError(t, err)
+
+	b.start(t)
+
+	b.awaitRows(t, 1, `runs`)
+	require.Equal(t, 1, b.count(t, `timers WHERE due_at > now() + interval '45 min'`))
+}
+
+const varyingWarning = "the schedule gives different answers"
+
+func hourlyWithJitter(after time.Time) time.Time { return after.Add(time.Hour + rand.N(time.Minute)) }
+
+func hourFromNow(time.Time) time.Time { return time.Now().Add(time.Hour) }
+
+func runsUntil(to time.Time) string {
+	return fmt.Sprintf(`processed WHERE message = 'payments@%s'`, to.UTC().Format(time.RFC3339Nano))
+}
+
+// A schedule with jitter never named its stored time again. That looked like a changed schedule, so the run was dropped.
+func TestSchedule_VaryingRunsAtItsStoredTime(t *testing.T) {
+	t.Parallel()
+
+	for name, schedule := range map[string]func(time.Time) time.Time{"Jitter": hourlyWithJitter, "Now": hourFromNow} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, due := scheduled(t, schedule), time.Now().Add(-time.Second)
+			b.setClock(t, due.Add(-61*time.Minute), due)
+
+			b.start(t)
+
+			b.awaitRows(t, 1, `timers WHERE due_at > now() + interval '30 min'`)
+			require.Equal(t, 1, b.count(t, runsUntil(due)))
+			require.Len(t, b.log.Lines("WARN", varyingWarning, b.db.Schema), 1)
+		})
+	}
+}
+
+func TestSchedule_VaryingOnTwoReplicas(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	const period = 200 * time.Millisecond
+	for name, schedule := range map[string]func(time.Time) time.Time{
+		"Jitter": func(after time.Time) time.Time { return every(period)(after).Add(rand.N(period / 2)) },
+		"NeverInThePast": func(after time.Time) time.Time { // its answer changes only when that time has passed
+			return every(period)(after.Add(max(time.Since(after), 0)))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := scheduled(t, schedule)
+			b.cfg.Consumers[0].Config.Ordering = inbox.ViaInbox // so that no run commits before an earlier one
+			b.start(t)
+			b.pool = b.db.NewPool(t, defaultConns)
+			b.start(t)
+
+			b.awaitRows(t, 5, `runs`)
+			require.Zero(t, b.count(t, gaps))
+			require.Contains(t, []int{1, 2}, len(b.log.Lines(varyingWarning)), "at most one for each replica")
+		})
+	}
+}
+
+func TestSchedule_VaryingCoversMissedTimes(t *testing.T) {
+	t.Parallel()
+
+	b, last := scheduled(t, hourlyWithJitter), time.Now().Add(-270*time.Minute)
+	b.setClock(t, last, hourlyWithJitter(last))
+
+	b.start(t)
+
+	b.awaitRows(t, 1, `runs WHERE last - first >= interval '4 h'`)
+}
+
+func TestSchedule_VaryingReplacesALongerOne(t *testing.T) {
+	t.Parallel()
+
+	for _, schedule := range []func(time.Time) time.Time{hourlyWithJitter, hourFromNow} {
+		b := scheduled(t, schedule)
+		b.setClock(t, time.Now(), time.Now().Add(24*time.Hour))
+
+		b.start(t)
+
+		b.awaitRows(t, 1, `timers WHERE due_at < now() + interval '2 h'`)
+	}
+}
+
+// If a second answer had less jitter than the first, the schedule seemed not to advance, and the service did not start.
+func TestNew_AcceptsAVaryingSchedule(t *testing.T) {
+	t.Parallel()
+
+	var calls atomic.Int64
+	tomorrow := time.Now().Add(24 * time.Hour)
+	schedule := func(time.Time) time.Time { return tomorrow.Add(-time.Duration(calls.Add(1))) }
+
+	_, err := semel.New(unconnected(t), semel.Config{Consumers: []semel.Consumer{{Name: payments, Handler: handler.Skip, Schedule: schedule}}})
+
+	require.NoError(t, err)
 }
