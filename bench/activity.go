@@ -9,23 +9,15 @@ import (
 	"github.com/semel-go/semel/inbox"
 )
 
-func (b *bench) withFigures(ctx context.Context) (result, error) {
-	return b.againstNoActivity(ctx, inbox.ActivityFailures)
-}
-
-func (b *bench) withAllActivity(ctx context.Context) (result, error) {
-	return b.againstNoActivity(ctx, inbox.ActivityAll)
-}
-
-// againstNoActivity compares Process at a level with Process that records nothing. Both
+// withFigures compares Process at the default level with Process that records nothing. Both
 // sides are one consumer, so they insert into the same part of the index.
-func (b *bench) againstNoActivity(ctx context.Context, level inbox.ActivityLevel) (result, error) {
+func (b *bench) withFigures(ctx context.Context) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
 		return result{}, err
 	}
 	defer db.drop()
-	recording, err := inbox.New(db.pool, "bench", work, inbox.Config{Schema: db.schema, Logger: silent(), Activity: level})
+	recording, err := inbox.New(db.pool, "bench", work, inbox.Config{Schema: db.schema, Logger: silent(), Activity: inbox.ActivityFailures})
 	if err != nil {
 		return result{}, err
 	}

@@ -57,20 +57,6 @@ func (b *bench) againstBaseline(ctx context.Context, db *database, pool *pgxpool
 	return b.sameLoad(ctx, n, fresh, expect(handler.Processed, in.Process), expectNew(baseline))
 }
 
-// claimAlone compares the engine's statements, sent without the engine, with the
-// handwritten transaction. No engine can raise inline.vs_handwritten above it.
-func (b *bench) claimAlone(ctx context.Context) (result, error) {
-	db, err := newDatabase(ctx, workers)
-	if err != nil {
-		return result{}, err
-	}
-	defer db.drop()
-	claim := claimStatement(db.schema)
-	return b.sameLoad(ctx, workers, fresh, func(ctx context.Context, msg *handler.Message) error {
-		return (&bareSequence{pool: db.pool, claim: claim}).handle(ctx, msg)
-	}, expectNew(&handwritten.Consumer{Pool: db.pool, ID: consumerID, Work: work}))
-}
-
 // duplicate compares the rates at which duplicates are detected. Each worker
 // repeats its own handled messages, so no id is in progress twice.
 func (b *bench) duplicate(ctx context.Context) (result, error) {

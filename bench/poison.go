@@ -24,20 +24,9 @@ const waitingAhead = 2000
 
 var errPoison = errors.New("poison message")
 
-// poison compares the rate of healthy messages with and without 1% of
-// permanently failing messages.
+// poison compares the rate of healthy messages with and without 1% of permanently failing messages. Each
+// side is a consumer of its own.
 func (b *bench) poison(ctx context.Context) (result, error) {
-	return b.poisoned(ctx, handler.Permanent(errPoison))
-}
-
-// poisonRetried is like poison, but the failing messages are retried.
-func (b *bench) poisonRetried(ctx context.Context) (result, error) {
-	return b.poisoned(ctx, errPoison)
-}
-
-// poisoned uses a separate consumer for each side, so that one side does not
-// run the other's delayed retries.
-func (b *bench) poisoned(ctx context.Context, failure error) (result, error) {
 	db, err := newDatabase(ctx, workers)
 	if err != nil {
 		return result{}, err
@@ -45,7 +34,7 @@ func (b *bench) poisoned(ctx context.Context, failure error) (result, error) {
 	defer db.drop()
 	booked := func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if msg.Type == poisonType {
-			return failure
+			return handler.Permanent(errPoison)
 		}
 		return work(ctx, tx, msg)
 	}
@@ -61,7 +50,7 @@ func (b *bench) poisoned(ctx context.Context, failure error) (result, error) {
 	without := side{"none fails", func(ctx context.Context) (float64, error) { return b.healthyRate(ctx, healthy, 0) }}
 	r, err := b.compareWarm(ctx, ratio(rateFormat), with, without)
 	stats := failing.Stats()
-	r.details = append(r.details, fmt.Sprintf("rates count healthy messages; %d attempts failed, %d messages were stored for a retry, %d are dead", stats.FailedAttempts, stats.Stored, stats.Dead))
+	r.details = append(r.details, fmt.Sprintf("rates count healthy messages; %d attempts failed, %d messages are dead", stats.FailedAttempts, stats.Dead))
 	return r, err
 }
 
