@@ -15,7 +15,7 @@ import (
 )
 
 // Another process has held a message. Its first failure here opens the breaker, unless the dependency has answered since.
-func TestBreaker_HeldElsewhere(t *testing.T) {
+func TestBreaker_OutageSeenElsewhere(t *testing.T) {
 	t.Parallel()
 
 	failure := errors.New("unavailable")

@@ -17,7 +17,7 @@ func stateOf(ks *waitingKeys, hash int64) keyState {
 	return state
 }
 
-// A message of one key leaves its line, in any process. That line advances for all its keys, until it stands still.
+// A message of one key leaves its line, in any process. That line is progressing for all its keys, until it stands still.
 func TestKeys_Advance(t *testing.T) {
 	t.Parallel()
 

@@ -21,7 +21,7 @@ type statusError int
 func (e statusError) Error() string       { return fmt.Sprint("status ", int(e)) }
 func (e statusError) HTTPStatusCode() int { return int(e) }
 
-func newBoard(cfg Config) *Tracker {
+func newTestTracker(cfg Config) *Tracker {
 	cfg.Workers, cfg.WorkAhead, cfg.OnJoin = 4, 16, func(*breaker.Breaker) {}
 	return NewTracker(cfg)
 }
@@ -66,7 +66,7 @@ func TestMember_OutageSeenElsewhere(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			bank, m := breaker.New("bank", breaker.Config{}), delivery(newBoard(Config{}))
+			bank, m := breaker.New("bank", breaker.Config{}), delivery(newTestTracker(Config{}))
 			m.Tracker.scheduler.Add("bank")
 			m.Row = rowIn("bank")
 			m.Row.InLineFor = time.Hour
@@ -105,7 +105,7 @@ func TestMember_BesideALine(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			tracker := newBoard(tt.cfg)
+			tracker := newTestTracker(tt.cfg)
 			delivery(tracker).NoteOutcome(handler.Stored, &result.Place{Line: "bank", Breaker: bank})
 			m := delivery(tracker)
 			if tt.adjust != nil {
@@ -143,7 +143,7 @@ func TestMember_WaitsInMemory(t *testing.T) {
 			t.Parallel()
 
 			synctest.Test(t, func(t *testing.T) {
-				tracker, bank := newBoard(Config{}), breaker.New("bank", breaker.Config{})
+				tracker, bank := newTestTracker(Config{}), breaker.New("bank", breaker.Config{})
 				delivery(tracker).NoteOutcome(handler.Stored, &result.Place{Line: "bank", Breaker: bank, RetryIn: tt.retryIn})
 				m := delivery(tracker)
 				tt.adjust(m)
@@ -175,7 +175,7 @@ func TestMember_WaitsInMemoryBehindARetry(t *testing.T) {
 			t.Parallel()
 
 			synctest.Test(t, func(t *testing.T) {
-				tracker, behind := newBoard(Config{Ordered: true}), result.Result{Kind: result.Behind}
+				tracker, behind := newTestTracker(Config{Ordered: true}), result.Result{Kind: result.Behind}
 				neighbour := delivery(tracker)
 				neighbour.Message.Key = []byte("other")
 				require.False(t, neighbour.WaitsInMemory(behind))

@@ -37,7 +37,7 @@ type Tracker struct {
 	keys      *waitingKeys
 }
 
-// NewTracker returns a board without lines.
+// NewTracker returns a tracker without lines.
 func NewTracker(cfg Config) *Tracker {
 	return &Tracker{cfg: cfg, scheduler: newScheduler(cfg.Workers, cfg.WorkAhead, cfg.WakePoller), keys: newWaitingKeys()}
 }
