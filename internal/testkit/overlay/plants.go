@@ -34,7 +34,7 @@ func plants() map[string]Plant {
 			{"inbox/internal/stored/queries/take.sql", "i.ready_at >= $6::timestamptz", "$6::timestamptz IS NOT NULL"},
 			{"inbox/internal/stored/queries/take.sql", "t.seq, t.message_id", "0::bigint, t.message_id"}, // hides the predecessors
 		},
-		"overtake-inbox":       {{"inbox/internal/attempt/claim.go", "return stored.Last", "return -stored.Last"}},
+		"overtake-inbox":       {{"inbox/internal/attempt/claim.go", "return stored.UnstoredSeq", "return -stored.UnstoredSeq"}},
 		"replay-without-claim": {{"inbox/internal/attempt/claim.go", "i >= 0 {", "i >= 0 && tx.parts[i].Replay == nil {"}},
 
 		"shared-handler-lock": {
