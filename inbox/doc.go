@@ -85,7 +85,12 @@
 //
 // # Routed dead letters
 //
-// The event of [Config.DeadLetterRoute] differs from the original message in these ways:
+// With a [Config.DeadLetterRoute] of "orders.dead", a dead letter's transaction writes an
+// outbox event of that aggregate type. A publisher that routes by [outbox.AggregateType]
+// sends it to the topic or exchange of that name.
+//
+// The event is the original message plus the headers of [dlq.Letter.WriteHeaders], with
+// these differences:
 //
 //   - It has its own id, so a message that dies twice gives two events.
 //     [dlq.HeaderOriginalID] has the message's id, which also replaces a missing
