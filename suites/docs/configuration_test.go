@@ -1,10 +1,12 @@
 package docs_test
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"maps"
 	"os"
 	"path/filepath"
@@ -18,7 +20,7 @@ import (
 
 const configurationHead = "# Configuration\n" + `
 Each part of Semel takes one struct of settings, and a zero field selects its default. Most services set only a few: see the [production checklist](../operating/production.md).
-The tables show the first sentence and the default of each field. Its docstring has the bounds and the special cases:
+The tables show the default and the meaning of each field. Its docstring has the bounds and the special cases:
 
 ` + "```sh\ngo doc github.com/semel-go/semel/inbox Config.Lease\n```" + `
 
@@ -36,6 +38,10 @@ var (
 
 	// statesDefault matches the ways in which a docstring says what a zero field means.
 	statesDefault = regexp.MustCompile(`\b[Dd]efaults? to\b|^By default|^(Zero|Empty|Nil|0) |^If (it|[A-Z]\w+) is (nil|0),`)
+
+	// defaultsTo matches the opening words that the heading of the column makes unnecessary.
+	defaultsTo = regexp.MustCompile(`^((It |They )?[Dd]efaults? to|By default,?|(Zero|Empty) (means|is)|If (it|[A-Z]\w+) is (nil|0),) `)
+	orTo       = regexp.MustCompile(`(, (?:or|and|otherwise)) to `)
 )
 
 func TestConfiguration_Reference(t *testing.T) {
@@ -54,6 +60,33 @@ func TestConfiguration_Reference(t *testing.T) {
 	require.Equal(t, page, read(t, name), "run this test with -update")
 }
 
+// A row has its default in a column of its own, and does not repeat the name of its field.
+func TestConfiguration_Cells(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct{ name, fields, doc, wantDefault, wantMeaning string }{
+		{"Noun", "Poll", "Poll is the interval. A detail. Defaults to 1 s.", "1 s", "The interval."},
+		{"Verb", "Hook", "Hook, if set, runs first.", "", "Runs first."},
+		{"Condition", "Hold", "Hold, if positive, waits. Zero means no wait.", "no wait", "If positive, waits."},
+		{"OnlyDefault", "Logger", "Logger defaults to [slog.Default].", "`slog.Default`", ""},
+		{"TwoDefaults", "Lease", "Lease is a time. Defaults to 60 s. By default, the first is 10 s.", "60 s. By default, the first is 10 s", "A time."},
+		{"Alternative", "Wait", "Wait is a time. Defaults to 1 s, or to Poll.", "1 s, or Poll", "A time."},
+		{"Pair", "Min Max", "Min and Max bound it. Default to 1 and 2.", "1 and 2", "Bound it."},
+		{"PairInTurn", "Rows Bytes", "Rows limits rows. Bytes limits bytes.", "", "Rows limits rows. Bytes limits bytes."},
+		{"NameIsNoSubject", "Encoding", "Encoding of a signature.", "", "Encoding of a signature."},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			defaults, meaning := fieldCells(tt.doc, strings.Fields(tt.fields))
+
+			require.Equal(t, tt.wantDefault, defaults)
+			require.Equal(t, tt.wantMeaning, meaning)
+		})
+	}
+}
+
 // configTables maps each public configuration struct to its part of the page.
 func configTables(t *testing.T) map[string]string {
 	t.Helper()
@@ -63,16 +96,16 @@ func configTables(t *testing.T) map[string]string {
 		require.NoError(t, err)
 		ast.FileExports(parsed)
 		for _, decl := range parsed.Decls {
-			types, ok := decl.(*ast.GenDecl)
-			if !ok || types.Tok != token.TYPE {
+			group, ok := decl.(*ast.GenDecl)
+			if !ok || group.Tok != token.TYPE {
 				continue
 			}
-			for _, spec := range types.Specs {
+			for _, spec := range group.Specs {
 				spec := spec.(*ast.TypeSpec)
 				body, ok := spec.Type.(*ast.StructType)
 				if ok && configType.MatchString(spec.Name.Name) {
 					name := parsed.Name.Name + "." + spec.Name.Name
-					tables[name] = configIntro(types.Doc) + configTable(t, name, body)
+					tables[name] = configIntro(group.Doc) + configTable(t, name, body)
 				}
 			}
 		}
@@ -91,11 +124,12 @@ func configTable(t *testing.T, name string, body *ast.StructType) string {
 	type row struct {
 		fields []string
 		doc    string
+		zero   string
 	}
 	var rows []row
 	for _, field := range body.Fields.List {
 		if field.Doc != nil {
-			rows = append(rows, row{doc: field.Doc.Text()})
+			rows = append(rows, row{doc: field.Doc.Text(), zero: zeroDefault(field.Type)})
 		}
 		// A field without a docstring shares that of the field above it, which must name it.
 		for _, ident := range field.Names {
@@ -106,25 +140,61 @@ func configTable(t *testing.T, name string, body *ast.StructType) string {
 		}
 	}
 
-	table := "| Field | Meaning and default |\n|---|---|\n"
+	table := "| Field | Default | Meaning |\n|---|---|---|\n"
 	for _, r := range rows {
-		table += fmt.Sprintf("| `%s` | %s |\n", strings.Join(r.fields, "`, `"), fieldSummary(r.doc, r.fields))
+		defaults, meaning := fieldCells(r.doc, r.fields)
+		table += fmt.Sprintf("| `%s` | %s | %s |\n", strings.Join(r.fields, "`, `"), cmp.Or(defaults, r.zero), meaning)
 	}
 	return table
 }
 
-// fieldSummary returns the sentences of a docstring that introduce one of its fields or state a default.
-func fieldSummary(doc string, fields []string) string {
-	var summary string
+// fieldCells returns the default and the meaning of the fields that share a docstring. The meaning is made of
+// the sentences that introduce a field. The default is empty if the docstring states none.
+func fieldCells(doc string, fields []string) (defaults, meaning string) {
+	var quoted string
 	for _, sentence := range docSentence.FindAllString(docMarkdown(doc), -1) {
 		introduces := slices.ContainsFunc(fields, func(field string) bool {
-			return strings.Contains(sentence, field) && !strings.Contains(summary, field)
+			return strings.Contains(sentence, field) && !strings.Contains(quoted, field)
 		})
-		if introduces || statesDefault.MatchString(sentence) {
-			summary += sentence
+		switch {
+		case statesDefault.MatchString(sentence):
+			defaults += sentence
+		case introduces:
+			meaning += sentence
+		default:
+			continue
 		}
+		quoted += sentence
 	}
-	return strings.TrimSpace(summary)
+	defaults = defaultsTo.ReplaceAllString(withoutSubject(defaults, fields), "")
+	defaults = orTo.ReplaceAllString(defaults, "$1 ")
+	if meaning = withoutSubject(meaning, fields); meaning != "" {
+		meaning = strings.ToUpper(meaning[:1]) + meaning[1:]
+	}
+	return strings.TrimSuffix(defaults, "."), meaning
+}
+
+// withoutSubject removes the names of fields from the start of text, because their row shows them already.
+// A text that begins with only some of them stays whole.
+func withoutSubject(text string, fields []string) string {
+	subject := regexp.MustCompile(`^` + strings.Join(fields, `(?:,| and) `) + `(?:, if set,|,)? (?:is |are )?`)
+	rest := subject.ReplaceAllString(text, "")
+	if strings.HasPrefix(rest, "of ") { // as in "Encoding of a signature"
+		rest = text
+	}
+	return strings.TrimSpace(rest)
+}
+
+// zeroDefault returns the default of a field whose docstring states none.
+func zeroDefault(fieldType ast.Expr) string {
+	switch name := types.ExprString(fieldType); {
+	case name == "bool":
+		return "false"
+	case configType.MatchString(name):
+		return "those of `" + name + "`"
+	default:
+		return "not set"
+	}
 }
 
 // docMarkdown turns the text of a docstring into one line that fits into a table.
