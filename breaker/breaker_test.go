@@ -1,6 +1,7 @@
 package breaker_test
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,11 +18,15 @@ func TestBreaker(t *testing.T) {
 		var changes []breaker.State
 		b := breaker.New("broker", breaker.Config{Failures: 2, OpenFor: time.Second, OpenMax: time.Second, OnChange: func(_, to breaker.State) { changes = append(changes, to) }})
 		call := func(ok bool) error {
-			done, err := b.Allow()
-			if err == nil {
-				done(ok)
+			admitted, err := b.Start()
+			if err != nil {
+				return err
 			}
-			return err
+			if !ok {
+				err = errors.New("connection refused")
+			}
+			require.ErrorIs(t, admitted.Done(t.Context(), err), err)
+			return nil
 		}
 
 		require.NoError(t, call(false))
@@ -33,10 +38,10 @@ func TestBreaker(t *testing.T) {
 		require.ErrorIs(t, call(true), breaker.ErrOpen)
 
 		time.Sleep(time.Second + time.Millisecond)
-		done, err := b.Allow()
+		trial, err := b.Start()
 		require.NoError(t, err, "one may try")
 		require.ErrorIs(t, call(true), breaker.ErrOpen, "and only one")
-		done(false)
+		require.Error(t, trial.Done(t.Context(), errors.New("connection refused")))
 		require.Equal(t, breaker.Open, b.State())
 
 		time.Sleep(time.Second + time.Millisecond)
@@ -52,13 +57,13 @@ func TestBreaker_Defaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := breaker.New("broker", breaker.Config{})
 		for range 3 {
-			done, err := b.Allow()
+			call, err := b.Start()
 			require.NoError(t, err)
-			done(false)
+			require.Error(t, call.Done(t.Context(), errors.New("connection refused")))
 		}
 		require.Equal(t, breaker.Open, b.State())
 		time.Sleep(2*time.Second + time.Millisecond)
-		_, err := b.Allow()
+		_, err := b.Start()
 		require.NoError(t, err)
 	})
 }

@@ -36,23 +36,6 @@ func (b *Breaker) Start() (*Call, error) {
 	return call, err
 }
 
-// Allow admits a call whose result the caller classifies, or returns an error
-// that wraps [ErrOpen]. The caller must call done once, with false if the
-// dependency failed.
-func (b *Breaker) Allow() (done func(ok bool), err error) {
-	call, err := b.Start()
-	if err != nil {
-		return nil, err
-	}
-	return func(ok bool) {
-		if ok {
-			call.end(answered, nil)
-			return
-		}
-		call.end(failed, errFailed)
-	}, nil
-}
-
 // Trial reports whether the call is the trial of a half-open breaker.
 func (c *Call) Trial() bool { return c.trial }
 

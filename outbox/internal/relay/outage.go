@@ -1,6 +1,8 @@
 package relay
 
 import (
+	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -66,6 +68,9 @@ func (s *sender) postpone(stream *stream, batch []*event) {
 	s.backOff(stream)
 }
 
+// errNoBroker tells a stream's breaker that an attempt has failed. The events have the real errors.
+var errNoBroker = errors.New("broker unavailable")
+
 // askBreaker reports whether a stream may make an attempt. The caller must then report whether the
 // broker was available. A searching stream may send even if its breaker is open, because
 // [sender.slowDown] limits its rate.
@@ -73,11 +78,17 @@ func (s *sender) askBreaker(stream *stream) (report func(available bool), allowe
 	s.state.mu.Lock()
 	b, searching := stream.breaker, stream.searching
 	s.state.mu.Unlock()
-	report, err := b.Allow()
+	call, err := b.Start()
 	if err != nil {
 		return func(bool) {}, searching
 	}
-	return report, true
+	return func(available bool) {
+		var failure error
+		if !available {
+			failure = errNoBroker
+		}
+		_ = call.Done(context.Background(), failure) // Done only wraps failure
+	}, true
 }
 
 // resetBreaker replaces an open breaker when a searching stream has published an event. The breaker
