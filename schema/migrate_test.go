@@ -3,6 +3,7 @@ package schema_test
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"strings"
 	"testing"
 
@@ -16,9 +17,9 @@ import (
 func TestVersion_IsTheNewestMigration(t *testing.T) {
 	t.Parallel()
 
-	ups, err := fs.Glob(schema.Migrations(), "*.up.sql")
+	ups, err := fs.Glob(os.DirFS("migrations"), "*.up.sql")
 	require.NoError(t, err)
-	downs, err := fs.Glob(schema.Migrations(), "*.down.sql")
+	downs, err := fs.Glob(os.DirFS("migrations"), "*.down.sql")
 	require.NoError(t, err)
 	require.Len(t, ups, schema.Version)
 	require.Len(t, downs, schema.Version)

@@ -17,18 +17,6 @@ const Version = 30
 //go:embed migrations/*.sql
 var files embed.FS
 
-// Migrations returns the bare SQL of the migrations, for reading. It refers to
-// tables as "semel.table"; see [Qualify]. It neither creates the schema nor
-// records the versions that [Check] reads, so a migration tool needs
-// [Tool.Files] instead.
-func Migrations() fs.FS {
-	sub, err := fs.Sub(files, "migrations")
-	if err != nil {
-		panic(err) // unreachable: the path is a valid constant
-	}
-	return sub
-}
-
 // Migration is one step of the schema.
 type Migration struct {
 	// Version is the number of the migration, starting at 1.

@@ -59,8 +59,8 @@
 //
 // Id, type, correlation id, content type and time come from the properties first. Key and version
 // have no property. The properties content_type, content_encoding, app_id and reply_to arrive as
-// headers, such as [HeaderAppID], and the publisher turns them back into properties. Priority,
-// expiration and user id are dropped.
+// the headers content-type, content-encoding, app-id and reply-to, and the publisher turns those back
+// into properties. Priority, expiration and user id are dropped.
 //
 // The property timestamp must be in seconds. One outside the years 1971 to 2999 is ignored, such as
 // 0 or a value in milliseconds. Nested tables and arrays arrive as JSON. If you forward the header

@@ -13,18 +13,18 @@ import (
 // [handler.HeaderContentEncoding] do. A source fills them from the properties,
 // and a publisher fills the properties from them.
 const (
-	HeaderAppID   = "app-id"
-	HeaderReplyTo = "reply-to"
+	headerAppID   = "app-id"
+	headerReplyTo = "reply-to"
 )
 
 // withProperties adds those properties of d that arrive as headers. The headers must be sorted by name, and
 // stay so. If a header has a property's name but another value, both are kept, and the property comes first.
 func withProperties(headers handler.Headers, d *amqp.Delivery) handler.Headers {
 	for _, p := range [...]struct{ name, value string }{
-		{HeaderAppID, d.AppId},
+		{headerAppID, d.AppId},
 		{handler.HeaderContentEncoding, d.ContentEncoding},
 		{handler.HeaderContentType, d.ContentType},
-		{HeaderReplyTo, d.ReplyTo},
+		{headerReplyTo, d.ReplyTo},
 	} {
 		at, found := slices.BinarySearchFunc(headers, p.name, func(h handler.Header, name string) int { return strings.Compare(h.Name, name) })
 		if p.value != "" && (!found || string(headers[at].Value) != p.value) {

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"sync"
 
@@ -30,12 +29,8 @@ RETURNING name`
 // migrationsHash keeps a schema from a process with other migrations: an edited one, or a plant.
 var migrationsHash = sync.OnceValue(func() string {
 	hash := sha256.New()
-	names, _ := fs.Glob(schema.Migrations(), "*.sql") // the pattern is valid
-	for _, name := range names {
-		text, _ := fs.ReadFile(schema.Migrations(), name) // the files are embedded
-		hash.Write(text)
-	}
-	return fmt.Sprintf("%d files, %x", len(names), hash.Sum(nil))
+	_ = schema.Print(hash, schema.Default, 0, schema.Version) // the arguments are valid, and a hash takes any write
+	return fmt.Sprintf("version %d, %x", schema.Version, hash.Sum(nil))
 })
 
 func usesShelf() bool { return os.Getenv(services.ShelfVariable) == "1" }
