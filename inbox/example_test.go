@@ -64,12 +64,12 @@ func payments(payload string) (brokers []string, done func()) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...))
+	publisher, err := kafka.OpenPublisher(kgo.SeedBrokers(cluster.ListenAddrs()...))
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer client.Close()
-	errs := kafka.NewPublisher(client).To("payments").Publish(context.Background(),
+	defer func() { _ = publisher.Close() }()
+	errs := publisher.To("payments").Publish(context.Background(),
 		[]*handler.Message{{ID: "evt_1", Payload: []byte(payload)}})
 	if errs[0] != nil {
 		log.Fatal(errs[0])

@@ -38,43 +38,42 @@ type archive struct {
 	store  outbox.ArchiveStore
 }
 
+// Validate runs before copy.
+func (e received) Validate() error {
+	if e.Raw == "" {
+		return errors.New("the event has no claim check")
+	}
+	return nil
+}
+
 // copy runs before the transaction, so a slow store holds no database
-// connection. It keeps the manifest for record.
-func (a archive) copy(ctx context.Context, msg *handler.Message) error {
-	m, raw, err := a.describe(ctx, msg)
+// connection. A repeat is harmless, so it needs no ledger.
+func (a archive) copy(ctx context.Context, e received, msg *handler.Message) (*manifest, error) {
+	m, raw, err := a.describe(ctx, e, msg)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := a.store.Create(ctx, m.Object, raw, m.RetainUntil); err != nil {
-		return err
+		return nil, err
 	}
 	if err := a.store.Create(ctx, m.Object+".manifest.json", append(text, '\n'), m.RetainUntil); err != nil {
-		return err
+		return nil, err
 	}
-	handler.CauseFrom(ctx).Keep(m)
-	return verify(ctx, a.store, m.Object, m.SHA256)
+	return m, verify(ctx, a.store, m.Object, m.SHA256)
 }
 
 // record is the handler. It writes the row for the archived copy.
-func (archive) record(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
-	m, ok := handler.CauseFrom(ctx).Kept().(*manifest)
-	if !ok {
-		return errors.New("record archived copy: Prepare kept no manifest")
-	}
+func (archive) record(ctx context.Context, tx pgx.Tx, _ received, m *manifest, _ *handler.Message) error {
 	_, err := tx.Exec(ctx, `INSERT INTO archived (interchange, event, object, sha256, retain_until) VALUES ($1, $2, $3, $4, $5)`,
 		m.Interchange, m.Event, m.Object, m.SHA256, m.RetainUntil)
 	return err
 }
 
-func (a archive) describe(ctx context.Context, msg *handler.Message) (*manifest, []byte, error) {
-	var e received
-	if err := json.Unmarshal(msg.Payload, &e); err != nil {
-		return nil, nil, handler.Permanent(fmt.Errorf("read event %q: %w", msg.ID, err))
-	}
+func (a archive) describe(ctx context.Context, e received, msg *handler.Message) (*manifest, []byte, error) {
 	if msg.OccurredAt.IsZero() {
 		return nil, nil, handler.Permanent(fmt.Errorf("compute retention of event %q: the event has no timestamp", msg.ID))
 	}

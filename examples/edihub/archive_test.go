@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"testing"
@@ -20,6 +18,7 @@ type archiveBundle struct {
 	programtest.Schema
 	archive
 	folder string
+	event  received
 	msg    *handler.Message
 	object string // where the copy goes
 }
@@ -31,28 +30,28 @@ func setupArchive(t *testing.T) *archiveBundle {
 	b.archive = archive{claims: claims{store: outbox.DirectoryArchive(claimDir), base: fileURL(claimDir)}, store: outbox.DirectoryArchive(b.folder)}
 	check, err := b.claims.put(t.Context(), []byte(invoic))
 	require.NoError(t, err)
-	payload, err := json.Marshal(received{UNBRef: "778", Sender: "s", Recipient: "r", Raw: check})
-	require.NoError(t, err)
+	b.event = received{UNBRef: "778", Sender: "s", Recipient: "r", Raw: check}
 	b.msg = &handler.Message{
-		ID: "0197a0b0-0000-7000-8000-000000000001", Type: receivedEvent, CorrelationID: "ACME 1@acme.example", Payload: payload,
+		ID: "0197a0b0-0000-7000-8000-000000000001", Type: receivedEvent, CorrelationID: "ACME 1@acme.example",
 		OccurredAt: time.Date(2028, 2, 29, 23, 30, 0, 0, time.FixedZone("", -3600)),
 	}
 	b.object = filepath.Join(b.folder, "2028/03/01", b.msg.ID+".edi")
 	return b
 }
 
-// ctx returns a context like the one that the inbox passes to Prepare.
-func (b *archiveBundle) ctx(t *testing.T) context.Context {
+// prepare makes the copy for the bundle's event.
+func (b *archiveBundle) prepare(t *testing.T) error {
 	t.Helper()
-	return handler.WithCause(t.Context(), &handler.Cause{Consumer: archiving, Message: b.msg})
+	_, err := b.copy(t.Context(), b.event, b.msg)
+	return err
 }
 
 func TestArchive(t *testing.T) {
 	t.Parallel()
 	b := setupArchive(t)
 
-	require.NoError(t, b.copy(b.ctx(t), b.msg))
-	require.NoError(t, b.copy(b.ctx(t), b.msg), "a retry after a crash writes the same bytes")
+	require.NoError(t, b.prepare(t))
+	require.NoError(t, b.prepare(t), "a retry after a crash writes the same bytes")
 
 	kept, err := os.ReadFile(b.object)
 	require.NoError(t, err)
@@ -80,7 +79,7 @@ func TestArchive_Conflict(t *testing.T) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(b.object), 0o700))
 		require.NoError(t, os.WriteFile(b.object+suffix, []byte("other"), 0o600))
 
-		err := b.copy(b.ctx(t), b.msg)
+		err := b.prepare(t)
 
 		require.ErrorIs(t, err, outbox.ErrArchiveConflict)
 		kept, err := os.ReadFile(b.object + suffix)
@@ -93,7 +92,7 @@ func TestArchive_Conflict(t *testing.T) {
 func TestVerify(t *testing.T) {
 	t.Parallel()
 	b := setupArchive(t)
-	require.NoError(t, b.copy(b.ctx(t), b.msg))
+	require.NoError(t, b.prepare(t))
 	object, err := filepath.Rel(b.folder, b.object)
 	require.NoError(t, err)
 	require.NoError(t, verify(t.Context(), b.store, object, hashOf([]byte(invoic))))
@@ -108,10 +107,10 @@ func TestVerify(t *testing.T) {
 func TestArchive_BadEvent(t *testing.T) {
 	t.Parallel()
 	b := setupArchive(t)
-	b.msg.Payload = []byte(`{"raw":`)
 
-	require.True(t, handler.IsPermanent(b.copy(b.ctx(t), b.msg)))
+	require.NoError(t, b.event.Validate())
+	require.Error(t, received{}.Validate())
 
-	b.msg.Payload = []byte(`{"raw":"file:///elsewhere/1"}`)
-	require.ErrorContains(t, b.copy(b.ctx(t), b.msg), "URL is outside the store")
+	b.event.Raw = "file:///elsewhere/1"
+	require.ErrorContains(t, b.prepare(t), "URL is outside the store")
 }

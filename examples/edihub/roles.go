@@ -131,8 +131,8 @@ func archiveCopies(ctx context.Context, c childConfig) error {
 	claimStore := guard("claim checks", outbox.DirectoryArchive(c.Claims))
 	copies := guard("archive", killStore{outbox.DirectoryArchive(c.Archive), c.killPoint(copiedPoint), nil})
 	a := archive{claims: c.claimsIn(claimStore), store: copies}
-	return consume(ctx, c, a.record, inbox.Config{
-		Gates: []*breaker.Breaker{claimStore.breaker, copies.breaker}, Prepare: a.copy, DeadLetterOwner: "edi-desk",
+	return consume(ctx, c, handler.Prepared(a.copy, a.record), inbox.Config{
+		Gates: []*breaker.Breaker{claimStore.breaker, copies.breaker}, DeadLetterOwner: "edi-desk",
 	})
 }
 

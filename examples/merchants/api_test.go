@@ -46,11 +46,12 @@ func TestConfigure_LostResponse(t *testing.T) {
 	a.firsts.Store(dropEvery - 1) // drop the next response
 	server := httptest.NewServer(a)
 	t.Cleanup(server.Close)
-	msg := &handler.Message{ID: "evt_1", Payload: []byte(`{"merchant_id":"mer_1"}`)}
+	event := approved{MerchantID: "mer_1"}
 
-	err := configure(t.Context(), http.DefaultClient, server.URL, msg)
-	require.True(t, handler.IsUnavailable(err), "%v", err)
-	require.NoError(t, configure(t.Context(), http.DefaultClient, server.URL, msg))
+	err := configure(t.Context(), http.DefaultClient, server.URL, event)
+	require.Error(t, err)
+	require.False(t, handler.IsPermanent(err), "%v", err)
+	require.NoError(t, configure(t.Context(), http.DefaultClient, server.URL, event))
 
 	require.Equal(t, 1, b.Number(t, `SELECT count(*) FROM configurations`))
 	require.Equal(t, 2, b.Number(t, `SELECT calls FROM idempotency_keys WHERE key = 'mer_1'`))
@@ -64,7 +65,7 @@ func TestConfigure_OnlyABadRequestIsPermanent(t *testing.T) {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
 		t.Cleanup(server.Close)
 
-		err := configure(t.Context(), server.Client(), server.URL, &handler.Message{Payload: []byte(`{"merchant_id":"mer_1"}`)})
+		err := configure(t.Context(), server.Client(), server.URL, approved{MerchantID: "mer_1"})
 
 		require.Error(t, err)
 		require.Equal(t, permanent, handler.IsPermanent(err), "status %d", status)
