@@ -1,0 +1,65 @@
+package manual_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel"
+	"github.com/semel-go/semel/breaker"
+	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/examples/manual"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox/inboxtest"
+)
+
+// Of two messages from memory, one fails permanently. Only that one is listed.
+func TestPrintLetters(t *testing.T) {
+	t.Parallel()
+
+	db := inboxtest.Database(t)
+	refuseSecond := func(_ context.Context, _ pgx.Tx, msg *handler.Message) error {
+		if msg.ID == "evt_2" {
+			return handler.Permanent(errors.New("no such warehouse"))
+		}
+		return nil
+	}
+	require.NoError(t, manual.RunOn(t.Context(), db.Pool, semel.Consumer{Name: "shipping", Handler: refuseSecond},
+		&handler.Message{ID: "evt_1"}, &handler.Message{ID: "evt_2"}))
+
+	var out strings.Builder
+	require.NoError(t, manual.PrintLetters(t.Context(), &out, db.Pool, "shipping"))
+
+	require.Equal(t, "1 \"evt_2\" permanent\n", out.String())
+}
+
+// The provider is down for three calls. The gate opens, and the message waits for the recovery.
+func TestCapturesWithoutHTTP(t *testing.T) {
+	t.Parallel()
+
+	db := inboxtest.Database(t, `CREATE TABLE orders (id bigint, status text); INSERT INTO orders VALUES (42, 'NEW')`)
+	ledger, err := calls.New(db.Pool, calls.Config{})
+	require.NoError(t, err)
+	var sent atomic.Int32
+	consumer := manual.CapturesWithoutHTTP(ledger, nil, func(context.Context, string, int64) ([]byte, error) {
+		if sent.Add(1) <= 3 {
+			return nil, calls.NotSent(errors.New("connection refused"))
+		}
+		return []byte("captured"), nil
+	})
+
+	require.NoError(t, manual.RunOn(t.Context(), db.Pool, consumer,
+		&handler.Message{ID: "evt_1", Payload: []byte(`{"order": 42, "cents": 100}`)}))
+
+	var status string
+	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT status FROM orders`).Scan(&status))
+	require.Equal(t, "captured", status)
+	gate := consumer.Config.Gates[0].Stats()
+	require.EqualValues(t, 1, gate.Opened)
+	require.Equal(t, breaker.Closed, gate.State)
+}
