@@ -39,6 +39,9 @@
 // retry can help, wrap the error with [handler.Permanent]. [handler.JSON] does so for a
 // payload that it cannot decode. The command "semel dlq list" shows the dead letters.
 //
+// Handlers of different keys run in parallel, and so do those of messages without a key. If a
+// handler reads a row and writes it back, read it with FOR UPDATE, or an update can be lost.
+//
 // [outbox.Write] only stores the event. After the commit, a relay publishes it at least
 // once, always with the same id. The events of one aggregate, here an order, are
 // published in order. For that, update the aggregate's row before you write its event.
@@ -91,6 +94,9 @@
 //
 // # Packages
 //
+// Some jobs can be done in several ways. The table "Which way to use" in docs/start/concepts.md
+// recommends one for each job.
+//
 // Each package is a folder of github.com/semel-go/semel. Most services need these:
 //
 //   - [handler]: messages, handlers, middleware and the transport interfaces.
@@ -104,11 +110,15 @@
 // For further tasks:
 //
 //   - handler/sqltx: handlers that use database/sql, GORM, ent, bun or sqlx.
+//   - handler/pgxtx, handler/gormtx, handler/sqlxtx: take the transaction to repositories that use
+//     pgx, GORM or sqlx.
 //   - inbox/semelmill: a middleware for Watermill's router, in a separate module.
 //   - dedup: deduplication and the version guard, for your own transactions.
 //   - dedup/calls: the ledger, which repeats an external call only when that is safe.
 //   - breaker, breaker/httpbreaker: circuit breakers and retry budgets.
 //   - idempotency: answers a repeated request to your own HTTP API with its first response.
+//   - outbox/replication: a relay that uses logical replication instead of polling.
+//   - inbox/inboxtest/embedded: a PostgreSQL server for tests, in a separate module.
 //   - transports/transporttest: conformance tests for your own sources and publishers.
 //
 // For operators and their tools:

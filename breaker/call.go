@@ -25,8 +25,8 @@ type Call struct {
 	confirms bool
 }
 
-// Start admits a call or returns an [OpenError]. Use it instead of [Breaker.Do]
-// when the call outlives a function, such as a response that is read later.
+// Start replaces [Breaker.Do] if the call outlives a function, such as a response that is read
+// later. It admits a call or returns an [OpenError].
 func (b *Breaker) Start() (*Call, error) {
 	now := time.Now()
 	b.mu.Lock()

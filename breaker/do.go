@@ -6,8 +6,8 @@ import (
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
-// Do calls fn if the breaker admits the call, and records the result. Its error
-// is
+// Do is for calls that do not use HTTP; for HTTP, use package httpbreaker. Do calls fn if the
+// breaker admits the call, and records the result. Its error is
 //
 //   - an [OpenError] if fn was not called, which costs the message no attempt;
 //   - a [FailureError] that wraps the error of fn, if that counted as a

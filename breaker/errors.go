@@ -83,8 +83,9 @@ func Of(err error) *Breaker {
 	return nil
 }
 
-// Refused marks err as a credential refusal. Refusals are counted separately
-// from failures; see [Config.Refusals]. Refused(nil) is nil.
+// Refused is for a function that you pass to [Breaker.Do]; package httpbreaker marks a 401 or a 403
+// itself. It marks err as a credential refusal. Refusals are counted separately from failures; see
+// [Config.Refusals]. Refused(nil) is nil.
 func Refused(err error) error {
 	if err == nil {
 		return nil

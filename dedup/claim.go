@@ -18,15 +18,16 @@ import (
 // message is visible. The message is not a duplicate: do not acknowledge it.
 var ErrNoRecord = errors.New("the claim wrote no row and no record of the message is visible: check processed_messages for a trigger, rule or policy that drops or hides rows")
 
-// Claim records in tx that consumer handles message id, in the default schema.
-// If it returns true, do the work in tx. If it returns false, the message is a
-// duplicate. In both cases, commit tx before you acknowledge the message.
-// [Store.Claim] has the errors and the limits.
+// Claim is for code that keeps its own transaction, and needs no retries, dead letters or purge. A
+// consumer of package inbox has those, and claims each message itself. Claim records in tx that
+// consumer handles message id, in the default schema. If it returns true, do the work in tx. If it
+// returns false, the message is a duplicate. In both cases, commit tx before you acknowledge the
+// message. [Store.Claim] has the errors and the limits.
 func Claim(ctx context.Context, tx pgx.Tx, consumer, id string) (claimed bool, err error) {
 	return Store{}.Claim(ctx, tx, consumer, id)
 }
 
-// ClaimSQL is [Claim] for database/sql, see [Store.ClaimSQL].
+// ClaimSQL replaces [Claim] if your transaction is one of database/sql, see [Store.ClaimSQL].
 func ClaimSQL(ctx context.Context, tx *sql.Tx, consumer, id string) (claimed bool, err error) {
 	return Store{}.ClaimSQL(ctx, tx, consumer, id)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
-// ClaimMany claims messages of one consumer in tx and returns the newly claimed
-// ids. It is a low-level part of the engine: [Store.Claim] is simpler.
+// ClaimMany replaces [Store.Claim] if one round trip for each message is too slow. It claims
+// messages of one consumer in tx and returns the newly claimed ids.
 //
 // If entries repeats an id, the first is claimed. It changes no setting of tx
 // and waits for copies that other transactions hold. If a message is neither

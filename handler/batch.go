@@ -29,9 +29,10 @@ type collector interface {
 	Collect(run *func(context.Context, pgx.Tx, []*Message, []*Cause) error, msg *Message, cause *Cause) bool
 }
 
-// Batch returns a handler that passes all its messages of one transaction to f in one
-// call. The inbox's Config.MaxBatch limits their number, and defaults to 1. Call Batch
-// once and reuse the handler. It is safe for concurrent use if f is.
+// Batch is for work that one statement can do for many messages, if an ordinary handler in batches
+// is too slow. It returns a handler that passes all its messages of one transaction to f in one
+// call. The inbox's Config.MaxBatch limits their number, and defaults to 1. Call Batch once and
+// reuse the handler. It is safe for concurrent use if f is.
 //
 // The handler works behind a [Mux] and middleware. In a batch, middleware returns before
 // f runs, so its deadlines and context values do not reach f. Middleware that uses the

@@ -43,9 +43,9 @@ type Cause struct {
 	queued *queue
 }
 
-// Keep passes value from the inbox's Config.Prepare to the handler of the same
-// attempt, which starts after Prepare returns nil. Use the call ledger for
-// values that must outlive the attempt.
+// Keep is for the inbox's Config.Prepare; with [Prepared], return the value instead. Keep passes
+// value from Prepare to the handler of the same attempt, which starts after Prepare returns nil.
+// Use the call ledger for values that must outlive the attempt.
 func (c *Cause) Keep(value any) { c.kept = value }
 
 // Kept returns the value passed to [Cause.Keep], or nil.

@@ -24,9 +24,12 @@ func IsPermanent(err error) bool {
 	return errors.As(err, &p)
 }
 
-// Unavailable marks err as caused by an unavailable dependency, such as a
-// payment API that does not answer. Without a circuit breaker, it counts as an
-// ordinary failed attempt. Unavailable(nil) is nil.
+// Unavailable is for the errors of a [Publisher] or a [Codec], and of a handler of package
+// idempotency. It marks err as caused by an unavailable dependency, such as a key service that does
+// not answer. Unavailable(nil) is nil.
+//
+// A consumer's handler needs a circuit breaker instead. Without one, the error counts as an
+// ordinary failed attempt, despite this mark.
 func Unavailable(err error) error {
 	if err == nil {
 		return nil
@@ -41,12 +44,13 @@ func IsUnavailable(err error) bool {
 	return errors.As(err, &u)
 }
 
-// BrokerDown marks err as an outage of the broker that no message can have caused, such as
-// a refused connection or throttling. It implies [Unavailable]. BrokerDown(nil) is nil.
+// BrokerDown is for the errors of a [Publisher] and a [BacklogSource], and not for those of a
+// handler. It marks err as an outage of the broker that no message can have caused, such as a
+// refused connection or throttling. It implies [Unavailable]. BrokerDown(nil) is nil.
 //
-// It is for the errors of a [Publisher] and a [BacklogSource]. A relay retries such an event without
-// limit, and spends no attempt. A timeout can be the fault of a large message, which would then be retried
-// for ever. So mark a timeout with Unavailable instead.
+// A relay retries such an event without limit, and spends no attempt. A timeout can be the fault of
+// a large message, which would then be retried for ever. So mark a timeout with Unavailable
+// instead.
 func BrokerDown(err error) error {
 	if err == nil {
 		return nil
@@ -60,10 +64,10 @@ func IsBrokerDown(err error) bool {
 	return errors.As(err, &b)
 }
 
-// RetryAfter marks err as a failed attempt that must not be retried before
-// delay has passed, like an HTTP Retry-After header. The delay may exceed the
-// consumer's maximum retry delay; the message waits in the inbox. RetryAfter(d,
-// nil) is nil. A negative delay counts as 0.
+// RetryAfter is for a handler that knows when a retry can succeed. Otherwise return err unmarked.
+// It marks err as a failed attempt that must not be retried before delay has passed, like an HTTP
+// Retry-After header. The delay may exceed the consumer's maximum retry delay; the message waits in
+// the inbox. RetryAfter(d, nil) is nil. A negative delay counts as 0.
 //
 // For a stored message, the consumer takes the longer of delay and its own random delay. Short
 // delays thus cannot use up the attempts early. In two cases the consumer uses delay alone: if you set
@@ -86,10 +90,10 @@ func RetryDelay(err error) (delay time.Duration, ok bool) {
 	return 0, false
 }
 
-// InFlight marks err as caused by another process, which temporarily holds
-// something that the message needs. The message waits and spends no attempt.
-// Twenty such errors over at least two minutes, or over the consumer's lease if
-// that is longer, count as one failed attempt. InFlight(nil) is nil.
+// InFlight is for an error that occurs only because another process temporarily holds something
+// that the message needs. Return any other error unmarked. The message waits and spends no attempt.
+// Twenty such errors over at least two minutes, or over the consumer's lease if that is longer,
+// count as one failed attempt. InFlight(nil) is nil.
 func InFlight(err error) error {
 	if err == nil {
 		return nil

@@ -6,9 +6,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Func handles one message. Its writes go through tx, which already holds the
-// claim of the message. The engine begins and ends tx. The package
-// documentation explains how errors are treated.
+// Func handles one message. Write one yourself only if the payload is not JSON; otherwise use
+// [JSON]. A handler's writes go through tx, which already holds the claim of the message. The
+// engine begins and ends tx. The package documentation explains how errors are treated.
 //
 // A write through a pool or another transaction can take effect twice. A process
 // logs a warning if none of its first 20 processed messages has used tx.

@@ -36,10 +36,11 @@ var sendCollected = func(ctx context.Context, tx pgx.Tx, _ []*Message, causes []
 	return ctx.Err()
 }
 
-// Queued returns a handler for a function that queues its statements on b instead of
-// sending them. The statements of all messages of a transaction travel in one round trip,
-// in the order in which the handlers ran. The inbox's Config.MaxBatch limits the number of
-// messages, and defaults to 1. The handler is safe for concurrent use if f is.
+// Queued is for statements that do not depend on each other's results, if an ordinary handler in
+// batches is too slow. It returns a handler for a function that queues its statements on b instead
+// of sending them. The statements of all messages of a transaction travel in one round trip, in the
+// order in which the handlers ran. The inbox's Config.MaxBatch limits the number of messages, and
+// defaults to 1. The handler is safe for concurrent use if f is.
 //
 // f runs for one message, with that message's context. If it returns an error, nothing of b
 // is sent. The arguments of its statements are encoded later, so it must not reuse their
@@ -93,7 +94,8 @@ func Queued(f func(ctx context.Context, b *pgx.Batch, msg *Message) error) Func 
 	}
 }
 
-// QueuedJSON is [Queued] for a payload that is decoded into a new T, by the rules of [JSON].
+// QueuedJSON replaces [Queued] if the payload is JSON. The payload is decoded into a new T, by the
+// rules of [JSON].
 //
 // It panics if f is nil.
 func QueuedJSON[T any](f func(ctx context.Context, b *pgx.Batch, value T, msg *Message) error) Func {

@@ -19,9 +19,9 @@ type Validator interface {
 	Validate() error
 }
 
-// Validated is like [JSON], and runs h only for a valid value. Any other value fails
-// with [ErrInvalid], and the message becomes a dead letter. The handler is safe for
-// concurrent use if h is.
+// Validated replaces [JSON] if your type has a Validate method, for example to require a field. It
+// runs h only for a valid value. Any other value fails with [ErrInvalid], and the message becomes a
+// dead letter. The handler is safe for concurrent use if h is.
 //
 // If Validate has a pointer receiver, h must take a pointer.
 //

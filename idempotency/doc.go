@@ -1,4 +1,5 @@
-// Package idempotency answers a repeated HTTP request with its first response.
+// Package idempotency is for your own HTTP API: it answers a repeated request with its first
+// response. For a provider's webhooks, use package transports/webhook.
 //
 // A client that gets no answer cannot know whether its request took effect. So it repeats
 // the request with the same header Idempotency-Key. The handler's writes, its events and its

@@ -9,8 +9,9 @@ import (
 	"github.com/semel-go/semel/inbox/internal/attempt"
 )
 
-// Observer receives the events of the engine, the code that handles the messages of an [Inbox]. Use it for
-// logs, metrics and traces. The message waits for Observe, so Observe must return soon. It must be safe for
+// Observer is for a program without a semel.Service, or for your own monitoring. Otherwise set the
+// service's Telemetry. It receives the events of the engine, the code that handles the messages of
+// an [Inbox]. The message waits for Observe, so Observe must return soon. It must be safe for
 // concurrent use.
 type Observer interface {
 	Observe(ctx context.Context, e Event)
@@ -111,7 +112,8 @@ func (l observerList) Observe(ctx context.Context, e Event) {
 	}
 }
 
-// Tracer surrounds the steps of a message with spans. The module telemetry/otel
+// Tracer is for a program without a semel.Service, or for your own tracing. Otherwise set the
+// service's Telemetry. It surrounds the steps of a message with spans. The module telemetry/otel
 // implements it. It must return soon and be safe for concurrent use. A panic is logged.
 type Tracer interface {
 	// StartStep returns the context of a step: ctx, or ctx with more values. Nested steps,

@@ -24,10 +24,10 @@ type Result struct {
 	Err     error // nil: the caller may acknowledge the message
 }
 
-// ProcessBatch is [Inbox.Process] for many messages, such as one poll of the caller's own
-// consumer. Messages of one key are handled in the order given. Others run concurrently,
-// and share transactions as [Config.MaxBatch] allows. With [Config.Serial], all run in the
-// order given. It is safe for concurrent use.
+// ProcessBatch replaces [Inbox.Process] if you receive many messages at once, such as one poll of
+// the caller's own consumer. Messages of one key are handled in the order given. Others run
+// concurrently, and share transactions as [Config.MaxBatch] allows. With [Config.Serial], all run
+// in the order given. It is safe for concurrent use.
 //
 // It always returns a result for each message, and the first of their errors. With a nil
 // error the caller may acknowledge all messages. Otherwise it must wait, and repeat each

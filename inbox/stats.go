@@ -68,7 +68,8 @@ func (c *counters) handled() int64 {
 	return c.outcomes[handler.Processed].Load() + c.outcomes[handler.Superseded].Load() + c.outcomes[handler.Skipped].Load()
 }
 
-// Stats returns a snapshot. It is safe for concurrent use.
+// Stats is for code that reads this process's counters, such as a test. For monitoring, set the
+// Telemetry of a semel.Service. Stats returns a snapshot. It is safe for concurrent use.
 func (in *Inbox) Stats() Stats {
 	c := &in.reporter.counters
 	running, waiting := in.dispatcher.Counts()

@@ -20,8 +20,9 @@ import (
 // maxKeyLocks bounds the keys that one transaction locks, because the server's lock table is small.
 const maxKeyLocks = 500
 
-// Store accepts a message for later handling by [Inbox.Work] or [Inbox.Run], in any
-// process. It waits for no other message and no worker. It is safe for concurrent use.
+// Store is for a sender that cannot wait for the handler. Otherwise use [Inbox.Process], which
+// saves a transaction. Store accepts a message for later handling by [Inbox.Work] or [Inbox.Run],
+// in any process. It waits for no other message and no worker. It is safe for concurrent use.
 //
 // Give a message of your own a Type, a Payload, and an ID that a repeat would have too, such as
 // "invoice:42". In a broker's loop, hold the message and repeat a failed call, and likewise a
@@ -43,9 +44,10 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 	return outcome, in.wrap("store", msg, err)
 }
 
-// StoreTx is [Inbox.Store] in the caller's transaction: the message is stored only if tx
-// commits. With [Strict] or [ViaInbox], tx must be READ COMMITTED. Keep it short,
-// because it blocks other writers of the same key.
+// StoreTx replaces [Inbox.Store] if a received message must commit together with your own writes:
+// it is stored only if tx commits. For a job of your own, use [Timers]. With [Strict] or
+// [ViaInbox], tx must be READ COMMITTED. Keep it short, because it blocks other writers of the same
+// key.
 //
 // StoreTx waits for an uncommitted copy as long as the lock_timeout of tx allows. It
 // changes no setting of tx. After an error the caller must roll back. Above READ COMMITTED,
@@ -82,11 +84,10 @@ func (in *Inbox) StoreTx(ctx context.Context, tx pgx.Tx, msg *handler.Message) (
 	return outcome, in.wrap("store", msg, err)
 }
 
-// StoreAll is [Inbox.Store] for many messages, in order, and returns an outcome for
-// each. It uses one transaction, or one per 500 messages with [Strict] or [ViaInbox].
-// Messages with a [handler.Message.AliasID] are stored one by one. The same holds for
-// all messages with [Config.Shadow], and for the messages of a transaction that
-// failed.
+// StoreAll replaces [Inbox.Store] if you have many messages at once. It stores them in order, and
+// returns an outcome for each. It uses one transaction, or one per 500 messages with [Strict] or
+// [ViaInbox]. Messages with a [handler.Message.AliasID] are stored one by one. The same holds for
+// all messages with [Config.Shadow], and for the messages of a transaction that failed.
 //
 // After an error other than [ErrTooOld], wait and repeat all. Those already stored are then duplicates.
 func (in *Inbox) StoreAll(ctx context.Context, msgs []*handler.Message) ([]handler.Outcome, error) {

@@ -131,9 +131,10 @@ type Timer struct {
 	Payload []byte
 }
 
-// Timers sets and cancels the timers of one consumer. [Inbox.Run] and [Inbox.Work] handle
-// them, in any process. The consumer need not have started yet. Use [NewTimers]: the
-// methods of the zero value return an error. It is safe for concurrent use.
+// Timers is for a job that your own transaction starts, at once or later. It sets and cancels the
+// timers of one consumer. [Inbox.Run] and [Inbox.Work] handle them, in any process. The consumer
+// need not have started yet. Use [NewTimers]: the methods of the zero value return an error. It is
+// safe for concurrent use.
 //
 // Each method works in the caller's transaction, which may be a handler's, and takes effect
 // only if that commits. It waits for an open transaction that has moved or cancelled the same

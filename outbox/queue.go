@@ -9,7 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Queue queues events for the outbox of the default schema, see [Writer.Queue].
+// Queue replaces [Write] in a [handler.Queued], which has a batch and no transaction. It queues
+// events for the outbox of the default schema, see [Writer.Queue].
 func Queue(ctx context.Context, b *pgx.Batch, events ...Event) error {
 	return Writer{}.Queue(ctx, b, events...)
 }

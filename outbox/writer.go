@@ -15,7 +15,8 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// Writer writes to the outbox of one schema. It is safe for concurrent use.
+// Writer is for events that need another schema, a codec or [Writer.AfterCommit]. Otherwise call
+// [Write]. A Writer writes to the outbox of one schema. It is safe for concurrent use.
 //
 // The zero value, which [Write] uses, writes to [schema.Default]. It refuses the context of a handler whose
 // consumer or API has another schema. Such a handler names its outbox with [NewWriter].
@@ -94,7 +95,7 @@ func Write(ctx context.Context, tx pgx.Tx, events ...Event) error {
 	return Writer{}.Write(ctx, tx, events...)
 }
 
-// WriteSQL is [Write] for database/sql, see [Writer.WriteSQL].
+// WriteSQL replaces [Write] if your transaction is one of database/sql, see [Writer.WriteSQL].
 func WriteSQL(ctx context.Context, tx *sql.Tx, events ...Event) error {
 	return Writer{}.WriteSQL(ctx, tx, events...)
 }

@@ -44,9 +44,9 @@ const boundWaits = `SELECT pg_catalog.set_config('lock_timeout', '5s', true) WHE
 // cleanupTimeout limits a rollback, which also runs after the caller's context has ended.
 const cleanupTimeout = 5 * time.Second
 
-// Up applies the missing migrations up to target, or all if target is 0, and
-// returns them. Each runs in its own transaction. Up creates the schema if
-// necessary.
+// Up is for a Go program that has no semel.Service, whose Config.Migrate would call it. It applies
+// the missing migrations up to target, or all if target is 0, and returns them. Each runs in its
+// own transaction. Up creates the schema if necessary.
 //
 // A migration waits for each lock at most 5 seconds, or for the session's
 // lock_timeout if it has one. It is then rolled back: call Up again later.

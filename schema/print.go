@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// Print writes the SQL that migrates a schema up or down between two versions, for
-// a DBA to review and run. For a new schema, from is 0 and to is [Version]. Each
-// migration is one transaction and includes the bookkeeping that [Check] reads. It
-// waits for locks as [Up] does, and refuses to run after an earlier migration of
-// the script has failed. For goose or golang-migrate, use [Tool.Print].
+// Print is for a DBA who reviews and runs each change of a schema. It writes the SQL that migrates
+// a schema up or down between two versions. For a new schema, from is 0 and to is [Version]. Each
+// migration is one transaction and includes the bookkeeping that [Check] reads. It waits for locks
+// as [Up] does, and refuses to run after an earlier migration of the script has failed. For goose
+// or golang-migrate, use [Tool.Print].
 //
 // The script does not skip applied migrations. If it fails halfway, read the version from
 // "semel migrate status", and print the rest from there, with the command's flag -from.

@@ -17,9 +17,10 @@ import (
 	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
-// Do makes the call for one step of a message, stores the result and returns
-// it. If the step is already done for this message, Do returns the stored result
-// without calling. A message that makes two calls therefore needs two steps.
+// Do is for a message that makes several calls, or whose step or options depend on its content.
+// Otherwise use [Step]. Do makes the call for one step of a message, stores the result and returns
+// it. If the step is already done for this message, Do returns the stored result without calling. A
+// message that makes two calls therefore needs two steps.
 //
 // Call it outside any transaction: from the prepare function of [handler.Prepared],
 // as [Step] does, or from the inbox's Config.Prepare. In a handler it still works, and

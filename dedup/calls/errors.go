@@ -28,11 +28,13 @@ var (
 	ErrTimeout = errors.New("the call got no answer in time")
 )
 
-// NotSent marks err as the error of a request that has certainly not reached the provider, such as a refused
-// connection. The ledger then repeats the call, also without idempotency keys. NotSent(nil) is nil.
+// NotSent is for a protocol such as SMTP, because package httpbreaker marks its own errors. It
+// marks err as the error of a request that has certainly not reached the provider, such as a
+// refused connection. The ledger then repeats the call, also without idempotency keys. NotSent(nil)
+// is nil.
 //
-// Use it for a protocol such as SMTP, and only for an error from before the work was sent. Package
-// httpbreaker marks its own errors. An earlier request of the same call still counts, if the ledger has seen it.
+// Use it only for an error from before the work was sent. An earlier request of the same call still
+// counts, if the ledger has seen it.
 func NotSent(err error) error {
 	if err == nil {
 		return nil

@@ -18,8 +18,9 @@ var ErrEngineOwnsTx = errors.New("the engine ends this transaction when the hand
 
 var errStillInUse = errors.New("a goroutine still used the transaction when the handler returned: wait for it in the handler")
 
-// Func returns a handler that passes its transaction to h as a *sql.Tx. The rules
-// of [handler.Func] apply. It is safe for concurrent use if h is.
+// Func is for a payload that is not JSON, or for code inside another handler. Otherwise use [JSON].
+// Func returns a handler that passes its transaction to h as a *sql.Tx. The rules of [handler.Func]
+// apply. It is safe for concurrent use if h is.
 //
 // When h returns, its open rows are closed. Later statements on tx fail with
 // [sql.ErrTxDone], even while the transaction continues for a batch. If a statement
@@ -35,7 +36,8 @@ func Func(h func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error) h
 	}
 }
 
-// JSON is like [Func], and decodes the payload as [handler.JSON] does.
+// JSON replaces [handler.JSON] if your code uses database/sql. It decodes the payload in the same
+// way, and passes the transaction as [Func] does.
 //
 // It panics if h is nil.
 func JSON[T any](h func(ctx context.Context, tx *sql.Tx, value T, msg *handler.Message) error) handler.Func {

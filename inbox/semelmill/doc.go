@@ -1,5 +1,6 @@
-// Package semelmill is a middleware for Watermill's router. It passes each message through an
-// inbox, so that the writes of a Watermill handler take effect once.
+// Package semelmill is for a service that keeps its Watermill router. Other services give their
+// consumer a source. The package's middleware passes each message through an inbox, so that the
+// writes of a Watermill handler take effect once.
 //
 // A [Bridge] joins one handler of the router with one consumer of a semel.Service:
 //

@@ -70,8 +70,8 @@ func (borrowedClient) close() {}
 // described tells a relay the publisher's destination.
 type described = relayhint.Description
 
-// NewPublisher returns a publisher with a client that you own and close. Prefer [OpenPublisher],
-// unless other code shares that client.
+// NewPublisher is for a client that other code shares, and that you close. Otherwise use
+// [OpenPublisher].
 //
 // It publishes to the client's kgo.DefaultProduceTopic. Use
 // [Publisher.To] or [Publisher.Route] for other topics. The client must write
