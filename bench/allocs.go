@@ -12,6 +12,8 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // allocsMessages is the number of messages in a round of engine.allocs.
@@ -90,7 +92,7 @@ func (s *bareSequence) handle(ctx context.Context, msg *handler.Message) error {
 	b := &pgx.Batch{}
 	b.BeginTx(pgx.TxOptions{})
 	id := dedup.MessageID(msg.ID)
-	b.Queue(s.claim, bareConsumer, id, bareFingerprint, dedup.Text(msg.ID, id), bareOutcome, "2000", "35000", nil)
+	b.Queue(s.claim, bareConsumer, id, bareFingerprint, msgrow.IDText(msg.ID, id), bareOutcome, "2000", "35000", nil)
 	results := conn.Conn().SendBatch(ctx, b)
 	tx := results.Tx()
 	_, _ = results.Exec() // BEGIN; Close returns the errors
@@ -107,6 +109,6 @@ func (s *bareSequence) handle(ctx context.Context, msg *handler.Message) error {
 // claimStatement returns the SQL of the engine's claim.
 func claimStatement(schemaName string) string {
 	b := &pgx.Batch{}
-	dedup.NewStore(schemaName).QueueClaim(b, make([]dedup.Entry, 1), false, dedup.NewLimits(time.Second, time.Second))
+	dedupstore.New(schemaName).QueueClaim(b, make([]dedup.Entry, 1), false, dedupstore.NewLimits(time.Second, time.Second))
 	return b.QueuedQueries[0].SQL
 }

@@ -5,12 +5,10 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"strconv"
-	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/durable"
 )
 
@@ -52,7 +50,7 @@ func ClaimSQL(ctx context.Context, tx *sql.Tx, consumer, id string) (claimed boo
 // An alias ([Seen.AliasOf]) is not a record of this message: Claim replaces it.
 func (s Store) Claim(ctx context.Context, tx pgx.Tx, consumer, id string) (claimed bool, err error) {
 	write := func(query string, stored ID) (bool, error) {
-		tag, err := tx.Exec(ctx, query, ConsumerID(consumer), stored, Text(id, stored))
+		tag, err := tx.Exec(ctx, query, ConsumerID(consumer), stored, msgrow.IDText(id, stored))
 		return tag.RowsAffected() == 1, err
 	}
 	read := func(query string, stored ID) pgx.Row {
@@ -70,7 +68,7 @@ func (s Store) Claim(ctx context.Context, tx pgx.Tx, consumer, id string) (claim
 // and excludes a cancelled wait for a synchronous standby.
 func (s Store) ClaimSQL(ctx context.Context, tx *sql.Tx, consumer, id string) (claimed bool, err error) {
 	write := func(query string, stored ID) (bool, error) {
-		text := Text(id, stored)
+		text := msgrow.IDText(id, stored)
 		res, err := tx.ExecContext(ctx, query, ConsumerID(consumer), stored.String(), sql.NullString{String: text.String, Valid: text.Valid})
 		if err != nil {
 			return false, err
@@ -153,19 +151,4 @@ func checkClaim(consumer, id string) error {
 		return fmt.Errorf("claim message for consumer %q: %w", consumer, err)
 	}
 	return nil
-}
-
-// Text returns the value of the message_text column: id if stored is its hash, and NULL if
-// stored is the id itself.
-//
-// Deprecated: Not for applications. It serves the engine of package inbox.
-func Text(id string, stored ID) pgtype.Text {
-	// The upper half of byte 6 is the version of a UUID. [MessageID] gives version 8 only to hashes.
-	return pgtype.Text{String: id, Valid: stored[6]>>4 == 8}
-}
-
-// milliseconds formats d for a PostgreSQL setting. It rounds up, because 0
-// would disable the limit.
-func milliseconds(d time.Duration) string {
-	return strconv.FormatInt(max(int64((d+time.Millisecond-1)/time.Millisecond), 1), 10)
 }

@@ -40,11 +40,4 @@
 // Under READ COMMITTED a claim never fails because of another one. Under
 // REPEATABLE READ and SERIALIZABLE a copy in flight makes it fail with
 // SQLSTATE 40001: run the transaction again.
-//
-// # Parts of the engine
-//
-// An application needs [Claim] or [ClaimSQL], [VersionGuard], [Register] and
-// the Purge methods of [Store]. Many other names are exported only for the
-// engine of package inbox, or for the command semel. They are marked as
-// deprecated, so that documentation and editors set them aside.
 package dedup

@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -35,7 +36,7 @@ func TestPlans_AtAMillionRows(t *testing.T) {
 		require.NoError(t, err)
 	}
 
-	for name, q := range hotStatements(t, dedup.NewStore(db.Schema)) {
+	for name, q := range hotStatements(t, dedupstore.New(db.Schema)) {
 		for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {
 			t.Run(name+"/"+mode, func(t *testing.T) {
 				conn, err := db.Pool.Acquire(t.Context())
@@ -61,7 +62,7 @@ func TestPlans_AtAMillionRows(t *testing.T) {
 			_, err = conn.Exec(t.Context(), `SET plan_cache_mode = `+mode)
 			require.NoError(t, err)
 			recording := &recordingDB{Pool: db.Pool}
-			_, err = dedup.NewStore(db.Schema).Purge(t.Context(), recording, dedup.MinRetention, dedup.PurgeConfig{Batch: 1})
+			_, err = dedupstore.New(db.Schema).Purge(t.Context(), recording, dedup.MinRetention, dedup.PurgeConfig{Batch: 1})
 			require.NoError(t, err)
 
 			plan := explain(t, conn, &pgx.QueuedQuery{SQL: recording.sent, Arguments: []any{"(128,0)", "(256,0)", "2026-01-01", 10_000, pgtype.Text{}, pgtype.Text{}}})
@@ -82,9 +83,9 @@ func TestPlans_AtAMillionRows(t *testing.T) {
 }
 
 // hotStatements are the store's statements as it sends them.
-func hotStatements(t *testing.T, store dedup.Store) map[string]*pgx.QueuedQuery {
+func hotStatements(t *testing.T, store dedupstore.Store) map[string]*pgx.QueuedQuery {
 	t.Helper()
-	limits := dedup.NewLimits(time.Second, time.Second)
+	limits := dedupstore.NewLimits(time.Second, time.Second)
 	entry := []dedup.Entry{{MessageID: dedup.MessageID("evt_1"), Fingerprint: pgtype.Int8{Int64: 1, Valid: true}, Outcome: handler.Processed}}
 	var seen dedup.Seen
 	b := &pgx.Batch{}
@@ -179,7 +180,7 @@ func TestSeenMany_ReadsOnlyItsRecords(t *testing.T) {
 	}
 	before := rowsRead()
 
-	seen, err := dedup.NewStore(db.Schema).SeenMany(t.Context(), tx, 2, ids)
+	seen, err := dedupstore.New(db.Schema).SeenMany(t.Context(), tx, 2, ids)
 
 	require.NoError(t, err)
 	require.Len(t, seen, 1)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/msgrow"
 )
 
 // The published vectors: other programs compute these too.
@@ -46,7 +47,7 @@ func TestMessageID(t *testing.T) {
 		stored := dedup.MessageID(tt.id)
 		require.Equal(t, tt.wantSame, stored.String() == tt.id, tt.name)
 		require.Equal(t, !tt.wantSame, stored[6]>>4 == 8, "%s: exactly the hashed ids have version 8", tt.name)
-		require.Equal(t, !tt.wantSame, dedup.Text(tt.id, stored).Valid, "%s: the text is kept where it is hashed", tt.name)
+		require.Equal(t, !tt.wantSame, msgrow.IDText(tt.id, stored).Valid, "%s: the text is kept where it is hashed", tt.name)
 		require.Empty(t, seen[stored], "%s shares its id", tt.name)
 		seen[stored] = tt.name
 	}

@@ -13,6 +13,34 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
+// Entry is the row that [Store.ClaimMany] writes for a message.
+type Entry struct {
+	ConsumerID  int32
+	MessageID   ID
+	Fingerprint pgtype.Int8 // NULL: unknown, matches everything
+	Text        pgtype.Text // the original id, if MessageID is its hash
+	Outcome     handler.Outcome
+	Variant     pgtype.Text // [handler.Message.Variant]; NULL: unknown
+}
+
+// Seen is the stored record of a message, as [Store.SeenMany] returns it.
+type Seen struct {
+	Found       bool
+	Outcome     handler.Outcome
+	Fingerprint pgtype.Int8
+	Variant     string // [handler.Message.Variant]; empty: unknown
+
+	// AliasOf is the id of another message if this record only stands for that
+	// message's [handler.Message.AliasID].
+	AliasOf string
+}
+
+// Differs reports whether the record has a different fingerprint. It returns
+// false if either fingerprint is unknown.
+func (s Seen) Differs(fingerprint pgtype.Int8) bool {
+	return s.Fingerprint.Valid && fingerprint.Valid && s.Fingerprint.Int64 != fingerprint.Int64
+}
+
 // ClaimMany replaces [Store.Claim] if one round trip for each message is too slow. It claims
 // messages of one consumer in tx and returns the newly claimed ids.
 //

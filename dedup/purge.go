@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/postgres/heapwalk"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // MinRetention is the shortest allowed retention. It covers copies that are
@@ -97,7 +97,7 @@ func (s Store) Purge(ctx context.Context, db DB, retention time.Duration, cfg Pu
 func (s Store) reportUnusedCalls(ctx context.Context, db DB, retention time.Duration, cfg PurgeConfig) error {
 	cfg.Progress = nil
 	_, err := s.purge(ctx, db, "calls", s.queries().sql("purge_unused"), retention, cfg)
-	if isForbidden(err) { // a role that only purges may lack UPDATE
+	if sqlstate.Is(err, sqlstate.Forbidden) { // a role that only purges may lack UPDATE
 		return nil
 	}
 	return err
@@ -170,41 +170,4 @@ func (c PurgeConfig) retentions(retention time.Duration) (byID map[int32]time.Du
 		byID[id], shortest = max(byID[id], own), min(shortest, own)
 	}
 	return byID, shortest, nil
-}
-
-// TakePurgeTurn reports whether the caller gets the lease to purge the records of consumer.
-// The database grants one lease per interval every, so concurrent or restarting processes
-// do not purge more often. If every is 0, the lease is always granted; a long purge renews
-// its lease this way.
-//
-// Deprecated: Not for applications. It serves the engine of package inbox.
-//
-// [Store.Purge] does not check the lease.
-func (s Store) TakePurgeTurn(ctx context.Context, db DB, consumer string, every time.Duration) (taken bool, err error) {
-	tag, err := db.Exec(ctx, s.queries().sql("purge_lease"), ConsumerID(consumer), every)
-	if err != nil {
-		return false, fmt.Errorf("take purge turn for consumer %.64q: %w", consumer, err)
-	}
-	return tag.RowsAffected() == 1, nil
-}
-
-// QueueWatermark queues on b a query for the time of the consumer's newest purged record.
-// Closing b calls report with that time, or with the zero time if nothing was purged. The
-// query must follow the claim in the same transaction.
-//
-// Deprecated: Not for applications. It serves the engine of package inbox.
-//
-// Above READ COMMITTED, the transaction cannot see a purge that committed after
-// it began. QueueWatermark therefore registers the consumer again. That
-// statement changes nothing, but causes a serialization failure if the
-// consumer's row has changed.
-func (s Store) QueueWatermark(b *pgx.Batch, consumer string, report func(time.Time)) {
-	id := ConsumerID(consumer)
-	b.Queue(s.queries().sql("register"), id, consumer)
-	b.Queue(s.queries().sql("watermark"), id).QueryRow(func(row pgx.Row) error {
-		var before pgtype.Timestamptz
-		err := row.Scan(pgscan.Time(&before))
-		report(before.Time)
-		return err
-	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -27,13 +28,13 @@ const month = 30 * 24 * time.Hour
 // purgeBundle is a store with helpers that create old rows.
 type purgeBundle struct {
 	*pgtest.DB
-	store dedup.Store
+	store dedupstore.Store
 }
 
 func setupPurge(t *testing.T) *purgeBundle {
 	t.Helper()
 	db := pgtest.New(t)
-	b := &purgeBundle{DB: db, store: dedup.NewStore(db.Schema)}
+	b := &purgeBundle{DB: db, store: dedupstore.New(db.Schema)}
 	for _, consumer := range []string{"shipping", "billing"} {
 		require.NoError(t, b.store.Register(t.Context(), db.Pool, consumer))
 	}

@@ -34,6 +34,12 @@ type DB interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
+// Querier runs the statements of the [Store] methods that only read. Pass a *pgxpool.Pool,
+// a *pgx.Conn or a pgx.Tx.
+type Querier interface {
+	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+}
+
 // CheckConsumer returns an error wrapping [ErrBadConsumer] unless name is a
 // valid consumer name.
 func CheckConsumer(name string) error {

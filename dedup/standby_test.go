@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -62,7 +63,7 @@ func TestClaim_CommitWaitsForStandbyAfterDuplicate(t *testing.T) {
 		{name: "ClaimMany", claimAndCommit: func(ctx context.Context) error {
 			return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 				entries := []dedup.Entry{{MessageID: dedup.MessageID("evt_1")}}
-				_, err := dedup.Store{}.ClaimMany(ctx, tx, dedup.ConsumerID("shipping"), entries, handler.Processed)
+				_, err := dedupstore.Store{}.ClaimMany(ctx, tx, dedup.ConsumerID("shipping"), entries, handler.Processed)
 				return err
 			})
 		}},
@@ -93,7 +94,7 @@ func TestNoteSettings_DoesNotWaitForTheStandby(t *testing.T) {
 	t.Cleanup(local.Close)
 	_, err = schema.Up(t.Context(), local, schema.Default, 0)
 	require.NoError(t, err)
-	store := dedup.NewStore(schema.Default)
+	store := dedupstore.New(schema.Default)
 	require.NoError(t, store.Register(t.Context(), local, "shipping"))
 	pool, err := pgxpool.New(t.Context(), server.URL())
 	require.NoError(t, err)
@@ -101,7 +102,7 @@ func TestNoteSettings_DoesNotWaitForTheStandby(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 
-	require.NoError(t, store.NoteSettings(ctx, pool, "shipping", dedup.Settings{Workers: 3}))
+	require.NoError(t, store.NoteSettings(ctx, pool, "shipping", dedupstore.Settings{Workers: 3}))
 
 	var workers int
 	require.NoError(t, local.QueryRow(ctx, `SELECT (settings->>'workers')::int FROM semel.consumers`).Scan(&workers))
@@ -111,7 +112,7 @@ func TestNoteSettings_DoesNotWaitForTheStandby(t *testing.T) {
 	tx, err := pool.Begin(ctx)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, tx.Rollback(ctx)) }()
-	require.NoError(t, store.NoteSettings(ctx, tx, "shipping", dedup.Settings{Workers: 4}))
+	require.NoError(t, store.NoteSettings(ctx, tx, "shipping", dedupstore.Settings{Workers: 4}))
 	var mode string
 	require.NoError(t, tx.QueryRow(ctx, `SHOW synchronous_commit`).Scan(&mode))
 	require.Equal(t, "on", mode)

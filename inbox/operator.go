@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -45,7 +46,7 @@ type Querier interface {
 type tables struct {
 	sql       sqlfiles.Set        // the files in the folder queries
 	rows      stored.Table        // the stored messages
-	claims    dedup.Store         // the records of messages, and the consumers
+	claims    dedupstore.Store    // the records of messages, and the consumers
 	letters   dlq.Store           // reads dead letters
 	decisions deadletters.Store   // replays and discards them
 	pauses    consumerpause.Store // an operator's pauses
@@ -70,7 +71,7 @@ func newTables(schemaName string, timeout time.Duration) *tables {
 	return &tables{
 		sql:       sqlfiles.Load(queries, schemaName),
 		rows:      stored.New(schemaName, timeout),
-		claims:    dedup.NewStore(schemaName),
+		claims:    dedupstore.New(schemaName),
 		letters:   dlq.NewStore(schemaName),
 		decisions: deadletters.NewStore(schemaName),
 		pauses:    consumerpause.NewStore(schemaName),

@@ -11,13 +11,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/internal/deadletters"
 	"github.com/semel-go/semel/inbox/internal/identity"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // DB begins the transactions of an operator's decisions. Pass a *pgxpool.Pool or a *pgx.Conn.
@@ -28,7 +28,7 @@ type DB interface {
 
 // decisionLimits let a decision wait 5 seconds for a running handler of its message. The server ends the
 // decision's transaction if it is idle for a minute, which frees the locks of a frozen process.
-var decisionLimits = dedup.NewLimits(5*time.Second, time.Minute)
+var decisionLimits = dedupstore.NewLimits(5*time.Second, time.Minute)
 
 // undecided lists the states in which a letter can be replayed or discarded.
 var undecided = []dlq.State{dlq.Open, dlq.Replaying}

@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/retention"
 	"github.com/semel-go/semel/inbox/internal/startup"
 	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // This file builds the parts of an inbox that work beside the messages. [New] calls these functions, and the
@@ -99,7 +100,7 @@ func (in *Inbox) newIntake(database *availability.Database) *intake {
 		Pool:      in.watched,
 		Database:  database,
 		Pauses:    in.store.t.pauses,
-		Consumers: in.store.t.claims,
+		Consumers: in.store.t.claims.Store,
 		Consumer:  in.consumer,
 		Logger:    in.log(),
 		Timeout:   in.cfg.StatementTimeout,
@@ -196,7 +197,7 @@ func (in *Inbox) newRetention(isDefault bool) *retention.Keeper {
 // PoolID lets the doctor see which consumers share a pool. It is a hash of the host, the process id and the
 // pool's memory address. It stays empty in a semel.Service. There the consumers share the permits of one
 // semaphore, which already keeps their handlers from taking the whole pool.
-func (in *Inbox) settings() dedup.Settings {
+func (in *Inbox) settings() dedupstore.Settings {
 	settings := in.cfg.settings(in.pool.Config().MaxConns, in.policy)
 	if in.followsOthers() {
 		settings.Ordering = "" // keeps the record of a stricter ordering

@@ -305,7 +305,7 @@ func (ts Timers) setArgs(ctx context.Context, t *Timer) ([]any, error) {
 	const roundUp = time.Microsecond - 1
 	return []any{
 		consumer, ts.consumer, id.String(), text,
-		sql.NullString{String: text, Valid: dedup.Text(text, id).Valid},
+		sql.NullString{String: text, Valid: msgrow.IDText(text, id).Valid},
 		sql.NullTime{Time: t.At.Add(roundUp).Truncate(time.Microsecond).UTC(), Valid: t.At.Unix() > 0},
 		(max(t.After, 0) + roundUp).Microseconds(),
 		dedup.Fingerprint(t.Type, hashed), t.Type, correlation, causation,

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -271,7 +272,7 @@ func (r Retry) validate(quick int, retention time.Duration) error {
 
 // settings returns the values that semel doctor compares with the database and the
 // broker.
-func (c Config) settings(maxConns int32, retries policy.Config) dedup.Settings {
+func (c Config) settings(maxConns int32, retries policy.Config) dedupstore.Settings {
 	tooOld := "dead_letter"
 	if c.TooOld == TooOldRun {
 		tooOld = "run"
@@ -284,7 +285,7 @@ func (c Config) settings(maxConns int32, retries policy.Config) dedup.Settings {
 		ordering = control.SerialOrdering
 	}
 	shortest, longest := retries.Window()
-	return dedup.Settings{
+	return dedupstore.Settings{
 		Workers:             c.Workers,
 		PoolSize:            int(maxConns),
 		Retention:           c.Retention,

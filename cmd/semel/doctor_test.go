@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -27,10 +27,10 @@ import (
 // retention.
 func started(t *testing.T, db *pgtest.DB, retention time.Duration, consumers ...string) {
 	t.Helper()
-	store := dedup.NewStore(db.Schema)
+	store := dedupstore.New(db.Schema)
 	for _, consumer := range consumers {
 		require.NoError(t, store.Register(t.Context(), db.Pool, consumer))
-		require.NoError(t, store.NoteSettings(t.Context(), db.Pool, consumer, dedup.Settings{
+		require.NoError(t, store.NoteSettings(t.Context(), db.Pool, consumer, dedupstore.Settings{
 			Workers: 8, PoolSize: 10, Retention: retention, HandlerTimeout: 30 * time.Second, TooOld: "dead_letter",
 			RetryAttempts: 8, RetryMaxAge: 24 * time.Hour, DeadLetterRetention: -1,
 		}))
@@ -76,7 +76,7 @@ func TestDoctor(t *testing.T) {
 
 	db := pgtest.New(t)
 	started(t, db, 14*day, "shipping")
-	require.NoError(t, dedup.NewStore(db.Schema).Register(t.Context(), db.Pool, "billing"))
+	require.NoError(t, dedupstore.New(db.Schema).Register(t.Context(), db.Pool, "billing"))
 	_, err := db.Pool.Exec(t.Context(), `INSERT INTO processed_messages (consumer_id, message_id, outcome, processed_at)
 		VALUES (consumer_id('shipping'), gen_random_uuid(), 1, now() - interval '16 days')`)
 	require.NoError(t, err)

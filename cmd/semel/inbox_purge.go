@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/tables/responses"
 )
 
@@ -98,7 +99,7 @@ func chooseRetentions(ctx context.Context, c *invocation, conn *pgx.Conn, consum
 	if older != 0 {
 		return []recordRetention{{consumer: consumer, age: older}}, warnOfProviders(ctx, c, conn, consumer, older)
 	}
-	recorded, err := dedup.NewStore(c.schema).LoadSettings(ctx, conn)
+	recorded, err := dedupstore.New(c.schema).LoadSettings(ctx, conn)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/provider/twopass"
 	"github.com/semel-go/semel/internal/tables/keyhash"
@@ -111,7 +112,7 @@ func (l *Ledger) newTry(ctx context.Context, msg *handler.Message, step string, 
 		t.call.Message = t.call.MessageID.String()
 	}
 	if dedup.CheckID(msg.ID) == nil {
-		t.text = dedup.Text(msg.ID, t.call.MessageID)
+		t.text = msgrow.IDText(msg.ID, t.call.MessageID)
 	}
 	t.keyHash = keyhash.Of(cmp.Or(cause.Message, msg).Key)
 	var err error

@@ -11,7 +11,9 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/deadletters"
+	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // lockWait is how long a step of a job waits for a lock. It is shorter than the server's default
@@ -20,7 +22,7 @@ const lockWait = 250 * time.Millisecond
 
 // claimLimits apply lockWait to a discard, which may wait for a running handler. The server ends the
 // transaction if it is idle for a minute.
-var claimLimits = dedup.NewLimits(lockWait, time.Minute)
+var claimLimits = dedupstore.NewLimits(lockWait, time.Minute)
 
 // onlyOpen is the state in which a job or an edit may change a letter. A letter that is
 // replaying already belongs to an earlier decision.
@@ -64,7 +66,7 @@ func decodeLetter(row pgx.CollectableRow) (deadletters.Letter, error) {
 		l.ReusedID = attempt.FindReusedID(text, id.Bytes, l.Claim.Fingerprint)
 	}
 	if dedup.CheckID(text) == nil { // text is the message's id as it arrived, which may be missing or invalid
-		l.Claim.Text = dedup.Text(text, l.Claim.MessageID)
+		l.Claim.Text = msgrow.IDText(text, l.Claim.MessageID)
 	}
 	return l, err
 }

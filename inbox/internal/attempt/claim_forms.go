@@ -5,6 +5,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // claimForm selects a version of the statement that claims a message for its handler. Each field adds
@@ -36,11 +37,11 @@ type claimForms map[claimForm]string
 
 // newClaimForms gets the SQL of package dedup by queuing a dummy claim on a batch that is never sent.
 // That SQL uses $1 to $8, so the arguments that [claimForms.apply] appends are $9 to $11.
-func newClaimForms(claims dedup.Store, rows *stored.Table) claimForms {
+func newClaimForms(claims dedupstore.Store, rows *stored.Table) claimForms {
 	forms := claimForms{}
 	for _, form := range []claimForm{{}, {hasRow: true}, {hasRow: true, removesRow: true}} {
 		b := &pgx.Batch{}
-		claims.QueueClaim(b, make([]dedup.Entry, 1), form.hasRow, dedup.Limits{})
+		claims.QueueClaim(b, make([]dedup.Entry, 1), form.hasRow, dedupstore.Limits{})
 		sql := b.QueuedQueries[0].SQL
 		if form.removesRow {
 			sql = stored.ClaimWithIndexes(sql)

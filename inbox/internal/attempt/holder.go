@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/poolconfig"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // FindHolder describes the sessions that hold a lock which the message needs.
@@ -64,7 +65,7 @@ func (r *Runner) locksOf(it *Item) *pgx.Batch {
 
 	// A claim sets its own timeouts, for its lock and for an idle transaction, and they cannot be turned off.
 	// So each gets the time limit of the whole search.
-	limits := dedup.NewLimits(r.cfg.StatementTimeout, r.cfg.StatementTimeout)
+	limits := dedupstore.NewLimits(r.cfg.StatementTimeout, r.cfg.StatementTimeout)
 	r.serial.queue(b, it)
 	r.handlerLock.queueAll(b, []part{{Item: it}})
 

@@ -28,6 +28,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/provider/twopass"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 //go:embed queries
@@ -79,12 +80,12 @@ type Runner struct {
 	cfg      Config
 	consumer int32
 	sql      sqlfiles.Set
-	claims   dedup.Store // claims has the statements on processed_messages.
+	claims   dedupstore.Store // claims has the statements on processed_messages.
 	letters  dlq.Store
 	rows     *stored.Table    // rows has the statements on inbox_messages.
 	barrier  *durable.Barrier // barrier waits for a synchronous standby, see standby.go.
 
-	limits     dedup.Limits // limits are the timeouts that a claim sets for locks and for an idle transaction.
+	limits     dedupstore.Limits // limits are the timeouts that a claim sets for locks and for an idle transaction.
 	claimForms claimForms
 	serial     *serialLock // serial is nil unless Config.Serial is set.
 
@@ -95,7 +96,7 @@ type Runner struct {
 
 	// storeLimits apply when a message is stored. Their lock timeout is short, because a worker that
 	// handles a stored copy locks the record until its handler ends.
-	storeLimits dedup.Limits
+	storeLimits dedupstore.Limits
 
 	// [Runner.ReadSettings] sets these fields before the first attempt.
 	poolSettings   []string // the settings of a connection before a handler changes them
@@ -118,7 +119,7 @@ func New(cfg Config, rows *stored.Table) *Runner {
 	// frozen process.
 	idle := cfg.HandlerTimeout + cfg.WatchdogGrace
 	cfg.Handler = sealing(allowingSteps(cfg.Handler, cfg.Shadow))
-	claims, sql := dedup.NewStore(cfg.Schema), sqlfiles.Load(queries, cfg.Schema)
+	claims, sql := dedupstore.New(cfg.Schema), sqlfiles.Load(queries, cfg.Schema)
 	return &Runner{
 		BatchTime:   maxBatchTime,
 		cfg:         cfg,
@@ -131,8 +132,8 @@ func New(cfg Config, rows *stored.Table) *Runner {
 		letters:     dlq.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		rows:        rows,
 		barrier:     durable.NewBarrier(cfg.Pool.Pool, cfg.StatementTimeout),
-		limits:      dedup.NewLimits(cfg.LockTimeout, idle),
-		storeLimits: dedup.NewLimits(min(cfg.LockTimeout, 100*time.Millisecond), idle),
+		limits:      dedupstore.NewLimits(cfg.LockTimeout, idle),
+		storeLimits: dedupstore.NewLimits(min(cfg.LockTimeout, 100*time.Millisecond), idle),
 
 		stepTypes: newStepTypes(),
 	}

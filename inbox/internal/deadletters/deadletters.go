@@ -35,6 +35,7 @@ import (
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 //go:embed queries
@@ -100,7 +101,7 @@ type Discard struct {
 	From []dlq.State
 
 	// Limits bound the wait for a handler that is running one of the messages.
-	Limits dedup.Limits
+	Limits dedupstore.Limits
 }
 
 // Store applies decisions in one schema. It is safe for concurrent use.
@@ -108,7 +109,7 @@ type Store struct {
 	schema string
 	sql    sqlfiles.Set
 	rows   stored.Table
-	claims dedup.Store
+	claims dedupstore.Store
 }
 
 // NewStore returns the store of the named schema.
@@ -117,7 +118,7 @@ func NewStore(schemaName string) Store {
 		schema: schemaName,
 		sql:    sqlfiles.Load(queries, schemaName),
 		rows:   stored.New(schemaName, 0), // a decision only queues statements, so it needs no timeout
-		claims: dedup.NewStore(schemaName),
+		claims: dedupstore.New(schemaName),
 	}
 }
 
@@ -225,7 +226,7 @@ type Waiting struct {
 // Remove is [Store.Discard] for a message that has no dead letter. It moves the message
 // into a new, discarded letter and returns the id of that letter. It returns
 // [pgx.ErrNoRows] if the message was handled or became a dead letter meanwhile.
-func (s Store) Remove(ctx context.Context, tx pgx.Tx, w Waiting, by string, limits dedup.Limits) (int64, error) {
+func (s Store) Remove(ctx context.Context, tx pgx.Tx, w Waiting, by string, limits dedupstore.Limits) (int64, error) {
 	// If the message is a timer, it first moves into the inbox. That locks the timer before the claim, in the
 	// same order as the other writers of timers. w.Seq then receives the seq of the new row. For any other
 	// message the statement returns no row, and w.Seq stays.
@@ -256,7 +257,7 @@ func (s Store) Remove(ctx context.Context, tx pgx.Tx, w Waiting, by string, limi
 // that it has claimed. It waits for a running handler. If that handler commits, its letter is left out.
 // It also marks the done calls of the claimed messages for an operator, because no handler will use their
 // results.
-func (s Store) claimAsSkipped(ctx context.Context, tx pgx.Tx, letters []Letter, limits dedup.Limits) ([]Letter, error) {
+func (s Store) claimAsSkipped(ctx context.Context, tx pgx.Tx, letters []Letter, limits dedupstore.Limits) ([]Letter, error) {
 	letters = slices.SortedFunc(slices.Values(letters), func(a, b Letter) int {
 		return bytes.Compare(a.Claim.MessageID[:], b.Claim.MessageID[:])
 	})

@@ -155,7 +155,7 @@ func (r *Rules) check(msg *handler.Message, n Names) attempt.Identity {
 	switch err := cmp.Or(n.err, dedup.CheckID(n.id)); {
 	case err == nil:
 		identity.ID = dedup.MessageID(n.id)
-		identity.Text = dedup.Text(n.id, identity.ID)
+		identity.Text = msgrow.IDText(n.id, identity.ID)
 		identity.FormerID = formerID(msg)
 		identity.Variant = r.variantOf(msg, n.fingerprint)
 		if n.alias != "" && n.alias != n.id && dedup.CheckID(n.alias) == nil {
@@ -204,7 +204,7 @@ func textOf(msg *handler.Message, id dedup.ID) pgtype.Text {
 	if dedup.CheckID(msg.ID) != nil {
 		return pgtype.Text{}
 	}
-	return dedup.Text(msg.ID, id)
+	return msgrow.IDText(msg.ID, id)
 }
 
 // WithUsableID returns msg, or a copy under its AliasID if its ID is unusable.

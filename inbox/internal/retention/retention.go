@@ -27,6 +27,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -45,7 +46,7 @@ var queries embed.FS
 type Config struct {
 	Pool             *pgxpool.Pool
 	Schema, Consumer string
-	Records          dedup.Store
+	Records          dedupstore.Store
 	Letters          dlq.Store
 	Pauses           consumerpause.Store
 	Journal          *journal.Journal
@@ -63,7 +64,7 @@ type Config struct {
 	StatementTimeout      time.Duration
 
 	// Settings returns the consumer's settings, which "semel doctor" checks. They are recorded with the retention.
-	Settings func() dedup.Settings
+	Settings func() dedupstore.Settings
 
 	// HasBacklog reports whether messages that piled up during an operator's pause may still wait in the
 	// broker. No record is purged during that time.

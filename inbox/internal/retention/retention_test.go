@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -110,7 +110,7 @@ func TestProviderRetention_AllAgree(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, outcome)
 	}
-	recorded, err := dedup.NewStore(b.Schema).LoadSettings(t.Context(), b.Pool)
+	recorded, err := dedupstore.New(b.Schema).LoadSettings(t.Context(), b.Pool)
 	require.NoError(t, err)
 	require.Equal(t, 92*inboxkit.Day, recorded[0].Settings.Retention)
 }

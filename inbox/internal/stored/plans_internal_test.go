@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -285,7 +286,7 @@ func TestPlans_RemovalAfterAClaim(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
-	table, claims := New(db.Schema, time.Minute).Of(1), dedup.NewStore(db.Schema)
+	table, claims := New(db.Schema, time.Minute).Of(1), dedupstore.New(db.Schema)
 	tx, err := db.Pool.Begin(t.Context())
 	require.NoError(t, err)
 	defer func() { require.NoError(t, tx.Rollback(t.Context())) }()
@@ -296,7 +297,7 @@ func TestPlans_RemovalAfterAClaim(t *testing.T) {
 		var scans, fetched [2]int
 		require.NoError(t, tx.QueryRow(t.Context(), counts).Scan(&scans[0], &fetched[0]))
 		b := &pgx.Batch{}
-		claims.QueueClaim(b, []dedup.Entry{{ConsumerID: 1, MessageID: row.ID, Outcome: handler.Processed}}, true, dedup.NewLimits(time.Minute, time.Minute))
+		claims.QueueClaim(b, []dedup.Entry{{ConsumerID: 1, MessageID: row.ID, Outcome: handler.Processed}}, true, dedupstore.NewLimits(time.Minute, time.Minute))
 		b.QueuedQueries[0].SQL = ClaimWithIndexes(b.QueuedQueries[0].SQL)
 		table.QueueRemoveClaimed(b, row, &removed)
 		require.NoError(t, tx.SendBatch(t.Context(), b).Close())

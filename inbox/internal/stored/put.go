@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // Delay records the failed attempts of a message and the time of its next one.
@@ -93,7 +94,7 @@ func (t *Table) QueuePut(b *pgx.Batch, r *NewRow, put *PutResult) {
 
 // ClaimAndPut claims and stores an unordered message in one statement. It reports
 // false if the id has a record, and otherwise sets server. The caller bounds the time.
-func (t *Table) ClaimAndPut(ctx context.Context, db pgscan.Querier, r *NewRow, limits dedup.Limits, server *durable.Server) (claimed bool, err error) {
+func (t *Table) ClaimAndPut(ctx context.Context, db pgscan.Querier, r *NewRow, limits dedupstore.Limits, server *durable.Server) (claimed bool, err error) {
 	args := append(t.leadingArgs(r, KeyHash(r.Message.Key)), new(msgrow.Alterations).Values(r.Message, r.Payload)...)
 	args = append(args, r.Claim.Text, limits.Lock(), r.Claim.Variant, pgtype.Timestamptz{Time: r.OnlyOn.Started, Valid: !r.OnlyOn.Started.IsZero()}, r.OnlyOn.Table)
 	err = pgscan.Each(ctx, db, server.Targets(), func() { claimed = true }, t.sql("store_at_once"), args...)

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
@@ -27,7 +28,7 @@ func TestInboxBacklogs(t *testing.T) {
 	}
 	_, err = in.StoreAll(t.Context(), msgs)
 	require.NoError(t, err)
-	recorded, err := dedup.NewStore(db.Schema).LoadSettings(t.Context(), db.Pool)
+	recorded, err := dedupstore.New(db.Schema).LoadSettings(t.Context(), db.Pool)
 	require.NoError(t, err)
 	consumers := doctor.Consumers(recorded, "", 0)
 	require.Empty(t, doctor.InboxBacklogs(t.Context(), db.Pool, db.Schema, consumers), "no worker runs")
@@ -53,7 +54,7 @@ func TestAdviseOnBacklog_Serial(t *testing.T) {
 	require.NoError(t, err)
 	_, err = in.Store(t.Context(), &handler.Message{ID: "1"})
 	require.NoError(t, err)
-	recorded, err := dedup.NewStore(db.Schema).LoadSettings(t.Context(), db.Pool)
+	recorded, err := dedupstore.New(db.Schema).LoadSettings(t.Context(), db.Pool)
 	require.NoError(t, err)
 	ledger := doctor.Consumers(recorded, "", 0)[0]
 

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // Command holds the inputs that semel doctor has and the console lacks.
@@ -39,7 +40,7 @@ func ForCommand(ctx context.Context, conn *pgx.Conn, schemaName string, cmd Comm
 	e := exam{db: conn, schema: schemaName, cmd: cmd, session: conn.PgConn().ParameterStatus}
 	e.tables, e.usable = Schema(ctx, conn, schemaName)
 	if e.usable {
-		e.recorded, e.settingsErr = dedup.NewStore(schemaName).LoadSettings(ctx, conn)
+		e.recorded, e.settingsErr = dedupstore.New(schemaName).LoadSettings(ctx, conn)
 	}
 	e.consumers = Consumers(e.recorded, cmd.Consumer, cmd.Retention)
 	return e.run(ctx, command), e.consumers
@@ -47,7 +48,7 @@ func ForCommand(ctx context.Context, conn *pgx.Conn, schemaName string, cmd Comm
 
 // ForConsole runs the checks of the console's overview. It fails if it cannot read the consumers' settings.
 func ForConsole(ctx context.Context, pool *pgxpool.Pool, schemaName string) ([]Finding, error) {
-	recorded, err := dedup.NewStore(schemaName).LoadSettings(ctx, pool)
+	recorded, err := dedupstore.New(schemaName).LoadSettings(ctx, pool)
 	if err != nil {
 		return nil, err
 	}
@@ -81,10 +82,10 @@ type exam struct {
 
 	// The remaining fields are set only for the command.
 	cmd         Command
-	session     func(name string) string // returns a setting of the connection's session
-	tables      Finding                  // the result of [Schema]
-	recorded    []dedup.ConsumerSettings // the settings that the consumers have stored at their start
-	settingsErr error                    // the error of reading recorded
+	session     func(name string) string      // returns a setting of the connection's session
+	tables      Finding                       // the result of [Schema]
+	recorded    []dedupstore.ConsumerSettings // the settings that the consumers have stored at their start
+	settingsErr error                         // the error of reading recorded
 }
 
 // run runs the checks of one program, which is command or console. Findings of the same level are shown in

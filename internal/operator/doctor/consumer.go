@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // Consumer holds the known configuration of a consumer.
@@ -18,11 +18,11 @@ type Consumer struct {
 	// Recorded is set if the consumer has recorded its Settings at startup. Err is
 	// set if they are unreadable.
 	Recorded bool
-	Settings dedup.Settings
+	Settings dedupstore.Settings
 	Err      error
 
 	// SamePool holds the other consumers whose workers use the same pool.
-	SamePool []dedup.ConsumerSettings
+	SamePool []dedupstore.ConsumerSettings
 
 	// Retention is how long the consumer keeps the ids of handled messages, as it has recorded or as the
 	// operator has given. A negative value means forever, and zero means unknown.
@@ -41,13 +41,13 @@ type Consumer struct {
 
 // Consumers returns all registered consumers, or the one named by only, which
 // need not be registered. A nonzero retention overrides the recorded one.
-func Consumers(recorded []dedup.ConsumerSettings, only string, retention time.Duration) []Consumer {
+func Consumers(recorded []dedupstore.ConsumerSettings, only string, retention time.Duration) []Consumer {
 	var all []Consumer
 	for _, n := range recorded {
 		if only == "" || n.Consumer == only {
 			all = append(all, Consumer{
 				Name:      n.Consumer,
-				Recorded:  !n.NotedAt.IsZero() || n.Settings != dedup.Settings{},
+				Recorded:  !n.NotedAt.IsZero() || n.Settings != dedupstore.Settings{},
 				Settings:  n.Settings,
 				Err:       n.Err,
 				SamePool:  samePool(recorded, n),
@@ -66,7 +66,7 @@ func Consumers(recorded []dedup.ConsumerSettings, only string, retention time.Du
 	return all
 }
 
-func samePool(recorded []dedup.ConsumerSettings, as dedup.ConsumerSettings) (others []dedup.ConsumerSettings) {
+func samePool(recorded []dedupstore.ConsumerSettings, as dedupstore.ConsumerSettings) (others []dedupstore.ConsumerSettings) {
 	for _, n := range recorded {
 		if n.Settings.PoolID != "" && n.Settings.PoolID == as.Settings.PoolID && n.Consumer != as.Consumer {
 			others = append(others, n)

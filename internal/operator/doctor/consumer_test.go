@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/schema"
 )
@@ -15,9 +15,9 @@ import (
 func TestConsumers(t *testing.T) {
 	t.Parallel()
 
-	recorded := []dedup.ConsumerSettings{
+	recorded := []dedupstore.ConsumerSettings{
 		{Consumer: "billing"},
-		{Consumer: "shipping", Settings: dedup.Settings{Retention: 14 * day}, NotedAt: time.Now()},
+		{Consumer: "shipping", Settings: dedupstore.Settings{Retention: 14 * day}, NotedAt: time.Now()},
 	}
 	tests := []struct {
 		name      string
@@ -27,13 +27,13 @@ func TestConsumers(t *testing.T) {
 	}{
 		{name: "All", want: []doctor.Consumer{
 			{Name: "billing"},
-			{Name: "shipping", Recorded: true, Settings: dedup.Settings{Retention: 14 * day}, Retention: 14 * day},
+			{Name: "shipping", Recorded: true, Settings: dedupstore.Settings{Retention: 14 * day}, Retention: 14 * day},
 		}},
 		{name: "One", only: "billing", want: []doctor.Consumer{{Name: "billing"}}},
 		{name: "NotStartedYet", only: "new", retention: day, want: []doctor.Consumer{{Name: "new", Retention: day}}},
 		{name: "AssumedRetention", retention: 30 * day, want: []doctor.Consumer{
 			{Name: "billing", Retention: 30 * day},
-			{Name: "shipping", Recorded: true, Settings: dedup.Settings{Retention: 14 * day}, Retention: 30 * day},
+			{Name: "shipping", Recorded: true, Settings: dedupstore.Settings{Retention: 14 * day}, Retention: 30 * day},
 		}},
 	}
 	for _, tt := range tests {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
@@ -20,9 +21,9 @@ func TestSettings_Malformed(t *testing.T) {
 	t.Parallel()
 
 	errText := errors.New("read the settings of consumer \"billing\": no number")
-	consumers := doctor.Consumers([]dedup.ConsumerSettings{
+	consumers := doctor.Consumers([]dedupstore.ConsumerSettings{
 		{Consumer: "billing", NotedAt: time.Now(), Err: errText},
-		{Consumer: "mails", Settings: dedup.Settings{Workers: 8}}, // recorded with an infinite timestamp
+		{Consumer: "mails", Settings: dedupstore.Settings{Workers: 8}}, // recorded with an infinite timestamp
 		{Consumer: "shipping", NotedAt: time.Now(), Settings: shipping().Settings},
 	}, "", 0)
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 const poolCheck = "pool"
@@ -114,4 +114,4 @@ func (c Consumer) workersFit() Finding {
 
 // transactionsOf returns how many connections a consumer's handlers may hold at once. If the consumer has more
 // workers than that, they take turns on those connections.
-func transactionsOf(s dedup.Settings) int { return min(s.Workers, max(s.PoolSize-engineConns, 1)) }
+func transactionsOf(s dedupstore.Settings) int { return min(s.Workers, max(s.PoolSize-engineConns, 1)) }

@@ -5,12 +5,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 func pool(name string, workers, size int) doctor.Consumer {
-	return doctor.Consumer{Name: name, Recorded: true, Settings: dedup.Settings{Workers: workers, PoolSize: size}}
+	return doctor.Consumer{Name: name, Recorded: true, Settings: dedupstore.Settings{Workers: workers, PoolSize: size}}
 }
 
 func TestServer_Pools(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 const retryCheck = "retries"
@@ -33,7 +33,7 @@ func Retries(consumers []Consumer) []Finding {
 
 // retryTimes describes how long retries last. It rounds the shortest time down and the longest up, so that
 // both bounds stay true.
-func retryTimes(s dedup.Settings) string {
+func retryTimes(s dedupstore.Settings) string {
 	if s.RetryLongest <= 0 { // a single attempt, or a release that does not record the times
 		return fmt.Sprintf("retries end with attempt %d or after %s, whichever comes first", s.RetryAttempts, Span(s.RetryMaxAge))
 	}

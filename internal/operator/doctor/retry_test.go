@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 func TestRetries(t *testing.T) {
@@ -29,7 +29,7 @@ func TestRetries(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			findings := doctor.Retries([]doctor.Consumer{{Name: "shipping", Retention: tt.retention, Settings: dedup.Settings{RetryMaxAge: tt.age}}})
+			findings := doctor.Retries([]doctor.Consumer{{Name: "shipping", Retention: tt.retention, Settings: dedupstore.Settings{RetryMaxAge: tt.age}}})
 
 			require.Equal(t, tt.want, levels(findings))
 		})
@@ -54,7 +54,7 @@ func TestDeadLetters(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			findings := doctor.DeadLetters([]doctor.Consumer{{Name: "shipping", Retention: tt.retention, Settings: dedup.Settings{DeadLetterRetention: tt.age}}})
+			findings := doctor.DeadLetters([]doctor.Consumer{{Name: "shipping", Retention: tt.retention, Settings: dedupstore.Settings{DeadLetterRetention: tt.age}}})
 
 			require.Equal(t, tt.want, levels(findings))
 		})

@@ -21,6 +21,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
@@ -217,7 +218,7 @@ func (im *importer) classify(ctx context.Context, tx pgx.Tx, ids []string, repor
 		switch handler.Outcome(outcome) {
 		case 0: // the id has no record
 			report.New++
-			missing, texts = append(missing, stored[i]), append(texts, dedup.Text(ids[i], stored[i].Bytes))
+			missing, texts = append(missing, stored[i]), append(texts, msgrow.IDText(ids[i], stored[i].Bytes))
 		case handler.Stored, handler.Dead:
 			report.Unsettled++
 		default:

@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/doctor"
 	"github.com/semel-go/semel/internal/operator/doctor/brokers"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // The doctor saw the shared queue of a Strict consumer, and said nothing. It now compares the two,
@@ -44,7 +44,7 @@ func TestQueues_Order(t *testing.T) {
 			t.Parallel()
 
 			tt.queue.Name = "q"
-			c := doctor.Consumer{Name: "ledger", Settings: dedup.Settings{Ordering: tt.ordering.String()}, Reads: tt.reads}
+			c := doctor.Consumer{Name: "ledger", Settings: dedupstore.Settings{Ordering: tt.ordering.String()}, Reads: tt.reads}
 
 			findings := brokers.Queues(t.Context(), tt.queue, "/", this, []doctor.Consumer{c})
 
@@ -59,7 +59,7 @@ func TestQueues_Order(t *testing.T) {
 func TestQueues_SerialConsumersCompete(t *testing.T) {
 	t.Parallel()
 
-	c := doctor.Consumer{Name: "ledger", Settings: dedup.Settings{Ordering: "serial"}, Reads: []string{"q"}}
+	c := doctor.Consumer{Name: "ledger", Settings: dedupstore.Settings{Ordering: "serial"}, Reads: []string{"q"}}
 	for _, singleActive := range []bool{false, true} {
 		queue := oneQueue{Name: "q", Type: "quorum", Consumers: 2, SingleActiveConsumer: singleActive}
 

@@ -3,8 +3,8 @@ package brokers_test
 import (
 	"time"
 
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 const day = 24 * time.Hour
@@ -13,7 +13,7 @@ const day = 24 * time.Hour
 func shipping() doctor.Consumer {
 	return doctor.Consumer{
 		Name: "shipping", Recorded: true, Retention: 14 * day,
-		Settings: dedup.Settings{
+		Settings: dedupstore.Settings{
 			Workers: 8, PoolSize: 10, Retention: 14 * day, TooOld: "dead_letter",
 			RetryMaxAge: day, DeadLetterRetention: -1,
 		},

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 )
 
 // command runs semel, checks its exit status, and returns its output.
@@ -30,7 +30,7 @@ func decode[T any](output []byte) (value T) {
 
 // listConsumers reads pauses, retirements and losses with the command, because the library has no API for them.
 func listConsumers(ctx context.Context, pool *pgxpool.Pool) {
-	show("settings", get(dedup.Store{}.LoadSettings(ctx, pool)))
+	show("settings", get(dedupstore.New("").LoadSettings(ctx, pool)))
 	show("consumers", decode[[]struct {
 		Consumer string
 		Paused   bool

@@ -10,9 +10,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel"
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -180,8 +180,8 @@ func isRetired(ctx context.Context, consumer string) bool {
 
 // verifyRetention checks that a process without a webhook handler has started with Paddle's retention.
 func verifyRetention(ctx context.Context, pool *pgxpool.Pool) {
-	all := get(dedup.Store{}.LoadSettings(ctx, pool))
-	i := slices.IndexFunc(all, func(c dedup.ConsumerSettings) bool { return c.Consumer == "renewals" })
+	all := get(dedupstore.New("").LoadSettings(ctx, pool))
+	i := slices.IndexFunc(all, func(c dedupstore.ConsumerSettings) bool { return c.Consumer == "renewals" })
 	check(i >= 0, "the consumer renewals is missing")
 	check(all[i].Settings.Retention == 92*24*time.Hour, "the consumer renewals has the retention %s, want 92 days", all[i].Settings.Retention)
 }

@@ -1,4 +1,4 @@
-package dedup_test
+package dedupstore_test
 
 import (
 	"context"
@@ -11,14 +11,14 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func someSettings() dedup.Settings {
-	return dedup.Settings{
+func someSettings() dedupstore.Settings {
+	return dedupstore.Settings{
 		Workers: 8, PoolSize: 10,
 		Retention: 14 * 24 * time.Hour, HandlerTimeout: 1500 * time.Millisecond, MaxPayload: 16 << 20,
 		Ordering: "strict", TooOld: "run",
@@ -30,7 +30,7 @@ func TestSettings(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	b := setupPurge(t) // with the consumers billing and shipping
+	b := setup(t) // with the consumers billing and shipping
 	want := someSettings()
 
 	require.NoError(t, b.store.NoteSettings(t.Context(), b.Pool, "shipping", want))
@@ -38,7 +38,7 @@ func TestSettings(t *testing.T) {
 	got, err := b.store.LoadSettings(t.Context(), b.Pool)
 	require.NoError(t, err)
 	require.Len(t, got, 2)
-	require.Equal(t, dedup.ConsumerSettings{Consumer: "billing"}, got[0], "billing has recorded no settings")
+	require.Equal(t, dedupstore.ConsumerSettings{Consumer: "billing"}, got[0], "billing has recorded no settings")
 	require.Equal(t, "shipping", got[1].Consumer)
 	require.Equal(t, want, got[1].Settings)
 	require.WithinDuration(t, time.Now(), got[1].NotedAt, time.Hour)
@@ -50,7 +50,7 @@ func TestSettings(t *testing.T) {
 func TestSettings_RecordedOnChangeAndDaily(t *testing.T) {
 	t.Parallel()
 
-	b := setupPurge(t)
+	b := setup(t)
 	settings := someSettings()
 	// The version of the row tells whether it was written.
 	note := func() []string {
@@ -80,19 +80,19 @@ func TestSettings_RecordedOnChangeAndDaily(t *testing.T) {
 func TestSettings_UnregisteredConsumer(t *testing.T) {
 	t.Parallel()
 
-	b := setupPurge(t)
+	b := setup(t)
 	require.NoError(t, b.store.NoteSettings(t.Context(), b.Pool, "unregistered", someSettings()))
 
 	got, err := b.store.LoadSettings(t.Context(), b.Pool)
 	require.NoError(t, err)
-	require.Equal(t, []dedup.ConsumerSettings{{Consumer: "billing"}, {Consumer: "shipping"}}, got)
+	require.Equal(t, []dedupstore.ConsumerSettings{{Consumer: "billing"}, {Consumer: "shipping"}}, got)
 }
 
 // A consumer can start even if its role may not update the settings.
 func TestSettings_Forbidden(t *testing.T) {
 	t.Parallel()
 
-	b := setupPurge(t)
+	b := setup(t)
 	role := pgx.Identifier{"semel_test_" + rand.Text()}.Sanitize()
 	b.exec(t, `CREATE ROLE `+role)
 	t.Cleanup(func() {
@@ -123,7 +123,7 @@ func TestSettings_NoTables(t *testing.T) {
 	t.Parallel()
 
 	db := pgtest.New(t)
-	nowhere := dedup.NewStore("semel_test_nowhere")
+	nowhere := dedupstore.New("semel_test_nowhere")
 	var pg *pgconn.PgError
 
 	err := nowhere.NoteSettings(t.Context(), db.Pool, "shipping", someSettings())
@@ -142,7 +142,7 @@ func TestSettings_ConcurrentUpdate(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	b := setupPurge(t)
+	b := setup(t)
 	config, err := pgxpool.ParseConfig(b.URL)
 	require.NoError(t, err)
 	config.ConnConfig.RuntimeParams["default_transaction_isolation"] = "serializable"
@@ -171,10 +171,39 @@ func TestSettings_ConcurrentUpdate(t *testing.T) {
 func TestSettings_Newer(t *testing.T) {
 	t.Parallel()
 
-	b := setupPurge(t)
+	b := setup(t)
 	b.exec(t, `UPDATE consumers SET settings = '{"workers": 3, "novelty": {}}', settings_at = now() WHERE name = 'shipping'`)
 
 	got, err := b.store.LoadSettings(t.Context(), b.Pool)
 	require.NoError(t, err)
-	require.Equal(t, dedup.Settings{Workers: 3}, got[1].Settings)
+	require.Equal(t, dedupstore.Settings{Workers: 3}, got[1].Settings)
+}
+
+// Invalid settings are reported for their consumer and do not affect the
+// others.
+func TestLoadSettings_ManualEdit(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	require.NoError(t, b.store.NoteSettings(t.Context(), b.Pool, "shipping", someSettings()))
+	for _, settings := range []string{`[]`, `"14d"`, `{"retention": "14d"}`, `{"retention": 1e300}`, `{"workers": 1.5}`} {
+		b.exec(t, `UPDATE consumers SET settings = $1, settings_at = now() WHERE name = 'billing'`, settings)
+
+		got, err := b.store.LoadSettings(t.Context(), b.Pool)
+
+		require.NoError(t, err, settings)
+		require.Len(t, got, 2)
+		require.ErrorContains(t, got[0].Err, `read the settings of consumer "billing": `, settings)
+		require.Zero(t, got[0].Settings, settings)
+		require.NoError(t, got[1].Err)
+		require.Equal(t, someSettings(), got[1].Settings)
+	}
+	b.exec(t, `UPDATE consumers SET settings = '{"workers": 3}', settings_at = 'infinity' WHERE name = 'billing'`)
+	got, err := b.store.LoadSettings(t.Context(), b.Pool)
+	require.NoError(t, err)
+	require.Equal(t, 3, got[0].Settings.Workers)
+	require.NoError(t, b.store.NoteSettings(t.Context(), b.Pool, "billing", someSettings()))
+	got, err = b.store.LoadSettings(t.Context(), b.Pool)
+	require.NoError(t, err)
+	require.Equal(t, someSettings(), got[0].Settings, "the next start repairs the settings")
 }

@@ -1,4 +1,4 @@
-package dedup
+package dedupstore
 
 import (
 	"cmp"
@@ -12,14 +12,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // Settings is the part of a consumer's configuration that `semel doctor` compares with the
 // database and the broker. Zero means unknown, and a negative duration means unlimited.
-//
-// Deprecated: Not for applications. It serves the engine of package inbox.
 type Settings struct {
 	Workers  int // concurrent handlers
 	PoolSize int // maximum connections of the pool
@@ -46,8 +45,6 @@ type Settings struct {
 }
 
 // ConsumerSettings are the recorded settings of one consumer.
-//
-// Deprecated: Not for applications. It serves the command semel and the console.
 type ConsumerSettings struct {
 	Consumer string
 
@@ -112,16 +109,17 @@ func (s *seconds) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
+// maxNoteTries limits the retries after conflicts with processes that start at the same time.
+const maxNoteTries = 20
+
 // NoteSettings records a consumer's settings if they have changed or are over a day old. It
 // does nothing for an unregistered consumer. An empty Ordering is recorded as "per_key", but such settings
 // never replace those with the ordering "strict" or "via_inbox".
 //
-// Deprecated: Not for applications. It serves the engine of package inbox.
-//
 // It ignores a permission error, because only `semel doctor` needs the
 // settings. That error would abort a transaction, so db must be a pool or a
 // connection outside a transaction. The write does not wait for a synchronous standby.
-func (s Store) NoteSettings(ctx context.Context, db DB, consumer string, settings Settings) error {
+func (s Store) NoteSettings(ctx context.Context, db dedup.DB, consumer string, settings Settings) error {
 	text, err := json.Marshal(storedSettings{
 		Workers: settings.Workers, PoolSize: settings.PoolSize, PoolID: settings.PoolID, MaxBatch: settings.MaxBatch,
 		Retention: seconds(settings.Retention), HandlerTimeout: seconds(settings.HandlerTimeout),
@@ -134,31 +132,23 @@ func (s Store) NoteSettings(ctx context.Context, db DB, consumer string, setting
 		// The third argument lets the commit skip the wait for a standby. If a caller passes a transaction after
 		// all, that would also weaken the commit of its other writes, so the argument is false then.
 		_, inTx := db.(pgx.Tx)
-		_, err = db.Exec(ctx, s.queries().sql("settings_note"), ConsumerID(consumer), string(text), !inTx, settings.Ordering == "")
+		_, err = db.Exec(ctx, s.sql("settings_note"), dedup.ConsumerID(consumer), string(text), !inTx, settings.Ordering == "")
 		// Above READ COMMITTED, a process that starts concurrently causes a conflict.
 		// If every retry conflicts, the other process has recorded its settings.
-		for tries := 0; isSerialization(err) && tries < maxRegisterTries; tries++ {
-			_, err = db.Exec(ctx, s.queries().sql("settings_note"), ConsumerID(consumer), string(text), !inTx, settings.Ordering == "")
+		for tries := 0; sqlstate.Is(err, sqlstate.Serialization) && tries < maxNoteTries; tries++ {
+			_, err = db.Exec(ctx, s.sql("settings_note"), dedup.ConsumerID(consumer), string(text), !inTx, settings.Ordering == "")
 		}
 	}
-	if err != nil && !isForbidden(err) && !isSerialization(err) {
+	if err != nil && !sqlstate.Is(err, sqlstate.Forbidden, sqlstate.Serialization) {
 		return fmt.Errorf("record the settings of consumer %.64q: %w", consumer, err)
 	}
 	return nil
 }
 
-// Querier runs the statements of the [Store] methods that only read. Pass a *pgxpool.Pool,
-// a *pgx.Conn or a pgx.Tx.
-type Querier interface {
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-}
-
 // LoadSettings returns the settings of all registered consumers, ordered by name. It
 // reports unreadable settings in [ConsumerSettings.Err].
-//
-// Deprecated: Not for applications. It serves the command semel and the console.
-func (s Store) LoadSettings(ctx context.Context, db Querier) ([]ConsumerSettings, error) {
-	all, err := pgscan.All(ctx, db, decodeSettings, s.queries().sql("settings_load"))
+func (s Store) LoadSettings(ctx context.Context, db dedup.Querier) ([]ConsumerSettings, error) {
+	all, err := pgscan.All(ctx, db, decodeSettings, s.sql("settings_load"))
 	if err != nil {
 		return nil, fmt.Errorf("load the settings of consumers: %w", err)
 	}
@@ -188,8 +178,4 @@ func decodeSettings(row pgx.CollectableRow) (ConsumerSettings, error) {
 		DeadLetterRetention: time.Duration(stored.DeadLetterRetention),
 	}
 	return c, nil
-}
-
-func isForbidden(err error) bool {
-	return sqlstate.Is(err, sqlstate.Forbidden)
 }
