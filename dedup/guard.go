@@ -330,5 +330,5 @@ func (v entityVersion) failed(err error) error {
 	if sqlstate.Is(err, sqlstate.LockTimeout) { // another handler holds the entity's row
 		return handler.InFlight(err)
 	}
-	return handler.Outage(err)
+	return sqlstate.MarkOutage(err)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -85,7 +86,7 @@ func TestVersionGuard_Errors(t *testing.T) {
 	require.True(t, handler.IsInFlight(err), "%v", err)
 
 	err = h(ctx, second, msg) // the transaction is aborted
-	require.True(t, handler.IsOutage(err), "%v", err)
+	require.True(t, sqlstate.IsMarkedOutage(err), "%v", err)
 	require.NoError(t, second.Rollback(t.Context()))
 	require.NoError(t, first.Rollback(t.Context()))
 }

@@ -107,30 +107,6 @@ func IsInFlight(err error) bool {
 	return errors.As(err, &f)
 }
 
-// Outage marks err as the failure of a statement on Semel's own tables.
-//
-// Deprecated: Not for applications. It serves Semel's own packages. For a failed call to another
-// service, use [Unavailable]. A transport uses [BrokerDown].
-//
-// If a probe finds the database unavailable, the message waits and spends no
-// attempt. It also waits after a failover, or if a table or a privilege is missing,
-// but that wait is bounded. Twenty such errors over at least two minutes count as
-// one failed attempt. In all other cases the attempt has failed. Outage(nil) is nil.
-func Outage(err error) error {
-	if err == nil {
-		return nil
-	}
-	return &outageError{err}
-}
-
-// IsOutage reports whether err, or an error it wraps, was marked by [Outage].
-//
-// Deprecated: Not for applications. It serves the engine of package inbox.
-func IsOutage(err error) bool {
-	var o *outageError
-	return errors.As(err, &o)
-}
-
 // ErrCallUnknown is wrapped by the error for an external call with an unknown
 // outcome, which an operator must resolve. Mark it with [Permanent].
 var ErrCallUnknown = errors.New("call outcome is unknown")
@@ -162,8 +138,3 @@ type inFlightError struct{ err error }
 
 func (e *inFlightError) Error() string { return e.err.Error() }
 func (e *inFlightError) Unwrap() error { return e.err }
-
-type outageError struct{ err error }
-
-func (e *outageError) Error() string { return e.err.Error() }
-func (e *outageError) Unwrap() error { return e.err }

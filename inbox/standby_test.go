@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/handler/sqltx"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
@@ -478,7 +479,7 @@ func TestFailover_BeforeTheProbe(t *testing.T) {
 		_, err := tx.Exec(ctx, `SELECT`)
 		return err
 	}
-	ledger := interrupted(func(context.Context, pgx.Tx) error { return handler.Outage(io.ErrUnexpectedEOF) })
+	ledger := interrupted(func(context.Context, pgx.Tx) error { return sqlstate.MarkOutage(io.ErrUnexpectedEOF) })
 	tests := []struct {
 		name    string
 		h       handler.Func

@@ -17,6 +17,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -32,7 +33,7 @@ func TestDo_AnswerLost(t *testing.T) {
 	_, err := b.do(t, calls.Options{KeyTTL: hour})
 	require.ErrorIs(t, err, errReset)
 	require.ErrorContains(t, err, "has an unknown outcome")
-	require.False(t, handler.IsPermanent(err) || handler.IsInFlight(err) || handler.IsOutage(err))
+	require.False(t, handler.IsPermanent(err) || handler.IsInFlight(err) || sqlstate.IsMarkedOutage(err))
 	require.Equal(t, row{State: "started", Generation: 1, Attempts: 1, Sent: true}, b.row(t))
 
 	result, err := b.do(t, calls.Options{KeyTTL: hour})
@@ -227,7 +228,7 @@ func TestDo_Outage(t *testing.T) {
 
 	_, err = ledger.Do(b.context(t.Context()), b.msg, step, b.provider.call, calls.Options{KeyTTL: hour})
 
-	require.True(t, handler.IsOutage(err))
+	require.True(t, sqlstate.IsMarkedOutage(err))
 	require.Empty(t, b.provider.requests())
 }
 

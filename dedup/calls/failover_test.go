@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -144,7 +145,7 @@ func TestDo_SendsNothingThatAFailoverForgets(t *testing.T) {
 			for range 2 { // the second attempt meets the visible row of the first
 				_, err := r.interrupted(t, tt.interrupt, tt.o)
 				require.Equal(t, requests, r.provider.requests(), "PROMISE BROKEN: the provider saw a call that no standby has")
-				require.True(t, handler.IsOutage(err), "got %v", err)
+				require.True(t, sqlstate.IsMarkedOutage(err), "got %v", err)
 			}
 			require.Equal(t, tt.before, r.state(t))
 		})
@@ -216,7 +217,7 @@ func TestDo_StandbyLeavesAndReturns(t *testing.T) {
 
 		_, err = r.interrupted(t, pair.Primary.CancelWaiting, keyless)
 
-		require.True(t, handler.IsOutage(err), "got %v", err)
+		require.True(t, sqlstate.IsMarkedOutage(err), "got %v", err)
 		require.Len(t, r.provider.requests(), 1)
 		require.Equal(t, "ready", r.state(t))
 		requireDoneOnce(t, r)
@@ -228,7 +229,7 @@ func TestDo_StandbyLeavesAndReturns(t *testing.T) {
 
 		for range 2 { // the first attempt writes the result, and the second reads it
 			result, err := r.interrupted(t, pair.Primary.CancelWaiting, keyless)
-			require.True(t, handler.IsOutage(err), "got %v", err)
+			require.True(t, sqlstate.IsMarkedOutage(err), "got %v", err)
 			require.Nil(t, result)
 		}
 		requireDoneOnce(t, r)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // acquire takes the lease of a call if it can, and loads the row into t.
@@ -70,7 +71,7 @@ func (l *Ledger) commitIntent(ctx context.Context, t *try) error {
 // Its call would then stay started, and could need an operator although nothing was sent.
 func (l *Ledger) awaitStandby(ctx context.Context, t *try) error {
 	if err := l.barrier.Wait(ctx, t.server); err != nil {
-		return handler.Outage(fmt.Errorf("%s: %w", t.call.name(), err))
+		return sqlstate.MarkOutage(fmt.Errorf("%s: %w", t.call.name(), err))
 	}
 	return nil
 }
@@ -83,7 +84,7 @@ func (l *Ledger) awaitStandbyInTime(ctx context.Context, t *try) error {
 		return err
 	}
 	if waited := time.Since(t.began); t.server.Standby && waited > t.opts.Timeout/4 {
-		return handler.Outage(fmt.Errorf("%s: %w: it took %s, more than a quarter of Options.Timeout",
+		return sqlstate.MarkOutage(fmt.Errorf("%s: %w: it took %s, more than a quarter of Options.Timeout",
 			t.call.name(), durable.ErrUnconfirmed, waited.Round(time.Millisecond)))
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
@@ -106,7 +106,7 @@ func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
 	case spent > t.opts.Timeout/4:
 		// The two statements have used up much of the call's time. If the request were sent now and timed out,
 		// its outcome would be unknown, and an operator would have to resolve it.
-		return handler.Outage(fmt.Errorf("%s: recording its wait took %s, more than a quarter of Options.Timeout",
+		return sqlstate.MarkOutage(fmt.Errorf("%s: recording its wait took %s, more than a quarter of Options.Timeout",
 			t.call.name(), spent.Round(time.Millisecond)))
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // Result is for a call from the inbox's Config.Prepare; [handler.Prepared] passes the result to its
@@ -52,7 +53,7 @@ func (l *Ledger) load(ctx context.Context, db Querier, t *try) (s stored, state 
 	case errors.Is(err, pgx.ErrNoRows):
 		return stored{}, 0, nil
 	case err != nil:
-		return stored{}, 0, handler.Outage(fmt.Errorf("read %s: %w", t.call.name(), err))
+		return stored{}, 0, sqlstate.MarkOutage(fmt.Errorf("read %s: %w", t.call.name(), err))
 	}
 	s.found = true
 	return s, state, nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 func TestResult_NotDone(t *testing.T) {
@@ -43,5 +44,5 @@ func TestResult_Outage(t *testing.T) {
 
 	_, err = b.ledger.Result(b.context(t.Context()), tx, b.msg, step)
 
-	require.True(t, handler.IsOutage(err))
+	require.True(t, sqlstate.IsMarkedOutage(err))
 }

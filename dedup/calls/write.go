@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // This file has the statements with which a try changes the row of its call. They decide nothing.
@@ -78,7 +79,7 @@ func (l *Ledger) take(ctx context.Context, t *try) (found, error) {
 		&msgOutcome, pgscan.Time(&now), &taken, &state, &generation, &epoch, &attempts, &key, pgscan.Time(&created),
 		pgscan.Time(&f.row.sentFirst), pgscan.Time(&f.row.deadline), pgscan.Bytes(&f.stored.result), &f.stored.codec, &f.stored.lost)
 	if err != nil {
-		return found{}, handler.Outage(fmt.Errorf("take %s: %w", t.call.name(), err))
+		return found{}, sqlstate.MarkOutage(fmt.Errorf("take %s: %w", t.call.name(), err))
 	}
 	if msgOutcome.Valid { // a stored message or a dead letter may still run, and so may still make calls
 		o := handler.Outcome(msgOutcome.Int16)
@@ -105,7 +106,7 @@ func (l *Ledger) intend(ctx context.Context, t *try) (row rowState, attempt int,
 	case err == pgx.ErrNoRows: //nolint:errorlint // Scan returns it unwrapped
 		return rowState{}, 0, errLeaseLost
 	case err != nil:
-		return rowState{}, 0, handler.Outage(fmt.Errorf("record intent of %s: %w", t.call.name(), err))
+		return rowState{}, 0, sqlstate.MarkOutage(fmt.Errorf("record intent of %s: %w", t.call.name(), err))
 	}
 	return row, attempt, nil
 }
@@ -119,7 +120,7 @@ func (l *Ledger) withdraw(ctx context.Context, t *try) error {
 	_, err := l.pool.Exec(bounded, l.sql("withdraw"), t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
 		int16(s.state), s.sentFirst, s.deadline)
 	if err != nil {
-		return handler.Outage(fmt.Errorf("withdraw intent of %s: %w", t.call.name(), err))
+		return sqlstate.MarkOutage(fmt.Errorf("withdraw intent of %s: %w", t.call.name(), err))
 	}
 	return nil
 }
@@ -160,7 +161,7 @@ func (l *Ledger) release(ctx context.Context, t *try, s rowState, cause error) (
 	tag, err := l.pool.Exec(bounded, l.sql("release"), t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
 		int16(s.state), s.sentFirst, s.deadline, errorText(cause), t.answered, body.Bytes, pgtype.Text{String: body.KeyID, Valid: body.Encoded})
 	if err != nil {
-		return false, handler.Outage(fmt.Errorf("release %s: %w", t.call.name(), err))
+		return false, sqlstate.MarkOutage(fmt.Errorf("release %s: %w", t.call.name(), err))
 	}
 	return tag.RowsAffected() == 1, nil
 }
@@ -177,7 +178,7 @@ func (l *Ledger) finish(ctx context.Context, t *try, s stored) (written bool, er
 	case errors.Is(err, pgx.ErrNoRows):
 		return false, nil
 	case err != nil:
-		return false, handler.Outage(fmt.Errorf("write the result of %s: %w", t.call.name(), err))
+		return false, sqlstate.MarkOutage(fmt.Errorf("write the result of %s: %w", t.call.name(), err))
 	}
 	return true, nil
 }

@@ -41,7 +41,7 @@ func (d *decider) handlerFailed(err error) Action {
 	refusedByBreaker := notSent && !d.r.Expired
 	limited := request.IsRateLimited(err) && !handler.IsPermanent(err) || notSent && errors.Is(err, request.ErrHeld)
 	ownFault := b != nil && !notSent && !limited && d.countRelapse(b)
-	mayBeOutage := d.r.ConnLost || sqlstate.IsOutage(err) || handler.IsOutage(err)
+	mayBeOutage := d.r.ConnLost || sqlstate.IsOutage(err) || sqlstate.IsMarkedOutage(err)
 	switch {
 	case handler.IsInFlight(err) && !d.r.Expired:
 		return d.inFlight(err)
@@ -62,7 +62,7 @@ func (d *decider) handlerFailed(err error) Action {
 		return d.rerun(err)
 	case sqlstate.Is(err, sqlstate.DiskFull): // the probe can succeed, because its tables have free pages
 		return d.repeat(err)
-	case errors.Is(err, pooler.ErrLoses), handler.IsOutage(err) && sqlstate.IsMisinstalled(err):
+	case errors.Is(err, pooler.ErrLoses), sqlstate.IsMarkedOutage(err) && sqlstate.IsMisinstalled(err):
 		// The setup is at fault: a pooler loses prepared statements, or a table or a privilege is missing.
 		return d.repeat(err)
 	case mayBeOutage && d.databaseInDoubt():

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/pooler"
 	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // Each line of the error table in docs/contributing/design.md has a row here, and the policy decides as its cells say.
@@ -36,7 +37,7 @@ func TestDecide_AsDocumented(t *testing.T) {
 		"shutdown or cancellation":                         {{Err: context.Canceled, Stopped: result.ErrDraining}},
 		"open breaker":                                     {{Err: &breaker.OpenError{Breaker: b}}},
 		"a provider's rate limit":                          {{Err: refusedFor(busy, 0)}, {Err: heldFor(busy, 0)}},
-		"a silent server; the ledger's wait for a standby": {{Err: handler.Outage(durable.ErrUnconfirmed)}, {Err: primary.ErrSilent, Expired: true}},
+		"a silent server; the ledger's wait for a standby": {{Err: sqlstate.MarkOutage(durable.ErrUnconfirmed)}, {Err: primary.ErrSilent, Expired: true}},
 		"any other after the timeout":                      {{Err: handler.Permanent(plain), Expired: true}, {Err: pgError("40001"), Expired: true}},
 		"`handler.Permanent`":                              {{Err: handler.Permanent(plain)}},
 		"40001, 40P01":                                     codes("40001", "40P01"),

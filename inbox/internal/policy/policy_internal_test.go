@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/postgres/pooler"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
 // verdict is the part of an action and its history that the table compares.
@@ -159,10 +160,10 @@ func TestDecide(t *testing.T) {
 		{name: "Timeout/Engine", r: ofEngine(context.DeadlineExceeded), want: stalled},
 		{name: "Timeout/Commit", r: ofCommit(context.DeadlineExceeded), want: inDoubt},
 		{name: "Unavailable/Handler", r: ofHandler(handler.Unavailable(plain)), s: down, want: failed},
-		{name: "SemelsTables/NoPermission", r: ofHandler(handler.Outage(pgError("42501"))), want: stalled},
-		{name: "SemelsTables/MissingTable", r: ofHandler(handler.Outage(pgError("42P01"))), want: stalled},
-		{name: "SemelsTables/MissingSchema", r: ofHandler(handler.Outage(pgError("3F000"))), want: stalled},
-		{name: "SemelsTables/Collision", r: ofHandler(handler.Outage(pgError("40001"))), want: rerun},
+		{name: "SemelsTables/NoPermission", r: ofHandler(sqlstate.MarkOutage(pgError("42501"))), want: stalled},
+		{name: "SemelsTables/MissingTable", r: ofHandler(sqlstate.MarkOutage(pgError("42P01"))), want: stalled},
+		{name: "SemelsTables/MissingSchema", r: ofHandler(sqlstate.MarkOutage(pgError("3F000"))), want: stalled},
+		{name: "SemelsTables/Collision", r: ofHandler(sqlstate.MarkOutage(pgError("40001"))), want: rerun},
 		{name: "Reason/BadID", r: ofHandler(handler.Permanent(result.ErrUnusableID)), want: spent(dlq.BadID)},
 		{name: "Reason/Crashed", r: ofHandler(handler.Permanent(result.ErrCrashed)), want: spent(dlq.Crashed)},
 		{name: "Reason/Undecodable", r: ofHandler(handler.Permanent(handler.ErrUndecodable)), want: spent(dlq.Undecodable)},
