@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // replayedPerSecond sizes a round of dlq.replay.vs_stored.
@@ -53,11 +54,11 @@ func (b *bench) letterLists(ctx context.Context) (result, error) {
 }
 
 // largestGroup also verifies that the index of the fixture counts every letter.
-func (b *bench) largestGroup(ctx context.Context) (db *database, store dlq.Store, id string, err error) {
+func (b *bench) largestGroup(ctx context.Context) (db *database, store dlqstore.Store, id string, err error) {
 	if db, err = b.fixture(ctx); err != nil {
 		return nil, store, "", err
 	}
-	store = dlq.NewStore(db.schema)
+	store = dlqstore.New(db.schema)
 	n, err := store.Count(ctx, db.pool, dlq.Filter{})
 	if err == nil && n != int64(b.letters) {
 		err = fmt.Errorf("the index counts %d of %d dead letters", n, b.letters)

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // If a [cause] begins at most restartWindow after a restart of its consumer, the pages point to that restart.
@@ -23,7 +24,7 @@ const restartMemory = 6 * time.Hour
 // cause is a group of open dead letters with the same consumer, reason, type and error pattern, together
 // with the data that explains them. A message "dies" when it becomes a dead letter.
 type cause struct {
-	dlq.Group
+	dlqstore.Group
 	clock
 	Began   time.Time // the first failure of its letters
 	Chart   series    // the new letters over time
@@ -142,7 +143,7 @@ func headline(errors []string) string {
 
 // readCauses returns a [cause] for each group. It takes the time axis, the consumers and their restarts
 // from s.
-func (h *Handler) readCauses(ctx context.Context, s *snapshot, groups []dlq.Group) ([]*cause, error) {
+func (h *Handler) readCauses(ctx context.Context, s *snapshot, groups []dlqstore.Group) ([]*cause, error) {
 	ids := make([]string, len(groups))
 	for i := range groups {
 		ids[i] = groups[i].ID

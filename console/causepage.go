@@ -9,6 +9,8 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/letterindex"
 )
 
 const (
@@ -29,7 +31,7 @@ const (
 type causeView struct {
 	*frame
 	Cause *cause
-	Facts dlq.Facts // the properties that the letters have in common
+	Facts dlqstore.Facts // the properties that the letters have in common
 
 	// OtherTypes lists the other types that have dead letters in the same
 	// consumer.
@@ -81,7 +83,7 @@ func (h *Handler) causePage(ctx context.Context, r *request) error {
 	}
 	f := dlq.Filter{Group: r.value("id")}
 	groups, err := h.letters.Groups(ctx, h.pool, f)
-	if f.Group == "" || errors.Is(err, dlq.ErrBadGroup) {
+	if f.Group == "" || errors.Is(err, letterindex.ErrBadGroup) {
 		return invalid("The address does not name a cause.")
 	} else if err != nil {
 		return err

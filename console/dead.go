@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/tables/letterindex"
 )
 
 // pageSize is the number of rows in a list.
@@ -62,7 +63,7 @@ func (h *Handler) deadPage(ctx context.Context, r *request) (err error) {
 	all.Before = 0 // Before only selects the page, and Total counts all pages
 	v.Filtered = all != dlq.Filter{State: dlq.Open} || v.Search != ""
 	v.Total, err = h.letters.Count(ctx, h.pool, all)
-	if errors.Is(err, dlq.ErrBadGroup) {
+	if errors.Is(err, letterindex.ErrBadGroup) {
 		return invalid("The address does not name a cause.")
 	} else if err != nil {
 		return err

@@ -16,7 +16,6 @@ import (
 
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup/calls"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/actions"
@@ -26,6 +25,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/story"
@@ -59,7 +59,7 @@ type Handler struct {
 
 	// sql holds the console's own queries. The stores after it read and change Semel's tables.
 	sql       sqlfiles.Set
-	letters   dlq.Store
+	letters   dlqstore.Store
 	inbox     inbox.Store
 	waiting   retrying.Store
 	repair    repair.Store
@@ -98,7 +98,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		pool: pool, cfg: cfg, pages: parsePages(), countTimeout: 300 * time.Millisecond, searchTime: searchTime,
 		barrier:   durable.NewBarrier(pool, standbyTimeout),
 		sql:       sqlfiles.Load(queries, cfg.Schema),
-		letters:   dlq.NewStore(cfg.Schema).WithCodec(cfg.Codec),
+		letters:   dlqstore.New(cfg.Schema).WithCodec(cfg.Codec),
 		inbox:     inbox.NewStore(cfg.Schema),
 		waiting:   retrying.NewStore(cfg.Schema),
 		repair:    repair.NewStore(cfg.Schema).WithCodec(cfg.Codec),
@@ -183,7 +183,7 @@ func (h *Handler) authorize(r *http.Request) Access {
 	}
 	a := h.cfg.Authorize(r)
 	a.Name = strings.Clone(a.Name) // background work and the log use it after the server has reused the memory of r
-	if !a.View || a.Name == "" || dlq.CheckOwner(a.Name) != nil {
+	if !a.View || a.Name == "" || dlqstore.CheckOwner(a.Name) != nil {
 		a.Payloads, a.Decide = false, false
 	}
 	return a

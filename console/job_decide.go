@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // This file starts, stops and continues jobs. A job replays, discards or assigns a fixed list of dead
@@ -69,8 +69,8 @@ func jobConfig(r *request, n int64) (repair.Config, error) {
 		return cfg, err
 	case "assign":
 		cfg.Action, cfg.Owner = repair.Assign, strings.TrimSpace(r.value("owner"))
-		if dlq.CheckOwner(cfg.Owner) != nil {
-			return cfg, invalid(fmt.Sprintf("A name is text without control characters, of at most %d bytes.", dlq.MaxOwnerBytes))
+		if dlqstore.CheckOwner(cfg.Owner) != nil {
+			return cfg, invalid(fmt.Sprintf("A name is text without control characters, of at most %d bytes.", dlqstore.MaxOwnerBytes))
 		}
 	default:
 		return cfg, invalid("The form names no action.")

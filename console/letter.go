@@ -38,7 +38,7 @@ type letterPanel struct {
 func versionOf(l *dlq.Letter) string { return fmt.Sprintf("%s-%d", l.State, l.Attempts) }
 
 // findLetter returns a dead letter without its payload, which may be large.
-// [dlq.Store.Load] would read the payload, so findLetter lists the newest letter whose id is at most id.
+// [dlqstore.Store.Load] would read the payload, so findLetter lists the newest letter whose id is at most id.
 func (h *Handler) findLetter(ctx context.Context, id int64) (*dlq.Letter, error) {
 	letters, err := h.letters.List(ctx, h.pool, dlq.Filter{Before: id + 1, Limit: 1})
 	if err != nil {

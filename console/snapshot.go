@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/schema"
 	"github.com/semel-go/semel/story"
 )
@@ -26,7 +26,7 @@ type snapshot struct {
 
 	// Groups has the most urgent groups of similar dead letters, and the totals of all groups. Causes has the
 	// listed groups again, with their charts.
-	Groups dlq.Groups
+	Groups dlqstore.Groups
 	Causes []*cause
 
 	Consumers    []*consumer

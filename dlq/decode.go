@@ -10,7 +10,7 @@ import (
 )
 
 // decode reads a row of queries/load.sql or queries/list.sql and reverses the
-// escaping of [values].
+// escaping of package dlqstore.
 func decode(row pgx.CollectableRow) (Letter, error) {
 	var (
 		l                                                      Letter

@@ -1,4 +1,4 @@
-// Package dlq stores dead letters: messages that could not be handled and need
+// Package dlq reads dead letters: messages that could not be handled and need
 // an operator's decision. A letter holds the original message and the reason.
 //
 //	var store dlq.Store
@@ -6,11 +6,10 @@
 //	...
 //	letter, err := store.Load(ctx, pool, letters[0].ID) // with its payload
 //
-// Package inbox writes, replays and discards the letters. An application uses
-// this package to list, count, assign and purge them.
+// Package inbox writes the letters, and package inbox/repair replays or discards them.
 //
 // A letter's owner is the person responsible for it. It is only a label, which
-// inbox.Config.DeadLetterOwner, [Store.Assign] or "semel dlq assign" sets.
+// inbox.Config.DeadLetterOwner or "semel dlq assign" sets.
 //
 // # Stored data
 //
@@ -18,21 +17,19 @@
 // headers and headers without a value. A tombstone, a message without a payload, stays
 // distinct from an empty body. Names and ids are stored as readable text, with NUL and
 // invalid UTF-8 escaped. [Letter.Altered] reports the escaping, and [Store.Load] reverses it.
-// Times keep microseconds. Error texts are truncated to [MaxErrorBytes].
+// Times keep microseconds. Error texts are truncated to 8 KiB.
 //
 // If the database refuses a letter's content, package inbox stores the letter without
 // headers, and with at most 1 MB of its payload. Its first error says so. Take the
 // complete message from the broker, if it is still there.
 //
-// [Store.WithCodec] encodes the payload and no other field.
+// A consumer's codec encodes the payload and no other field. [Store.WithCodec] decodes it.
 //
 // # One row for one message
 //
 // A consumer has one dead letter per message. If the message fails again, the
 // same row is reopened. A different payload under the same id, a [Mismatch],
-// gets its own row. The writer first tries to claim the message (package dedup) in the
-// same transaction, and the result decides whether it may add a row. This package does
-// not check that result.
+// gets its own row.
 //
 // After the replay or the discard of a mismatch, later copies of both payloads are duplicates.
 //
@@ -49,10 +46,8 @@
 //
 // # Groups
 //
-// [Store.Groups] sorts the open letters by their probable cause. Groups, lists
-// and counts read an index that triggers maintain, so they are exact and stay
-// fast with millions of letters. The index makes no writer wait for another.
-// Package inbox/repair replays or discards a whole group.
+// "semel dlq groups" sorts the open letters by their probable cause. Groups, lists and counts are
+// exact, and stay fast with millions of letters.
 //
 // A cause is the same consumer, reason, type and pattern of the error. For example, "order 17: status
 // 503" and "order 18: status 503" are one group, and "order 19: status 404" is another.
@@ -63,7 +58,7 @@
 //
 // # Retention
 //
-// A letter stays until it is purged. [Store.Purge] removes the payload and
+// A letter stays until it is purged. "semel dlq purge" removes the payload and
 // header values of old resolved or discarded letters, and later deletes them.
 // By default it leaves open letters unchanged. The removed bytes stay on disk until the next vacuum.
 package dlq

@@ -2,43 +2,22 @@ package dlq_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
 
-	"github.com/jackc/pgx/v5"
-
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/exampledb"
 )
 
 // This example lists and loads dead letters, like semel dlq list and semel dlq
-// show. It adds a letter first, which the inbox normally does.
+// show.
 func Example() {
 	ctx := context.Background()
 	pool, done := exampledb.Open()
 	defer done()
-	var store dlq.Store // of the default schema
-	err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-		if err := dedup.Register(ctx, tx, "shipping"); err != nil {
-			return err
-		}
-		_, _, err := store.Add(ctx, tx, &dlq.Letter{
-			ConsumerID: dedup.ConsumerID("shipping"),
-			MessageID:  dedup.MessageID("evt_1"),
-			Reason:     dlq.Exhausted,
-			Attempts:   3,
-			Errors:     dlq.Chain(fmt.Errorf("ship order 42: %w", errors.New("no such warehouse"))),
-			Message:    &handler.Message{ID: "evt_1", Type: "order.paid", Payload: []byte(`{"id": 42}`)},
-		})
-		return err
-	})
-	if err != nil {
-		log.Fatal(err)
-	}
+	addLetter(ctx, pool) // as a consumer does
 
+	var store dlq.Store // of the default schema
 	letters, err := store.List(ctx, pool, dlq.Filter{Consumer: "shipping", State: dlq.Open})
 	if err != nil {
 		log.Fatal(err)

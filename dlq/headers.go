@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/errchain"
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
@@ -78,7 +79,7 @@ func (l *Letter) WriteHeaders(more ...handler.Header) handler.Headers {
 		if keepsOrigin || keepsFirstFailure {
 			continue
 		}
-		h.Value = []byte(shorten(string(h.Value), maxHeaderValue))
+		h.Value = []byte(errchain.Shorten(string(h.Value), maxHeaderValue))
 		ours = append(ours, h)
 	}
 	headers := make(handler.Headers, 0, len(own)+len(ours)+1)
@@ -93,7 +94,7 @@ func (l *Letter) WriteHeaders(more ...handler.Header) handler.Headers {
 
 	// The error comes last, and gets the room that the three limits leave.
 	room := min(maxHeaders-size(ours), maxFrame-size(headers), maxRecord-size(headers)-len(l.Message.Key)-len(l.Message.Payload))
-	summary := shorten(l.errorSummary(), max(room-headerOverhead-len(HeaderError), minHeaderError))
+	summary := errchain.Shorten(l.errorSummary(), max(room-headerOverhead-len(HeaderError), minHeaderError))
 	return append(headers, handler.Header{Name: HeaderError, Value: []byte(summary)})
 }
 

@@ -57,12 +57,10 @@ const (
 
 // Letter is one dead letter.
 type Letter struct {
-	// ID identifies the letter. [Store.Add] returns it and does not set this
-	// field.
+	// ID identifies the letter.
 	ID int64
 
 	// Consumer is the name of the consumer, "" where it is not registered.
-	// [Store.Add] does not read it.
 	Consumer string
 
 	// ConsumerID is the consumer's id, the hash of its name.
@@ -72,20 +70,18 @@ type Letter struct {
 	// usable id, it is a substitute. The producer's own id is in Message.ID.
 	MessageID [16]byte
 
-	// Fingerprint is the hash of type and payload, or nil if that is unknown. A
-	// mismatch must have one.
+	// Fingerprint is the hash of type and payload, or nil if that is unknown. A mismatch always has one.
 	Fingerprint *int64
 
 	// Reason is why it is dead.
 	Reason Reason
 
-	// State is the current state. [Store.Add] stores the letter as open.
+	// State is the current state.
 	State State
 
 	// Outcome is the outcome of a resolved letter's message. A superseded or
 	// skipped message had no effect. It is 0 if the letter is unresolved or the
-	// message's record is purged. [Store.Add] ignores it and [Store.List] omits
-	// it.
+	// message's record is purged. [Store.List] omits it.
 	Outcome handler.Outcome
 
 	// Owner is the person or team responsible for the letter, or "".
@@ -95,19 +91,19 @@ type Letter struct {
 	// "".
 	DecidedBy string
 
-	// Count is the number of copies received, maintained by [Store.Add]. If the
+	// Count is the number of copies received. If the
 	// response to a commit is lost, that copy is counted twice.
 	Count int64
 
-	// Attempts is the number of failed attempts, summed by [Store.Add]. If the
+	// Attempts is the number of failed attempts of all copies and replays. If the
 	// response to a replay's commit is lost, its attempts are counted twice.
 	Attempts int
 
 	// FirstFailedAt and LastFailedAt are the times of the first and last failed
-	// attempt. For zero, [Store.Add] uses the database's clock.
+	// attempt.
 	FirstFailedAt, LastFailedAt time.Time
 
-	// Errors is the chain of errors of the last attempt, see [Chain].
+	// Errors is the chain of errors of the last attempt, outermost first.
 	Errors []string
 
 	// Message is the message as received. [Store.List] omits its payload and

@@ -3,19 +3,18 @@ package dlq
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/tables/letterindex"
 )
-
-// defaultLimit is the size of a page.
-const defaultLimit = 100
 
 // Filter selects the dead letters to list or count. The zero value matches all.
 type Filter struct {
@@ -40,35 +39,20 @@ type Filter struct {
 	// the first page.
 	Before int64
 
-	// Group is the id of a [Group], unless it is empty. Only open letters belong
-	// to a group. A malformed id causes [ErrBadGroup].
+	// Group is an id that semel dlq groups prints, unless it is empty. Only open letters
+	// belong to a group. It excludes Key, Since and Until.
 	Group string
 
 	// OldestFirst reverses the order of [Store.List]. After is then the last id of
 	// the previous page.
 	OldestFirst bool
 	After       int64
-}
 
-// args returns the arguments that all statements with a filter share.
-func (f *Filter) args() (pgx.StrictNamedArgs, error) {
-	if f.Unowned && f.Owner != "" {
-		return nil, fmt.Errorf("owner %.64q and unowned exclude each other", f.Owner)
-	}
-	var err error
-	group := pgtype.Int8{Valid: f.Group != ""}
-	if group.Valid {
-		group.Int64, err = parseGroup(f.Group)
-	}
-	return pgx.StrictNamedArgs{
-		"consumer": f.Consumer,
-		"state":    string(f.State),
-		"reason":   string(f.Reason),
-		"type":     f.Type,
-		"owner":    f.Owner,
-		"unowned":  f.Unowned,
-		"group":    group,
-	}, err
+	// Key is the key of the letter's message, unless it is empty.
+	Key string `json:",omitzero"` // A job stores the JSON of its filter, and a hash of that.
+
+	// Since and Until bound the time of the last failure, unless they are zero. Until is excluded.
+	Since, Until time.Time `json:",omitzero"`
 }
 
 // List returns a page of dead letters, newest first, without payloads and
@@ -113,41 +97,33 @@ func (s Store) page(ctx context.Context, q Querier, f *Filter) (sql string, args
 	}
 	args["after"] = f.After
 	args["before"] = cmp.Or(f.Before, math.MaxInt64)
-	args["limit"] = cmp.Or(f.Limit, defaultLimit)
+	args["limit"] = cmp.Or(f.Limit, letterindex.DefaultLimit)
 	args["oldest_first"] = f.OldestFirst
 	return sql, args, nil
 }
 
-// filtered returns one of two equivalent statements, with the conditions of f. The statement indexed reads
-// the index: tables that triggers derive from the letters (see "Groups" in doc.go). The slower scan reads
-// the letters themselves, and is needed while the index lacks old ones. A filter with a group always gets
-// indexed, because only the index knows groups.
+// filtered returns one of two equivalent statements, and the arguments of f. The statement indexed reads the
+// tables of package letterindex, and is the only one that knows groups. The slower scan reads the letters
+// themselves. It is needed for keys and times, and while the index lacks old letters.
 func (s Store) filtered(ctx context.Context, q Querier, f *Filter, indexed, scan string) (sql string, args pgx.StrictNamedArgs, err error) {
-	args, err = f.args()
-	if err != nil || f.Group != "" {
-		return s.withFilter(indexed), args, err
+	args, err = letterindex.Args(f.Consumer, string(f.State), string(f.Reason), f.Type, f.Owner, f.Unowned, f.Group)
+	searches := f.Key != "" || !f.Since.IsZero() || !f.Until.IsZero()
+	switch {
+	case err != nil:
+		return "", nil, err
+	case f.Group != "" && searches:
+		return "", nil, errors.New("a filter with a Group cannot have Key, Since or Until")
+	case f.Group != "":
+		return indexed, args, nil
+	case !searches:
+		if missing, _, err := s.queries().index.Backlog(ctx, q); err != nil || missing == 0 {
+			return indexed, args, err
+		}
 	}
-	// Filter has no fields for a search by key or time. The command semel passes such a search in a wrapper of the
-	// connection q. It needs the scan, because queries/search.sql reads columns of the letters themselves.
-	if searcher, ok := q.(control.LetterSearcher); ok {
-		search := searcher.LetterSearch()
-		args["key"] = []byte(search.Key)
-		args["since"] = pgtype.Timestamptz{Time: search.Since, Valid: !search.Since.IsZero()}
-		args["until"] = pgtype.Timestamptz{Time: search.Until, Valid: !search.Until.IsZero()}
-		return strings.Replace(scan, filterMark, s.queries().sql("filter")+s.queries().sql("search"), 1), args, nil
-	}
-	if left, _, err := s.backlog(ctx, q); err != nil || left > 0 { // the index may still lack some letters
-		return s.withFilter(scan), args, err
-	}
-	return s.withFilter(indexed), args, nil
-}
-
-// filterMark is the place in a statement for the conditions in queries/filter.sql.
-const filterMark = "/* filter.sql */"
-
-// withFilter completes a statement with the conditions for [Filter.args].
-func (s Store) withFilter(sql string) string {
-	return strings.Replace(sql, filterMark, s.queries().sql("filter"), 1)
+	args["key"] = []byte(f.Key)
+	args["since"] = pgtype.Timestamptz{Time: f.Since, Valid: !f.Since.IsZero()}
+	args["until"] = pgtype.Timestamptz{Time: f.Until, Valid: !f.Until.IsZero()}
+	return scan, args, nil
 }
 
 // Total is the number of dead letters that agree in consumer, reason, type,
@@ -184,13 +160,4 @@ func (s Store) Count(ctx context.Context, q Querier, f Filter) (n int64, err err
 		n += totals[i].Count
 	}
 	return n, err
-}
-
-// Consumers returns the names of all consumers, sorted.
-func (s Store) Consumers(ctx context.Context, q Querier) ([]string, error) {
-	names, err := pgscan.All(ctx, q, pgx.RowTo[string], s.queries().sql("consumers"))
-	if err != nil {
-		return nil, fmt.Errorf("list consumers: %w", err)
-	}
-	return names, nil
 }

@@ -37,13 +37,10 @@ func (s Store) Load(ctx context.Context, q Querier, id int64) (*Letter, error) {
 	return &l, nil
 }
 
-// LoadReplaying returns many letters in one round trip, by their id. It omits a letter that
-// is not replaying, is encoded, or has a payload above maxBytes. Read those with
-// [Store.Load].
-//
-// Deprecated: Not for applications. It serves the engine of package inbox.
-func (s Store) LoadReplaying(ctx context.Context, q Querier, maxBytes int, ids ...int64) (map[int64]*Letter, error) {
-	letters, err := pgscan.All(ctx, q, decode, s.queries().sql("load_small"), ids, maxBytes)
+// LoadMany returns many letters in one round trip, by their id. It omits a letter that is unknown, is encoded,
+// or has a payload above maxBytes. Read those with [Store.Load].
+func (s Store) LoadMany(ctx context.Context, q Querier, maxBytes int, ids ...int64) (map[int64]*Letter, error) {
+	letters, err := pgscan.All(ctx, q, decode, s.queries().sql("load_many"), ids, maxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("load %d dead letters: %w", len(ids), err)
 	}

@@ -1,7 +1,6 @@
 package dlq
 
 import (
-	"cmp"
 	"context"
 	"embed"
 
@@ -9,22 +8,23 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/letterindex"
 	"github.com/semel-go/semel/schema"
 )
 
 //go:embed queries
 var queryFiles embed.FS
 
-// Store is the dead_letters table of one schema. The zero value is the default
+// Store reads the dead letters of one schema. The zero value is the default
 // schema, [schema.Default]. It is safe for concurrent use.
 type Store struct {
 	q     *queries      // q is nil in the zero value, which uses the default schema.
-	codec handler.Codec // Without a codec, payloads are stored as they are.
+	codec handler.Codec // Without a codec, payloads are returned as they are stored.
 }
 
 type queries struct {
-	sql    sqlfiles.Set
-	schema string
+	sql   sqlfiles.Set
+	index letterindex.Index
 }
 
 var defaultQueries = newQueries(schema.Default)
@@ -34,7 +34,7 @@ func NewStore(schemaName string) Store {
 	return Store{q: newQueries(schemaName)}
 }
 
-// WithCodec returns a copy of the store that encodes and decodes payloads with
+// WithCodec returns a copy of the store that decodes payloads with
 // codec. Payloads stored without a codec are loaded unchanged.
 func (s Store) WithCodec(codec handler.Codec) Store {
 	s.codec = codec
@@ -42,10 +42,9 @@ func (s Store) WithCodec(codec handler.Codec) Store {
 }
 
 func newQueries(schemaName string) *queries {
-	schemaName = cmp.Or(schemaName, schema.Default)
 	return &queries{
-		sql:    sqlfiles.Load(queryFiles, schemaName),
-		schema: schemaName,
+		sql:   sqlfiles.Load(queryFiles, schemaName),
+		index: letterindex.New(schemaName),
 	}
 }
 
@@ -57,7 +56,6 @@ func (s Store) queries() *queries {
 }
 
 // Querier runs the statements of a [Store]. Pass a *pgxpool.Pool, a *pgx.Conn or a pgx.Tx.
-// A method that cannot run in a transaction says so.
 type Querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/deadletters"
 	"github.com/semel-go/semel/inbox/internal/policy"
@@ -21,6 +20,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/dedupstore"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -47,7 +47,7 @@ type tables struct {
 	sql       sqlfiles.Set        // the files in the folder queries
 	rows      stored.Table        // the stored messages
 	claims    dedupstore.Store    // the records of messages, and the consumers
-	letters   dlq.Store           // reads dead letters
+	letters   dlqstore.Store      // reads dead letters
 	decisions deadletters.Store   // replays and discards them
 	pauses    consumerpause.Store // an operator's pauses
 	blocked   blockedkeys.Finder  // the keys whose first message holds up others
@@ -72,7 +72,7 @@ func newTables(schemaName string, timeout time.Duration) *tables {
 		sql:       sqlfiles.Load(queries, schemaName),
 		rows:      stored.New(schemaName, timeout),
 		claims:    dedupstore.New(schemaName),
-		letters:   dlq.NewStore(schemaName),
+		letters:   dlqstore.New(schemaName),
 		decisions: deadletters.NewStore(schemaName),
 		pauses:    consumerpause.NewStore(schemaName),
 		blocked:   blockedkeys.NewFinder(schemaName),

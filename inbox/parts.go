@@ -132,7 +132,7 @@ func (in *Inbox) newQueue(wakeups chan struct{}, isDefaultLease bool) *poller.Qu
 		Consumer: in.consumer,
 		DB:       in.watched,
 		Rows:     in.rows,
-		Letters:  in.store.t.letters,
+		Letters:  in.store.t.letters.Store,
 		Lines:    in.lines,
 		Wakeups:  wakeups,
 		Terms:    poller.Terms(in.cfg.Lease, isDefaultLease, in.cfg.HandlerTimeout),

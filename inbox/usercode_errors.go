@@ -7,9 +7,9 @@ import (
 	"runtime/debug"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/errchain"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/redact"
 )
@@ -33,12 +33,12 @@ func (e *goexitError) Error() string { return "handler called runtime.Goexit" }
 // describe returns the texts of an error's chain, and the stack of a panic.
 func describe(err error) []string {
 	if panicked, ok := errors.AsType[*PanicError](err); ok {
-		return append(dlq.Chain(err), string(panicked.Stack))
+		return append(errchain.Texts(err), string(panicked.Stack))
 	}
 	if exited, ok := errors.AsType[*goexitError](err); ok {
-		return append(dlq.Chain(err), string(exited.stack))
+		return append(errchain.Texts(err), string(exited.stack))
 	}
-	return dlq.Chain(err)
+	return errchain.Texts(err)
 }
 
 // restoreFlattened gives a handler's error its meaning back, if a client has formatted a request's error with %v.
@@ -74,7 +74,7 @@ func safeToInspect(err error) (answer error) {
 	}
 	// These are the calls that the engine makes later. Any of them may panic.
 	_ = err.Error()
-	_ = dlq.Chain(err)
+	_ = errchain.Texts(err)
 	_ = handler.IsPermanent(err)
 	_, _ = handler.RetryDelay(err)
 	_ = sqlstate.IsOutage(err)

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/errchain"
 	"github.com/semel-go/semel/internal/testkit"
 )
 
@@ -36,7 +37,7 @@ func TestFailure_HugeErrorInTheLog(t *testing.T) {
 
 			require.GreaterOrEqual(t, len(log.Lines("declined x")), 3)
 			for _, line := range log.Lines() {
-				require.Less(t, len(line), dlq.MaxErrorBytes+1000)
+				require.Less(t, len(line), errchain.MaxErrorBytes+1000)
 			}
 		})
 	}

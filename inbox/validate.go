@@ -12,13 +12,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/route"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/dedupstore"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -146,7 +146,7 @@ func (c Config) validate(maxConns int32) error {
 	if c.Ordering != BestEffort && c.TxOptions.IsoLevel != "" && c.TxOptions.IsoLevel != pgx.ReadCommitted {
 		refuse("TxOptions.IsoLevel is %q; Ordering %s needs %q", c.TxOptions.IsoLevel, c.Ordering, pgx.ReadCommitted)
 	}
-	if err := dlq.CheckOwner(c.DeadLetterOwner); err != nil {
+	if err := dlqstore.CheckOwner(c.DeadLetterOwner); err != nil {
 		refuse("DeadLetterOwner: %w", err)
 	}
 	if c.DeadLetterRetention > 0 && c.DeadLetterRedactAfter >= c.DeadLetterRetention {

@@ -29,6 +29,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/retrying"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/scenes"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -258,7 +259,7 @@ func stagedGroup(t *testing.T, s *shop) string {
 	if len(survey.Groups) > 0 {
 		return survey.Groups[0].ID
 	}
-	group, err := dlq.NewStore(s.db.Schema).GroupOf(t.Context(), s.db.Pool, 1)
+	group, err := dlqstore.New(s.db.Schema).GroupOf(t.Context(), s.db.Pool, 1)
 	if !errors.Is(err, dlq.ErrNotFound) {
 		require.NoError(t, err)
 	}

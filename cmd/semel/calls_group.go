@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // This file resolves the unknown calls of a group of dead letters.
@@ -79,7 +80,7 @@ func resolveGroup(ctx context.Context, c *invocation, conn *pgx.Conn, g *callGro
 
 // load returns up to g.limit calls, those of the oldest letters first, and reports whether there are more.
 func (g *callGroup) load(ctx context.Context, c *invocation, conn *pgx.Conn) (records []calls.Record, more bool, err error) {
-	if err := catchUpGroups(ctx, c.stderr, conn, dlq.NewStore(c.schema)); err != nil {
+	if err := catchUpGroups(ctx, c.stderr, conn, dlqstore.New(c.schema)); err != nil {
 		return nil, false, err
 	}
 	refs, err := g.find(ctx, conn, c.schema)
@@ -102,7 +103,7 @@ func (g *callGroup) load(ctx context.Context, c *invocation, conn *pgx.Conn) (re
 
 // find reads the letters page by page, until it has all unknown calls or more than g.limit.
 func (g *callGroup) find(ctx context.Context, conn *pgx.Conn, schemaName string) (refs []calls.Ref, err error) {
-	letters, sql := dlq.NewStore(schemaName), sqlfiles.Load(queryFiles, schemaName)
+	letters, sql := dlqstore.New(schemaName), sqlfiles.Load(queryFiles, schemaName)
 	f := g.letters
 	f.Reason, f.OldestFirst, f.Limit = dlq.CallUnknown, true, bulkPage
 	for len(refs) <= g.limit {

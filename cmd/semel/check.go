@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -86,7 +87,7 @@ func check(c *invocation) runFunc {
 				if !asked[l.flag] {
 					continue
 				}
-				n, err := dlq.NewStore(c.schema).Count(ctx, conn, l.filter)
+				n, err := dlqstore.New(c.schema).Count(ctx, conn, l.filter)
 				if err != nil {
 					return err
 				}

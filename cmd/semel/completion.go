@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // This file completes command lines in a shell. "semel completion SHELL" prints a small script. On each Tab,
@@ -201,7 +201,7 @@ func consumerNames(ctx context.Context, in *invocation, before []string) []strin
 		return nil
 	}
 	defer func() { _ = conn.Close(ctx) }() // it has only read
-	names, err := dlq.NewStore(in.schema).Consumers(ctx, conn)
+	names, err := dlqstore.New(in.schema).Consumers(ctx, conn)
 	if err != nil {
 		return nil
 	}

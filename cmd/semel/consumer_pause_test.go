@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 
@@ -62,7 +63,7 @@ func TestConsumer_ReplayOfAGroupNamesOnlyItsPause(t *testing.T) {
 		INSERT INTO consumers (id, name, paused_at) SELECT consumer_id(name), name, now() FROM unnest(ARRAY['billing', 'shipping']) AS name;
 		INSERT INTO dead_letters (consumer_id, message_id, reason) VALUES (consumer_id('shipping'), gen_random_uuid(), 'permanent')`)
 	require.NoError(t, err)
-	groups, err := dlq.NewStore(db.Schema).Groups(t.Context(), db.Pool, dlq.Filter{})
+	groups, err := dlqstore.New(db.Schema).Groups(t.Context(), db.Pool, dlq.Filter{})
 	require.NoError(t, err)
 
 	got := transcript(t, db, "dlq replay -group "+groups.List[0].ID+" -yes")

@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/cmd/semel/internal/input"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -163,7 +163,7 @@ func (c *invocation) openPool(ctx context.Context) (*pgxpool.Pool, error) {
 // checkConsumer returns an error for an unregistered name, so that a typo does
 // not look like an empty result.
 func (c *invocation) checkConsumer(ctx context.Context, conn *pgx.Conn, name string) error {
-	names, err := dlq.NewStore(c.schema).Consumers(ctx, conn)
+	names, err := dlqstore.New(c.schema).Consumers(ctx, conn)
 	switch {
 	case err != nil || slices.Contains(names, name):
 		return err

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // A decision is an operator's change to rows, such as a replay. This file has the steps that those commands
@@ -186,8 +186,8 @@ func (c *invocation) operatorName(by string) (string, error) {
 	if by == "" {
 		return systemLogin(), nil
 	}
-	if dlq.CheckOwner(by) != nil {
-		return "", c.usage("-by %.80q: a name is text without control characters, of at most %d bytes", by, dlq.MaxOwnerBytes)
+	if dlqstore.CheckOwner(by) != nil {
+		return "", c.usage("-by %.80q: a name is text without control characters, of at most %d bytes", by, dlqstore.MaxOwnerBytes)
 	}
 	return by, nil
 }
@@ -202,7 +202,7 @@ func systemLogin() string {
 	if err == nil && name != "" {
 		name += "@" + host
 	}
-	if dlq.CheckOwner(name) != nil {
+	if dlqstore.CheckOwner(name) != nil {
 		return ""
 	}
 	return name

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // A dead letter, or "letter", is a message that could not be handled. It is stored with its reason, and stays
@@ -48,7 +49,7 @@ func dlqList(c *invocation) runFunc {
 	c.flags.StringVar(&f.Type, "type", "", "only messages of this `type`")
 	c.flags.StringVar(&f.Owner, "owner", "", "filter by owner `name`")
 	groupFlag(c, &f)
-	search := searchFlags(c)
+	searchFlags(c, &f)
 	c.flags.BoolVar(&f.Unowned, "unowned", false, "only dead letters without an owner")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
@@ -62,7 +63,7 @@ func dlqList(c *invocation) runFunc {
 		if f.Unowned && f.Owner != "" {
 			return c.usage("-owner and -unowned are mutually exclusive")
 		}
-		if err := checkSearch(c, search, f.Group); err != nil {
+		if err := checkSearch(c, &f); err != nil {
 			return err
 		}
 		if !slices.Contains(states, *state) {
@@ -76,8 +77,8 @@ func dlqList(c *invocation) runFunc {
 		}
 		f.Reason = dlq.Reason(*reason)
 
-		return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
-			letters, err := store.List(ctx, withSearch(conn, *search), f)
+		return withLetters(ctx, c, func(conn *pgx.Conn, store dlqstore.Store) error {
+			letters, err := store.List(ctx, conn, f)
 			if err != nil {
 				return err
 			}
@@ -93,7 +94,7 @@ func dlqList(c *invocation) runFunc {
 				}
 				return output.JSON(c.stdout, objects)
 			}
-			total, err := store.Count(ctx, withSearch(conn, *search), f)
+			total, err := store.Count(ctx, conn, f)
 			if err != nil {
 				return err
 			}
@@ -111,9 +112,9 @@ func dlqList(c *invocation) runFunc {
 }
 
 // withLetters checks the schema and then runs do.
-func withLetters(ctx context.Context, c *invocation, do func(conn *pgx.Conn, store dlq.Store) error) error {
+func withLetters(ctx context.Context, c *invocation, do func(conn *pgx.Conn, store dlqstore.Store) error) error {
 	return c.withSchema(ctx, func(conn *pgx.Conn) error {
-		return do(conn, dlq.NewStore(c.schema))
+		return do(conn, dlqstore.New(c.schema))
 	})
 }
 
@@ -194,7 +195,7 @@ func checkReason(ctx context.Context, c *invocation, reason string) error {
 		return nil
 	}
 	var n int64
-	err := withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) (err error) {
+	err := withLetters(ctx, c, func(conn *pgx.Conn, store dlqstore.Store) (err error) {
 		n, err = store.Count(ctx, conn, dlq.Filter{Reason: dlq.Reason(reason)})
 		return err
 	})
@@ -219,7 +220,7 @@ func dlqShow(c *invocation) runFunc {
 		if err != nil {
 			return err
 		}
-		return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
+		return withLetters(ctx, c, func(conn *pgx.Conn, store dlqstore.Store) error {
 			l, err := store.Load(ctx, conn, id)
 			if err != nil {
 				return err

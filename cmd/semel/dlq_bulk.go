@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // This file replays or discards the dead letters that flags select, such as -group. A job of package repair
@@ -72,7 +73,7 @@ func checkBulk(ctx context.Context, c *invocation, b *bulk) (err error) {
 // decideChosen runs a job on the dead letters that match the filter at the start.
 // A job stores that list and its progress, so that it can be stopped and continued; see dlq_jobs.go.
 func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
-	return withLetters(ctx, c, func(conn *pgx.Conn, letters dlq.Store) error {
+	return withLetters(ctx, c, func(conn *pgx.Conn, letters dlqstore.Store) error {
 		if b.filter.Consumer != "" {
 			if err := c.checkConsumer(ctx, conn, b.filter.Consumer); err != nil {
 				return err
@@ -118,7 +119,7 @@ func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 
 // previewBulk shows the letters of sel that the job would change. With -json and -yes it prints nothing, so
 // that the report is the only JSON value.
-func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Store, b *bulk, sel repair.Selection) error {
+func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlqstore.Store, b *bulk, sel repair.Selection) error {
 	if b.asJSON && b.yes {
 		return nil
 	}
@@ -159,7 +160,7 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Sto
 // examineLetters reads up to limit letters of a selection, the oldest first, and returns their ids.
 // For a replay, redacted has the ids of those whose payload was deleted, because the replay will refuse them.
 // first has up to bulkShown of the other letters, for the preview's table. It also fills warnings.
-func examineLetters(ctx context.Context, conn *pgx.Conn, store dlq.Store, sel repair.Selection, limit int, action repair.Action, warnings dropWarnings) (ids, redacted []int64, first []dlq.Letter, err error) {
+func examineLetters(ctx context.Context, conn *pgx.Conn, store dlqstore.Store, sel repair.Selection, limit int, action repair.Action, warnings dropWarnings) (ids, redacted []int64, first []dlq.Letter, err error) {
 	f := sel.Filter
 	f.OldestFirst, f.Before = true, sel.LastID+1
 	for len(ids) < limit {

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // This file has semel dlq replay, discard and assign. decideLetters changes the dead letters that are named
@@ -155,7 +156,7 @@ func dlqAssign(c *invocation) runFunc {
 		if !c.givenFlags()["to"] {
 			return c.usage("name the owner with -to")
 		}
-		if err := dlq.CheckOwner(*owner); err != nil {
+		if err := dlqstore.CheckOwner(*owner); err != nil {
 			return c.usage("-to: %s", err)
 		}
 		name, err := c.operatorName(*by)
@@ -213,7 +214,7 @@ type letterAction func(db inbox.DB, l *dlq.Letter) error
 // decideLetters previews an action on dead letters and, with -yes, applies it.
 // An unknown id fails before any change. The caller gives p its texts, and decideLetters fills in the rest.
 func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *confirmation, p proposal[int64], applies precondition, action letterAction) error {
-	return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
+	return withLetters(ctx, c, func(conn *pgx.Conn, store dlqstore.Store) error {
 		var letters []dlq.Letter
 		for _, id := range ids {
 			l, err := store.Load(ctx, conn, id)
@@ -260,7 +261,7 @@ func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *c
 
 // applyToLetter calls an action for a dead letter. If the letter's state does not allow the
 // action, it returns [actions.ErrUnchanged], and the reason if it knows one.
-func applyToLetter(ctx context.Context, conn *pgx.Conn, store dlq.Store, id int64, action letterAction) (why string, err error) {
+func applyToLetter(ctx context.Context, conn *pgx.Conn, store dlqstore.Store, id int64, action letterAction) (why string, err error) {
 	l, err := store.Load(ctx, conn, id)
 	if errors.Is(err, dlq.ErrNotFound) {
 		return "it was purged", actions.ErrUnchanged

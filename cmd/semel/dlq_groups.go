@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // A group is the open dead letters with one consumer, reason, type and error pattern.
@@ -65,7 +66,7 @@ func dlqGroups(c *invocation) runFunc {
 		if err := checkReason(ctx, c, *reason); err != nil {
 			return err
 		}
-		return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
+		return withLetters(ctx, c, func(conn *pgx.Conn, store dlqstore.Store) error {
 			// Without the right to write, go on: groups.Incomplete causes a warning below.
 			if err := catchUpGroups(ctx, c.stderr, conn, store); err != nil && !sqlstate.Is(err, sqlstate.ReadOnly, sqlstate.Forbidden) {
 				return err
@@ -100,7 +101,7 @@ func dlqGroups(c *invocation) runFunc {
 
 // catchUpGroups assigns old dead letters to their groups. Those are the letters that were written before the
 // schema had groups. Until this has run once, the groups miss them.
-func catchUpGroups(ctx context.Context, stderr io.Writer, conn *pgx.Conn, store dlq.Store) error {
+func catchUpGroups(ctx context.Context, stderr io.Writer, conn *pgx.Conn, store dlqstore.Store) error {
 	line := output.NewProgress(stderr)
 	defer line.Clear()
 	return store.CatchUp(ctx, conn, func(left int64) {
@@ -109,7 +110,7 @@ func catchUpGroups(ctx context.Context, stderr io.Writer, conn *pgx.Conn, store 
 }
 
 // printGroups prints a paragraph for each group, because a table would cut the error.
-func printGroups(w io.Writer, groups *dlq.Groups) {
+func printGroups(w io.Writer, groups *dlqstore.Groups) {
 	if groups.Total == 0 {
 		fmt.Fprintln(w, "no dead letters")
 		return
@@ -123,14 +124,14 @@ func printGroups(w io.Writer, groups *dlq.Groups) {
 		fmt.Fprintf(w, "\nand %d more: raise -limit, or add a filter\n", more)
 	}
 	fmt.Fprint(w, "\ndetails: semel dlq groups GROUP\n")
-	if slices.ContainsFunc(groups.List, func(g dlq.Group) bool { return g.Reason != dlq.CallUnknown && !actions.MayRepeat(g.Reason) }) {
+	if slices.ContainsFunc(groups.List, func(g dlqstore.Group) bool { return g.Reason != dlq.CallUnknown && !actions.MayRepeat(g.Reason) }) {
 		fmt.Fprint(w, "after a fix: semel dlq replay -group GROUP -try 5\n")
 	}
 }
 
 // trendOf returns the rate at which a group grows. If that rate is too low to show, it says whether one of
 // the group's letters has failed recently.
-func trendOf(g *dlq.Group, now time.Time) string {
+func trendOf(g *dlqstore.Group, now time.Time) string {
 	switch {
 	case health.HasRate(g):
 		return fmt.Sprintf("%.1f more a minute", g.PerMinute)
@@ -140,7 +141,7 @@ func trendOf(g *dlq.Group, now time.Time) string {
 	return "ended"
 }
 
-func printGroup(w io.Writer, g *dlq.Group, now time.Time) {
+func printGroup(w io.Writer, g *dlqstore.Group, now time.Time) {
 	output.Line(w, "%s  %s  %s  %s", g.ID, nameOr(g.Consumer, g.ConsumerID), g.Reason, g.Type)
 	output.Line(w, "  %d open, %s to %s, %s", g.Count, output.Time(g.First), output.Time(g.Last), trendOf(g, now))
 	output.Line(w, "  error   %s", g.Pattern)
@@ -153,7 +154,7 @@ func printGroup(w io.Writer, g *dlq.Group, now time.Time) {
 
 // describeGroup prints the details of the one group in groups: the number of messages that wait behind its
 // letters, and the properties that its newest letters share.
-func describeGroup(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.Store, groups *dlq.Groups, asJSON bool) error {
+func describeGroup(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlqstore.Store, groups *dlqstore.Groups, asJSON bool) error {
 	g := &groups.List[0]
 	f, err := store.Facts(ctx, conn, g.ID)
 	if err != nil {
@@ -192,7 +193,7 @@ func describeGroup(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlq.S
 	return output.JSON(w, o)
 }
 
-func groupObject(g *dlq.Group) output.Object {
+func groupObject(g *dlqstore.Group) output.Object {
 	o := output.Object{
 		"id": g.ID, "consumer": nameOr(g.Consumer, g.ConsumerID), "reason": g.Reason, "message_type": g.Type, "pattern": g.Pattern,
 		"count": g.Count, "per_minute": math.Round(10*g.PerMinute) / 10, "sample": output.Object{"id": g.SampleID, "errors": g.SampleErrors},

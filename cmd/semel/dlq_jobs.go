@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // A job replays, discards or assigns a fixed list of dead letters. Its progress is stored, and it advances
@@ -317,7 +318,7 @@ func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j repair.Job,
 // refuse millions of letters. So without exact, it returns a general text.
 func whyRefused(ctx context.Context, c *invocation, conn *pgx.Conn, id int64, exact bool) string {
 	if exact {
-		l, err := dlq.NewStore(c.schema).Load(ctx, conn, id)
+		l, err := dlqstore.New(c.schema).Load(ctx, conn, id)
 		if err == nil && !isOpenWithPayload(l) {
 			return whyNot(l)
 		}
@@ -371,7 +372,7 @@ func consumerOf(ctx context.Context, c *invocation, conn *pgx.Conn, f dlq.Filter
 	if f.Consumer != "" || f.Group == "" {
 		return f.Consumer
 	}
-	letters, err := dlq.NewStore(c.schema).List(ctx, conn, dlq.Filter{Group: f.Group, Limit: 1})
+	letters, err := dlqstore.New(c.schema).List(ctx, conn, dlq.Filter{Group: f.Group, Limit: 1})
 	if err != nil || len(letters) == 0 {
 		return ""
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // dlqPurge deletes old dead letters. With -redact-after it also redacts younger ones: the letter stays, but
@@ -27,7 +27,7 @@ func dlqPurge(c *invocation) runFunc {
 		if p.older > 0 && p.redactAfter >= p.older {
 			return c.usage("-redact-after must be less than -older: after that there is nothing left to redact")
 		}
-		return withLetters(ctx, c, func(conn *pgx.Conn, store dlq.Store) error {
+		return withLetters(ctx, c, func(conn *pgx.Conn, store dlqstore.Store) error {
 			which := "dead letters"
 			if *consumer != "" {
 				if err := c.checkConsumer(ctx, conn, *consumer); err != nil {
@@ -46,7 +46,7 @@ func dlqPurge(c *invocation) runFunc {
 			if p.redactAfter > 0 {
 				fmt.Fprintf(&will, "delete payload and header values of %s that %s more than %s ago\n", which, closed, output.Age(p.redactAfter))
 			}
-			cfg := dlq.PurgeConfig{Consumer: *consumer, MaxAge: p.older, RedactAfter: p.redactAfter, Open: *open, Batch: p.batch}
+			cfg := dlqstore.PurgeConfig{Consumer: *consumer, MaxAge: p.older, RedactAfter: p.redactAfter, Open: *open, Batch: p.batch}
 			p.count = func() ([]tally, error) { return countLetterPurge(ctx, conn, c.schema, cfg) }
 			return p.run(c, will.String(), func(line *output.Progress) ([]tally, error) {
 				cfg.Progress = scanProgress(line, "dead letters purged")
@@ -62,7 +62,7 @@ var queryFiles embed.FS
 
 // countLetterPurge counts the letters that a purge would change now, for a dry run. The counts have other
 // names than those of a real purge, so that a script cannot take them for a result.
-func countLetterPurge(ctx context.Context, conn *pgx.Conn, schemaName string, cfg dlq.PurgeConfig) ([]tally, error) {
+func countLetterPurge(ctx context.Context, conn *pgx.Conn, schemaName string, cfg dlqstore.PurgeConfig) ([]tally, error) {
 	sql := sqlfiles.Load(queryFiles, schemaName)
 	var toDelete, toRedact int64
 	err := conn.QueryRow(ctx, sql("count_letter_purge"), cfg.MaxAge, cfg.RedactAfter, cfg.Open, cfg.Consumer).Scan(&toDelete, &toRedact)

@@ -5,48 +5,25 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/internal/control"
 )
 
 // searchFlags adds the flags with which semel dlq list searches dead letters by key and by time.
-func searchFlags(c *invocation) *control.LetterSearch {
-	var search control.LetterSearch
-	c.flags.StringVar(&search.Key, "key", "", "only messages of this `key`")
-	c.flags.Func("since", "only those that last failed at this `time` or later: an age such as 2h, or in UTC as 2026-03-01 or \"2026-03-01 12:00\"", setTime(&search.Since))
-	c.flags.Func("until", "only those that last failed before this `time`", setTime(&search.Until))
-	return &search
+func searchFlags(c *invocation, f *dlq.Filter) {
+	c.flags.StringVar(&f.Key, "key", "", "only messages of this `key`")
+	c.flags.Func("since", "only those that last failed at this `time` or later: an age such as 2h, or in UTC as 2026-03-01 or \"2026-03-01 12:00\"", setTime(&f.Since))
+	c.flags.Func("until", "only those that last failed before this `time`", setTime(&f.Until))
 }
 
-func checkSearch(c *invocation, search *control.LetterSearch, group string) error {
+func checkSearch(c *invocation, f *dlq.Filter) error {
 	switch {
-	case group != "" && *search != control.LetterSearch{}:
+	case f.Group != "" && (f.Key != "" || !f.Since.IsZero() || !f.Until.IsZero()):
 		return c.usage("-group excludes -key, -since and -until: filter by -consumer, -reason and -type instead")
-	case !search.Until.IsZero() && !search.Since.Before(search.Until):
+	case !f.Until.IsZero() && !f.Since.Before(f.Until):
 		return c.usage("-since must be earlier than -until")
 	}
 	return nil
 }
-
-// withSearch returns a connection on which a [dlq.Store] finds only the letters of the search. The public
-// [dlq.Filter] has no fields for the search, so the store asks the connection for it.
-func withSearch(conn *pgx.Conn, search control.LetterSearch) dlq.Querier {
-	if search == (control.LetterSearch{}) {
-		return conn
-	}
-	return searchingConn{conn, search}
-}
-
-type searchingConn struct {
-	*pgx.Conn
-	search control.LetterSearch
-}
-
-var _ control.LetterSearcher = searchingConn{}
-
-func (c searchingConn) LetterSearch() control.LetterSearch { return c.search }
 
 // setTime returns the setter of a flag for a time. It accepts an age, which counts back from now, or a time
 // as this command or PostgreSQL prints it.

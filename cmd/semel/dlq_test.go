@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -49,7 +50,7 @@ func deadLetters(t *testing.T, db *pgtest.DB) {
 		for i := range letters {
 			l := &letters[i]
 			l.MessageID, l.FirstFailedAt, l.LastFailedAt = [16]byte{byte(i + 1)}, at, at.Add(time.Minute)
-			if _, _, err := dlq.NewStore(db.Schema).Add(t.Context(), tx, l); err != nil {
+			if _, _, err := dlqstore.New(db.Schema).Add(t.Context(), tx, l); err != nil {
 				return err
 			}
 		}

@@ -11,9 +11,9 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/idimport"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // semel import is for a service that has detected duplicates with a table of its own. It records the ids in
@@ -62,7 +62,7 @@ func importIDs(c *invocation) runFunc {
 			line.Log(fmt.Sprintf("%d of %d ids done (%d %%)", done, total, 100*done/total))
 		}
 		return c.withSchema(ctx, func(conn *pgx.Conn) error {
-			consumers, err := dlq.NewStore(c.schema).Consumers(ctx, conn)
+			consumers, err := dlqstore.New(c.schema).Consumers(ctx, conn)
 			if err != nil {
 				return err
 			}

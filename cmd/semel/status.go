@@ -11,11 +11,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -224,7 +224,7 @@ func overviewObject(o *health.Overview, jobs []repair.Job) output.Object {
 	}
 	out.PutTime("at", o.At)
 	if o.Knows(health.PartLetters) {
-		out["groups"] = output.Objects(o.Causes.List, func(g dlq.Group) output.Object { return groupObject(&g) })
+		out["groups"] = output.Objects(o.Causes.List, func(g dlqstore.Group) output.Object { return groupObject(&g) })
 	}
 	if o.Err(health.PartLetters, partJobs) == nil {
 		out["jobs"] = output.Objects(jobs, func(j repair.Job) output.Object { return jobObject(&j) })

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -118,13 +119,13 @@ func TestErrorBody_EndsWithItsLetter(t *testing.T) {
 	tests := []struct {
 		name     string
 		reason   dlq.Reason
-		purge    dlq.PurgeConfig
+		purge    dlqstore.PurgeConfig
 		wantKept bool
 	}{
-		{name: "Redacted", reason: dlq.Permanent, purge: dlq.PurgeConfig{RedactAfter: time.Hour}},
-		{name: "Deleted", reason: dlq.Permanent, purge: dlq.PurgeConfig{MaxAge: time.Hour}},
-		{name: "MismatchRedacted", reason: dlq.Mismatch, purge: dlq.PurgeConfig{RedactAfter: time.Hour}, wantKept: true},
-		{name: "MismatchDeleted", reason: dlq.Mismatch, purge: dlq.PurgeConfig{MaxAge: time.Hour}, wantKept: true},
+		{name: "Redacted", reason: dlq.Permanent, purge: dlqstore.PurgeConfig{RedactAfter: time.Hour}},
+		{name: "Deleted", reason: dlq.Permanent, purge: dlqstore.PurgeConfig{MaxAge: time.Hour}},
+		{name: "MismatchRedacted", reason: dlq.Mismatch, purge: dlqstore.PurgeConfig{RedactAfter: time.Hour}, wantKept: true},
+		{name: "MismatchDeleted", reason: dlq.Mismatch, purge: dlqstore.PurgeConfig{MaxAge: time.Hour}, wantKept: true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -138,7 +139,7 @@ func TestErrorBody_EndsWithItsLetter(t *testing.T) {
 			b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, fingerprint, reason, state, resolved_at)
 				VALUES (consumer_id($1), message_id('evt_1'), 1, $2, 'discarded', now() - interval '1 day')`, consumer, string(tt.reason))
 
-			purged, err := dlq.NewStore(b.Schema).Purge(t.Context(), b.Pool, tt.purge)
+			purged, err := dlqstore.New(b.Schema).Purge(t.Context(), b.Pool, tt.purge)
 
 			require.NoError(t, err)
 			require.EqualValues(t, 1, purged.Deleted+purged.Redacted)

@@ -11,7 +11,7 @@ WITH deltas AS MATERIALIZED (
         UNION
         SELECT kind_id, consumer_id, reason, message_type, state, owner FROM deltas
     ) AS k
-    WHERE true /* filter.sql */
+    WHERE true /* states/letter_filter.sql */
 )
 SELECT p.id
 FROM (

@@ -3,7 +3,7 @@
 WITH matching AS NOT MATERIALIZED (
     SELECT k.id
     FROM semel.dead_letters AS k
-    WHERE true /* filter.sql */
+    WHERE true /* states/letter_filter.sql */ /* states/letter_search.sql */
         AND @group::bigint IS NULL
         AND k.id > @after::bigint AND k.id < @before::bigint
 )

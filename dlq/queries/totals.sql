@@ -17,7 +17,7 @@ FROM (
     FROM semel.dead_letter_deltas(ARRAY(SELECT letter_id FROM semel.dead_letter_changes))
     WHERE @group IS NULL OR group_id = @group
 ) AS k
-WHERE true /* filter.sql */
+WHERE true /* states/letter_filter.sql */
 GROUP BY 2, 3, 4, 5, 6
 HAVING sum(k.count) > 0
 ORDER BY 1, 2, 3, 4, 5, 6

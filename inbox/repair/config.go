@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/audit"
-	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // Action is the decision of a job. The texts are stored.
@@ -34,7 +34,7 @@ type Config struct {
 	// Action is the decision for the job's dead letters.
 	Action Action
 
-	// By names the operator who starts the job, see [dlq.CheckOwner].
+	// By names the operator who starts the job, see [dlqstore.CheckOwner].
 	By string
 
 	// Note is the operator's reason, see [audit.CheckNote]. It is recorded as a decision on the job,
@@ -79,7 +79,7 @@ func (c Config) withDefaults() Config {
 
 // validate expects the defaults to be set.
 func (c Config) validate() error {
-	errs := []error{dlq.CheckOwner(c.By), dlq.CheckOwner(c.Owner), audit.CheckNote(c.Note)}
+	errs := []error{dlqstore.CheckOwner(c.By), dlqstore.CheckOwner(c.Owner), audit.CheckNote(c.Note)}
 	if c.Action != Replay && c.Action != Discard && c.Action != Assign {
 		errs = append(errs, fmt.Errorf("action %.64q must be %s, %s or %s", c.Action, Replay, Discard, Assign))
 	}

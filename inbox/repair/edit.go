@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/deadletters"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // editWait bounds the wait of an edit for a running handler.
@@ -50,7 +51,7 @@ type Edit struct {
 // [inbox.ErrRedacted], or [ErrInvalid] for a bad name. It wraps [handler.ErrCodec]
 // if the codec fails, or if the letter is encoded and the store has no codec.
 func (s Store) Edit(ctx context.Context, db inbox.DB, id int64, payload []byte, by string) error {
-	if err := dlq.CheckOwner(by); err != nil {
+	if err := dlqstore.CheckOwner(by); err != nil {
 		return fmt.Errorf("edit dead letter %d: %w: %w", id, ErrInvalid, err)
 	}
 	encoded, err := msgrow.Encode(ctx, s.codec, payload)

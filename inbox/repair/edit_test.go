@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -90,7 +90,7 @@ func TestEdit_LosesToAReplay(t *testing.T) {
 	}))
 
 	require.ErrorIs(t, editor.Wait(), inbox.ErrNoDeadLetter)
-	letter, err := dlq.NewStore(b.Schema).Load(t.Context(), b.Pool, 1)
+	letter, err := dlqstore.New(b.Schema).Load(t.Context(), b.Pool, 1)
 	require.NoError(t, err)
 	require.Equal(t, "bad", string(letter.Message.Payload))
 	require.Empty(t, b.decisions(t))
@@ -108,7 +108,7 @@ func TestEdit_WithACodec(t *testing.T) {
 	require.NoError(t, b.store.WithCodec(codec).Edit(t.Context(), b.Pool, 1, []byte("second secret"), "ann"))
 
 	require.Empty(t, codectest.TablesWith(t, b.Pool, b.Schema, "secret"))
-	letter, err := dlq.NewStore(b.Schema).WithCodec(codec).Load(t.Context(), b.Pool, 1)
+	letter, err := dlqstore.New(b.Schema).WithCodec(codec).Load(t.Context(), b.Pool, 1)
 	require.NoError(t, err)
 	require.Equal(t, []any{"second secret", "k2", handler.Headers{{Name: "h", Value: []byte("v")}}}, []any{string(letter.Message.Payload), letter.KeyID, letter.Message.Headers})
 	edits, err := b.store.WithCodec(codec).Edits(t.Context(), b.Pool, 1)
@@ -130,9 +130,9 @@ func TestEdit_OriginalIsRedactedAndPurged(t *testing.T) {
 	b.effects(t)
 	require.Equal(t, []string{"dead_letter_edits"}, codectest.TablesWith(t, b.Pool, b.Schema, "secret"))
 	b.exec(t, `UPDATE dead_letters SET resolved_at = resolved_at - interval '2 hours', last_failed_at = now() - interval '2 hours'`)
-	letters := dlq.NewStore(b.Schema)
+	letters := dlqstore.New(b.Schema)
 
-	_, err := letters.Purge(t.Context(), b.Pool, dlq.PurgeConfig{RedactAfter: time.Hour, Open: true})
+	_, err := letters.Purge(t.Context(), b.Pool, dlqstore.PurgeConfig{RedactAfter: time.Hour, Open: true})
 
 	require.NoError(t, err)
 	require.Empty(t, codectest.TablesWith(t, b.Pool, b.Schema, "secret"))
@@ -141,7 +141,7 @@ func TestEdit_OriginalIsRedactedAndPurged(t *testing.T) {
 	require.True(t, edits[0].Redacted)
 	require.ErrorIs(t, b.store.Edit(t.Context(), b.Pool, 2, nil, "ann"), inbox.ErrRedacted)
 
-	_, err = letters.Purge(t.Context(), b.Pool, dlq.PurgeConfig{MaxAge: time.Hour})
+	_, err = letters.Purge(t.Context(), b.Pool, dlqstore.PurgeConfig{MaxAge: time.Hour})
 	require.NoError(t, err)
 	edits, err = b.store.Edits(t.Context(), b.Pool, 1)
 	require.NoError(t, err)

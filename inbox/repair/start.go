@@ -12,11 +12,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/audit"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 const (
@@ -184,7 +184,7 @@ func (s Store) operator(ctx context.Context, tx pgx.Tx, job *Job) (string, error
 
 // change calls f and records d if the job is in the state from. It returns the job as it is afterwards.
 func (s Store) change(ctx context.Context, db inbox.DB, operation string, id int64, d audit.Decision, from State, f func(pgx.Tx, *status) error) (Job, error) {
-	if err := dlq.CheckOwner(d.By); err != nil {
+	if err := dlqstore.CheckOwner(d.By); err != nil {
 		return Job{}, fmt.Errorf("%s job %d: %w: %w", operation, id, ErrInvalid, err)
 	}
 	var st status

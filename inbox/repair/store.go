@@ -8,11 +8,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/audit"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/internal/deadletters"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -34,7 +34,7 @@ type tables struct {
 	schema    string
 	sql       sqlfiles.Set
 	decisions deadletters.Store
-	letters   dlq.Store
+	letters   dlqstore.Store
 	audit     audit.Store
 }
 
@@ -46,7 +46,7 @@ func NewStore(schemaName string) Store {
 		schema:    cmp.Or(schemaName, schema.Default),
 		sql:       sqlfiles.Load(queries, schemaName),
 		decisions: deadletters.NewStore(schemaName),
-		letters:   dlq.NewStore(schemaName),
+		letters:   dlqstore.New(schemaName),
 		audit:     audit.NewStore(schemaName),
 	}}
 }

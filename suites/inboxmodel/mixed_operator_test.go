@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/idimport"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 const (
@@ -130,7 +131,7 @@ func (w *world) remove(ctx context.Context, s step) error {
 		return &broken{verdict{decisionRefused, "remove: " + err.Error()}}
 	}
 	for _, id := range removed {
-		letter, err := dlq.NewStore(w.Schema).Load(ctx, w.pool, id)
+		letter, err := dlqstore.New(w.Schema).Load(ctx, w.pool, id)
 		if err != nil {
 			return err
 		}
@@ -167,7 +168,7 @@ func (w *world) purge(ctx context.Context) error {
 	claims, cfg := dedup.NewStore(w.Schema), dedup.PurgeConfig{Consumer: w.consumerName()}
 	_, records := claims.Purge(ctx, w.pool, retentionDays*day, cfg)
 	_, calls := claims.PurgeCalls(ctx, w.pool, retentionDays*day, cfg)
-	_, letters := dlq.NewStore(w.Schema).Purge(ctx, w.pool, dlq.PurgeConfig{Consumer: w.consumerName(), MaxAge: 10 * day, RedactAfter: 5 * day})
+	_, letters := dlqstore.New(w.Schema).Purge(ctx, w.pool, dlqstore.PurgeConfig{Consumer: w.consumerName(), MaxAge: 10 * day, RedactAfter: 5 * day})
 	_, vacuum := w.pool.Exec(ctx, `VACUUM inbox_messages`)
 	return errors.Join(records, calls, letters, vacuum)
 }
@@ -195,7 +196,7 @@ func (w *world) replayUntilNoneIsOpen(ctx context.Context) error {
 
 // letters returns the letters in a state, oldest first. An empty state matches all.
 func (w *world) letters(ctx context.Context, state dlq.State) ([]*dlq.Letter, error) {
-	store := dlq.NewStore(w.Schema)
+	store := dlqstore.New(w.Schema)
 	list, err := store.List(ctx, w.pool, dlq.Filter{State: state, OldestFirst: true, Limit: 10_000})
 	if err != nil {
 		return nil, err

@@ -7,8 +7,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // Work handles the ready messages.
@@ -127,7 +127,7 @@ func (sc *scenario) Forget(t *rapid.T) {
 func (sc *scenario) ForgetLetters(t *rapid.T) {
 	sc.model.forgetLetters()
 	sc.system.do(t, `UPDATE dead_letters SET resolved_at = clock_timestamp() - interval '30 days' WHERE resolved_at IS NOT NULL`)
-	store := dlq.NewStore(sc.system.Schema)
-	_, err := store.Purge(t.Context(), sc.system.Pool, dlq.PurgeConfig{Consumer: modelConsumer, MaxAge: dedup.MinRetention})
+	store := dlqstore.New(sc.system.Schema)
+	_, err := store.Purge(t.Context(), sc.system.Pool, dlqstore.PurgeConfig{Consumer: modelConsumer, MaxAge: dedup.MinRetention})
 	require.NoError(t, err)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // reducedPayload is how many bytes are kept of a payload that the database refused.
@@ -104,7 +105,7 @@ func (r *Runner) addLetter(ctx context.Context, tx pgx.Tx, it *Item, letter *dlq
 func (r *Runner) updateLetter(ctx context.Context, tx pgx.Tx, it *Item) (open bool, err error) {
 	timed, cancel := r.timed(ctx)
 	defer cancel()
-	failure := dlq.Failure{Reason: it.Plan.Reason, Attempts: it.Failures.Attempts, Errors: r.cfg.Describe(it.Plan.Err)}
+	failure := dlqstore.Failure{Reason: it.Plan.Reason, Attempts: it.Failures.Attempts, Errors: r.cfg.Describe(it.Plan.Err)}
 	open, err = r.letters.Fail(timed, tx, it.Replay.ID, failure)
 	if err != nil || !open {
 		return false, err

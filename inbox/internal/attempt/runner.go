@@ -29,6 +29,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/provider/twopass"
 	"github.com/semel-go/semel/internal/tables/dedupstore"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 //go:embed queries
@@ -81,7 +82,7 @@ type Runner struct {
 	consumer int32
 	sql      sqlfiles.Set
 	claims   dedupstore.Store // claims has the statements on processed_messages.
-	letters  dlq.Store
+	letters  dlqstore.Store
 	rows     *stored.Table    // rows has the statements on inbox_messages.
 	barrier  *durable.Barrier // barrier waits for a synchronous standby, see standby.go.
 
@@ -129,7 +130,7 @@ func New(cfg Config, rows *stored.Table) *Runner {
 		handlerLock: newHandlerLock(cfg, sql("lock_handlers")),
 		claims:      claims,
 		claimForms:  newClaimForms(claims, rows),
-		letters:     dlq.NewStore(cfg.Schema).WithCodec(cfg.Codec),
+		letters:     dlqstore.New(cfg.Schema).WithCodec(cfg.Codec),
 		rows:        rows,
 		barrier:     durable.NewBarrier(cfg.Pool.Pool, cfg.StatementTimeout),
 		limits:      dedupstore.NewLimits(cfg.LockTimeout, idle),

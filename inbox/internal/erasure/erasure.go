@@ -12,11 +12,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/audit"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/layout"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -68,8 +68,8 @@ func (c *Config) Check() error {
 		return errors.New("a number can be the key of a customer and of another person's order: name the only consumers, aggregate types and APIs to erase in")
 	case isOperator || p.hasKey([]byte(c.By)):
 		return errors.New("the operator's name matches the search, and would stay in the audit: give another name")
-	case dlq.CheckOwner(c.By) != nil:
-		return fmt.Errorf("the operator's name must be text without control characters, of at most %d bytes", dlq.MaxOwnerBytes)
+	case dlqstore.CheckOwner(c.By) != nil:
+		return fmt.Errorf("the operator's name must be text without control characters, of at most %d bytes", dlqstore.MaxOwnerBytes)
 	}
 	return nil
 }

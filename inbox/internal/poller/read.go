@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"time"
 
 	"github.com/semel-go/semel/dedup"
@@ -13,6 +14,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/errchain"
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
@@ -68,7 +70,8 @@ func (q *Queue) prefetchLetters(ctx context.Context, rows []*stored.Row) (letter
 	if len(ids) > 1 {
 		ctx, cancel := context.WithTimeout(ctx, q.StatementTimeout)
 		defer cancel()
-		letters, _ = q.Letters.LoadReplaying(ctx, q.DB, q.MaxInFlightBytes/len(rows), ids...)
+		letters, _ = q.Letters.LoadMany(ctx, q.DB, q.MaxInFlightBytes/len(rows), ids...)
+		maps.DeleteFunc(letters, func(_ int64, l *dlq.Letter) bool { return l.State != dlq.Replaying })
 	}
 	return letters
 }
@@ -76,7 +79,7 @@ func (q *Queue) prefetchLetters(ctx context.Context, rows []*stored.Row) (letter
 // postponeUnreadable postpones a row that cannot be read, and writes the cause into it. However often that
 // happens, the message does not become a dead letter.
 func (q *Queue) postponeUnreadable(ctx context.Context, row *stored.Row, cause error) {
-	delay := stored.Delay{For: time.Second, Attempts: row.Attempts, Since: time.Now().Add(-row.Failing), Errors: dlq.Chain(cause)}
+	delay := stored.Delay{For: time.Second, Attempts: row.Attempts, Since: time.Now().Add(-row.Failing), Errors: errchain.Texts(cause)}
 
 	// The tallies count the failed attempts for each retry rule. They are stored as the last of the row's
 	// errors, which this write replaces. So they are written again, if they are well-formed.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/purgeloop"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
@@ -51,7 +51,7 @@ func (k *Keeper) PurgeOnce(ctx context.Context, progress func(int64, float64)) (
 		}
 	}
 	if k.cfg.purgesLetters() {
-		letters, err := k.cfg.Letters.Purge(ctx, k.cfg.Pool, dlq.PurgeConfig{
+		letters, err := k.cfg.Letters.Purge(ctx, k.cfg.Pool, dlqstore.PurgeConfig{
 			Consumer:    k.cfg.Consumer,
 			MaxAge:      k.cfg.DeadLetterRetention,
 			RedactAfter: k.cfg.DeadLetterRedactAfter,

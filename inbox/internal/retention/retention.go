@@ -18,7 +18,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/internal/journal"
 	"github.com/semel-go/semel/inbox/internal/startup"
 	"github.com/semel-go/semel/internal/control"
@@ -28,6 +27,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/dedupstore"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -47,7 +47,7 @@ type Config struct {
 	Pool             *pgxpool.Pool
 	Schema, Consumer string
 	Records          dedupstore.Store
-	Letters          dlq.Store
+	Letters          dlqstore.Store
 	Pauses           consumerpause.Store
 	Journal          *journal.Journal
 	Startup          *startup.Checks

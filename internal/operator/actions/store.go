@@ -9,13 +9,13 @@ import (
 
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup/calls"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/buckets"
 	"github.com/semel-go/semel/internal/tables/destinations"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/outbox"
 )
@@ -31,7 +31,7 @@ var queries embed.FS
 // operator. It is safe for concurrent use.
 type Store struct {
 	sql       sqlfiles.Set
-	letters   dlq.Store
+	letters   dlqstore.Store
 	inbox     inbox.Store
 	jobs      repair.Store
 	calls     calls.Store
@@ -47,7 +47,7 @@ type Store struct {
 func NewStore(schemaName string) Store {
 	return Store{
 		sql:       sqlfiles.Load(queries, schemaName),
-		letters:   dlq.NewStore(schemaName),
+		letters:   dlqstore.New(schemaName),
 		inbox:     inbox.NewStore(schemaName),
 		jobs:      repair.NewStore(schemaName),
 		calls:     calls.NewStore(schemaName),

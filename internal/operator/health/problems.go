@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // This file arranges the concerns for people. The console's overview and semel status show the same list.
@@ -35,7 +36,7 @@ type Problem struct {
 	Section Section
 
 	// Cause is set if the problem is one group of dead letters.
-	Cause *dlq.Group
+	Cause *dlqstore.Group
 
 	// Continues is set if the previous problem has the same section and subject.
 	Continues bool
@@ -91,7 +92,7 @@ func (o *Overview) problemsOf(c Concern) []Problem {
 }
 
 // ProblemOf returns the problem for one group of the consumer's dead letters.
-func (c *Summary) ProblemOf(g *dlq.Group) Problem {
+func (c *Summary) ProblemOf(g *dlqstore.Group) Problem {
 	p := Problem{Cause: g, of: c, Concern: Concern{
 		Kind: DeadLetters, Severity: NeedsPerson, Consumer: c.Name, Count: Count{N: g.Count}, Unit: "dead", Since: g.First, Growing: IsGrowing(g),
 		Summary: fmt.Sprintf("%s has %s in group %s", c.quoted(), display.Count(g.Count, "open dead letter"), g.ID), Action: deadLettersAction,
@@ -111,13 +112,13 @@ func (c *Summary) ProblemOf(g *dlq.Group) Problem {
 }
 
 // DiedOfRejection reports whether a group's letters died of rejected credentials.
-func DiedOfRejection(g *dlq.Group) bool {
+func DiedOfRejection(g *dlqstore.Group) bool {
 	return (g.Reason == dlq.Permanent || g.Reason == dlq.Exhausted) && len(g.SampleErrors) > 0 && IsRejection(fmt.Sprintf("%.400s", g.SampleErrors[0]))
 }
 
 // IsStillRejected reports whether a group's latest letter died of the rejection that holds the consumer up
 // now. A letter does not name the dependency that refused it, so this compares their times.
-func (c *Summary) IsStillRejected(g *dlq.Group) bool {
+func (c *Summary) IsStillRejected(g *dlqstore.Group) bool {
 	return DiedOfRejection(g) && c.Rejected() && !c.predatesRejection(g.Last)
 }
 

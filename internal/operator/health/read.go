@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
@@ -20,6 +19,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
@@ -52,7 +52,7 @@ type DB interface {
 type Store struct {
 	limit   int64 // the number of rows at which a count stops
 	sql     sqlfiles.Set
-	letters dlq.Store
+	letters dlqstore.Store
 	inbox   inbox.Store
 	outbox  outbox.Store
 	blocked blockedkeys.Finder
@@ -66,7 +66,7 @@ func NewStore(schemaName string) Store {
 	return Store{
 		limit:   maxCounted,
 		sql:     sqlfiles.Load(queryFiles, schemaName),
-		letters: dlq.NewStore(schemaName),
+		letters: dlqstore.New(schemaName),
 		inbox:   inbox.NewStore(schemaName),
 		outbox:  outbox.NewStore(schemaName),
 		blocked: blockedkeys.NewFinder(schemaName),

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/story"
@@ -22,7 +22,7 @@ type State struct {
 	Consumers []*Consumer
 
 	// Causes holds the most urgent groups of open dead letters.
-	Causes dlq.Groups
+	Causes dlqstore.Groups
 
 	Outbox Outbox
 

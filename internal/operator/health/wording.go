@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/story"
 )
@@ -244,14 +245,14 @@ func (s *State) deadLetters(c *Consumer, n int64) Concern {
 }
 
 // IsGrowing reports whether a group has got a new dead letter in the last minute.
-func IsGrowing(g *dlq.Group) bool { return g.PerMinute > 0 }
+func IsGrowing(g *dlqstore.Group) bool { return g.PerMinute > 0 }
 
 // HasRate reports whether a group's rate is worth showing. A single dead letter already counts as up to
 // one a minute, which would suggest that more will follow.
-func HasRate(g *dlq.Group) bool { return g.PerMinute > 1 }
+func HasRate(g *dlqstore.Group) bool { return g.PerMinute > 1 }
 
-func (s *State) causesOf(c *Consumer) []dlq.Group {
-	var own []dlq.Group
+func (s *State) causesOf(c *Consumer) []dlqstore.Group {
+	var own []dlqstore.Group
 	for _, g := range s.Causes.List {
 		if NameOf(g.Consumer, g.ConsumerID) == c.Name {
 			own = append(own, g)

@@ -15,8 +15,8 @@ import (
 	"net/netip"
 
 	"github.com/semel-go/semel/console"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/operator/web"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 type accessKey struct{}
@@ -37,8 +37,8 @@ func checkName(name string) error {
 	switch {
 	case name == "":
 		return errors.New("the name is empty")
-	case dlq.CheckOwner(name) != nil:
-		return fmt.Errorf("a name is UTF-8 of at most %d bytes, without control characters or surrounding spaces", dlq.MaxOwnerBytes)
+	case dlqstore.CheckOwner(name) != nil:
+		return fmt.Errorf("a name is UTF-8 of at most %d bytes, without control characters or surrounding spaces", dlqstore.MaxOwnerBytes)
 	}
 	return nil
 }

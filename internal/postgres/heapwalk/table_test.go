@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/postgres/heapwalk"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -33,7 +33,7 @@ func TestTables_NotPlain(t *testing.T) {
 			t.Parallel()
 
 			ctx, db := t.Context(), pgtest.New(t)
-			events, letters, records := outbox.NewStore(db.Schema), dlq.NewStore(db.Schema), dedup.NewStore(db.Schema)
+			events, letters, records := outbox.NewStore(db.Schema), dlqstore.New(db.Schema), dedup.NewStore(db.Schema)
 			var changed string
 			change := func(table, column string) {
 				changed = table
@@ -51,7 +51,7 @@ func TestTables_NotPlain(t *testing.T) {
 				refused(events.Purge(ctx, db.Pool, time.Hour, outbox.PurgeConfig{Archive: struct{ outbox.ArchiveStore }{}}))
 			}
 			change("dead_letters", "id")
-			refused(letters.Purge(ctx, db.Pool, dlq.PurgeConfig{MaxAge: time.Hour}))
+			refused(letters.Purge(ctx, db.Pool, dlqstore.PurgeConfig{MaxAge: time.Hour}))
 			change("key_versions", "consumer_id")
 			refused(records.PurgeVersions(ctx, db.Pool, dedup.MinRetention, dedup.PurgeConfig{}))
 			change("calls", "consumer_id")

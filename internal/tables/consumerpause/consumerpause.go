@@ -16,9 +16,9 @@ import (
 
 	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // MaxReason is the length of the longest reason, in characters. The audit keeps no more.
@@ -148,7 +148,7 @@ func (s Store) WriteBack(ctx context.Context, db dedup.DB, lost State) (written 
 // in the same transaction. It locks the row first. Otherwise the update could find no row, the consumer
 // could register right after it, and the caller would get an unpaused state without an error.
 func (s Store) decide(ctx context.Context, db DB, d *audit.Decision, update string, args ...any) (state State, changed bool, err error) {
-	err = errors.Join(dedup.CheckConsumer(d.Consumer), dlq.CheckOwner(d.By), CheckReason(d.Detail))
+	err = errors.Join(dedup.CheckConsumer(d.Consumer), dlqstore.CheckOwner(d.By), CheckReason(d.Detail))
 	if err == nil {
 		err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 			var wasPaused bool

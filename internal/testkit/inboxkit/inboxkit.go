@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -119,7 +120,7 @@ func (b *Bundle) Effects(t *testing.T, id string) int {
 // Letters returns the dead letters, oldest first.
 func (b *Bundle) Letters(t *testing.T) []dlq.Letter {
 	t.Helper()
-	store := dlq.NewStore(b.Schema)
+	store := dlqstore.New(b.Schema)
 	list, err := store.List(t.Context(), b.Pool, dlq.Filter{Limit: 1000})
 	require.NoError(t, err)
 	letters := make([]dlq.Letter, 0, len(list))

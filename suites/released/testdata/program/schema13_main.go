@@ -29,6 +29,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -41,7 +42,7 @@ const (
 )
 
 var (
-	letters = dlq.NewStore("").WithCodec(reversed{})
+	letters = dlqstore.New("").WithCodec(reversed{})
 	repairs = repair.NewStore("").WithCodec(reversed{})
 	events  = outbox.NewStore("").WithCodec(reversed{})
 	stored  = inbox.NewStore("").WithCodec(reversed{})

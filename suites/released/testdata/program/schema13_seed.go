@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -122,7 +123,7 @@ func seedFinishedRepairs(ctx context.Context, pool *pgxpool.Pool) {
 	awaitEmpty(ctx, pool, "imports")
 	stop()
 
-	get(letters.Purge(ctx, pool, dlq.PurgeConfig{Consumer: "imports", RedactAfter: time.Microsecond}))
+	get(letters.Purge(ctx, pool, dlqstore.PurgeConfig{Consumer: "imports", RedactAfter: time.Microsecond}))
 	finishJob(ctx, pool, startJob(ctx, pool, "discard", repair.Config{Action: repair.Discard, By: "ann"}).ID)
 	finishJob(ctx, pool, startJob(ctx, pool, "assign", repair.Config{Action: repair.Assign, By: "ann", Owner: "cleo"}).ID)
 }

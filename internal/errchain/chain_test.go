@@ -1,4 +1,4 @@
-package dlq_test
+package errchain_test
 
 import (
 	"errors"
@@ -9,11 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/errchain"
 )
 
-func TestChain(t *testing.T) {
+func TestTexts(t *testing.T) {
 	t.Parallel()
 
 	inner := errors.New("inner")
@@ -39,25 +39,25 @@ func TestChain(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			require.Equal(t, tt.want, dlq.Chain(tt.err))
+			require.Equal(t, tt.want, errchain.Texts(tt.err))
 		})
 	}
 }
 
-func TestChain_IsBounded(t *testing.T) {
+func TestTexts_IsBounded(t *testing.T) {
 	t.Parallel()
 
-	err := errors.New(strings.Repeat("€", dlq.MaxErrorBytes))
+	err := errors.New(strings.Repeat("€", errchain.MaxErrorBytes))
 	for i := range 100 {
 		err = fmt.Errorf("%d %w", i, err)
 	}
 
-	chain := dlq.Chain(err)
+	chain := errchain.Texts(err)
 
-	require.Len(t, chain, dlq.MaxErrors)
-	require.Equal(t, "... and more", chain[dlq.MaxErrors-1])
+	require.Len(t, chain, errchain.MaxErrors)
+	require.Equal(t, "... and more", chain[errchain.MaxErrors-1])
 	for _, text := range chain {
-		require.LessOrEqual(t, len(text), dlq.MaxErrorBytes)
+		require.LessOrEqual(t, len(text), errchain.MaxErrorBytes)
 		require.True(t, utf8.ValidString(text))
 	}
 	require.Contains(t, chain[0], "bytes)")

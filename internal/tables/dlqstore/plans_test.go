@@ -1,4 +1,4 @@
-package dlq_test
+package dlqstore_test
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -41,7 +41,7 @@ func TestPlans_AtManyRows(t *testing.T) {
 			return err
 		}},
 		{name: "NothingToPurge", modes: forced, want: "dead_letters_resolved_at_idx", send: func(q *recorder) error {
-			_, err := b.store.Purge(t.Context(), q, dlq.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day})
+			_, err := b.store.Purge(t.Context(), q, dlqstore.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day})
 			require.Len(t, q.sent, 1, "the table is not scanned if no letter is old enough")
 			return err
 		}},
@@ -64,7 +64,7 @@ func TestPlans_AtManyRows(t *testing.T) {
 	for _, mode := range forced {
 		t.Run("Purge/"+mode, func(t *testing.T) {
 			q := &recorder{Pool: b.pool}
-			_, err := b.store.Purge(t.Context(), q, dlq.PurgeConfig{MaxAge: 55 * time.Hour, RedactAfter: 54 * time.Hour, Batch: 1000}) // 200,000 s are 56 hours
+			_, err := b.store.Purge(t.Context(), q, dlqstore.PurgeConfig{MaxAge: 55 * time.Hour, RedactAfter: 54 * time.Hour, Batch: 1000}) // 200,000 s are 56 hours
 			require.NoError(t, err)
 			require.Greater(t, len(q.sent), 2)
 

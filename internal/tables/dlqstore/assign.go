@@ -1,4 +1,4 @@
-package dlq
+package dlqstore
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
@@ -50,14 +51,14 @@ type Assigned struct {
 // the assignment. A letter keeps its owner when it is reopened.
 //
 // On error, the result covers the letters processed so far.
-func (s Store) Assign(ctx context.Context, q Querier, owner string, ids ...int64) (Assigned, error) {
+func (s Store) Assign(ctx context.Context, q dlq.Querier, owner string, ids ...int64) (Assigned, error) {
 	var a Assigned
 	if err := CheckOwner(owner); err != nil {
 		return a, fmt.Errorf("assign dead letters: %w", err)
 	}
 	for _, id := range ids { // one row per statement avoids deadlocks
 		var assigned, exists bool
-		err := pgscan.Into(ctx, q, []any{&assigned, &exists}, s.queries().sql("assign"), id, owner)
+		err := pgscan.Into(ctx, q, []any{&assigned, &exists}, s.sql("assign"), id, owner)
 		switch {
 		case err != nil:
 			return a, fmt.Errorf("assign dead letter %d: %w", id, err)

@@ -1,4 +1,4 @@
--- The replaying letters among $1 whose payload has at most $2 bytes.
+-- The letters among $1 whose payload has at most $2 bytes.
 -- Locks nothing. Index: dead_letters_pkey.
 SELECT
     d.id, coalesce(c.name, '') AS consumer, d.state, coalesce(d.owner, '') AS owner, coalesce(d.decided_by, '') AS decided_by,
@@ -13,5 +13,4 @@ SELECT
 FROM unnest($1::bigint[]) AS chosen (id)
 CROSS JOIN LATERAL (SELECT * FROM semel.dead_letters AS l WHERE l.id = chosen.id LIMIT 1) AS d
 LEFT JOIN semel.consumers AS c ON c.id = d.consumer_id
-WHERE d.state = 'replaying'
-    AND coalesce(octet_length(d.payload), 0) <= $2::bigint;
+WHERE coalesce(octet_length(d.payload), 0) <= $2::bigint;

@@ -1,4 +1,4 @@
-package dlq
+package dlqstore
 
 import (
 	"context"
@@ -7,8 +7,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/tables/letterindex"
 )
 
 // These bounds keep the answers quick for a group of any size.
@@ -27,11 +29,11 @@ type Minute struct {
 // Deaths counts the open letters of each group by the minute of their last
 // failure. The result is keyed by [Group.ID]. Each list begins at since, has the
 // oldest minute first, and omits minutes without letters. The error wraps
-// [ErrBadGroup] for a malformed id.
-func (s Store) Deaths(ctx context.Context, q Querier, since time.Time, groups ...string) (map[string][]Minute, error) {
+// [letterindex.ErrBadGroup] for a malformed id.
+func (s Store) Deaths(ctx context.Context, q dlq.Querier, since time.Time, groups ...string) (map[string][]Minute, error) {
 	ids, names := make([]int64, len(groups)), map[int64]string{}
 	for i, group := range groups {
-		id, err := parseGroup(group)
+		id, err := letterindex.ParseGroup(group)
 		if err != nil {
 			return nil, fmt.Errorf("count deaths: %w", err)
 		}
@@ -42,7 +44,7 @@ func (s Store) Deaths(ctx context.Context, q Querier, since time.Time, groups ..
 	var at pgtype.Timestamptz
 	err := pgscan.Each(ctx, q, []any{&id, pgscan.Time(&at), &count}, func() {
 		minutes[names[id]] = append(minutes[names[id]], Minute{At: msgrow.UTC(at), Count: count})
-	}, s.queries().sql("deaths"), ids, since)
+	}, s.sql("deaths"), ids, since)
 	if err != nil {
 		return nil, fmt.Errorf("count deaths: %w", err)
 	}
@@ -73,8 +75,8 @@ type Facts struct {
 }
 
 // Facts returns the common properties of a group's letters. They are zero for a
-// group without letters. The error wraps [ErrBadGroup] for a malformed id.
-func (s Store) Facts(ctx context.Context, q Querier, group string) (Facts, error) {
+// group without letters. The error wraps [letterindex.ErrBadGroup] for a malformed id.
+func (s Store) Facts(ctx context.Context, q dlq.Querier, group string) (Facts, error) {
 	f, err := s.facts(ctx, q, group)
 	if err != nil {
 		return Facts{}, fmt.Errorf("describe a group: %w", err)
@@ -82,17 +84,17 @@ func (s Store) Facts(ctx context.Context, q Querier, group string) (Facts, error
 	return f, nil
 }
 
-func (s Store) facts(ctx context.Context, q Querier, group string) (f Facts, err error) {
-	if _, err := parseGroup(group); err != nil {
+func (s Store) facts(ctx context.Context, q dlq.Querier, group string) (f Facts, err error) {
+	if _, err := letterindex.ParseGroup(group); err != nil {
 		return f, err
 	}
 	// A parked message stays in the inbox and blocks its key until its dead letter is replayed or
 	// discarded. Without any, no message waits behind a letter, so that count is skipped.
 	var anyParked bool
-	if err := pgscan.Into(ctx, q, []any{&anyParked}, s.queries().sql("any_parked")); err != nil {
+	if err := pgscan.Into(ctx, q, []any{&anyParked}, s.sql("any_parked")); err != nil {
 		return f, err
 	}
-	filter := Filter{Group: group, Limit: examinedLetters}
+	filter := dlq.Filter{Group: group, Limit: examinedLetters}
 	if anyParked {
 		filter.Limit = parkedLetters + 1 // the extra id reveals that the group has more letters
 	}
@@ -101,7 +103,7 @@ func (s Store) facts(ctx context.Context, q Querier, group string) (f Facts, err
 		return f, err
 	}
 	targets := []any{&f.Examined, &f.Topics, &f.Partitions, &f.Keys, &f.MinAttempts, &f.MaxAttempts, &f.SameError}
-	if err := pgscan.Into(ctx, q, targets, s.queries().sql("facts"), ids[:min(len(ids), examinedLetters)]); err != nil || !anyParked {
+	if err := pgscan.Into(ctx, q, targets, s.sql("facts"), ids[:min(len(ids), examinedLetters)]); err != nil || !anyParked {
 		return f, err
 	}
 	behind, err := s.Behind(ctx, q, ids...)
@@ -114,10 +116,10 @@ func (s Store) facts(ctx context.Context, q Querier, group string) (f Facts, err
 
 // Behind returns the number of messages that wait behind each letter, to keep the
 // order of its key. It omits zeros, and stops counting at 100,000 messages in all.
-func (s Store) Behind(ctx context.Context, q Querier, ids ...int64) (map[int64]int64, error) {
+func (s Store) Behind(ctx context.Context, q dlq.Querier, ids ...int64) (map[int64]int64, error) {
 	behind := map[int64]int64{}
 	var id, n int64
-	if err := pgscan.Each(ctx, q, []any{&id, &n}, func() { behind[id] = n }, s.queries().sql("behind"), ids, behindMessages); err != nil {
+	if err := pgscan.Each(ctx, q, []any{&id, &n}, func() { behind[id] = n }, s.sql("behind"), ids, behindMessages); err != nil {
 		return nil, fmt.Errorf("count the messages behind dead letters: %w", err)
 	}
 	return behind, nil

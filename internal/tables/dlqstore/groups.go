@@ -1,20 +1,20 @@
-package dlq
+package dlqstore
 
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/letterindex"
 )
 
 // One bug can make thousands of dead letters, so operators see them in groups. The counts come from the
@@ -36,9 +36,6 @@ const (
 	busyDelay = 50 * time.Millisecond
 )
 
-// ErrBadGroup is returned for a group id that is not 12 hexadecimal digits.
-var ErrBadGroup = errors.New("invalid group id")
-
 // Group is the open dead letters that agree in consumer, reason, type and error
 // pattern. They probably have one cause. A group exists while it has open letters.
 type Group struct {
@@ -49,7 +46,7 @@ type Group struct {
 	// Consumer is "" if it is not registered.
 	Consumer   string
 	ConsumerID int32
-	Reason     Reason
+	Reason     dlq.Reason
 	Type       string
 
 	// Pattern is the start of the outermost error, with * for ids, numbers, times
@@ -98,21 +95,21 @@ type Groups struct {
 }
 
 // Groups returns the groups of the open dead letters that match f, at most
-// [Filter.Limit]. Its cost grows with the number of groups, not of letters.
-func (s Store) Groups(ctx context.Context, q Querier, f Filter) (Groups, error) {
-	args, err := f.args()
+// [dlq.Filter.Limit]. Its cost grows with the number of groups, not of letters.
+func (s Store) Groups(ctx context.Context, q dlq.Querier, f dlq.Filter) (Groups, error) {
+	args, err := letterindex.Args(f.Consumer, string(f.State), string(f.Reason), f.Type, f.Owner, f.Unowned, f.Group)
 	if err == nil && f.Limit < 0 {
 		err = fmt.Errorf("limit %d must not be negative", f.Limit)
 	}
 	var all Groups
 	var left int64
 	if err == nil {
-		left, all.At, err = s.backlog(ctx, q)
+		left, all.At, err = s.index.Backlog(ctx, q)
 	}
 	if err == nil {
 		all.Incomplete = left > 0
-		args["limit"] = cmp.Or(f.Limit, defaultLimit)
-		all.List, err = pgscan.All(ctx, q, all.decode, s.withFilter(s.queries().sql("groups")), args)
+		args["limit"] = cmp.Or(f.Limit, letterindex.DefaultLimit)
+		all.List, err = pgscan.All(ctx, q, all.decode, s.sql("groups"), args)
 	}
 	if err == nil {
 		err = s.includeTaken(ctx, q, all.List)
@@ -135,18 +132,18 @@ func (all *Groups) decode(row pgx.CollectableRow) (Group, error) {
 	)
 	err := row.Scan(&all.Total, &all.Letters, &id, &g.Consumer, &g.ConsumerID, &g.Reason, &g.Type, &g.Pattern,
 		&g.Count, &recent, pgscan.Time(&since), pgscan.Time(&first), pgscan.Time(&last), &g.Owner, &g.SampleID, &g.SampleErrors)
-	g.ID, g.First, g.Last = formatGroup(id), msgrow.UTC(first), msgrow.UTC(last)
+	g.ID, g.First, g.Last = letterindex.FormatGroup(id), msgrow.UTC(first), msgrow.UTC(last)
 	g.PerMinute = perMinute(recent, all.At.Sub(since.Time))
 	return g, err
 }
 
 // measureGrowth corrects the rates and the order of the groups. Both come from the index, which
 // knows only the last failure of a letter, and so mistakes a failed replay for a new letter.
-func (s Store) measureGrowth(ctx context.Context, q Querier, all *Groups) error {
+func (s Store) measureGrowth(ctx context.Context, q dlq.Querier, all *Groups) error {
 	var ids []int64
 	byID := map[int64]*Group{}
 	for i, g := range all.List {
-		if id, err := parseGroup(g.ID); err == nil && g.PerMinute > 0 {
+		if id, err := letterindex.ParseGroup(g.ID); err == nil && g.PerMinute > 0 {
 			ids, byID[id] = append(ids, id), &all.List[i]
 		}
 	}
@@ -164,7 +161,7 @@ func (s Store) measureGrowth(ctx context.Context, q Querier, all *Groups) error 
 		case added < examinedLetters:
 			byID[id].PerMinute = perMinute(added, all.At.Sub(first.Time))
 		}
-	}, s.queries().sql("added"), ids, examinedLetters)
+	}, s.sql("added"), ids, examinedLetters)
 	slices.SortFunc(all.List, growingThenLarge)
 	return err
 }
@@ -188,7 +185,7 @@ func perMinute(deaths int64, span time.Duration) float64 {
 // includeTaken keeps [Group.First] from advancing when a job replays or discards a group's oldest letters.
 // It moves First back to the first failure of each job's oldest letter. It ignores a job that was created
 // before First, because that job belongs to an earlier incident.
-func (s Store) includeTaken(ctx context.Context, q Querier, groups []Group) error {
+func (s Store) includeTaken(ctx context.Context, q dlq.Querier, groups []Group) error {
 	ids, byID := make([]string, len(groups)), make(map[string]*Group, len(groups))
 	for i := range groups {
 		ids[i], byID[groups[i].ID] = groups[i].ID, &groups[i]
@@ -201,15 +198,15 @@ func (s Store) includeTaken(ctx context.Context, q Querier, groups []Group) erro
 		if sameIncident && !first.IsZero() && first.Before(g.First) {
 			g.First = first
 		}
-	}, s.queries().sql("taken"), ids)
+	}, s.sql("taken"), ids)
 }
 
 // GroupOf returns the id of a letter's group, or "" if the letter is not open.
-// The error wraps [ErrNotFound] for an unknown id.
-func (s Store) GroupOf(ctx context.Context, q Querier, id int64) (string, error) {
-	groups, err := pgscan.All(ctx, q, pgx.RowTo[*int64], s.queries().sql("group_of"), id)
+// The error wraps [dlq.ErrNotFound] for an unknown id.
+func (s Store) GroupOf(ctx context.Context, q dlq.Querier, id int64) (string, error) {
+	groups, err := pgscan.All(ctx, q, pgx.RowTo[*int64], s.sql("group_of"), id)
 	if err == nil && len(groups) == 0 {
-		err = ErrNotFound
+		err = dlq.ErrNotFound
 	}
 	switch {
 	case err != nil:
@@ -217,7 +214,7 @@ func (s Store) GroupOf(ctx context.Context, q Querier, id int64) (string, error)
 	case groups[0] == nil:
 		return "", nil
 	}
-	return formatGroup(*groups[0]), nil
+	return letterindex.FormatGroup(*groups[0]), nil
 }
 
 // CatchUp adds old letters to the index of groups. Consumers, the console and the
@@ -230,9 +227,9 @@ func (s Store) GroupOf(ctx context.Context, q Querier, id int64) (string, error)
 // It blocks no writer, may run in several processes, and continues after an
 // interruption. The operator role may call it. q must be a pool or a connection.
 // Progress, if set, receives an upper bound of the remaining letters before each step.
-func (s Store) CatchUp(ctx context.Context, q Querier, progress func(left int64)) error {
+func (s Store) CatchUp(ctx context.Context, q dlq.Querier, progress func(left int64)) error {
 	for {
-		left, _, err := s.backlog(ctx, q)
+		left, _, err := s.index.Backlog(ctx, q)
 		if err == nil && left == 0 {
 			return nil
 		}
@@ -241,7 +238,7 @@ func (s Store) CatchUp(ctx context.Context, q Querier, progress func(left int64)
 			if progress != nil {
 				progress(left)
 			}
-			err = pgscan.Into(ctx, q, []any{&indexed}, s.queries().sql("catch_up"))
+			err = pgscan.Into(ctx, q, []any{&indexed}, s.sql("catch_up"))
 		}
 		if err != nil && !sqlstate.IsCollision(err) { // a serialization failure or a deadlock is retried
 			return fmt.Errorf("index old dead letters: %w", err)
@@ -253,22 +250,4 @@ func (s Store) CatchUp(ctx context.Context, q Querier, progress func(left int64)
 			}
 		}
 	}
-}
-
-// backlog returns an upper bound of the letters that are missing from the index, and the database's time.
-func (s Store) backlog(ctx context.Context, q Querier) (left int64, now time.Time, err error) {
-	var at pgtype.Timestamptz
-	err = pgscan.Into(ctx, q, []any{&left, pgscan.Time(&at)}, s.queries().sql("backlog"))
-	return left, msgrow.UTC(at), err
-}
-
-func formatGroup(id int64) string { return fmt.Sprintf("%012x", id) }
-
-// parseGroup reverses formatGroup. An id has 48 bits, which are 12 hexadecimal digits.
-func parseGroup(text string) (int64, error) {
-	id, err := strconv.ParseUint(text, 16, 48)
-	if err != nil || len(text) != len(formatGroup(0)) {
-		return 0, fmt.Errorf("%w %.64q: it must be 12 hexadecimal digits", ErrBadGroup, text)
-	}
-	return int64(id), nil
 }

@@ -1,4 +1,4 @@
-package dlq_test
+package dlqstore_test
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/errchain"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -111,7 +113,7 @@ func TestStore_ReportsAlteredFields(t *testing.T) {
 	b := setup(t)
 	id := b.add(t, &dlq.Letter{
 		Reason: dlq.Permanent,
-		Errors: []string{"a\x00", strings.Repeat("é", dlq.MaxErrorBytes)},
+		Errors: []string{"a\x00", strings.Repeat("é", errchain.MaxErrorBytes)},
 		Message: &handler.Message{
 			OccurredAt: time.Date(-5, 1, 1, 0, 0, 0, 0, time.UTC),
 			Headers:    handler.Headers{{Name: "a", Value: []byte("1"), Tag: 0xff}, {Name: "b", Tag: '-'}},
@@ -123,7 +125,7 @@ func TestStore_ReportsAlteredFields(t *testing.T) {
 
 	require.Equal(t, "errors cut, errors escaped, header_tags dropped, occurred_at dropped, origin_time dropped", l.Altered)
 	require.Equal(t, `a\x00`, l.Errors[0])
-	require.Len(t, l.Errors[1], dlq.MaxErrorBytes-1) // the odd byte of a two-byte character is left out
+	require.Len(t, l.Errors[1], errchain.MaxErrorBytes-1) // the odd byte of a two-byte character is left out
 	require.True(t, strings.HasSuffix(l.Errors[1], "é... (16384 bytes)"))
 	require.Equal(t, handler.Headers{{Name: "a", Value: []byte("1")}, {Name: "b"}}, l.Message.Headers)
 	require.Zero(t, l.Message.OccurredAt)
@@ -167,7 +169,7 @@ func TestStore_WorksInEveryExecMode(t *testing.T) {
 				again, err := one.store.Again(t.Context(), tx, 1, messageID)
 				require.NoError(t, err)
 				require.True(t, again)
-				failed, err := one.store.Fail(t.Context(), tx, id, dlq.Failure{Reason: dlq.Exhausted, Attempts: 2, Errors: []string{"x"}})
+				failed, err := one.store.Fail(t.Context(), tx, id, dlqstore.Failure{Reason: dlq.Exhausted, Attempts: 2, Errors: []string{"x"}})
 				require.NoError(t, err)
 				require.True(t, failed)
 				resolved, err := one.store.Resolve(t.Context(), tx, id)

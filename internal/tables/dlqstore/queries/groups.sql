@@ -12,7 +12,7 @@ WITH deltas AS MATERIALIZED (
         UNION
         SELECT kind_id, consumer_id, reason, message_type, state, owner FROM deltas
     ) AS k
-    WHERE true /* filter.sql */
+    WHERE true /* states/letter_filter.sql */
 ), sums AS MATERIALIZED (
     SELECT g.group_id, sum(g.letters)::bigint AS letters, sum(g.recent)::bigint AS recent
     FROM (

@@ -1,4 +1,4 @@
-package dlq_test
+package dlqstore_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // inState stores a letter and gives it a state.
@@ -36,7 +37,7 @@ func TestStore_Assign(t *testing.T) {
 	a, err := b.store.Assign(t.Context(), b.pool, "ann", discarded, open, unknownID, replaying, resolved)
 
 	require.NoError(t, err)
-	require.Equal(t, dlq.Assigned{Changed: []int64{open, replaying}, Closed: []int64{discarded, resolved}, Missing: []int64{unknownID}}, a)
+	require.Equal(t, dlqstore.Assigned{Changed: []int64{open, replaying}, Closed: []int64{discarded, resolved}, Missing: []int64{unknownID}}, a)
 	for id, want := range map[int64]string{open: "ann", replaying: "ann", resolved: "", discarded: ""} {
 		require.Equal(t, want, b.load(t, id).Owner)
 	}
@@ -44,7 +45,7 @@ func TestStore_Assign(t *testing.T) {
 
 	a, err = b.store.Assign(t.Context(), b.pool, "", open)
 	require.NoError(t, err)
-	require.Equal(t, dlq.Assigned{Changed: []int64{open}}, a)
+	require.Equal(t, dlqstore.Assigned{Changed: []int64{open}}, a)
 	var isNull bool
 	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT owner IS NULL FROM dead_letters WHERE id = $1`, open).Scan(&isNull))
 	require.True(t, isNull)
@@ -80,7 +81,7 @@ func TestStore_Assign_Refused(t *testing.T) {
 	}{
 		{name: "Spaces", owner: " ", want: "must not begin or end with white space"},
 		{name: "SpaceAround", owner: "ann ", want: "must not begin or end with white space"},
-		{name: "TooLong", owner: strings.Repeat("a", dlq.MaxOwnerBytes+1), want: "256 bytes, at most 255 are allowed"},
+		{name: "TooLong", owner: strings.Repeat("a", dlqstore.MaxOwnerBytes+1), want: "256 bytes, at most 255 are allowed"},
 		{name: "NUL", owner: "a\x00b", want: "without control characters"},
 		{name: "NotUTF8", owner: "a\xffb", want: "without control characters"},
 	}
@@ -88,9 +89,9 @@ func TestStore_Assign_Refused(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			a, err := b.store.Assign(t.Context(), b.pool, tt.owner, id)
 
-			require.ErrorIs(t, err, dlq.ErrBadOwner)
+			require.ErrorIs(t, err, dlqstore.ErrBadOwner)
 			require.ErrorContains(t, err, tt.want)
-			require.Equal(t, dlq.Assigned{}, a)
+			require.Equal(t, dlqstore.Assigned{}, a)
 			require.Empty(t, b.load(t, id).Owner)
 		})
 	}
@@ -103,5 +104,5 @@ func TestStore_Assign_Refused(t *testing.T) {
 	cancel()
 	a, err = b.store.Assign(ctx, b.pool, "ann", id)
 	require.ErrorIs(t, err, context.Canceled)
-	require.Equal(t, dlq.Assigned{}, a)
+	require.Equal(t, dlqstore.Assigned{}, a)
 }

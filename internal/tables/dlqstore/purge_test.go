@@ -1,4 +1,4 @@
-package dlq_test
+package dlqstore_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -59,39 +60,39 @@ func TestStore_Purge(t *testing.T) {
 	all := []dlq.State{dlq.Open, dlq.Replaying, dlq.Resolved, dlq.Discarded}
 	tests := []struct {
 		name  string
-		cfg   dlq.PurgeConfig
+		cfg   dlqstore.PurgeConfig
 		young []string // of each state, 20 days ago
 		old   []string // 40 days
 		older []string // 100 days
-		want  dlq.Purged
+		want  dlqstore.Purged
 	}{
 		{
-			name: "Both", cfg: dlq.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day},
+			name: "Both", cfg: dlqstore.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day},
 			young: []string{"whole", "whole", "whole", "whole"}, old: []string{"whole", "whole", "redacted", "redacted"}, older: []string{"whole", "whole", "gone", "gone"},
-			want: dlq.Purged{Deleted: 2, Redacted: 2},
+			want: dlqstore.Purged{Deleted: 2, Redacted: 2},
 		},
 		{
-			name: "OnlyDelete", cfg: dlq.PurgeConfig{MaxAge: 30 * day},
+			name: "OnlyDelete", cfg: dlqstore.PurgeConfig{MaxAge: 30 * day},
 			young: []string{"whole", "whole", "whole", "whole"}, old: []string{"whole", "whole", "gone", "gone"}, older: []string{"whole", "whole", "gone", "gone"},
-			want: dlq.Purged{Deleted: 4},
+			want: dlqstore.Purged{Deleted: 4},
 		},
 		{
-			name: "OnlyRedact", cfg: dlq.PurgeConfig{RedactAfter: 90 * day},
+			name: "OnlyRedact", cfg: dlqstore.PurgeConfig{RedactAfter: 90 * day},
 			young: []string{"whole", "whole", "whole", "whole"}, old: []string{"whole", "whole", "whole", "whole"}, older: []string{"whole", "whole", "redacted", "redacted"},
-			want: dlq.Purged{Redacted: 2},
+			want: dlqstore.Purged{Redacted: 2},
 		},
 		{
-			name: "Open", cfg: dlq.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day, Open: true},
+			name: "Open", cfg: dlqstore.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day, Open: true},
 			young: []string{"whole", "whole", "whole", "whole"}, old: []string{"redacted", "whole", "redacted", "redacted"}, older: []string{"gone", "whole", "gone", "gone"},
-			want: dlq.Purged{Deleted: 3, Redacted: 3},
+			want: dlqstore.Purged{Deleted: 3, Redacted: 3},
 		},
 		{
-			name: "OneByOne", cfg: dlq.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day, Batch: 1},
+			name: "OneByOne", cfg: dlqstore.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day, Batch: 1},
 			young: []string{"whole", "whole", "whole", "whole"}, old: []string{"whole", "whole", "redacted", "redacted"}, older: []string{"whole", "whole", "gone", "gone"},
-			want: dlq.Purged{Deleted: 2, Redacted: 2},
+			want: dlqstore.Purged{Deleted: 2, Redacted: 2},
 		},
 		{
-			name: "NothingThatOld", cfg: dlq.PurgeConfig{MaxAge: 200 * day, RedactAfter: 101 * day},
+			name: "NothingThatOld", cfg: dlqstore.PurgeConfig{MaxAge: 200 * day, RedactAfter: 101 * day},
 			young: []string{"whole", "whole", "whole", "whole"}, old: []string{"whole", "whole", "whole", "whole"}, older: []string{"whole", "whole", "whole", "whole"},
 		},
 	}
@@ -117,7 +118,7 @@ func TestStore_Purge(t *testing.T) {
 
 			again, err := b.store.Purge(t.Context(), b.pool, tt.cfg)
 			require.NoError(t, err)
-			require.Equal(t, dlq.Purged{}, again, "a second purge changes nothing")
+			require.Equal(t, dlqstore.Purged{}, again, "a second purge changes nothing")
 		})
 	}
 }
@@ -130,7 +131,7 @@ func TestStore_Purge_Redacts(t *testing.T) {
 	id := b.closed(t, 1, dlq.Discarded, 40)
 	before := b.load(t, id)
 
-	_, err := b.store.Purge(t.Context(), b.pool, dlq.PurgeConfig{RedactAfter: 30 * day})
+	_, err := b.store.Purge(t.Context(), b.pool, dlqstore.PurgeConfig{RedactAfter: 30 * day})
 	require.NoError(t, err)
 
 	got := b.load(t, id)
@@ -156,17 +157,17 @@ func TestStore_Purge_KeepsReferencedLetters(t *testing.T) {
 		b.exec(t, `INSERT INTO semel.inbox_messages (consumer_id, message_id, dead_letter_id, parked_at)
 			SELECT 1, gen_random_uuid(), id, clock_timestamp() FROM unnest($1::bigint[]) AS id`, []int64{old, older})
 	}
-	cfg := dlq.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day, Open: true}
+	cfg := dlqstore.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day, Open: true}
 
 	got, err := b.store.Purge(t.Context(), b.pool, cfg)
 	require.NoError(t, err)
-	require.Equal(t, dlq.Purged{}, got)
+	require.Equal(t, dlqstore.Purged{}, got)
 	require.Equal(t, []string{"whole", "whole", "whole", "whole", "whole", "whole"}, b.purgeStates(t, ids...))
 
 	b.exec(t, `DELETE FROM semel.inbox_messages`)
 	got, err = b.store.Purge(t.Context(), b.pool, cfg)
 	require.NoError(t, err)
-	require.Equal(t, dlq.Purged{Deleted: 3, Redacted: 3}, got)
+	require.Equal(t, dlqstore.Purged{Deleted: 3, Redacted: 3}, got)
 }
 
 // The index on resolved_at cannot find open letters, so the purge must scan the
@@ -177,9 +178,9 @@ func TestStore_Purge_OnlyOpenOnes(t *testing.T) {
 	b := setup(t)
 	young, old := b.closed(t, 1, dlq.Open, 20), b.closed(t, 2, dlq.Open, 40)
 
-	got, err := b.store.Purge(t.Context(), b.pool, dlq.PurgeConfig{MaxAge: 30 * day, Open: true})
+	got, err := b.store.Purge(t.Context(), b.pool, dlqstore.PurgeConfig{MaxAge: 30 * day, Open: true})
 	require.NoError(t, err)
-	require.Equal(t, dlq.Purged{Deleted: 1}, got)
+	require.Equal(t, dlqstore.Purged{Deleted: 1}, got)
 	require.Equal(t, []string{"whole", "gone"}, b.purgeStates(t, young, old))
 }
 
@@ -192,7 +193,7 @@ func TestStore_Purge_OneConsumer(t *testing.T) {
 	b.exec(t, `UPDATE semel.dead_letters SET consumer_id = 2 WHERE id = $1`, others)
 
 	for _, consumer := range []string{"unknown", "shipping"} {
-		_, err := b.store.Purge(t.Context(), b.pool, dlq.PurgeConfig{Consumer: consumer, MaxAge: day})
+		_, err := b.store.Purge(t.Context(), b.pool, dlqstore.PurgeConfig{Consumer: consumer, MaxAge: day})
 		require.NoError(t, err)
 		if consumer == "unknown" {
 			require.Equal(t, []string{"whole", "whole"}, b.purgeStates(t, mine, others))
@@ -210,9 +211,9 @@ func TestStore_Purge_LeavesTheRecord(t *testing.T) {
 	b.exec(t, `INSERT INTO semel.processed_messages (consumer_id, message_id, outcome, processed_at)
 		SELECT consumer_id, message_id, 5, clock_timestamp() - interval '100 days' FROM semel.dead_letters`)
 
-	got, err := b.store.Purge(t.Context(), b.pool, dlq.PurgeConfig{MaxAge: day})
+	got, err := b.store.Purge(t.Context(), b.pool, dlqstore.PurgeConfig{MaxAge: day})
 	require.NoError(t, err)
-	require.Equal(t, dlq.Purged{Deleted: 1}, got)
+	require.Equal(t, dlqstore.Purged{Deleted: 1}, got)
 	var outcomes []int16
 	require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT array_agg(outcome) FROM processed_messages`).Scan(&outcomes))
 	require.Equal(t, []int16{5}, outcomes)
@@ -246,17 +247,17 @@ func TestStore_Purge_ConcurrentReopen(t *testing.T) {
 			require.NoError(t, err)
 
 			var purging sync.WaitGroup
-			var got dlq.Purged
+			var got dlqstore.Purged
 			var purgeErr error
 			purging.Go(func() {
-				got, purgeErr = b.store.Purge(t.Context(), b.pool, dlq.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day, Open: tt.open})
+				got, purgeErr = b.store.Purge(t.Context(), b.pool, dlqstore.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day, Open: tt.open})
 			})
 			b.awaitLockWait(t)
 			require.NoError(t, tx.Commit(t.Context()))
 			purging.Wait()
 
 			require.NoError(t, purgeErr)
-			require.Equal(t, dlq.Purged{}, got)
+			require.Equal(t, dlqstore.Purged{}, got)
 			require.Equal(t, []string{"whole", "whole"}, b.purgeStates(t, old, older))
 		})
 	}
@@ -284,14 +285,14 @@ func TestStore_Purge_InBatches(t *testing.T) {
 		FROM generate_series(1, $1::int) AS n, unnest('{open,resolved,discarded}'::text[]) AS s, unnest('{20,40,100}'::int[]) AS days`, each)
 	steps, last, part := int64(0), int64(0), 0.0
 
-	got, err := b.store.Purge(t.Context(), b.pool, dlq.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day, Batch: 500, Progress: func(changed int64, p float64) {
+	got, err := b.store.Purge(t.Context(), b.pool, dlqstore.PurgeConfig{MaxAge: 90 * day, RedactAfter: 30 * day, Batch: 500, Progress: func(changed int64, p float64) {
 		steps++
 		require.LessOrEqual(t, changed-last, int64(500), "more than a batch in one transaction")
 		last, part = changed, p
 	}})
 
 	require.NoError(t, err)
-	require.Equal(t, dlq.Purged{Deleted: 2 * each, Redacted: 2 * each}, got)
+	require.Equal(t, dlqstore.Purged{Deleted: 2 * each, Redacted: 2 * each}, got)
 	require.Equal(t, int64(4*each), last)
 	require.InDelta(t, 1, part, 1e-9)
 	require.GreaterOrEqual(t, steps, int64(4*each/500))
@@ -309,28 +310,28 @@ func TestStore_Purge_Refused(t *testing.T) {
 	id := b.closed(t, 1, dlq.Resolved, 100)
 	tests := []struct {
 		name string
-		cfg  dlq.PurgeConfig
+		cfg  dlqstore.PurgeConfig
 		want string
 	}{
 		{name: "Nothing", want: "a maximum age or a redaction age is required"},
-		{name: "NegativeAge", cfg: dlq.PurgeConfig{MaxAge: -1}, want: "must not be negative"},
-		{name: "NegativeRedaction", cfg: dlq.PurgeConfig{RedactAfter: -1}, want: "must not be negative"},
-		{name: "NegativeBatch", cfg: dlq.PurgeConfig{MaxAge: day, Batch: -1}, want: "must not be negative"},
-		{name: "DeletedBefore", cfg: dlq.PurgeConfig{MaxAge: day, RedactAfter: day}, want: "must be less than the maximum age"},
+		{name: "NegativeAge", cfg: dlqstore.PurgeConfig{MaxAge: -1}, want: "must not be negative"},
+		{name: "NegativeRedaction", cfg: dlqstore.PurgeConfig{RedactAfter: -1}, want: "must not be negative"},
+		{name: "NegativeBatch", cfg: dlqstore.PurgeConfig{MaxAge: day, Batch: -1}, want: "must not be negative"},
+		{name: "DeletedBefore", cfg: dlqstore.PurgeConfig{MaxAge: day, RedactAfter: day}, want: "must be less than the maximum age"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			got, err := b.store.Purge(t.Context(), b.pool, tt.cfg)
 
 			require.ErrorContains(t, err, tt.want)
-			require.Equal(t, dlq.Purged{}, got)
+			require.Equal(t, dlqstore.Purged{}, got)
 			require.Equal(t, []string{"whole"}, b.purgeStates(t, id))
 		})
 	}
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err := b.store.Purge(ctx, b.pool, dlq.PurgeConfig{MaxAge: day})
+	_, err := b.store.Purge(ctx, b.pool, dlqstore.PurgeConfig{MaxAge: day})
 	require.ErrorIs(t, err, context.Canceled)
 	require.ErrorContains(t, err, "0 deleted, 0 redacted")
 }

@@ -1,4 +1,4 @@
-package dlq_test
+package dlqstore_test
 
 import (
 	"math"
@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 // Attempts at their maximum do not overflow. A message whose letter cannot be
@@ -27,7 +28,7 @@ func TestStore_AttemptsSaturate(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, counted)
 		for _, one := range []int64{id, mismatch} {
-			recorded, err := b.store.Fail(t.Context(), tx, one, dlq.Failure{Reason: dlq.Exhausted, Attempts: 8})
+			recorded, err := b.store.Fail(t.Context(), tx, one, dlqstore.Failure{Reason: dlq.Exhausted, Attempts: 8})
 			require.NoError(t, err)
 			require.True(t, recorded)
 		}

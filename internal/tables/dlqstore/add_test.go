@@ -1,4 +1,4 @@
-package dlq_test
+package dlqstore_test
 
 import (
 	"testing"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
 var messageID = [16]byte{1, 2, 3}
@@ -100,7 +101,7 @@ func TestStore_AddRefusesAnIncompleteLetter(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 
-			_, _, err := dlq.Store{}.Add(t.Context(), nil, tt.letter)
+			_, _, err := dlqstore.Store{}.Add(t.Context(), nil, tt.letter)
 
 			require.ErrorContains(t, err, tt.want)
 		})
@@ -175,7 +176,7 @@ func TestStore_Fail(t *testing.T) {
 	b := setup(t)
 	id := b.add(t, letter(dlq.Permanent, "p", 1))
 	b.exec(t, `UPDATE semel.dead_letters SET state = 'replaying'`)
-	fail := func(id int64, f dlq.Failure) (done bool) {
+	fail := func(id int64, f dlqstore.Failure) (done bool) {
 		b.inTx(t, func(tx pgx.Tx) {
 			var err error
 			done, err = b.store.Fail(t.Context(), tx, id, f)
@@ -185,7 +186,7 @@ func TestStore_Fail(t *testing.T) {
 	}
 
 	for range 2 { // the escaping is listed once, not once per replay
-		require.True(t, fail(id, dlq.Failure{Reason: dlq.Exhausted, Attempts: 2, Errors: []string{"again\x00"}}))
+		require.True(t, fail(id, dlqstore.Failure{Reason: dlq.Exhausted, Attempts: 2, Errors: []string{"again\x00"}}))
 	}
 
 	l := b.load(t, id)
@@ -197,7 +198,7 @@ func TestStore_Fail(t *testing.T) {
 	require.Equal(t, "errors escaped", l.Altered)
 
 	b.exec(t, `UPDATE semel.dead_letters SET state = 'resolved', resolved_at = now()`)
-	require.False(t, fail(id, dlq.Failure{Reason: dlq.Exhausted}), "the letter is already closed")
+	require.False(t, fail(id, dlqstore.Failure{Reason: dlq.Exhausted}), "the letter is already closed")
 }
 
 // A mismatch that became another reason would collide with the dead letter of
@@ -210,10 +211,10 @@ func TestStore_FailKeepsMismatchReason(t *testing.T) {
 	id := b.add(t, letter(dlq.Mismatch, "second", 2))
 
 	b.inTx(t, func(tx pgx.Tx) {
-		done, err := b.store.Fail(t.Context(), tx, id, dlq.Failure{Reason: dlq.Permanent, Attempts: 1, Errors: []string{"no"}})
+		done, err := b.store.Fail(t.Context(), tx, id, dlqstore.Failure{Reason: dlq.Permanent, Attempts: 1, Errors: []string{"no"}})
 		require.NoError(t, err)
 		require.True(t, done)
-		_, err = b.store.Fail(t.Context(), tx, id, dlq.Failure{Reason: dlq.Mismatch})
+		_, err = b.store.Fail(t.Context(), tx, id, dlqstore.Failure{Reason: dlq.Mismatch})
 		require.ErrorContains(t, err, `the reason cannot be "mismatch"`)
 	})
 

@@ -1,4 +1,4 @@
-package dlq_test
+package dlqstore_test
 
 import (
 	"context"

@@ -1,15 +1,17 @@
-package dlq
+package dlqstore
 
 import (
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/errchain"
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
 // values returns the parameters of queries/add.sql: the letter's own columns, those of its
 // message, and its owner. PostgreSQL cannot store every value, so some may be escaped, cut
-// or dropped. The column altered lists those fields, which [decode] restores where possible.
-func values(l *Letter, payload msgrow.Payload) []any {
+// or dropped. The column altered lists those fields, which package dlq restores where possible.
+func values(l *dlq.Letter, payload msgrow.Payload) []any {
 	var a msgrow.Alterations
 	own := []any{
 		l.ConsumerID,
@@ -23,7 +25,7 @@ func values(l *Letter, payload msgrow.Payload) []any {
 // chainValue returns the value of the column errors, and notes in a if it had to cut or escape
 // the texts. The result is never nil, because the column must not be NULL.
 func chainValue(a *msgrow.Alterations, errs []string) []string {
-	kept, wasCut := bound(errs)
+	kept, wasCut := errchain.Bound(errs)
 	if wasCut {
 		a.Cut("errors")
 	}

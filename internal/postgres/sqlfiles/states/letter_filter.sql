@@ -1,5 +1,4 @@
--- The conditions of a Filter on the row k. An empty parameter matches all.
--- It is no statement: it replaces the comment with its name in other files.
+-- The conditions of a dlq.Filter on the row k. An empty parameter matches all.
 AND (@consumer::text = '' OR k.consumer_id = semel.consumer_id(@consumer))
 AND (@state::text = '' OR k.state = @state)
 AND (@reason::text = '' OR k.reason = @reason)

@@ -1,4 +1,5 @@
-package dlq
+// Package errchain turns an error into the texts that Semel stores, and limits their size.
+package errchain
 
 import (
 	"fmt"
@@ -18,20 +19,20 @@ const (
 	maxUnwraps = 64
 )
 
-// Chain returns the texts of err and the errors it wraps, outermost first, and joined
-// errors in order. Use it to fill [Letter.Errors].
+// Texts returns the texts of err and the errors it wraps, outermost first, and joined
+// errors in order. They become dlq.Letter.Errors.
 //
-// It omits a text that repeats the previous one, as with [handler.Permanent]. It
+// It omits a text that repeats the previous one, as with handler.Permanent. It
 // returns at most [MaxErrors] texts of at most [MaxErrorBytes], truncated at
 // character boundaries. Of the URL of a failed request, it keeps only scheme and host.
-func Chain(err error) []string {
+func Texts(err error) []string {
 	var texts []string
 	unwraps := 0
 	var walk func(error)
 	walk = func(err error) {
 		unwraps++
 
-		// The walk collects one text more than MaxErrors, so that bound notices the excess and marks it.
+		// The walk collects one text more than MaxErrors, so that Bound notices the excess and marks it.
 		if err == nil || unwraps > maxUnwraps || len(texts) > MaxErrors {
 			return
 		}
@@ -49,7 +50,7 @@ func Chain(err error) []string {
 		}
 	}
 	walk(err)
-	texts, _ = bound(texts)
+	texts, _ = Bound(texts)
 	return texts
 }
 
@@ -64,22 +65,22 @@ func errorText(err error) (text string) {
 	return redact.Text(err)
 }
 
-// bound truncates a chain to [MaxErrors] and [MaxErrorBytes], and reports whether it was truncated.
-func bound(texts []string) (kept []string, cut bool) {
+// Bound truncates a chain to [MaxErrors] and [MaxErrorBytes], and reports whether it was truncated.
+func Bound(texts []string) (kept []string, cut bool) {
 	if len(texts) > MaxErrors {
 		// The third index makes append copy, so the caller's slice stays unchanged.
 		texts, cut = append(texts[:MaxErrors-1:MaxErrors-1], "... and more"), true
 	}
 	for _, text := range texts {
 		cut = cut || len(text) > MaxErrorBytes
-		kept = append(kept, shorten(text, MaxErrorBytes))
+		kept = append(kept, Shorten(text, MaxErrorBytes))
 	}
 	return kept, cut
 }
 
-// shorten truncates a longer text to size bytes, including a suffix with its
+// Shorten truncates a longer text to size bytes, including a suffix with its
 // original length.
-func shorten(text string, size int) string {
+func Shorten(text string, size int) string {
 	if len(text) <= size {
 		return text
 	}

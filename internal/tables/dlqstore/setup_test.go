@@ -1,4 +1,4 @@
-package dlq_test
+package dlqstore_test
 
 import (
 	"testing"
@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/schema"
 )
@@ -16,13 +17,13 @@ import (
 type testBundle struct {
 	pool   *pgxpool.Pool
 	schema string
-	store  dlq.Store
+	store  dlqstore.Store
 }
 
 func setup(t *testing.T) *testBundle {
 	t.Helper()
 	db := pgtest.New(t)
-	return &testBundle{pool: db.Pool, schema: db.Schema, store: dlq.NewStore(db.Schema)}
+	return &testBundle{pool: db.Pool, schema: db.Schema, store: dlqstore.New(db.Schema)}
 }
 
 // inTx runs f in a transaction and commits it.

@@ -1,4 +1,4 @@
-package dlq
+package dlqstore
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/postgres/heapwalk"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
@@ -61,7 +62,7 @@ type Purged struct {
 // purge waits between batches to leave capacity for the consumers.
 //
 // It returns an error if the table is partitioned, has child tables, or is replaced meanwhile.
-func (s Store) Purge(ctx context.Context, q Querier, cfg PurgeConfig) (Purged, error) {
+func (s Store) Purge(ctx context.Context, q dlq.Querier, cfg PurgeConfig) (Purged, error) {
 	var done Purged
 	if err := cfg.check(); err != nil {
 		return done, fmt.Errorf("purge dead letters: %w", err)
@@ -76,13 +77,13 @@ func (s Store) Purge(ctx context.Context, q Querier, cfg PurgeConfig) (Purged, e
 	var consumer pgtype.Int4
 	var blocks int64
 	err := pgscan.Into(ctx, q, []any{pgscan.Time(&deleteBefore), pgscan.Time(&redactBefore), &consumer, &blocks},
-		s.queries().sql("purge_start"), orNever(cfg.MaxAge), orNever(cfg.RedactAfter), cfg.Consumer, s.queries().schema, cfg.Open)
+		s.sql("purge_start"), orNever(cfg.MaxAge), orNever(cfg.RedactAfter), cfg.Consumer, s.schema, cfg.Open)
 	if err == nil {
-		heap := heapwalk.Tables{Lookup: heapwalk.ByQuery(q.Query), Schema: s.queries().schema, Names: []string{"dead_letters"}}
+		heap := heapwalk.Tables{Lookup: heapwalk.ByQuery(q.Query), Schema: s.schema, Names: []string{"dead_letters"}}
 		_, err = heap.Walk(ctx, blocks, cfg.Batch, func(ctx context.Context, from, to pgtype.TID, limit int) (found, changed int64, err error) {
 			var step Purged
 			err = pgscan.Into(ctx, q, []any{&found, &step.Deleted, &step.Redacted},
-				s.queries().sql("purge"), from, to, deleteBefore, redactBefore, cfg.Open, consumer, limit)
+				s.sql("purge"), from, to, deleteBefore, redactBefore, cfg.Open, consumer, limit)
 			done.Deleted += step.Deleted
 			done.Redacted += step.Redacted
 			return found, step.Deleted + step.Redacted, err

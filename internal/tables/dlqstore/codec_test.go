@@ -1,4 +1,4 @@
-package dlq_test
+package dlqstore_test
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 )
 
@@ -76,7 +77,7 @@ func TestStore_ReceivedKeyIDHeader(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	for i, store := range []dlq.Store{b.store, b.store.WithCodec(codectest.New("k1"))} {
+	for i, store := range []dlqstore.Store{b.store, b.store.WithCodec(codectest.New("k1"))} {
 		msg := &handler.Message{ID: "1", Payload: []byte(card), Headers: handler.Headers{{Name: "a"}, keyIDHeader("k1", '*')}}
 		b.inTx(t, func(tx pgx.Tx) {
 			id, _, err := store.Add(t.Context(), tx, &dlq.Letter{MessageID: [16]byte{byte(i)}, Reason: dlq.Permanent, Message: msg})
@@ -151,13 +152,13 @@ func TestStore_WithCodec_Redacted(t *testing.T) {
 	msg := &handler.Message{ID: "1", Payload: []byte(card), Headers: handler.Headers{{Name: "a", Value: []byte("1")}}}
 	id := b.add(t, &dlq.Letter{Reason: dlq.Permanent, Message: msg})
 	b.exec(t, `UPDATE semel.dead_letters SET state = 'resolved', resolved_at = now() - interval '3 days'`)
-	purged, err := b.store.Purge(t.Context(), b.pool, dlq.PurgeConfig{RedactAfter: 24 * time.Hour})
+	purged, err := b.store.Purge(t.Context(), b.pool, dlqstore.PurgeConfig{RedactAfter: 24 * time.Hour})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, purged.Redacted)
 	ring.Fail(errors.New("must not be called"))
 	asked := ring.Asked()
 
-	for _, store := range []dlq.Store{plain, b.store} {
+	for _, store := range []dlqstore.Store{plain, b.store} {
 		l, err := store.Load(t.Context(), b.pool, id)
 		require.NoError(t, err)
 		require.NotZero(t, l.RedactedAt)

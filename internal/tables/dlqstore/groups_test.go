@@ -1,4 +1,4 @@
-package dlq_test
+package dlqstore_test
 
 import (
 	"slices"
@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/letterindex"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -22,7 +24,7 @@ func (b *testBundle) die(t *testing.T, n int, errorFormat, ago string) {
 		FROM generate_series(1, $1::int) AS n`, n, errorFormat, ago)
 }
 
-func (b *testBundle) groups(t *testing.T, f dlq.Filter) dlq.Groups {
+func (b *testBundle) groups(t *testing.T, f dlq.Filter) dlqstore.Groups {
 	t.Helper()
 	groups, err := b.store.Groups(t.Context(), b.pool, f)
 	require.NoError(t, err)
@@ -109,7 +111,7 @@ func TestGroups(t *testing.T) {
 	require.Equal(t, []int64{3, 208}, []int64{all.Total, all.Letters})
 	require.False(t, all.Incomplete)
 	growing, large, small := all.List[0], all.List[1], all.List[2]
-	require.Equal(t, dlq.Group{
+	require.Equal(t, dlqstore.Group{
 		ID: "81f46ca55298", Consumer: "shipping", ConsumerID: 855548666, Reason: dlq.Exhausted, Type: "order.paid", Pattern: "order *: status 503",
 		Count: 201, First: b.load(t, 2).FirstFailedAt, Last: b.load(t, 202).LastFailedAt, Owner: "ann",
 		SampleID: 202, SampleErrors: []string{"order 2: status 503"},
@@ -118,7 +120,7 @@ func TestGroups(t *testing.T) {
 	require.Positive(t, growing.PerMinute)
 	require.Equal(t, "order *: status 401", small.Pattern)
 
-	require.Equal(t, []dlq.Group{small}, b.groups(t, dlq.Filter{Group: small.ID}).List)
+	require.Equal(t, []dlqstore.Group{small}, b.groups(t, dlq.Filter{Group: small.ID}).List)
 	require.EqualValues(t, 2, b.groups(t, dlq.Filter{Owner: "ann"}).Letters)
 	require.Empty(t, b.groups(t, dlq.Filter{Consumer: "other"}).List)
 	page := b.groups(t, dlq.Filter{Limit: 1})
@@ -134,7 +136,7 @@ func TestGroups(t *testing.T) {
 
 	deaths, err := b.store.Deaths(t.Context(), b.pool, all.At.Add(-4*time.Hour), large.ID, small.ID)
 	require.NoError(t, err)
-	require.Equal(t, map[string][]dlq.Minute{
+	require.Equal(t, map[string][]dlqstore.Minute{
 		large.ID: {{At: b.load(t, 2).LastFailedAt.Truncate(time.Minute), Count: 199}, {At: large.Last.Truncate(time.Minute), Count: 2}},
 		small.ID: {{At: small.Last.Truncate(time.Minute), Count: 5}},
 	}, deaths)
@@ -170,7 +172,7 @@ func TestList_OfAGroup(t *testing.T) {
 	}
 	for _, bad := range []string{"abc", "00000000000g", "+00000000001", "0000000000001"} {
 		_, err := b.store.List(t.Context(), b.pool, dlq.Filter{Group: bad})
-		require.ErrorIs(t, err, dlq.ErrBadGroup)
+		require.ErrorIs(t, err, letterindex.ErrBadGroup)
 	}
 }
 
@@ -187,7 +189,7 @@ func TestFacts(t *testing.T) {
 	facts, err := b.store.Facts(t.Context(), b.pool, b.groups(t, dlq.Filter{}).List[0].ID)
 
 	require.NoError(t, err)
-	require.Equal(t, dlq.Facts{Examined: 1000, Topics: []string{"payments"}, Partitions: 3, Keys: 1000, MinAttempts: 7, MaxAttempts: 8, Behind: 3}, facts)
+	require.Equal(t, dlqstore.Facts{Examined: 1000, Topics: []string{"payments"}, Partitions: 3, Keys: 1000, MinAttempts: 7, MaxAttempts: 8, Behind: 3}, facts)
 	behind, err := b.store.Behind(t.Context(), b.pool, 1, 2, 3, 4)
 	require.NoError(t, err)
 	require.Equal(t, map[int64]int64{1: 2, 3: 1}, behind)
