@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/story"
+	"github.com/semel-go/semel/internal/operator/history"
 )
 
 // storyShow returns the median duration of the slowest kind of search, in milliseconds.
@@ -69,7 +69,7 @@ func (db *database) timeSearch(ctx context.Context, id string, messages int) (ti
 	}
 	defer func() { _ = conn.Close(ctx) }()
 	began := time.Now()
-	s, err := story.NewStore(db.schema).Find(ctx, conn, id)
+	s, err := history.NewStore(db.schema).Find(ctx, conn, id)
 	if err == nil && len(s.Messages) != messages {
 		err = fmt.Errorf("%s has %d messages, want %d", id, len(s.Messages), messages)
 	}

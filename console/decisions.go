@@ -5,8 +5,8 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/tables/audit"
 )
 
 // A decision is an operator's act, such as a replay, which the audit has recorded.

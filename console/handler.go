@@ -14,21 +14,21 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/operator/web"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
-	"github.com/semel-go/semel/story"
 )
 
 const (
@@ -65,7 +65,7 @@ type Handler struct {
 	repair    repair.Store
 	outbox    outbox.Store
 	calls     calls.Store
-	stories   story.Store
+	stories   history.Store
 	decisions audit.Store
 	concerns  health.Store
 	pauses    consumerpause.Store
@@ -104,7 +104,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		repair:    repair.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		outbox:    outbox.NewStore(cfg.Schema),
 		calls:     calls.NewStore(cfg.Schema).WithCodec(cfg.Codec),
-		stories:   story.NewStore(cfg.Schema),
+		stories:   history.NewStore(cfg.Schema),
 		decisions: audit.NewStore(cfg.Schema),
 		concerns:  health.NewStore(cfg.Schema),
 		pauses:    consumerpause.NewStore(cfg.Schema),

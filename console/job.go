@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/tables/audit"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/outbox"
-	"github.com/semel-go/semel/story"
 )
 
 // This file serves the page of a story: the history of one id or key at all consumers. timeline.go turns its
@@ -35,7 +35,7 @@ const (
 type messageView struct {
 	*frame
 	Subject string // the id or key whose story is shown
-	Story   *story.Story
+	Story   *history.Story
 	Summary summary
 	Lanes   int // the number of columns in the timeline: see timeline.go
 	Moments []*moment
@@ -61,7 +61,7 @@ func (v *messageView) IsLong() bool {
 
 // HasCalls reports whether a message of the story has a recorded call to an external provider.
 func (v *messageView) HasCalls() bool {
-	return slices.ContainsFunc(v.Story.Messages, func(m story.Message) bool { return len(m.Calls) > 0 })
+	return slices.ContainsFunc(v.Story.Messages, func(m history.Message) bool { return len(m.Calls) > 0 })
 }
 
 // Accounts counts the accounts whose name contains the search text. An account is a circuit breaker for
@@ -113,7 +113,7 @@ func (h *Handler) messagePage(ctx context.Context, r *request) (err error) {
 func (h *Handler) findByLetter(ctx context.Context, v *messageView, l *dlq.Letter) error {
 	for _, subject := range []string{string(l.Message.Key), l.Message.ID} {
 		found, err := h.stories.Find(ctx, h.pool, subject)
-		if errors.Is(err, story.ErrBadQuery) {
+		if errors.Is(err, history.ErrBadQuery) {
 			continue
 		} else if err != nil {
 			return err
@@ -123,7 +123,7 @@ func (h *Handler) findByLetter(ctx context.Context, v *messageView, l *dlq.Lette
 			return nil
 		}
 	}
-	v.Subject, v.Story = cmp.Or(l.Message.ID, "Dead letter "+strconv.FormatInt(l.ID, 10)), &story.Story{}
+	v.Subject, v.Story = cmp.Or(l.Message.ID, "Dead letter "+strconv.FormatInt(l.ID, 10)), &history.Story{}
 	return nil
 }
 
@@ -133,7 +133,7 @@ func (h *Handler) findByQuery(ctx context.Context, v *messageView) (err error) {
 	for _, subject := range slices.Compact([]string{v.Query, strings.TrimSpace(v.Query)}) {
 		v.Subject = subject
 		v.Story, err = h.stories.Find(ctx, h.pool, v.Subject)
-		if errors.Is(err, story.ErrBadQuery) {
+		if errors.Is(err, history.ErrBadQuery) {
 			return &problem{Status: http.StatusBadRequest, Title: "This cannot be searched", Text: "Type a message id, an event id, a key or a correlation id of at most 1,024 bytes."}
 		}
 		if err != nil || !v.Story.IsEmpty() {
@@ -168,7 +168,7 @@ func (h *Handler) guessKey(ctx context.Context, v *messageView, word, number str
 	for _, prefix := range prefixes[:min(len(prefixes), maxGuesses)] {
 		found, err := h.stories.Find(ctx, h.pool, prefix+number)
 		switch {
-		case errors.Is(err, story.ErrBadQuery):
+		case errors.Is(err, history.ErrBadQuery):
 		case err != nil:
 			return err
 		case !found.IsEmpty() && v.Guessed:
@@ -202,7 +202,7 @@ func (h *Handler) keyPrefixes(ctx context.Context) (prefixes []string, err error
 }
 
 // letterIDs returns the dead letters of a story, the open ones first.
-func letterIDs(s *story.Story) []int64 {
+func letterIDs(s *history.Story) []int64 {
 	var open, others []int64
 	for i := range s.Messages {
 		for _, l := range s.Messages[i].Letters {

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/outbox"
-	"github.com/semel-go/semel/story"
 )
 
 // maxBehind is the number of pending events that a page examines, the oldest first, to count those that
@@ -36,7 +36,7 @@ type outboxState struct {
 	Needing int64
 
 	// LastRelay is the relay that was seen last, or nil.
-	LastRelay *story.Process
+	LastRelay *history.Process
 }
 
 // Unpublished counts the events that wait for their turn (Pending) or for a retry (Waiting). It leaves out

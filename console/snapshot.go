@@ -7,9 +7,9 @@ import (
 
 	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/schema"
-	"github.com/semel-go/semel/story"
 )
 
 // maxCauses is the number of causes, the groups of similar dead letters, that one page lists.
@@ -49,7 +49,7 @@ type snapshot struct {
 	HasLosses bool
 
 	// processes has the recent processes of consumers and relays, the newest first.
-	processes []story.Process
+	processes []history.Process
 }
 
 // readSnapshot reads a new snapshot, whose charts cover r. Pages get it through a [cache].

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/story"
+	"github.com/semel-go/semel/internal/operator/history"
 )
 
 // This file draws a story, the history of one id or key, as a timeline. Each consumer has a lane: the column
@@ -18,24 +18,24 @@ const maxLanes = 6
 // moment is one row of a story. Its kind is that of a step, or "now" for the
 // state of an unfinished message or event.
 type moment struct {
-	story.Entry
+	history.Entry
 	Lane int
 
 	// Attempts holds consecutive failed attempts of one message.
-	Attempts []story.Step
+	Attempts []history.Step
 }
 
-const kindNow story.StepKind = "now"
+const kindNow history.StepKind = "now"
 
 // Shape is the CSS class of the row's marker: "bad" for a failure, "wait" for a wait, "now" for a state that
 // needs an operator, and otherwise "".
 func (m *moment) Shape() string {
 	switch m.Kind {
-	case story.AttemptFailed, story.Dead, story.EventFailed, story.EventQuarantined:
+	case history.AttemptFailed, history.Dead, history.EventFailed, history.EventQuarantined:
 		return "bad"
-	case story.Stored:
+	case history.Stored:
 		return "wait"
-	case story.Called:
+	case history.Called:
 		return callShape(m.Call().State)
 	case kindNow:
 		if m.needsOperator() {
@@ -58,12 +58,12 @@ func callShape(state string) string {
 	return "wait"
 }
 
-// Call returns the call of a row of the kind [story.Called]. It finds the call by the row's Detail, which has
+// Call returns the call of a row of the kind [history.Called]. It finds the call by the row's Detail, which has
 // the call's step and state. Package story makes each such row from one of these calls, so there is always a
 // match.
-func (m *moment) Call() story.Call {
+func (m *moment) Call() history.Call {
 	calls := m.Message.Calls
-	return calls[slices.IndexFunc(calls, func(c story.Call) bool { return m.Detail == c.Step+": "+c.State })]
+	return calls[slices.IndexFunc(calls, func(c history.Call) bool { return m.Detail == c.Step+": "+c.State })]
 }
 
 // Took is the time from the first to the last failed attempt.
@@ -74,12 +74,12 @@ func (m *moment) LastError() string { return m.Attempts[len(m.Attempts)-1].Error
 
 // SameError reports whether all attempts failed with one error.
 func (m *moment) SameError() bool {
-	return !slices.ContainsFunc(m.Attempts, func(s story.Step) bool { return s.Error != m.Error })
+	return !slices.ContainsFunc(m.Attempts, func(s history.Step) bool { return s.Error != m.Error })
 }
 
 // Undecided returns the calls on which an operator must decide before a replay of the row's message.
-func (m *moment) Undecided() (open []story.Call) {
-	diedOfCall := slices.ContainsFunc(m.Message.Letters, func(l story.Letter) bool { return l.Reason == string(dlq.CallUnknown) })
+func (m *moment) Undecided() (open []history.Call) {
+	diedOfCall := slices.ContainsFunc(m.Message.Letters, func(l history.Letter) bool { return l.Reason == string(dlq.CallUnknown) })
 	for _, c := range m.Message.Calls {
 		if c.State == "unknown" || c.State == "started" && diedOfCall {
 			open = append(open, c)
@@ -109,9 +109,9 @@ func (m *moment) needsOperator() bool {
 // momentsOf returns the rows of a story and the number of its lanes. The failed attempts of a message share
 // one row, until the message dies or an operator decides on it. At the end, each unfinished message or event
 // gets a row with its current state.
-func momentsOf(s *story.Story) (moments []*moment, lanes int) {
+func momentsOf(s *history.Story) (moments []*moment, lanes int) {
 	var consumers []string
-	add := func(e story.Entry) *moment {
+	add := func(e history.Entry) *moment {
 		var consumer string // events without a message share a lane
 		if e.Message != nil {
 			consumer = e.Message.Consumer
@@ -123,31 +123,31 @@ func momentsOf(s *story.Story) (moments []*moment, lanes int) {
 		moments = append(moments, m)
 		return m
 	}
-	failing := map[*story.Message]*moment{}      // the row that collects a message's further failed attempts
-	writers := map[*story.Event]*story.Message{} // the message whose handler wrote an event
+	failing := map[*history.Message]*moment{}        // the row that collects a message's further failed attempts
+	writers := map[*history.Event]*history.Message{} // the message whose handler wrote an event
 	for _, e := range s.Timeline() {
 		switch run := failing[e.Message]; {
-		case e.Kind == story.AttemptFailed && run != nil:
+		case e.Kind == history.AttemptFailed && run != nil:
 			run.Attempts = append(run.Attempts, e.Step)
-		case e.Kind == story.AttemptFailed:
+		case e.Kind == history.AttemptFailed:
 			failing[e.Message] = add(e)
-			failing[e.Message].Attempts = []story.Step{e.Step}
+			failing[e.Message].Attempts = []history.Step{e.Step}
 		default:
 			add(e)
 			writers[e.Event] = e.Message
-			if e.Kind == story.Dead || e.Kind == story.Decision {
+			if e.Kind == history.Dead || e.Kind == history.Decision {
 				delete(failing, e.Message)
 			}
 		}
 	}
 	for i := range s.Messages {
 		if m := &s.Messages[i]; !m.IsSettled() {
-			add(story.Entry{Step: story.Step{Kind: kindNow}, Message: m})
+			add(history.Entry{Step: history.Step{Kind: kindNow}, Message: m})
 		}
 	}
 	for i := range s.Events {
 		if e := &s.Events[i]; e.State != "published" && e.State != "discarded" {
-			add(story.Entry{Step: story.Step{Kind: kindNow}, Message: writers[e], Event: e})
+			add(history.Entry{Step: history.Step{Kind: kindNow}, Message: writers[e], Event: e})
 		}
 	}
 	return moments, min(max(len(consumers), 1), maxLanes)
@@ -160,12 +160,12 @@ type summary struct {
 	Unpublished                       int // the events that are neither published nor discarded
 }
 
-func summarize(s *story.Story) summary {
+func summarize(s *history.Story) summary {
 	var sum summary
 	for i := range s.Messages {
 		m, list := &s.Messages[i], &sum.Waiting
 		switch {
-		case m.State == "dead" || slices.ContainsFunc(m.Letters, func(l story.Letter) bool { return l.State == "open" }):
+		case m.State == "dead" || slices.ContainsFunc(m.Letters, func(l history.Letter) bool { return l.State == "open" }):
 			list = &sum.Dead
 		case m.State == "discarded" && m.Mismatch: // the first message of its id decides
 			continue

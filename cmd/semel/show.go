@@ -14,9 +14,9 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/schema"
-	"github.com/semel-go/semel/story"
 )
 
 // semel show prints a story: the history of one id or key at all consumers.
@@ -42,7 +42,7 @@ func showStory(c *invocation) runFunc {
 		return c.withDatabase(ctx, func(conn *pgx.Conn) error {
 			s, err := findStory(ctx, conn, c.schema, c.args[0])
 			switch {
-			case errors.Is(err, story.ErrBadQuery):
+			case errors.Is(err, history.ErrBadQuery):
 				return c.usage("%s", err)
 			case err != nil:
 				return err
@@ -62,18 +62,18 @@ func showStory(c *invocation) runFunc {
 }
 
 // findStory reads one snapshot, so that a message cannot move between two queries.
-func findStory(ctx context.Context, conn *pgx.Conn, schemaName, id string) (s *story.Story, err error) {
+func findStory(ctx context.Context, conn *pgx.Conn, schemaName, id string) (s *history.Story, err error) {
 	if err := schema.Check(ctx, conn, schemaName); err != nil {
 		return nil, err
 	}
 	err = pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
-		s, err = story.NewStore(schemaName).Find(ctx, tx, id)
+		s, err = history.NewStore(schemaName).Find(ctx, tx, id)
 		return err
 	})
 	return s, err
 }
 
-func wholeStory(s *story.Story) output.Object {
+func wholeStory(s *history.Story) output.Object {
 	o := output.Object{"messages": output.Objects(s.Messages, storyMessage), "events": output.Objects(s.Events, storyEvent), "limits": append([]string{}, s.Limits...)}
 	if len(s.Requests) > 0 {
 		o["requests"] = output.Objects(s.Requests, storyRequest)
@@ -81,7 +81,7 @@ func wholeStory(s *story.Story) output.Object {
 	return o
 }
 
-func storyMessage(m story.Message) output.Object {
+func storyMessage(m history.Message) output.Object {
 	o := output.Object{
 		"consumer": m.Consumer, "id": m.ID, "state": m.State,
 		"steps": output.Objects(m.Steps, storyStep), "dead_letters": output.Objects(m.Letters, storyLetter), "calls": output.Objects(m.Calls, storyCall),
@@ -103,7 +103,7 @@ func storyMessage(m story.Message) output.Object {
 	return o
 }
 
-func storyStep(s story.Step) output.Object {
+func storyStep(s history.Step) output.Object {
 	o := output.Object{"kind": s.Kind}
 	o.PutTime("at", s.At)
 	o.PutText("detail", s.Detail)
@@ -120,7 +120,7 @@ func storyStep(s story.Step) output.Object {
 	return o
 }
 
-func storyLetter(l story.Letter) output.Object {
+func storyLetter(l history.Letter) output.Object {
 	o := output.Object{"id": l.ID, "reason": l.Reason, "state": l.State, "attempts": l.Attempts, "copies": l.Copies}
 	o.PutText("owner", l.Owner)
 	o.PutText("error", l.Error)
@@ -132,7 +132,7 @@ func storyLetter(l story.Letter) output.Object {
 	return o
 }
 
-func storyCall(c story.Call) output.Object {
+func storyCall(c history.Call) output.Object {
 	o := output.Object{"step": c.Step, "state": c.State, "idempotency_key": c.IdempotencyKey, "attempts": c.Attempts}
 	o.PutText("error", c.Error)
 	o.PutText("resolved_by", c.ResolvedBy)
@@ -141,7 +141,7 @@ func storyCall(c story.Call) output.Object {
 	return o
 }
 
-func storyEvent(e story.Event) output.Object {
+func storyEvent(e history.Event) output.Object {
 	o := output.Object{
 		"id": e.ID, "type": e.Type, "aggregate_type": e.AggregateType, "aggregate_id": e.AggregateID,
 		"state": e.State, "attempts": e.Attempts, "steps": output.Objects(e.Steps, storyStep),
@@ -157,7 +157,7 @@ func storyEvent(e story.Event) output.Object {
 }
 
 // printStory prints a paragraph for each request, message and event: its state, its names, its steps.
-func printStory(w io.Writer, s *story.Story) {
+func printStory(w io.Writer, s *history.Story) {
 	separator := ""
 	heading := func(format string, texts ...string) {
 		fmt.Fprintf(w, "%s%s\n", separator, cleanf(format, texts...))
@@ -215,7 +215,7 @@ func printNames(w io.Writer, pairs ...string) {
 }
 
 // messageName tells a mismatch from the first message with its id.
-func messageName(m *story.Message) string {
+func messageName(m *history.Message) string {
 	if m.Mismatch {
 		return m.ID + " (other content)"
 	}
@@ -223,7 +223,7 @@ func messageName(m *story.Message) string {
 }
 
 // messageOutcome returns the state of a message, with the facts that contradict it.
-func messageOutcome(m *story.Message) string {
+func messageOutcome(m *history.Message) string {
 	text := messageState(m)
 	switch {
 	case m.Halted != "" && m.State == "dead":
@@ -234,7 +234,7 @@ func messageOutcome(m *story.Message) string {
 	return text + deadTimersText(m.DeadTimers)
 }
 
-func messageState(m *story.Message) string {
+func messageState(m *history.Message) string {
 	switch m.State {
 	case "dead":
 		return "dead, waits for an operator"
@@ -273,7 +273,7 @@ func deadTimersText(ids []string) string {
 	return ", but several of its timers are dead"
 }
 
-func eventState(e *story.Event) string {
+func eventState(e *history.Event) string {
 	switch e.State {
 	case "pending":
 		return "not published yet"
@@ -287,7 +287,7 @@ func eventState(e *story.Event) string {
 
 // printSteps prints a line for each step of a history. It spells out an error only if that differs from the
 // one before.
-func printSteps(w io.Writer, steps []story.Step, calls []story.Call) {
+func printSteps(w io.Writer, steps []history.Step, calls []history.Call) {
 	lastError := ""
 	for _, s := range steps {
 		text := stepText(s) + laterResultText(s, calls)
@@ -306,7 +306,7 @@ func printSteps(w io.Writer, steps []story.Step, calls []story.Call) {
 }
 
 // stepTime formats the time of a step, always in the same width.
-func stepTime(s story.Step) string {
+func stepTime(s history.Step) string {
 	if s.At.IsZero() {
 		return fmt.Sprintf("%-*s", len(output.Time(s.At)), "time not stored")
 	}
@@ -316,10 +316,10 @@ func stepTime(s story.Step) string {
 // laterResultText adds the time of the result to a call that needed a retry or an operator. The call's step
 // is printed at the time of the first request. With only "done", a reader would think that this request
 // succeeded, and that the later attempts charged again.
-func laterResultText(s story.Step, calls []story.Call) string {
+func laterResultText(s history.Step, calls []history.Call) string {
 	for _, c := range calls {
 		switch {
-		case s.Kind != story.Called || s.Detail != c.Step+": "+c.State:
+		case s.Kind != history.Called || s.Detail != c.Step+": "+c.State:
 		case c.Decided:
 			return ", as an operator decided at " + output.Time(c.UpdatedAt)
 		case c.State == "done" && (c.Attempts > 1 || c.ResolvedBy != ""):
@@ -329,29 +329,29 @@ func laterResultText(s story.Step, calls []story.Call) string {
 	return ""
 }
 
-func stepText(s story.Step) string {
+func stepText(s history.Step) string {
 	switch s.Kind {
-	case story.Stored:
+	case history.Stored:
 		return "stored in the inbox"
-	case story.AttemptFailed:
+	case history.AttemptFailed:
 		return fmt.Sprintf("attempt %d failed", s.Attempt)
-	case story.Dead:
+	case history.Dead:
 		return cleanf("became dead letter %s (%s)", fmt.Sprint(s.Letter), s.Detail)
-	case story.Decision:
+	case history.Decision:
 		return strings.TrimSuffix(cleanf("%s by %s: %s", s.Detail, s.By, s.Note), ": ")
-	case story.EventFailed:
+	case history.EventFailed:
 		if s.At.IsZero() {
 			return display.Count(s.Attempt, "failed attempt") + " (a retry clears their times, and any quarantine)"
 		}
 		return "began to fail, " + display.Count(s.Attempt, "failed attempt") + " in all"
-	case story.Duplicate:
+	case history.Duplicate:
 		if s.Detail == "mismatch" {
 			return "its id came again with other content, which did not run (mismatch)"
 		}
 		return cleanf("came again (%s)", s.Detail)
-	case story.Called:
+	case history.Called:
 		return cleanf("call %s", s.Detail)
-	case story.Handled:
+	case history.Handled:
 		return cleanf("%s", s.Detail)
 	}
 	return strings.TrimPrefix(string(s.Kind), "event_")

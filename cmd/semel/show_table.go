@@ -7,7 +7,7 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
-	"github.com/semel-go/semel/story"
+	"github.com/semel-go/semel/internal/operator/history"
 )
 
 // maxDetailed is the number of messages whose steps fit on a screen.
@@ -15,7 +15,7 @@ const maxDetailed = 5
 
 // printStoryTable is the short form of semel show, with one row for each message. A terminal gets it for more
 // than maxDetailed messages, as when the operator searches for a customer's key.
-func printStoryTable(w io.Writer, s *story.Story) error {
+func printStoryTable(w io.Writer, s *history.Story) error {
 	t := output.NewTable(w, "FIRST SEEN", "CONSUMER", "MESSAGE", "OUTCOME", "CALLS")
 	for _, m := range s.Messages {
 		var first string
@@ -30,6 +30,6 @@ func printStoryTable(w io.Writer, s *story.Story) error {
 	}
 	err := t.Flush()
 	fmt.Fprintf(w, "\n-details adds the steps of each, %s and %s\n", display.Count(len(s.Events), "event"), display.Count(len(s.Requests), "request"))
-	printStory(w, &story.Story{Limits: s.Limits}) // only the notes on missing parts of the story
+	printStory(w, &history.Story{Limits: s.Limits}) // only the notes on missing parts of the story
 	return err
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/semel-go/semel/audit"
+	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
-	"github.com/semel-go/semel/story"
 )
 
 // call handles a message at its first attempt. It makes a call with the given result.
@@ -38,8 +38,8 @@ func TestErase_CallsOfAKey(t *testing.T) {
 	b.call(t, "m1", "cus_1", "ann@example.com")
 	b.call(t, "m2", "cus_2", "bob@example.com")
 	b.call(t, "m3", "", "keyless")
-	found := func() []story.Message {
-		return must(story.NewStore(b.Schema).Find(t.Context(), b.Pool, "cus_1")).Messages
+	found := func() []history.Message {
+		return must(history.NewStore(b.Schema).Find(t.Context(), b.Pool, "cus_1")).Messages
 	}
 	require.Len(t, found(), 1)
 

@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 

@@ -17,10 +17,10 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
-	"github.com/semel-go/semel/story"
 	"github.com/semel-go/semel/transports/memory"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -135,10 +135,10 @@ func TestPause_IsReported(t *testing.T) {
 	require.EqualError(t, b.Events.Kinds(inbox.Paused)[0].Err, "paused by an operator")
 	require.Len(t, log.Lines("paused by an operator: intake paused", "level=WARN", "by=ann", `reason="bad deploy"`), 1)
 	require.Len(t, log.Lines("resumed by an operator: intake resumed"), 1)
-	pauses, err := story.NewStore(b.Schema).Pauses(t.Context(), b.Pool, time.Time{})
+	pauses, err := history.NewStore(b.Schema).Pauses(t.Context(), b.Pool, time.Time{})
 	require.NoError(t, err)
 	require.Len(t, pauses, 1)
-	require.Equal(t, story.PauseOperator, pauses[0].Cause)
+	require.Equal(t, history.PauseOperator, pauses[0].Cause)
 	require.NotZero(t, pauses[0].EndedAt)
 }
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/outbox"
 )
 

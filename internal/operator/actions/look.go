@@ -3,9 +3,9 @@ package actions
 import (
 	"context"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/audit"
 )
 
 // Payloads may hold personal data. So the audit records each time that an operator is shown a payload. Such

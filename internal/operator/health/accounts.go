@@ -11,15 +11,15 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
-	"github.com/semel-go/semel/story"
 )
 
 // A [Line] is the stored messages that wait for one circuit breaker. An application often has one breaker
 // for each account at a provider, so this file presents each line to operators as an account.
 
 const (
-	// listedOutages is the highest number of outages that [story.Store.Pauses] returns.
+	// listedOutages is the highest number of outages that [history.Store.Pauses] returns.
 	listedOutages = 1000
 
 	// maxNamedLines is the number of lines that a text for operators lists by name. It only counts the rest,
@@ -41,7 +41,7 @@ type Account struct {
 	State string
 
 	// Outage is the oldest open outage of an account that is down, and otherwise nil.
-	Outage *story.Pause
+	Outage *history.Pause
 }
 
 // Accounts returns the lines of all consumers: those that are down, and then those with the longest wait.
@@ -67,11 +67,11 @@ func (s *State) Accounts() []Account {
 }
 
 // openBreakers returns the oldest open outage of each dependency, by the name of its breaker.
-func (c *Consumer) openBreakers() map[string]*story.Pause {
-	open := map[string]*story.Pause{}
+func (c *Consumer) openBreakers() map[string]*history.Pause {
+	open := map[string]*history.Pause{}
 	for i, p := range c.Outages {
 		isOldest := open[p.Dependency] == nil || p.BeganAt.Before(open[p.Dependency].BeganAt)
-		if p.Cause == story.PauseDependency && p.EndedAt.IsZero() && isOldest {
+		if p.Cause == history.PauseDependency && p.EndedAt.IsZero() && isOldest {
 			open[p.Dependency] = &c.Outages[i]
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/operator/health"
-	"github.com/semel-go/semel/story"
+	"github.com/semel-go/semel/internal/operator/history"
 )
 
 func lineOf(name string, n int64) health.Line {
@@ -22,7 +22,7 @@ func TestJudge_NamesEachAccountThatIsDown(t *testing.T) {
 		c := &health.Consumer{Name: "billing", Running: true, Lines: health.Lines{List: []health.Line{lineOf("slow", 100)}}}
 		for _, name := range []string{"a", "b", "c", "d", "e"} {
 			c.Lines.List = append(c.Lines.List, lineOf(name, 2))
-			c.Outages = append(c.Outages, story.Pause{Cause: story.PauseDependency, Dependency: name, BeganAt: ago(9), Error: cause})
+			c.Outages = append(c.Outages, history.Pause{Cause: history.PauseDependency, Dependency: name, BeganAt: ago(9), Error: cause})
 		}
 		state := &health.State{Consumers: []*health.Consumer{c}}
 

@@ -1,8 +1,8 @@
 package health
 
 import (
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/activity"
-	"github.com/semel-go/semel/story"
 )
 
 // Halt says why the consumer is handling no messages, and will not continue by itself. The text completes
@@ -18,7 +18,7 @@ func (c *Consumer) Halt() string {
 		return "not running"
 	case c.Operator.Paused():
 		return "paused by an operator"
-	case outage != nil && (outage.Cause == activity.LostCommits || outage.Cause == story.PauseTooOld):
+	case outage != nil && (outage.Cause == activity.LostCommits || outage.Cause == history.PauseTooOld):
 		return "paused"
 	}
 	return ""

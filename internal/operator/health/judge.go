@@ -6,14 +6,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
-	"github.com/semel-go/semel/story"
 )
 
 // This file decides which concerns a [State] has, and whether each needs a person. It does no I/O.
 //
-// An outage here is a [story.Pause]: a time in which a process waited, for example for the database or for a
+// An outage here is a [history.Pause]: a time in which a process waited, for example for the database or for a
 // dependency. It is open until it ends. A [Line] is the stored messages that wait for one circuit breaker.
 
 // These are all thresholds. The package comment lists them for operators.
@@ -111,8 +111,8 @@ const (
 	// autovacuum keeps a database near a fifth of it.
 	wraparoundAge = 1_000_000_000
 
-	// history is how far back the counts, outages and alarms are read.
-	history = time.Hour
+	// lookBack is how far back the counts, outages and alarms are read.
+	lookBack = time.Hour
 )
 
 // rejection matches the HTTP status of rejected credentials in an error. The database has only the text of
@@ -231,9 +231,9 @@ func (j *judge) outage(c *Consumer) bool {
 	case p == nil:
 		return false
 	case p.Cause == activity.LostCommits: // [judge.losses] reports it
-	case p.Cause == story.PauseStalled:
+	case p.Cause == history.PauseStalled:
 		j.add(NeedsPerson, j.stalled(c, p))
-	case p.Cause == story.PauseTooOld:
+	case p.Cause == history.PauseTooOld:
 		j.add(NeedsPerson, j.tooOld(c, p))
 	case IsRejection(p.Error):
 		j.add(NeedsPerson, j.rejected(c, p))
@@ -246,19 +246,19 @@ func (j *judge) outage(c *Consumer) bool {
 
 // stopsIntake reports whether an outage stops all messages of its consumer. The outage of one dependency
 // stops only the messages that need it.
-func stopsIntake(p *story.Pause) bool {
-	return p.Cause != story.PauseDependency && p.Cause != story.PauseBroker // stored messages need no broker
+func stopsIntake(p *history.Pause) bool {
+	return p.Cause != history.PauseDependency && p.Cause != history.PauseBroker // stored messages need no broker
 }
 
 // Outage returns the gravest open outage of the consumer's processes, or nil. Among equals it
 // returns the oldest. It ignores the operator's pause.
-func (c *Consumer) Outage() *story.Pause {
+func (c *Consumer) Outage() *history.Pause {
 	p := gravest(c.Outages)
 	if c.Lines.Of(p) == nil {
 		return p
 	}
 	// One account may be unavailable for days, which must not hide an outage of the whole consumer.
-	wider := slices.DeleteFunc(slices.Clone(c.Outages), func(p story.Pause) bool { return p.Cause == story.PauseDependency })
+	wider := slices.DeleteFunc(slices.Clone(c.Outages), func(p history.Pause) bool { return p.Cause == history.PauseDependency })
 	return cmp.Or(gravest(wider), p)
 }
 
@@ -270,8 +270,8 @@ func (c *Consumer) WaitsAsAWhole() bool {
 }
 
 // gravest returns the open outage with the highest [gravity], the oldest among equals, or nil.
-func gravest(outages []story.Pause) *story.Pause {
-	var worst *story.Pause
+func gravest(outages []history.Pause) *history.Pause {
+	var worst *history.Pause
 	for i := range outages {
 		p := &outages[i]
 		if !p.EndedAt.IsZero() || gravity(p) == 0 {
@@ -285,13 +285,13 @@ func gravest(outages []story.Pause) *story.Pause {
 }
 
 // gravity ranks the outages that need a person at once above those that may end. It is 0 for other causes.
-func gravity(p *story.Pause) int {
+func gravity(p *history.Pause) int {
 	switch p.Cause {
 	case activity.LostCommits:
 		return 4
-	case story.PauseStalled, story.PauseTooOld:
+	case history.PauseStalled, history.PauseTooOld:
 		return 3
-	case story.PauseDatabase, story.PauseGate, story.PauseDependency, story.PauseBroker:
+	case history.PauseDatabase, history.PauseGate, history.PauseDependency, history.PauseBroker:
 		if IsRejection(p.Error) {
 			return 2
 		}
@@ -303,8 +303,8 @@ func gravity(p *story.Pause) int {
 // outageStart returns the start of an open outage. It includes the earlier outages with the same cause and
 // dependency, across gaps of up to outageGap. Otherwise a breaker that opens and closes in turn, or a process
 // that restarts, would keep the outage too young to need a person.
-func outageStart(outages []story.Pause, open *story.Pause) time.Time {
-	newestFirst := slices.SortedFunc(slices.Values(outages), func(a, b story.Pause) int { return b.BeganAt.Compare(a.BeganAt) })
+func outageStart(outages []history.Pause, open *history.Pause) time.Time {
+	newestFirst := slices.SortedFunc(slices.Values(outages), func(a, b history.Pause) int { return b.BeganAt.Compare(a.BeganAt) })
 	start := open.BeganAt
 	for _, p := range newestFirst {
 		isSame := p.Cause == open.Cause && p.Dependency == open.Dependency
@@ -334,7 +334,7 @@ func (j *judge) failures(c *Consumer) {
 	case !streak.IsZero() && (f.Since.IsZero() || f.Since.Sub(streak) >= time.Minute):
 		// The stored messages give no start, or a later one than the streak. So the streak dates the concern.
 		found := failing(c, streak)
-		found.MayBeOlder = j.hasLasted(streak, history)
+		found.MayBeOlder = j.hasLasted(streak, lookBack)
 		j.add(NeedsPerson, found)
 	case !streak.IsZero(), (repeats || isWidespread) && !c.hasRecovered():
 		j.add(NeedsPerson, failing(c, f.Since))
@@ -360,7 +360,7 @@ func (c *Consumer) hasRecovered() bool {
 // messages (see [Failures]). An outage whose messages wait in a [Line] does not count, because it postpones
 // no message.
 func (j *judge) hadOutageWithin(c *Consumer, d time.Duration) bool {
-	return slices.ContainsFunc(c.Outages, func(p story.Pause) bool { return !j.hasLasted(p.EndedAt, d) && c.Lines.Of(&p) == nil })
+	return slices.ContainsFunc(c.Outages, func(p history.Pause) bool { return !j.hasLasted(p.EndedAt, d) && c.Lines.Of(&p) == nil })
 }
 
 // handledSince counts the messages that were handled since the start of the minute that contains t.
@@ -401,7 +401,7 @@ func (s *State) failingStreak(c *Consumer) time.Time {
 func (c *Consumer) resumedAt() time.Time {
 	at := c.Operator.ResumedAt
 	for _, p := range c.Outages {
-		if p.Cause != story.PauseDependency {
+		if p.Cause != history.PauseDependency {
 			at = latest(at, p.EndedAt)
 		}
 	}
@@ -500,13 +500,13 @@ func (c *Consumer) intakePausedSince() time.Time {
 }
 
 func (c *Consumer) lacksBroker() bool {
-	return slices.ContainsFunc(c.Outages, func(p story.Pause) bool { return p.Cause == story.PauseBroker && p.EndedAt.IsZero() })
+	return slices.ContainsFunc(c.Outages, func(p history.Pause) bool { return p.Cause == history.PauseBroker && p.EndedAt.IsZero() })
 }
 
 // Current returns the highest counts of the current and the previous minute. At is the
 // minute with the most duplicates.
-func (s *State) Current(c *Consumer) story.Figure {
-	var peak story.Figure
+func (s *State) Current(c *Consumer) history.Figure {
+	var peak history.Figure
 	for _, m := range c.Minutes {
 		if s.hasLasted(m.At, currentFor) {
 			continue
@@ -541,7 +541,7 @@ func (j *judge) duplicates(c *Consumer) {
 			since = m.At
 		}
 	}
-	if j.hasLasted(since, history) { // the storm began before the minutes that were read
+	if j.hasLasted(since, lookBack) { // the storm began before the minutes that were read
 		since = time.Time{}
 	}
 	j.add(Recovering, storm(c, n, since))
@@ -558,7 +558,7 @@ func (j *judge) events(o *Outbox) {
 		j.add(personIf(lasts), failingEvents(o))
 	}
 	// A relay stops an aggregate type when too many of its events have failed, and records that as an outage.
-	stopped := slices.DeleteFunc(slices.Clone(o.Outages), func(p story.Pause) bool { return p.Cause != activity.MaxBlocked || !p.EndedAt.IsZero() })
+	stopped := slices.DeleteFunc(slices.Clone(o.Outages), func(p history.Pause) bool { return p.Cause != activity.MaxBlocked || !p.EndedAt.IsZero() })
 	if len(stopped) > 0 {
 		j.add(NeedsPerson, stoppedEvents(stopped))
 	}
@@ -578,4 +578,4 @@ func (j *judge) events(o *Outbox) {
 }
 
 // Outage returns the open outage of a relay that cannot publish to its broker, or nil.
-func (o *Outbox) Outage() *story.Pause { return gravest(o.Outages) }
+func (o *Outbox) Outage() *history.Pause { return gravest(o.Outages) }

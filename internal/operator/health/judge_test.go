@@ -10,11 +10,11 @@ import (
 
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
-	"github.com/semel-go/semel/story"
 )
 
 // ago returns a time before the moment that the tests judge.
@@ -24,9 +24,9 @@ func ago(minutes float64) time.Time {
 
 // minutes returns the counts of consecutive minutes that end with the current one. Each pair
 // holds handled messages and failed attempts.
-func minutes(pairs ...[2]int64) (all []story.Figure) {
+func minutes(pairs ...[2]int64) (all []history.Figure) {
 	for i, p := range pairs {
-		all = append(all, story.Figure{At: ago(float64(len(pairs) - 1 - i)).Truncate(time.Minute), Handled: p[0], FailedAttempts: p[1]})
+		all = append(all, history.Figure{At: ago(float64(len(pairs) - 1 - i)).Truncate(time.Minute), Handled: p[0], FailedAttempts: p[1]})
 	}
 	return all
 }
@@ -35,8 +35,8 @@ func failures(messages, attempts int64, since time.Time) health.Failures {
 	return health.Failures{Messages: health.Count{N: messages}, Attempts: attempts, Since: since}
 }
 
-func outageOf(cause story.PauseCause, began, ended time.Time) story.Pause {
-	return story.Pause{Cause: cause, BeganAt: began, EndedAt: ended}
+func outageOf(cause history.PauseCause, began, ended time.Time) history.Pause {
+	return history.Pause{Cause: cause, BeganAt: began, EndedAt: ended}
 }
 
 // judged returns each concern's kind, with an exclamation mark if it needs a person.
@@ -87,8 +87,8 @@ func TestJudge_Consumer(t *testing.T) {
 		{"OneTypeInLongDelays", consumer{Failures: failures(200, 600, ago(4)), Minutes: busy}, "[failing!]"},
 		{"RareTypeFailsAgain", consumer{Failures: repeated, Minutes: busy}, "[failing!]"},
 		{"NoProcessKnowsTheType", consumer{Failures: postponed, Minutes: busy}, "[failing!]"},
-		{"PostponedByAnOutage", consumer{Failures: postponed, Outages: []story.Pause{outageOf(story.PauseDependency, ago(4), open)}}, "[outage]"},
-		{"PostponedByAnEndedOutage", consumer{Failures: postponed, Outages: []story.Pause{outageOf(story.PauseDependency, ago(4), ago(1))}}, "[failing]"},
+		{"PostponedByAnOutage", consumer{Failures: postponed, Outages: []history.Pause{outageOf(history.PauseDependency, ago(4), open)}}, "[outage]"},
+		{"PostponedByAnEndedOutage", consumer{Failures: postponed, Outages: []history.Pause{outageOf(history.PauseDependency, ago(4), ago(1))}}, "[failing]"},
 		{"FailuresAreNeverStored", consumer{Minutes: allFail}, "[failing!]"},
 		{"BurstOfFailures", consumer{Minutes: minutes([2]int64{500, 0}, [2]int64{0, 900}, [2]int64{0, 900})}, "[]"},
 		{"BurstTouchesThreeMinutes", consumer{Minutes: minutes([2]int64{5, 90}, [2]int64{0, 900}, [2]int64{0, 90})}, "[]"},
@@ -113,28 +113,28 @@ func TestJudge_Consumer(t *testing.T) {
 		{"BusyWorkers", consumer{Running: true, Stored: ready}, "[]"},
 		{"SlowWorkers", consumer{Running: true, Stored: late}, "[no_worker!]"},
 		{"JustResumed", consumer{Running: true, Stored: late, Operator: consumerpause.State{ResumedAt: ago(4)}}, "[]"},
-		{"OutageJustEnded", consumer{Running: true, Stored: late, Outages: []story.Pause{outageOf(story.PauseGate, ago(60), ago(4))}}, "[]"},
+		{"OutageJustEnded", consumer{Running: true, Stored: late, Outages: []history.Pause{outageOf(history.PauseGate, ago(60), ago(4))}}, "[]"},
 
 		{"FreshPause", consumer{Operator: consumerpause.State{Since: ago(59)}, Stored: late, Failures: repeated, Blocked: blocked}, "[paused]"},
 		{"ForgottenPause", consumer{Operator: consumerpause.State{Since: ago(60)}}, "[paused!]"},
-		{"ShortOutage", consumer{Outages: []story.Pause{outageOf(story.PauseGate, ago(4), open)}, Stored: late, Minutes: allFail}, "[outage]"},
-		{"LongOutage", consumer{Outages: []story.Pause{outageOf(story.PauseDatabase, ago(5), open)}}, "[outage!]"},
-		{"FlappingOutage", consumer{Outages: []story.Pause{outageOf(story.PauseGate, ago(1), open), outageOf(story.PauseGate, ago(6), ago(1.5))}}, "[outage!]"},
-		{"SecondOutage", consumer{Outages: []story.Pause{outageOf(story.PauseGate, ago(1), open), outageOf(story.PauseGate, ago(9), ago(3))}}, "[outage]"},
-		{"OutageHidesNoFailure", consumer{Outages: []story.Pause{outageOf(story.PauseDependency, ago(1), open)}, Failures: repeated}, "[failing! outage]"},
-		{"NoBrokerHidesNoFailure", consumer{Outages: []story.Pause{outageOf(story.PauseBroker, ago(5), open)}, Failures: repeated}, "[failing! outage!]"},
-		{"Rejected", consumer{Outages: []story.Pause{outageOf(story.PauseGate, ago(2), open), {Cause: story.PauseGate, Error: "status 401"}}}, "[rejected!]"},
-		{"Stalled", consumer{Outages: []story.Pause{outageOf(story.PauseGate, ago(2), open), outageOf(story.PauseStalled, ago(0), open)}}, "[stalled!]"},
-		{"TooOld", consumer{Outages: []story.Pause{outageOf(story.PauseTooOld, ago(0), open)}}, "[too_old!]"},
+		{"ShortOutage", consumer{Outages: []history.Pause{outageOf(history.PauseGate, ago(4), open)}, Stored: late, Minutes: allFail}, "[outage]"},
+		{"LongOutage", consumer{Outages: []history.Pause{outageOf(history.PauseDatabase, ago(5), open)}}, "[outage!]"},
+		{"FlappingOutage", consumer{Outages: []history.Pause{outageOf(history.PauseGate, ago(1), open), outageOf(history.PauseGate, ago(6), ago(1.5))}}, "[outage!]"},
+		{"SecondOutage", consumer{Outages: []history.Pause{outageOf(history.PauseGate, ago(1), open), outageOf(history.PauseGate, ago(9), ago(3))}}, "[outage]"},
+		{"OutageHidesNoFailure", consumer{Outages: []history.Pause{outageOf(history.PauseDependency, ago(1), open)}, Failures: repeated}, "[failing! outage]"},
+		{"NoBrokerHidesNoFailure", consumer{Outages: []history.Pause{outageOf(history.PauseBroker, ago(5), open)}, Failures: repeated}, "[failing! outage!]"},
+		{"Rejected", consumer{Outages: []history.Pause{outageOf(history.PauseGate, ago(2), open), {Cause: history.PauseGate, Error: "status 401"}}}, "[rejected!]"},
+		{"Stalled", consumer{Outages: []history.Pause{outageOf(history.PauseGate, ago(2), open), outageOf(history.PauseStalled, ago(0), open)}}, "[stalled!]"},
+		{"TooOld", consumer{Outages: []history.Pause{outageOf(history.PauseTooOld, ago(0), open)}}, "[too_old!]"},
 
 		{"BlockedKeyComesFirst", consumer{Blocked: blocked, Dead: 129, Failures: repeated}, "[blocked_keys! failing! dead_letters!]"},
 		{"HarmlessKeys", consumer{Blocked: blockedkeys.Keys{Worst: []blockedkeys.Key{{Key: "a"}}, Total: 128}}, "[]"},
 		{"LettersOfCalls", consumer{Dead: 2, DeadOfCalls: 2, UnknownCalls: health.Count{N: 2}}, "[unknown_calls!]"},
 		{"LettersOfDecidedCalls", consumer{Dead: 2, DeadOfCalls: 2}, "[dead_letters!]"},
 		{"Losses", consumer{Dead: 9, Losses: []lostcommits.Summary{{State: lostcommits.GoingBack}, {State: lostcommits.Resend}, {State: lostcommits.Paused, Left: 5}}}, "[lost_commits! resend! dead_letters! going_back]"},
-		{"OnlyTheOutageOfALoss", consumer{Outages: []story.Pause{outageOf(activity.LostCommits, ago(0), open)}}, "[lost_commits!]"},
-		{"Storm", consumer{Minutes: []story.Figure{{At: ago(0.5), Duplicates: 60, Handled: 240}}}, "[duplicates]"},
-		{"UsualDuplicates", consumer{Minutes: []story.Figure{{At: ago(0.5), Duplicates: 60, Handled: 241}}}, "[]"},
+		{"OnlyTheOutageOfALoss", consumer{Outages: []history.Pause{outageOf(activity.LostCommits, ago(0), open)}}, "[lost_commits!]"},
+		{"Storm", consumer{Minutes: []history.Figure{{At: ago(0.5), Duplicates: 60, Handled: 240}}}, "[duplicates]"},
+		{"UsualDuplicates", consumer{Minutes: []history.Figure{{At: ago(0.5), Duplicates: 60, Handled: 241}}}, "[]"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -173,8 +173,8 @@ func TestJudge_Outbox(t *testing.T) {
 	events := func(minutes float64) health.Events {
 		return health.Events{Count: health.Count{N: 3}, Oldest: ago(minutes), Since: ago(minutes)}
 	}
-	outage := func(minutes float64) []story.Pause {
-		return []story.Pause{outageOf(story.PauseBroker, ago(minutes), time.Time{})}
+	outage := func(minutes float64) []history.Pause {
+		return []history.Pause{outageOf(history.PauseBroker, ago(minutes), time.Time{})}
 	}
 	tests := []struct {
 		name string
@@ -235,11 +235,11 @@ func TestState_Backlog(t *testing.T) {
 		{"Paused", consumer{Running: true, Stored: stored, Sample: sample(1), Operator: consumerpause.State{Since: ago(2)}}, "at least 42"},
 		{"PausedAfterTheCount", consumer{Running: true, Stored: stored, Sample: sample(1), Operator: consumerpause.State{Since: ago(0.5)}}, "at least 2"},
 		{"PausedWithoutBroker", consumer{Running: true, Stored: stored, Operator: consumerpause.State{Since: ago(2)}}, "2"},
-		{"PausedByALoss", consumer{Running: true, Sample: sample(1), Outages: []story.Pause{outageOf(activity.LostCommits, ago(2), time.Time{})}}, "at least 40"},
+		{"PausedByALoss", consumer{Running: true, Sample: sample(1), Outages: []history.Pause{outageOf(activity.LostCommits, ago(2), time.Time{})}}, "at least 40"},
 
 		{"OnDemand", consumer{OnDemand: true, Stored: stored}, "2"},
 		{"BrokerDoesNotAnswer", consumer{Running: true, Sample: sample(3)}, "unknown"},
-		{"BrokerNeverAnswered", consumer{Running: true, Outages: []story.Pause{outageOf(story.PauseBroker, ago(1), time.Time{})}}, "unknown"},
+		{"BrokerNeverAnswered", consumer{Running: true, Outages: []history.Pause{outageOf(history.PauseBroker, ago(1), time.Time{})}}, "unknown"},
 		{"Stopped", consumer{RanUntil: ago(1), Stored: stored, Sample: sample(1)}, "unknown"},
 		{"NeverReported", consumer{}, "unknown"},
 		{"NeverReportedWithMessages", consumer{Stored: stored}, "at least 2"},

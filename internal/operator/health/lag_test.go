@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/operator/health"
-	"github.com/semel-go/semel/story"
+	"github.com/semel-go/semel/internal/operator/history"
 )
 
 func TestJudge_Lag(t *testing.T) {
@@ -39,7 +39,7 @@ func TestJudge_Lag(t *testing.T) {
 				c.Operator.ResumedAt = at.Add(-tt.resumedAgo)
 			}
 			for ago := 20 * time.Minute; ago > 0; ago -= time.Minute {
-				c.Minutes = append(c.Minutes, story.Figure{At: at.Add(-ago).Truncate(time.Minute), Handled: tt.perMinute, InBroker: tt.then})
+				c.Minutes = append(c.Minutes, history.Figure{At: at.Add(-ago).Truncate(time.Minute), Handled: tt.perMinute, InBroker: tt.then})
 			}
 
 			found := health.Judge(&health.State{At: at, Consumers: []*health.Consumer{c}})

@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/tables/activity"
-	"github.com/semel-go/semel/story"
 )
 
 // maxShownLines bounds [Lines.Oldest].
@@ -40,7 +40,7 @@ type Line struct {
 
 // IsInDoubt reports whether the line's [Sole] message may be the cause of its breaker's outage, which may
 // be nil. Rejected credentials are never the fault of a message.
-func (l Line) IsInDoubt(outage *story.Pause) bool {
+func (l Line) IsInDoubt(outage *history.Pause) bool {
 	return l.Sole.Seq != 0 && outage != nil && !IsRejection(outage.Error)
 }
 
@@ -78,8 +78,8 @@ func (ls *Lines) Messages() Count {
 
 // Of returns the line in which messages wait for the end of an outage, or nil. Only the outage of a single
 // dependency can have a line. The outage may be nil.
-func (ls *Lines) Of(outage *story.Pause) *Line {
-	if outage == nil || outage.Cause != story.PauseDependency {
+func (ls *Lines) Of(outage *history.Pause) *Line {
+	if outage == nil || outage.Cause != history.PauseDependency {
 		return nil
 	}
 	return ls.named(outage.Dependency)

@@ -7,12 +7,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/schema"
-	"github.com/semel-go/semel/story"
 )
 
 // A wait needs a person only if it lasts. One account's outage is not that of the consumer, and hides no other concern.
@@ -23,12 +23,12 @@ func TestJudge_Lines(t *testing.T) {
 	line := func(name string, minutes float64) health.Lines {
 		return health.Lines{List: []health.Line{{Breaker: name, Messages: health.Count{N: 7}, Since: ago(minutes)}}}
 	}
-	open := func(minutes float64, err string) []story.Pause {
-		return []story.Pause{{Cause: story.PauseDependency, Dependency: "a", BeganAt: ago(minutes), Error: err}}
+	open := func(minutes float64, err string) []history.Pause {
+		return []history.Pause{{Cause: history.PauseDependency, Dependency: "a", BeganAt: ago(minutes), Error: err}}
 	}
 	// The table may hold alarms of a kind that an earlier release has recorded.
 	unknownKind := []health.Alarm{{Condition: activity.Condition{Kind: "held_in_memory"}, BeganAt: ago(9), SeenAt: ago(0)}}
-	database := story.Pause{Cause: story.PauseDatabase, BeganAt: ago(6)}
+	database := history.Pause{Cause: history.PauseDatabase, BeganAt: ago(6)}
 	const some = "runs, some messages wait"
 	tests := []struct {
 		name            string
@@ -92,7 +92,7 @@ func TestJudge_NamesTheSoleMessage(t *testing.T) {
 			c := &health.Consumer{Name: "billing", Running: true, Lines: health.Lines{List: tt.lines}}
 			for _, l := range tt.lines {
 				if err, isOpen := tt.errors[l.Breaker]; isOpen {
-					c.Outages = append(c.Outages, story.Pause{Cause: story.PauseDependency, Dependency: l.Breaker, BeganAt: l.Since, Error: err})
+					c.Outages = append(c.Outages, history.Pause{Cause: history.PauseDependency, Dependency: l.Breaker, BeganAt: l.Since, Error: err})
 				}
 			}
 

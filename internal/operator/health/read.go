@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
@@ -22,7 +23,6 @@ import (
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/outbox"
-	"github.com/semel-go/semel/story"
 )
 
 //go:embed queries/*.sql
@@ -58,7 +58,7 @@ type Store struct {
 	blocked blockedkeys.Finder
 	losses  lostcommits.Store
 	pauses  consumerpause.Store
-	stories story.Store
+	stories history.Store
 }
 
 // NewStore returns the store of a schema, whose name must be valid and not empty. It does no I/O.
@@ -72,7 +72,7 @@ func NewStore(schemaName string) Store {
 		blocked: blockedkeys.NewFinder(schemaName),
 		losses:  lostcommits.NewStore(schemaName),
 		pauses:  consumerpause.NewStore(schemaName),
-		stories: story.NewStore(schemaName),
+		stories: history.NewStore(schemaName),
 	}
 }
 
@@ -215,7 +215,7 @@ func (r *reading) readActivity(ctx context.Context) error {
 	if err := r.readPresence(ctx); err != nil {
 		return fmt.Errorf("find the processes of consumers: %w", err)
 	}
-	since := r.state.At.Add(-history)
+	since := r.state.At.Add(-lookBack)
 	outages, err := r.stories.Pauses(ctx, r.db, since) // package story calls an outage a pause
 	if err != nil {
 		return err

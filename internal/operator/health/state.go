@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/outbox"
-	"github.com/semel-go/semel/story"
 )
 
 // State describes an installation at one moment.
@@ -121,13 +121,13 @@ type Consumer struct {
 	// Outages holds the times in which its processes waited, for example for the database or a dependency.
 	// They are open or have ended recently. The list also has the waits during an operator's pause, but
 	// [Consumer.Outage] ignores those.
-	Outages []story.Pause
+	Outages []history.Pause
 
 	// Alarms holds the conditions that its processes have met recently, the most frequent first.
 	Alarms []Alarm
 
 	// Minutes holds the recent counts, oldest first. It omits minutes without a report.
-	Minutes []story.Figure
+	Minutes []history.Figure
 
 	// Sample is the last count of its backlog. A count that includes the broker is preferred.
 	Sample Sample
@@ -242,7 +242,7 @@ type Outbox struct {
 	Failing, Quarantined Events
 
 	// Outages holds the outages of relays that are open or have ended recently.
-	Outages []story.Pause
+	Outages []history.Pause
 }
 
 // Events describes the events of one state.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
-	"github.com/semel-go/semel/story"
 )
 
 // This file describes each concern for a terminal. judge.go decides which ones exist.
@@ -61,7 +61,7 @@ func (s *State) heldUp(kind Kind, c *Consumer, since time.Time) Concern {
 	return Concern{Kind: kind, Consumer: c.Name, Since: since, Count: s.Backlog(c), Unit: "waiting", Growing: true}
 }
 
-func (s *State) stoppedByLoss(c *Consumer, p *story.Pause) Concern {
+func (s *State) stoppedByLoss(c *Consumer, p *history.Pause) Concern {
 	found := s.heldUp(LostCommits, c, p.BeganAt)
 	found.Summary, found.Action = c.quoted()+" has paused: the database has lost its commits", recoverAction
 	return found
@@ -90,21 +90,21 @@ func (s *State) paused(c *Consumer) Concern {
 	return found
 }
 
-func (s *State) stalled(c *Consumer, p *story.Pause) Concern {
+func (s *State) stalled(c *Consumer, p *history.Pause) Concern {
 	found := s.heldUp(Stalled, c, p.BeganAt)
 	found.Summary, found.Error = c.quoted()+" has paused: its messages make no progress", p.Error
 	found.Action = "read its log: the database answers, but transactions do not complete"
 	return found
 }
 
-func (s *State) tooOld(c *Consumer, p *story.Pause) Concern {
+func (s *State) tooOld(c *Consumer, p *history.Pause) Concern {
 	found := s.heldUp(TooOld, c, p.BeganAt)
 	found.Summary = c.quoted() + " has paused: it receives very old messages"
 	found.Action = "check whether its position in the broker was reset; restore the position, then restart the consumer"
 	return found
 }
 
-func (s *State) rejected(c *Consumer, p *story.Pause) Concern {
+func (s *State) rejected(c *Consumer, p *history.Pause) Concern {
 	found := s.heldUp(Rejected, c, p.BeganAt)
 	found.Summary, found.Error = fmt.Sprintf("%s rejects the credentials of %s", dependency(p), c.quoted()), p.Error
 	found.Action = "give the consumer valid credentials; the waiting messages then continue"
@@ -122,11 +122,11 @@ func (s *State) rejected(c *Consumer, p *story.Pause) Concern {
 
 // waiting describes the outage p. If its messages wait in a line, the concern names the lines whose breaker
 // is open, and counts only their messages.
-func (s *State) waiting(c *Consumer, p *story.Pause, since time.Time) Concern {
+func (s *State) waiting(c *Consumer, p *history.Pause, since time.Time) Concern {
 	found := s.heldUp(Outage, c, since)
 	found.Summary, found.Error = fmt.Sprintf("%s waits for %s", c.quoted(), dependency(p)), p.Error
 	found.Action = "check " + dependency(p) + "; the consumer continues when it is back, and spends no attempt"
-	if p.Cause == story.PauseBroker {
+	if p.Cause == history.PauseBroker {
 		found.Action = "read the error: a topic or queue may be mistyped or missing, or the broker may be down; the consumer spends no attempt"
 	}
 	if c.Lines.Of(p) == nil {
@@ -143,7 +143,7 @@ func (s *State) waiting(c *Consumer, p *story.Pause, since time.Time) Concern {
 	return c.nameSole(found, found.Lines.List)
 }
 
-func dependency(p *story.Pause) string { return cmp.Or(p.Dependency, "the database") }
+func dependency(p *history.Pause) string { return cmp.Or(p.Dependency, "the database") }
 
 func (s *State) noWorker(c *Consumer, since time.Time) Concern {
 	found := Concern{
@@ -296,7 +296,7 @@ func failingEvents(o *Outbox) Concern {
 // stoppedEvents describes the aggregate types that relays have stopped because too many of their events have
 // failed. Each pause names one type, and several relays may have stopped the same type. pauses must not be
 // empty.
-func stoppedEvents(pauses []story.Pause) Concern {
+func stoppedEvents(pauses []history.Pause) Concern {
 	found := Concern{Kind: StoppedEvents, Error: pauses[0].Error, Growing: true}
 	var types []string
 	for _, p := range pauses {
@@ -318,7 +318,7 @@ func noRelay(o *Outbox, since time.Time) Concern {
 	return found
 }
 
-func noBroker(o *Outbox, p *story.Pause, since time.Time) Concern {
+func noBroker(o *Outbox, p *history.Pause, since time.Time) Concern {
 	found := ofEvents(NoBroker, o.Unpublished(), since)
 	found.Summary, found.Error = "the relay cannot publish "+found.Count.of("event")+" to its broker", p.Error
 	found.Action = "read the error: a topic, exchange or queue may be mistyped, missing or full, or the broker may be down; " +

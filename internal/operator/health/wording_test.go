@@ -7,15 +7,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
-	"github.com/semel-go/semel/story"
 )
 
 // A topic's name was mistyped. The advice sent the operator to a healthy broker, to wait for its return.
 func TestWording_MissingTopic(t *testing.T) {
 	t.Parallel()
 
-	outages := []story.Pause{outageOf(story.PauseBroker, ago(9), time.Time{})}
+	outages := []history.Pause{outageOf(history.PauseBroker, ago(9), time.Time{})}
 	events := health.Events{Count: health.Count{N: 3}, Oldest: ago(9), Since: ago(9)}
 
 	concerns := health.Judge(&health.State{

@@ -10,14 +10,14 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/audit"
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/history"
+	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/outbox"
-	"github.com/semel-go/semel/story"
 )
 
 // list prints one line for each field, so that a later version may add fields.
@@ -84,7 +84,7 @@ func listWaiting(ctx context.Context, pool *pgxpool.Pool) {
 }
 
 func listActivity(ctx context.Context, pool *pgxpool.Pool) {
-	var stories story.Store
+	var stories history.Store
 	since := time.Unix(0, 0)
 	processes := get(stories.Processes(ctx, pool, since))
 	for i := range processes {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/story"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -57,7 +57,7 @@ func tokenNotices() []notice {
 }
 
 func listRequests(ctx context.Context, pool *pgxpool.Pool) {
-	var stories story.Store
+	var stories history.Store
 	show("requests", get(stories.Find(ctx, pool, requestKey)).Requests)
 }
 

@@ -1,4 +1,4 @@
-package story_test
+package history_test
 
 import (
 	"context"
@@ -15,10 +15,10 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
-	"github.com/semel-go/semel/story"
 )
 
 var errCarrier = errors.New("no carrier")
@@ -93,9 +93,9 @@ func TestFind_Order(t *testing.T) {
 	for _, id := range []string{"evt_1", dedup.MessageID("evt_1").String(), bookedID, strings.ToUpper(bookedID), "account-9"} {
 		same := b.find(t, id)
 		same.Limits = nil // a search by key says what it misses
-		require.Equal(t, &story.Story{Messages: s.Messages[:3], Events: s.Events}, same, id)
+		require.Equal(t, &history.Story{Messages: s.Messages[:3], Events: s.Events}, same, id)
 	}
-	require.Equal(t, &story.Story{}, b.find(t, "order-47"))
+	require.Equal(t, &history.Story{}, b.find(t, "order-47"))
 }
 
 func TestFind_EachTableKnowsKeyAndCorrelationID(t *testing.T) {
@@ -266,7 +266,7 @@ func TestFind_BadQuery(t *testing.T) {
 	t.Parallel()
 
 	for _, id := range []string{"", strings.Repeat("x", 1025)} {
-		_, err := story.Store{}.Find(t.Context(), nil, id)
-		require.ErrorIs(t, err, story.ErrBadQuery)
+		_, err := history.Store{}.Find(t.Context(), nil, id)
+		require.ErrorIs(t, err, history.ErrBadQuery)
 	}
 }

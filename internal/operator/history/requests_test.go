@@ -1,4 +1,4 @@
-package story_test
+package history_test
 
 import (
 	"net/http"
@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/idempotency"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/testkit/services"
-	"github.com/semel-go/semel/story"
 )
 
 func TestFind_Requests(t *testing.T) {
@@ -37,7 +37,7 @@ func TestFind_Requests(t *testing.T) {
 	got := s.Requests[0]
 	require.WithinDuration(t, got.CreatedAt.Add(24*time.Hour), got.KeepUntil, time.Minute)
 	got.CreatedAt, got.KeepUntil = time.Time{}, time.Time{}
-	require.Equal(t, story.Request{API: "shop", Key: "k", Scope: "ann\xff", Route: "POST /carts/{token}", Status: 200, Size: 5}, got)
+	require.Equal(t, history.Request{API: "shop", Key: "k", Scope: "ann\xff", Route: "POST /carts/{token}", Status: 200, Size: 5}, got)
 }
 
 func TestFind_SaysWhenRequestsAreMissing(t *testing.T) {

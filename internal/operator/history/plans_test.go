@@ -1,4 +1,4 @@
-package story_test
+package history_test
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package story_test
+package history_test
 
 import (
 	"context"
@@ -16,9 +16,9 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
-	"github.com/semel-go/semel/story"
 )
 
 const mayBeMore = "There may be more"
@@ -47,7 +47,7 @@ func TestFind_ByKeySaysWhatItMisses(t *testing.T) {
 }
 
 // cuts returns the limits of a story, without the one that each search by key has.
-func cuts(s *story.Story) []string {
+func cuts(s *history.Story) []string {
 	return slices.DeleteFunc(slices.Clone(s.Limits), func(limit string) bool { return strings.HasPrefix(limit, mayBeMore) })
 }
 

@@ -1,4 +1,4 @@
-package story_test
+package history_test
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/outbox"
-	"github.com/semel-go/semel/story"
 )
 
 // reusing returns another message with the id evt_1.
@@ -19,15 +19,15 @@ func reusing(n int) *handler.Message {
 	return &handler.Message{ID: "evt_1", Type: "order.refunded", Payload: fmt.Append(nil, n)}
 }
 
-func handlingOf(t *testing.T, m story.Message) story.Step {
+func handlingOf(t *testing.T, m history.Message) history.Step {
 	t.Helper()
 	for _, s := range m.Steps {
-		if s.Kind == story.Handled {
+		if s.Kind == history.Handled {
 			return s
 		}
 	}
 	require.FailNow(t, "the message has no handling")
-	return story.Step{}
+	return history.Step{}
 }
 
 // Both messages of an id write an event. Each keeps its own type and event, and the first handling has its own

@@ -1,11 +1,11 @@
-package story_test
+package history_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/story"
+	"github.com/semel-go/semel/internal/operator/history"
 )
 
 // A job with a note has discarded letter 1, and found letter 2 discarded already. Only the first discard has the note.
@@ -24,7 +24,7 @@ func TestFind_NoteOfAJob(t *testing.T) {
 
 	notes := map[string]string{}
 	for _, e := range b.find(t, "order-1").Timeline() {
-		if e.Kind == story.Decision {
+		if e.Kind == history.Decision {
 			notes[e.Message.ID] = e.Note
 		}
 	}

@@ -1,4 +1,4 @@
-package story_test
+package history_test
 
 import (
 	"context"
@@ -11,9 +11,9 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
-	"github.com/semel-go/semel/story"
 )
 
 const tooManyTimers = "The messages have set more timers: the story follows at most 100, dead ones first."
@@ -30,9 +30,9 @@ func (b *testBundle) sets(timers ...inbox.Timer) handler.Func {
 	}
 }
 
-func messageOf(t *testing.T, s *story.Story, id string) story.Message {
+func messageOf(t *testing.T, s *history.Story, id string) history.Message {
 	t.Helper()
-	i := slices.IndexFunc(s.Messages, func(m story.Message) bool { return m.ID == id })
+	i := slices.IndexFunc(s.Messages, func(m history.Message) bool { return m.ID == id })
 	require.NotEqual(t, -1, i, "the story lacks %s", id)
 	return s.Messages[i]
 }

@@ -1,4 +1,4 @@
-package story_test
+package history_test
 
 import (
 	"context"
@@ -15,10 +15,10 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
-	"github.com/semel-go/semel/story"
 	"github.com/semel-go/semel/transports/memory"
 )
 
@@ -47,7 +47,7 @@ func TestFigures_OfAConsumer(t *testing.T) {
 	figures, err := b.store.Figures(t.Context(), b.Pool, time.Time{}, always)
 
 	require.NoError(t, err)
-	require.Equal(t, []story.Figure{{
+	require.Equal(t, []history.Figure{{
 		Consumer: "shipping", At: time.Unix(0, 0).UTC(), Handled: 4, Duplicates: 2, Dead: 1, FailedAttempts: 3, Waiting: 5, InBroker: -1,
 	}}, figures)
 }
@@ -65,7 +65,7 @@ func TestFigures_Steps(t *testing.T) {
 	figures, err := b.store.Figures(t.Context(), b.Pool, noon.Add(2*time.Minute), 5*time.Minute)
 
 	require.NoError(t, err)
-	require.Equal(t, []story.Figure{
+	require.Equal(t, []history.Figure{
 		{Consumer: "shipping", At: noon, Handled: 50, Waiting: 3, InBroker: 77},
 		{Consumer: "shipping", At: noon.Add(5 * time.Minute), Handled: 20, Waiting: 6, InBroker: -1},
 	}, figures)
@@ -115,7 +115,7 @@ func TestPauses_OfAGate(t *testing.T) {
 		})
 	}, inbox.Config{Gates: []*breaker.Breaker{gate}})
 	queue.Publish(t.Context(), []*handler.Message{{ID: "1"}, {ID: "2"}, {ID: "3"}, {ID: "4"}, {ID: "5"}})
-	pauses := func() []story.Pause {
+	pauses := func() []history.Pause {
 		b.flush(t)
 		pauses, err := b.store.Pauses(t.Context(), b.Pool, time.Time{})
 		require.NoError(t, err)
@@ -126,7 +126,7 @@ func TestPauses_OfAGate(t *testing.T) {
 	testkit.Await(t, "the pause", func() bool { return in.Stats().Paused })
 	require.Equal(t, []string{"dependency"}, in.Stats().PausedBy)
 	p := pauses()[0]
-	require.Equal(t, story.Pause{Consumer: "refunds", Process: p.Process, Cause: story.PauseGate, Dependency: "payments", Error: p.Error, BeganAt: p.BeganAt}, p)
+	require.Equal(t, history.Pause{Consumer: "refunds", Process: p.Process, Cause: history.PauseGate, Dependency: "payments", Error: p.Error, BeganAt: p.BeganAt}, p)
 	require.Contains(t, p.Error, "401 Unauthorized")
 	require.True(t, b.processes(t)[0].Alive)
 
@@ -139,7 +139,7 @@ func TestPauses_OfAGate(t *testing.T) {
 	require.Equal(t, []any{"refunds", false, false, false}, []any{process.Consumer, process.Alive, process.OnDemand, process.StoppedAt.IsZero()})
 }
 
-func (b *testBundle) processes(t *testing.T) []story.Process {
+func (b *testBundle) processes(t *testing.T) []history.Process {
 	t.Helper()
 	processes, err := b.store.Processes(t.Context(), b.Pool, time.Time{})
 	require.NoError(t, err)
@@ -197,7 +197,7 @@ func TestRelay_RecordsBacklogAndOutage(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, pauses, 1)
 	p := pauses[0]
-	require.Equal(t, story.Pause{Process: "shop-2", Cause: story.PauseBroker, Dependency: "order", Error: p.Error, BeganAt: p.BeganAt, EndedAt: p.EndedAt}, p)
+	require.Equal(t, history.Pause{Process: "shop-2", Cause: history.PauseBroker, Dependency: "order", Error: p.Error, BeganAt: p.BeganAt, EndedAt: p.EndedAt}, p)
 	require.Contains(t, p.Error, "connection refused")
 }
 

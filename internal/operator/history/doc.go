@@ -1,4 +1,4 @@
-// Package story tells an operator what happened to a message, an event or a consumer.
+// Package history tells an operator what happened to a message, an event or a consumer.
 //
 // [Store.Find] collects the history of one id, key or correlation id over all consumers.
 // The other methods of [Store] read the recorded activity of consumers and relays. No
@@ -63,4 +63,4 @@
 //
 //	CREATE INDEX CONCURRENTLY outbox_aggregateid_idx ON semel.outbox (aggregateid, seq);
 //	CREATE INDEX CONCURRENTLY outbox_correlation_id_idx ON semel.outbox (correlation_id, seq);
-package story
+package history

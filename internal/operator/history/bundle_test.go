@@ -1,4 +1,4 @@
-package story_test
+package history_test
 
 import (
 	"context"
@@ -12,23 +12,23 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
-	"github.com/semel-go/semel/story"
 )
 
 func TestMain(m *testing.M) { testkit.VerifyTestMain(m) }
 
 type testBundle struct {
 	*pgtest.DB
-	store   story.Store
+	store   history.Store
 	inboxes []*inbox.Inbox
 }
 
 func setup(t *testing.T) *testBundle {
 	t.Helper()
 	db := pgtest.New(t)
-	return &testBundle{DB: db, store: story.NewStore(db.Schema)}
+	return &testBundle{DB: db, store: history.NewStore(db.Schema)}
 }
 
 func (b *testBundle) inbox(t *testing.T, consumer string, h handler.Func, cfg inbox.Config) *inbox.Inbox {
@@ -54,7 +54,7 @@ func (b *testBundle) flush(t *testing.T) {
 	}
 }
 
-func (b *testBundle) find(t *testing.T, id string) *story.Story {
+func (b *testBundle) find(t *testing.T, id string) *history.Story {
 	t.Helper()
 	b.flush(t)
 	s, err := b.store.Find(t.Context(), b.Pool, id)
@@ -90,7 +90,7 @@ func paid(id string) *handler.Message {
 }
 
 // states returns "consumer id state" for each message.
-func states(s *story.Story) (lines []string) {
+func states(s *history.Story) (lines []string) {
 	for _, m := range s.Messages {
 		lines = append(lines, m.Consumer+" "+m.ID+" "+m.State)
 	}
@@ -98,7 +98,7 @@ func states(s *story.Story) (lines []string) {
 }
 
 // timeline returns a line for each entry, without its time.
-func timeline(s *story.Story) (lines []string) {
+func timeline(s *history.Story) (lines []string) {
 	for _, e := range s.Timeline() {
 		subject := "outbox"
 		if e.Message != nil {
