@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/memory"
@@ -114,7 +115,7 @@ func TestSchedule_OutlivesItsRuns(t *testing.T) {
 	services.Slow(t)
 
 	b := scheduled(t, every(100*time.Millisecond))
-	record, store := b.cfg.Consumers[0].Handler, inbox.NewStore(b.db.Schema)
+	record, store := b.cfg.Consumers[0].Handler, inboxstore.New(b.db.Schema)
 	var calls atomic.Int32
 	b.cfg.Consumers[0].Handler = func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 		if calls.Add(1) <= 2 {
@@ -179,7 +180,7 @@ func TestSchedule_RunNow(t *testing.T) {
 	b.awaitRows(t, 1, `timers`)
 
 	for n := range 2 {
-		_, err := inbox.NewStore(b.db.Schema).RunNow(t.Context(), b.db.Pool, payments, clockName)
+		_, err := inboxstore.New(b.db.Schema).RunNow(t.Context(), b.db.Pool, payments, clockName)
 		require.NoError(t, err)
 		b.awaitRows(t, n+1, `runs WHERE last <= now()`)
 	}
@@ -192,9 +193,9 @@ func TestSchedule_RemovedClockComesBackOnce(t *testing.T) {
 	services.Slow(t)
 
 	b := scheduled(t, rarely)
-	store := inbox.NewStore(b.db.Schema)
+	store := inboxstore.New(b.db.Schema)
 	b.setClock(t, time.Now().Add(-time.Minute), time.Now().Add(time.Hour))
-	clocks, err := store.List(t.Context(), b.db.Pool, inbox.Filter{})
+	clocks, err := store.List(t.Context(), b.db.Pool, inboxstore.Filter{})
 	require.NoError(t, err)
 	_, err = store.Remove(t.Context(), b.db.Pool, clocks, "ann")
 	require.NoError(t, err)
@@ -227,7 +228,7 @@ func TestSchedule_EndNeedsAPerson(t *testing.T) {
 
 	b.cfg.Consumers[0].Schedule = every(100 * time.Millisecond)
 	b.start(t)
-	require.NoError(t, inbox.NewStore(b.db.Schema).Replay(t.Context(), b.db.Pool, 1, "ann"))
+	require.NoError(t, inboxstore.New(b.db.Schema).Replay(t.Context(), b.db.Pool, 1, "ann"))
 	b.awaitRows(t, 2, `runs`)
 	require.Zero(t, b.count(t, gaps))
 }
@@ -321,7 +322,7 @@ func TestSchedule_WarnsOfADroppedRun(t *testing.T) {
 			b.awaitRows(t, 1, `timers WHERE due_at > now()`)
 			require.Zero(t, b.count(t, `processed WHERE message LIKE 'payments@%'`))
 
-			_, err := inbox.NewStore(b.db.Schema).RunNow(t.Context(), b.db.Pool, payments, clockName)
+			_, err := inboxstore.New(b.db.Schema).RunNow(t.Context(), b.db.Pool, payments, clockName)
 			require.NoError(t, err)
 			b.awaitRows(t, 1, `runs`)
 		})
@@ -348,7 +349,7 @@ func TestSchedule_RunNowDropsNothing(t *testing.T) {
 
 	b, last := scheduled(t, rarely), time.Now().Add(-30*time.Minute)
 	b.setClock(t, last, rarely(last))
-	_, err := inbox.NewStore(b.db.Schema).RunNow(t.Context(), b.db.Pool, payments, clockName)
+	_, err := inboxstore.New(b.db.Schema).RunNow(t.Context(), b.db.Pool, payments, clockName)
 	require.NoError(t, err)
 
 	b.start(t)

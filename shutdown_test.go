@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
@@ -387,7 +388,7 @@ func TestShutdown_LeavesTheMessagesOfAPausedConsumer(t *testing.T) {
 
 	b := setup(t)
 	r := b.start(t)
-	_, err := inbox.NewStore(b.db.Schema).Pause(t.Context(), b.db.Pool, payments, "ann", "")
+	_, err := inboxstore.New(b.db.Schema).Pause(t.Context(), b.db.Pool, payments, "ann", "")
 	require.NoError(t, err)
 	testkit.Await(t, "the pause", func() bool { return r.Inbox(payments).Stats().Paused })
 	r.store(t, "one order", "m1", "m2")

@@ -13,7 +13,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
@@ -134,15 +134,15 @@ func (db *database) replayAll(ctx context.Context, in *inbox.Inbox, n int) (rate
 		stop()
 		err = errors.Join(err, group.Wait())
 	}()
-	store, want, began := repair.NewStore(db.schema), in.Stats().Processed+int64(n), time.Now()
+	store, want, began := dlqjobs.New(db.schema), in.Stats().Processed+int64(n), time.Now()
 	work := sync.OnceFunc(func() { group.Go(func() error { return in.Work(run) }) })
 	sel, err := store.Select(run, db.pool, dlq.Filter{Consumer: "bench"})
 	if err != nil {
 		return 0, err
 	}
-	job, err := store.Start(run, db.pool, sel, repair.Config{Action: repair.Replay, Rate: -1})
+	job, err := store.Start(run, db.pool, sel, dlqjobs.Config{Action: dlqjobs.Replay, Rate: -1})
 	if err == nil {
-		_, err = store.Drive(run, db.pool, job.ID, func(j repair.Job) {
+		_, err = store.Drive(run, db.pool, job.ID, func(j dlqjobs.Job) {
 			if j.Started > 0 { // a worker that finds nothing rests for a second, which is latency and not rate
 				work()
 			}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
@@ -155,7 +155,7 @@ func (h *Handler) readCauses(ctx context.Context, s *snapshot, groups []dlqstore
 
 	// Only the newest jobs are searched for a successful replay. The filter takes one group at most, so
 	// several causes share the newest jobs of all groups.
-	recent := repair.JobFilter{Limit: maxJobs}
+	recent := dlqjobs.JobFilter{Limit: maxJobs}
 	if len(ids) == 1 {
 		recent.Group = ids[0]
 	}
@@ -190,7 +190,7 @@ func (c *cause) MayRepeat() bool { return actions.MayRepeat(c.Reason) }
 // then says nothing about the rest. It also returns nil while a dependency rejects the consumer's credentials.
 // If it returns a replay, the pages advise the operator to replay the rest.
 func (c *cause) successfulTry(jobs []jobState) *jobState {
-	i := slices.IndexFunc(jobs, func(j jobState) bool { return j.Action == repair.Replay && j.Filter.Group == c.ID })
+	i := slices.IndexFunc(jobs, func(j jobState) bool { return j.Action == dlqjobs.Replay && j.Filter.Group == c.ID })
 	needsOwnDecisions := c.MayRepeat() || c.Reason == dlq.CallUnknown || c.Reason == dlq.Removed
 	if i < 0 || needsOwnDecisions || c.State.Rejected() {
 		return nil

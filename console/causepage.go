@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/letterindex"
 )
@@ -52,7 +52,7 @@ type causeView struct {
 // offer is a fixed set of letters that a button acts on.
 type offer struct {
 	*frame
-	repair.Selection
+	dlqjobs.Selection
 }
 
 // speed is one choice for the rate of a replay.
@@ -89,7 +89,7 @@ func (h *Handler) causePage(ctx context.Context, r *request) error {
 		return err
 	}
 	v := causeView{frame: r.frame, Try: offer{frame: r.frame}, All: offer{frame: r.frame}}
-	v.Jobs, err = h.readJobs(ctx, r.clock, repair.JobFilter{Group: f.Group, Limit: 3})
+	v.Jobs, err = h.readJobs(ctx, r.clock, dlqjobs.JobFilter{Group: f.Group, Limit: 3})
 	if err != nil {
 		return err
 	}

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // consumer is the summary of one consumer, with its charts.
@@ -109,7 +109,7 @@ type consumerView struct {
 
 	// Clock is the stored timer that starts the next run of the consumer's schedule, or nil if there is none. It
 	// is unrelated to the type clock, which formats times.
-	Clock *inbox.Record
+	Clock *inboxstore.Record
 }
 
 func (h *Handler) consumerPage(ctx context.Context, r *request) error {
@@ -137,7 +137,7 @@ func (h *Handler) consumerPage(ctx context.Context, r *request) error {
 	switch clock, err := h.inbox.Load(ctx, h.pool, name, producers.Clock); {
 	case err == nil:
 		v.Clock = &clock.Record
-	case !errors.Is(err, inbox.ErrNotFound):
+	case !errors.Is(err, inboxstore.ErrNotFound):
 		return err
 	}
 	return r.show("consumer", v)

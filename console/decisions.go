@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/audit"
 )
 
@@ -107,7 +107,7 @@ func (h *Handler) decisionsPage(ctx context.Context, r *request) error {
 		v.Older = link("decisions", "consumer", consumer, "each", r.value("each"), "before", next)
 	}
 	if !v.Paged && consumer == "" { // a job's filter need not name its consumer
-		v.Jobs, err = h.readJobs(ctx, r.clock, repair.JobFilter{Limit: maxJobs})
+		v.Jobs, err = h.readJobs(ctx, r.clock, dlqjobs.JobFilter{Limit: maxJobs})
 		if err != nil {
 			return err
 		}

@@ -15,9 +15,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup/calls"
-	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/operator/retrying"
@@ -27,6 +26,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -60,9 +60,9 @@ type Handler struct {
 	// sql holds the console's own queries. The stores after it read and change Semel's tables.
 	sql       sqlfiles.Set
 	letters   dlqstore.Store
-	inbox     inbox.Store
+	inbox     inboxstore.Store
 	waiting   retrying.Store
-	repair    repair.Store
+	repair    dlqjobs.Store
 	outbox    outbox.Store
 	calls     calls.Store
 	stories   history.Store
@@ -99,9 +99,9 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		barrier:   durable.NewBarrier(pool, standbyTimeout),
 		sql:       sqlfiles.Load(queries, cfg.Schema),
 		letters:   dlqstore.New(cfg.Schema).WithCodec(cfg.Codec),
-		inbox:     inbox.NewStore(cfg.Schema),
+		inbox:     inboxstore.New(cfg.Schema),
 		waiting:   retrying.NewStore(cfg.Schema),
-		repair:    repair.NewStore(cfg.Schema).WithCodec(cfg.Codec),
+		repair:    dlqjobs.New(cfg.Schema).WithCodec(cfg.Codec),
 		outbox:    outbox.NewStore(cfg.Schema),
 		calls:     calls.NewStore(cfg.Schema).WithCodec(cfg.Codec),
 		stories:   history.NewStore(cfg.Schema),

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/audit"
 )
 
@@ -24,7 +24,7 @@ const (
 // jobState is a bulk job with the figures that pages show.
 // A job replays, discards or assigns a fixed list of dead letters.
 type jobState struct {
-	repair.Job
+	dlqjobs.Job
 	clock
 }
 
@@ -37,13 +37,13 @@ func (j jobState) Finished() int64 { return j.Total - j.Left() - j.Pending() }
 
 // InProgress reports whether the job still runs, or is done and some of its replays have no result yet.
 func (j jobState) InProgress() bool {
-	return j.State == repair.Running || j.State == repair.Done && j.Pending() > 0
+	return j.State == dlqjobs.Running || j.State == dlqjobs.Done && j.Pending() > 0
 }
 
 // Orphaned reports whether the job is stored as running, but its process seems to have died. DrivenAt is
 // when a process last worked on the job. It is zero in a new job, so the job's age is checked too.
 func (j jobState) Orphaned() bool {
-	return j.State == repair.Running && j.Now.Sub(j.DrivenAt) > orphanedAfter && j.Now.Sub(j.CreatedAt) > orphanedAfter
+	return j.State == dlqjobs.Running && j.Now.Sub(j.DrivenAt) > orphanedAfter && j.Now.Sub(j.CreatedAt) > orphanedAfter
 }
 
 // Version changes with each stop of the job. The button "Continue" sends it back. If the job was stopped
@@ -51,20 +51,20 @@ func (j jobState) Orphaned() bool {
 func (j jobState) Version() string { return strconv.FormatInt(j.EndedAt.UnixMicro(), 10) }
 
 // AwaitsResults reports whether the job may be holding its letters back until a replay succeeds: see
-// [repair.Config.MaxFailures].
+// [dlqjobs.Config.MaxFailures].
 func (j jobState) AwaitsResults() bool {
 	return j.MaxFailures > 0 && j.Left() > 0 && j.Succeeded() == 0 && j.Pending()+j.Failed() >= int64(j.MaxFailures)
 }
 
 // Remaining estimates the time until the last letter starts, or is 0.
 func (j jobState) Remaining() time.Duration {
-	if j.Rate <= 0 || j.State != repair.Running || j.AwaitsResults() {
+	if j.Rate <= 0 || j.State != dlqjobs.Running || j.AwaitsResults() {
 		return 0
 	}
 	return time.Duration(float64(j.Left()) / j.Rate * float64(time.Second))
 }
 
-func (h *Handler) readJobs(ctx context.Context, now clock, f repair.JobFilter) ([]jobState, error) {
+func (h *Handler) readJobs(ctx context.Context, now clock, f dlqjobs.JobFilter) ([]jobState, error) {
 	jobs, err := h.repair.Jobs(ctx, h.pool, f)
 	states := make([]jobState, len(jobs))
 	for i, j := range jobs {
@@ -96,14 +96,14 @@ type jobView struct {
 	Rest offer
 }
 
-// place is a [repair.Place] with the id of its cause, if its letters are open.
+// place is a [dlqjobs.Place] with the id of its cause, if its letters are open.
 type place struct {
-	repair.Place
+	dlqjobs.Place
 	Group string
 }
 
 // MaxLocated is the number of letters that Places describes at most.
-func (jobView) MaxLocated() int64 { return repair.MaxLocated }
+func (jobView) MaxLocated() int64 { return dlqjobs.MaxLocated }
 
 // Awaited returns the consumers for which the job's replays are waiting, or would wait.
 func (v jobView) Awaited() (names []string) {
@@ -112,7 +112,7 @@ func (v jobView) Awaited() (names []string) {
 			names = append(names, p.Consumer)
 		}
 	}
-	if v.Cause != nil && v.Job.Action == repair.Replay {
+	if v.Cause != nil && v.Job.Action == dlqjobs.Replay {
 		names = append(names, v.Cause.Consumer)
 	}
 	return choices(names, "")
@@ -133,7 +133,7 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 		return err
 	}
 	slices.Reverse(v.Decisions)
-	if job.State == repair.Stopped || v.Job.Orphaned() {
+	if job.State == dlqjobs.Stopped || v.Job.Orphaned() {
 		if v.Open, err = h.repair.Remaining(ctx, h.pool, job.ID); err != nil {
 			return err
 		}
@@ -148,7 +148,7 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 }
 
 func (h *Handler) addPlaces(ctx context.Context, v *jobView) error {
-	if v.Job.Action != repair.Replay {
+	if v.Job.Action != dlqjobs.Replay {
 		return nil
 	}
 	places, err := h.repair.Whereabouts(ctx, h.pool, v.Job.ID)
@@ -192,13 +192,13 @@ func (h *Handler) addJobCause(ctx context.Context, v *jobView) error {
 	return err
 }
 
-func (h *Handler) loadJob(ctx context.Context, r *request) (repair.Job, error) {
+func (h *Handler) loadJob(ctx context.Context, r *request) (dlqjobs.Job, error) {
 	id, err := r.id("id")
 	if err != nil {
-		return repair.Job{}, err
+		return dlqjobs.Job{}, err
 	}
 	job, err := h.repair.Job(ctx, h.pool, id)
-	if errors.Is(err, repair.ErrNoJob) {
+	if errors.Is(err, dlqjobs.ErrNoJob) {
 		err = &problem{Status: http.StatusNotFound, Title: "There is no such job", Text: "Check the address."}
 	}
 	return job, err

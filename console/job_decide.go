@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
@@ -23,7 +23,7 @@ import (
 const maxRate = 10_000
 
 func (h *Handler) startJob(ctx context.Context, r *request) error {
-	selection, err := repair.ParseSelection(r.value("selection"))
+	selection, err := dlqjobs.ParseSelection(r.value("selection"))
 	if err != nil {
 		return invalid("The form does not name a set of messages.")
 	}
@@ -33,12 +33,12 @@ func (h *Handler) startJob(ctx context.Context, r *request) error {
 	}
 	job, err := h.repair.Start(ctx, h.pool, selection, cfg)
 	switch {
-	case errors.Is(err, repair.ErrStarted):
+	case errors.Is(err, dlqjobs.ErrStarted):
 		return &problem{
 			Status: http.StatusConflict, Title: "Nothing changed: " + clip(maxName, cmp.Or(job.By, "an operator")) + " decided first", Next: link("job", "id", job.ID),
 			Text: fmt.Sprintf("At %s, a job began to %s %s of this cause.", r.Second(job.CreatedAt), job.Action, count(job.Total, "message")),
 		}
-	case errors.Is(err, repair.ErrEmpty):
+	case errors.Is(err, dlqjobs.ErrEmpty):
 		return &problem{
 			Status: http.StatusConflict, Title: "Nothing changed: another decision was faster", Next: link("cause", "id", selection.Filter.Group),
 			Text: "These messages were replayed or discarded after your page was sent.",
@@ -51,24 +51,24 @@ func (h *Handler) startJob(ctx context.Context, r *request) error {
 
 // jobConfig reads the settings of a job on n letters from the form. To confirm a discard, the operator must
 // have typed n.
-func jobConfig(r *request, n int64) (repair.Config, error) {
-	cfg := repair.Config{By: r.Access.Name}
+func jobConfig(r *request, n int64) (dlqjobs.Config, error) {
+	cfg := dlqjobs.Config{By: r.Access.Name}
 	switch r.value("do") {
 	case "replay":
 		rate, err := r.id("rate") // id also reads numbers that are no ids, and returns 0 if the field is missing
 		if err != nil || rate > maxRate {
 			return cfg, invalid("The speed must be a number of at most " + number(maxRate) + " a second.")
 		}
-		cfg.Action, cfg.Rate, cfg.MaxFailures = repair.Replay, float64(rate), maxFailures
+		cfg.Action, cfg.Rate, cfg.MaxFailures = dlqjobs.Replay, float64(rate), maxFailures
 	case "discard":
 		if strings.ReplaceAll(strings.TrimSpace(r.value("confirm")), ",", "") != strconv.FormatInt(n, 10) {
 			return cfg, invalid(fmt.Sprintf("To discard %s, go back and type %d.", count(n, "message"), n))
 		}
 		note, err := r.note()
-		cfg.Action, cfg.Note = repair.Discard, note
+		cfg.Action, cfg.Note = dlqjobs.Discard, note
 		return cfg, err
 	case "assign":
-		cfg.Action, cfg.Owner = repair.Assign, strings.TrimSpace(r.value("owner"))
+		cfg.Action, cfg.Owner = dlqjobs.Assign, strings.TrimSpace(r.value("owner"))
 		if dlqstore.CheckOwner(cfg.Owner) != nil {
 			return cfg, invalid(fmt.Sprintf("A name is text without control characters, of at most %d bytes.", dlqstore.MaxOwnerBytes))
 		}
@@ -85,7 +85,7 @@ func (h *Handler) stopJob(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	if _, err := h.repair.Stop(ctx, h.pool, job.ID, r.Access.Name); err != nil && !errors.Is(err, repair.ErrState) {
+	if _, err := h.repair.Stop(ctx, h.pool, job.ID, r.Access.Name); err != nil && !errors.Is(err, dlqjobs.ErrState) {
 		return err
 	}
 	return r.done(link("job", "id", job.ID))
@@ -99,7 +99,7 @@ func (h *Handler) continueJob(ctx context.Context, r *request) error {
 		return err
 	}
 	state := jobState{job, r.clock}
-	canContinue := job.State == repair.Stopped || state.Orphaned()
+	canContinue := job.State == dlqjobs.Stopped || state.Orphaned()
 
 	// "seen" has the job's version as the operator's page showed it. If the job was stopped again or continued
 	// since then, it is not resumed, and err stays ErrUnchanged.
@@ -113,7 +113,7 @@ func (h *Handler) continueJob(ctx context.Context, r *request) error {
 			Status: http.StatusConflict, Title: "Nothing changed: your page was out of date", Next: link("job", "id", job.ID),
 			Text: "The job was continued or stopped after your page was sent.",
 		}
-	case errors.Is(err, repair.ErrStarted):
+	case errors.Is(err, dlqjobs.ErrStarted):
 		return &problem{
 			Status: http.StatusConflict, Title: "Nothing changed: another job was faster", Next: link("cause", "id", job.Filter.Group),
 			Text: "A newer job works on the same messages.",

@@ -10,9 +10,9 @@ import (
 	"github.com/semel-go/semel/console"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -82,7 +82,7 @@ func TestJob_ConsumerIsAway(t *testing.T) {
 	for _, paused := range []bool{true, false} {
 		b := setup(t)
 		b.plantLetters(t, 300)
-		consumers := inbox.NewStore(b.Schema)
+		consumers := inboxstore.New(b.Schema)
 		if paused {
 			_, err := consumers.Pause(t.Context(), b.Pool, "shipping", "ben", "")
 			require.NoError(t, err)
@@ -125,7 +125,7 @@ func TestJob_SaysWhereItsLettersAre(t *testing.T) {
 		b.KillOrders(t, 1, 8)
 		job := b.visit(t, "ann").cause().press("Replay 5")
 		for id := range int64(5) {
-			require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, id+1, "ben"))
+			require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, id+1, "ben"))
 		}
 
 		job.await("0 waiting").omits("5 of 5 were handled", "Replay the other").says(http.StatusOK, "0 of 5 were handled", "5 discarded")
@@ -138,10 +138,10 @@ func TestJob_SaysWhereItsLettersAre(t *testing.T) {
 		b.plantLetters(t, 75)
 		b.Fixed.Store(true)
 		b.Work(t)
-		jobs := repair.NewStore(b.Schema)
+		jobs := dlqjobs.New(b.Schema)
 		sel, err := jobs.Select(t.Context(), b.Pool, dlq.Filter{Consumer: "shipping", Limit: 5})
 		require.NoError(t, err)
-		job, err := jobs.Start(t.Context(), b.Pool, sel, repair.Config{Action: repair.Replay})
+		job, err := jobs.Start(t.Context(), b.Pool, sel, dlqjobs.Config{Action: dlqjobs.Replay})
 		require.NoError(t, err)
 		_, err = jobs.Drive(t.Context(), b.Pool, job.ID, nil)
 		require.NoError(t, err)

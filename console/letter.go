@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // letterPanel is one dead letter with its actions.
@@ -105,10 +106,10 @@ func (h *Handler) decideLetter(ctx context.Context, r *request) error {
 		return err
 	}
 	var l *dlq.Letter
-	decide, ok := map[string]func(inbox.DB) error{
-		"replay":  func(db inbox.DB) error { return h.inbox.Replay(ctx, db, l.ID, r.Access.Name) },
-		"discard": func(db inbox.DB) error { return h.actions.Discard(ctx, db, l, r.Access.Name, note) },
-		"reopen":  func(db inbox.DB) error { return h.inbox.Reopen(ctx, db, l.ID, r.Access.Name) },
+	decide, ok := map[string]func(inboxstore.DB) error{
+		"replay":  func(db inboxstore.DB) error { return h.inbox.Replay(ctx, db, l.ID, r.Access.Name) },
+		"discard": func(db inboxstore.DB) error { return h.actions.Discard(ctx, db, l, r.Access.Name, note) },
+		"reopen":  func(db inboxstore.DB) error { return h.inbox.Reopen(ctx, db, l.ID, r.Access.Name) },
 	}[r.value("do")]
 	if !ok {
 		return invalid("The form names no action.")
@@ -123,7 +124,7 @@ func (h *Handler) decideLetter(ctx context.Context, r *request) error {
 // changeLetter runs change if the letter is still as the operator saw it. It first compares the form's
 // version with l. Then change gets a wrapper of the pool, which compares l with the row under the
 // row's lock.
-func (h *Handler) changeLetter(ctx context.Context, r *request, l *dlq.Letter, change func(inbox.DB) error) error {
+func (h *Handler) changeLetter(ctx context.Context, r *request, l *dlq.Letter, change func(inboxstore.DB) error) error {
 	page := link("message", "letter", l.ID)
 	err := inbox.ErrNoDeadLetter // stays if the operator's page was out of date
 	if r.value("seen") == versionOf(l) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 )
 
 // The console compared the page's pause with the stored one before it locked the row.
@@ -78,11 +78,11 @@ func TestOvertaken_ContinueJob(t *testing.T) {
 
 	b := setup(t)
 	b.KillOrders(t, 1, 1)
-	jobs := repair.NewStore(b.Schema)
+	jobs := dlqjobs.New(b.Schema)
 	_, form := b.visit(t, "ann").cause().form("Discard")
-	selection, err := repair.ParseSelection(form.Get("selection"))
+	selection, err := dlqjobs.ParseSelection(form.Get("selection"))
 	require.NoError(t, err)
-	_, err = jobs.Start(t.Context(), b.Pool, selection, repair.Config{Action: repair.Discard})
+	_, err = jobs.Start(t.Context(), b.Pool, selection, dlqjobs.Config{Action: dlqjobs.Discard})
 	require.NoError(t, err)
 	b.Exec(t, `UPDATE dead_letter_jobs SET created_at = now() - interval '1 h', driven_at = now() - interval '1 h'`)
 	ann := b.visit(t, "ann").get("job?id=1")

@@ -12,9 +12,9 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // These limit the bytes of a payload, or of a provider's answer, on a page. A download has no limit.
@@ -197,7 +197,7 @@ func (h *Handler) edit(ctx context.Context, r *request) error {
 	if mistake := checkDraft(l.Message, draft); mistake != "" && r.value("seen") == versionOf(l) {
 		return h.editAgain(ctx, r, l, draft, &problem{Status: http.StatusBadRequest, Title: "Nothing changed: check the payload", Text: mistake})
 	}
-	return h.changeLetter(ctx, r, l, func(db inbox.DB) error { return h.repair.Edit(ctx, db, l.ID, []byte(draft), r.Access.Name) })
+	return h.changeLetter(ctx, r, l, func(db inboxstore.DB) error { return h.repair.Edit(ctx, db, l.ID, []byte(draft), r.Access.Name) })
 }
 
 // editAgain shows the editor with a refused draft. That page also has the payload, so it records a look.

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
@@ -91,7 +91,7 @@ func (h *Handler) readSnapshot(ctx context.Context, r timeRange) (*snapshot, err
 	for _, c := range state.Consumers {
 		s.UnknownCalls += c.UnknownCalls.N
 	}
-	s.Jobs, err = h.readJobs(ctx, s.clock, repair.JobFilter{State: repair.Running, Limit: maxJobs})
+	s.Jobs, err = h.readJobs(ctx, s.clock, dlqjobs.JobFilter{State: dlqjobs.Running, Limit: maxJobs})
 	if err != nil {
 		return nil, err
 	}

@@ -13,11 +13,11 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
@@ -78,7 +78,7 @@ func (h *Handler) timersPage(ctx context.Context, r *request) error {
 // timerView is the page on which an operator runs one timer now, or removes it.
 type timerView struct {
 	*frame
-	*inbox.Record
+	*inboxstore.Record
 }
 
 // Version changes when the timer is set again, or is made due. A form sends it back, so that an out-of-date
@@ -90,7 +90,7 @@ func (v *timerView) Version() string {
 // IsClock reports whether the timer starts the runs of a schedule.
 func (v *timerView) IsClock() bool { return producers.TimerName(v.Message.ID) == producers.Clock }
 
-// loadTimer returns [inbox.ErrNotFound] unless the request names a listed timer by its id.
+// loadTimer returns [inboxstore.ErrNotFound] unless the request names a listed timer by its id.
 func (h *Handler) loadTimer(ctx context.Context, r *request) (*timerView, error) {
 	consumer, consumerErr := r.text("consumer")
 	id, idErr := r.text("id")
@@ -103,7 +103,7 @@ func (h *Handler) loadTimer(ctx context.Context, r *request) (*timerView, error)
 	}
 	var isListed bool // Load also finds the messages in the inbox
 	if err := h.pool.QueryRow(ctx, h.sql("is_timer"), found.ConsumerID, dedup.MessageID(id)).Scan(&isListed); err != nil || !isListed {
-		return nil, cmp.Or(err, inbox.ErrNotFound)
+		return nil, cmp.Or(err, inboxstore.ErrNotFound)
 	}
 	return &timerView{r.frame, &found.Record}, nil
 }
@@ -113,7 +113,7 @@ func (h *Handler) timerPage(ctx context.Context, r *request) error {
 	r.Refresh = 0 // the preview must stay what the operator has read
 	v, err := h.loadTimer(ctx, r)
 	switch {
-	case errors.Is(err, inbox.ErrNotFound):
+	case errors.Is(err, inboxstore.ErrNotFound):
 		return &problem{
 			Status: http.StatusNotFound, Title: "No such timer is scheduled", Text: "A worker may have taken it, or it was cancelled or removed.",
 			Next: link("message", "q", r.value("id")),
@@ -139,7 +139,7 @@ func (h *Handler) decideTimer(ctx context.Context, r *request) error {
 		err = invalid("The form does not name a decision.")
 	}
 	switch {
-	case errors.Is(err, inbox.ErrNotFound), errors.Is(err, actions.ErrUnchanged):
+	case errors.Is(err, inboxstore.ErrNotFound), errors.Is(err, actions.ErrUnchanged):
 		// The timer is gone or has changed since the page was sent. overtaken tells the operator so.
 		return h.overtaken(ctx, subject{consumer: dedup.ConsumerID(r.value("consumer")), message: dedup.MessageID(r.value("id"))}, next)
 	case err != nil:

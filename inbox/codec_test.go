@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
@@ -168,12 +169,12 @@ func TestCodec(t *testing.T) {
 				if id := letter.Message.ID; id == "dead" || id == "parked" {
 					require.True(t, letter.Encoded)
 					require.Equal(t, "k1", letter.KeyID)
-					require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), pool, letter.ID, "ann"), "an operator needs no key")
+					require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), pool, letter.ID, "ann"), "an operator needs no key")
 				}
 			}
 			works(t, in)
 			testkit.AwaitWithin(t, "an empty inbox after RunNow", deadline, func() bool {
-				_, err := inbox.NewStore(b.Schema).RunNow(t.Context(), pool, "shipping", "late")
+				_, err := inboxstore.New(b.Schema).RunNow(t.Context(), pool, "shipping", "late")
 				return err == nil && b.InboxRows(t) == 0
 			})
 			require.Equal(t, 10, s.count())
@@ -247,7 +248,7 @@ func TestCodec_KeyMissing(t *testing.T) {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE errors[1] LIKE '%key id "k1"%' AND attempts = 0 AND ready_at > now() + interval '5 minutes'`) == 1
 	})
 	require.Equal(t, 2, b.InboxRows(t), "a2 waits behind a1")
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 	whole, err := store.Load(t.Context(), b.Pool, "shipping", "a1")
 	require.NoError(t, err)
 	require.True(t, whole.Encoded)
@@ -360,7 +361,7 @@ func TestCodec_CannotEncode(t *testing.T) {
 			require.Len(t, b.Letters(t), 2)
 			require.Empty(t, codectest.TablesWith(t, b.Pool, b.Schema, card))
 			s.fixed.Store(true)
-			_, err = inbox.NewStore(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "late")
+			_, err = inboxstore.New(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "late")
 			require.NoError(t, err)
 			require.Eventually(t, func() bool { return s.count() == 1 }, deadline, tick)
 			r.Stop()
@@ -392,7 +393,7 @@ func TestReplay_KeyMissing(t *testing.T) {
 		require.Zero(t, b.InboxRows(t))
 	}
 
-	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, id, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, id, "ann"))
 	stop := works(t, b.Inbox(t, s.handle, inbox.Config{}))
 	testkit.AwaitWithin(t, "a recorded error about the missing key", deadline, func() bool {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE errors[1] LIKE '%encoded under key id "k1": set Config.Codec%'`) == 1

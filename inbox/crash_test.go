@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
@@ -85,7 +86,7 @@ func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 			require.Contains(t, letters[0].Errors[0], "during 3 crashes")
 			if tt.strict { // the key continues after an operator's decision
 				require.Equal(t, behind+1, b.InboxRows(t))
-				require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, letters[0].ID, "ann"))
+				require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, letters[0].ID, "ann"))
 			}
 			_, err := in.Store(t.Context(), message("after"))
 			require.NoError(t, err)
@@ -251,7 +252,7 @@ func TestCrashMarks_ReplayFindsItsIDAlone(t *testing.T) {
 	b := setup(t)
 	processAll(t, b.Inbox(t, inboxkit.FailPermanently, inbox.Config{}), distinctKeys(2)...)
 	for _, letter := range b.Letters(t) {
-		require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, letter.ID, "ann"))
+		require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, letter.ID, "ann"))
 	}
 	b.Exec(t, `UPDATE inbox_messages SET lease_owner = gen_random_uuid()`)
 	b.Exec(t, `INSERT INTO attempt_journal (consumer_id, message_id) SELECT consumer_id, message_id FROM inbox_messages`)

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -62,11 +63,11 @@ func TestWork_DamagedRows(t *testing.T) {
 		b.Exec(t, `UPDATE inbox_messages SET `+tt.damage+` WHERE message_id = message_id($1)`, tt.name)
 	}
 	put("last")
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 	damageOf := func(id string) string {
 		w, err := store.Load(t.Context(), b.Pool, "shipping", id)
 		require.NoError(t, err)
-		records, err := store.List(t.Context(), b.Pool, inbox.Filter{Key: []byte(id)})
+		records, err := store.List(t.Context(), b.Pool, inboxstore.Filter{Key: []byte(id)})
 		require.NoError(t, err)
 		require.Len(t, records, 1)
 		require.Subset(t, w.Damage, records[0].Damage)
@@ -246,7 +247,7 @@ func TestStore_EditedPlace(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, handler.Stored, outcome)
 			b.Exec(t, `UPDATE inbox_messages SET place = `+tt.second+` WHERE message_text = 'fifth'`)
-			require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
+			require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 
 			works(t, in)
 			testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
@@ -302,14 +303,14 @@ func TestStatus_EditedAges(t *testing.T) {
 		{`'20000-01-01'`, `'20000-01-01'`, day, day},
 	} {
 		b.Exec(t, `UPDATE inbox_messages SET ready_at = `+tt.ready+`, stored_at = `+tt.stored+` WHERE message_id = message_id('odd')`)
-		st, err := inbox.NewStore(b.Schema).Status(t.Context(), b.Pool)
+		st, err := inboxstore.New(b.Schema).Status(t.Context(), b.Pool)
 		require.NoError(t, err)
 		require.InDelta(t, tt.wantReady, st.Consumers[0].OldestReady, float64(time.Minute), tt.ready)
 		require.InDelta(t, tt.wantStored, st.Consumers[0].Oldest, float64(time.Minute), tt.stored)
 	}
 
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = '9999-01-01Z', stored_at = '9999-01-01Z'`)
-	st, err := inbox.NewStore(b.Schema).Status(t.Context(), b.Pool)
+	st, err := inboxstore.New(b.Schema).Status(t.Context(), b.Pool)
 	require.NoError(t, err)
 	require.Zero(t, st.Consumers[0].OldestReady)
 	require.Zero(t, st.Consumers[0].Oldest)
@@ -329,9 +330,9 @@ func TestRunNow_ClearedReadyAt(t *testing.T) {
 	}
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = NULL, lease_owner = CASE message_text WHEN 'stopped' THEN gen_random_uuid() END`) // the lease of a dead poller
 	b.Exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, message_text) SELECT consumer_id, message_id('inserted'), 'inserted' FROM inbox_messages LIMIT 1`)
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 
-	records, err := store.List(t.Context(), b.Pool, inbox.Filter{State: inbox.StateBehind})
+	records, err := store.List(t.Context(), b.Pool, inboxstore.Filter{State: inboxstore.StateBehind})
 	require.NoError(t, err)
 	damage := map[string]string{}
 	for _, r := range records {
@@ -346,7 +347,7 @@ func TestRunNow_ClearedReadyAt(t *testing.T) {
 	require.Equal(t, "head", results[0].First.Message.ID)
 	for _, r := range results[1:] {
 		require.True(t, r.Changed, r.ID)
-		require.Equal(t, inbox.StateReady, r.State)
+		require.Equal(t, inboxstore.StateReady, r.State)
 	}
 	works(t, in)
 	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
@@ -366,7 +367,7 @@ func TestWork_ManuallyRedacted(t *testing.T) {
 	_, err := in.Process(t.Context(), keyed("evt_1", "k"))
 	require.NoError(t, err)
 	fixed.Store(true)
-	store, letter := inbox.NewStore(b.Schema), b.Letters(t)[0].ID
+	store, letter := inboxstore.New(b.Schema), b.Letters(t)[0].ID
 	require.NoError(t, store.Replay(t.Context(), b.Pool, letter, "ann"))
 	b.Exec(t, `UPDATE dead_letters SET payload = NULL, redacted_at = now()`)
 

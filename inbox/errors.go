@@ -9,6 +9,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/startup"
 	"github.com/semel-go/semel/internal/postgres/pooler"
 	"github.com/semel-go/semel/internal/redact"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 var (
@@ -40,11 +41,11 @@ var (
 
 	// ErrNoDeadLetter is returned by [Inbox.Replay] when the dead letter does
 	// not exist, belongs to another consumer, or is not open.
-	ErrNoDeadLetter = errors.New("no such dead letter to replay")
+	ErrNoDeadLetter = inboxstore.ErrNoDeadLetter
 
 	// ErrRedacted is returned for a dead letter whose payload was deleted, so that it cannot
 	// be replayed. See [Config.DeadLetterRedactAfter].
-	ErrRedacted = errors.New("the payload of the dead letter was deleted")
+	ErrRedacted = inboxstore.ErrRedacted
 
 	// ErrFull is returned by [Inbox.Store] when the inbox holds as many messages as
 	// [Config.MaxStored] or [Config.MaxStoredPerKey] allow. Nothing was stored.

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit/exampledb"
 )
 
@@ -53,7 +54,7 @@ func ExampleConfig_strict() {
 		log.Fatal(err)
 	}
 	// Like semel dlq discard.
-	if err := (inbox.Store{}).Discard(ctx, pool, letters[0].ID, "ann"); err != nil {
+	if err := (inboxstore.New("")).Discard(ctx, pool, letters[0].ID, "ann"); err != nil {
 		log.Fatal(err)
 	}
 	if err := in.Work(ctx); err != nil {

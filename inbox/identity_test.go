@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -160,7 +161,7 @@ func TestIDs_SameBodyWithoutID(t *testing.T) {
 			for _, l := range letters[:3] {
 				inboxkit.RequireReplayed(t, in, l.ID, handler.Processed)
 			}
-			require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, letters[3].ID, "ann"))
+			require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, letters[3].ID, "ann"))
 			require.Equal(t, 3, b.Effects(t, ""))
 
 			send(asRedelivery(booked), handler.Dead, "after a replay")

@@ -21,11 +21,11 @@ import (
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/poller"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // unpurgedAge is the age below which no purge can have deleted a message's record. The shortest allowed
@@ -326,7 +326,7 @@ func (m *inflight) lineOf(ctx context.Context, b *breaker.Breaker) string {
 	line, clashes := m.line.LineOf(b)
 	if clashes && m.in.reporter.logged.sameName.Due() {
 		m.log().WarnContext(ctx, "two breakers have the same name, and share their metrics: add the host to the name",
-			slog.String("dependency", result.Printable(b.Name())), slog.String("line", line))
+			slog.String("dependency", msgrow.Printable(b.Name())), slog.String("line", line))
 	}
 	return line
 }

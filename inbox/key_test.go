@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
@@ -161,7 +161,7 @@ func TestKey_ChangesNothingThatIsStored(t *testing.T) {
 		h.Fixed.Store(true)
 		for _, letter := range b.Letters(t) {
 			if letter.Message.ID == "in_2.5" {
-				require.NoError(t, repair.NewStore(b.Schema).WithCodec(cfg.Codec).Edit(t.Context(), b.Pool, letter.ID, []byte(`{"customer":"bob"}`), "operator"))
+				require.NoError(t, dlqjobs.New(b.Schema).WithCodec(cfg.Codec).Edit(t.Context(), b.Pool, letter.ID, []byte(`{"customer":"bob"}`), "operator"))
 				work()
 			} else {
 				inboxkit.RequireReplayed(t, in, letter.ID, handler.Processed)

@@ -7,7 +7,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/poller"
-	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // This file lists the background loops of an inbox.

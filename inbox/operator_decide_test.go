@@ -16,7 +16,8 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -34,7 +35,7 @@ func TestStore_InvalidDecisions(t *testing.T) {
 		_, err := in.Process(t.Context(), message(id))
 		require.NoError(t, err)
 	}
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 	letters := b.Letters(t)
 	r.Fixed.Store(true)
 	_, err := in.Replay(t.Context(), letters[0].ID)
@@ -46,20 +47,20 @@ func TestStore_InvalidDecisions(t *testing.T) {
 
 	tests := []struct {
 		id     int64
-		decide func(s inbox.Store, ctx context.Context, db inbox.DB, id int64, by string) error
+		decide func(s inboxstore.Store, ctx context.Context, db inboxstore.DB, id int64, by string) error
 		is     error
 		want   string
 	}{
-		{letters[0].ID, inbox.Store.Replay, inbox.ErrNoDeadLetter, "it is resolved"},
-		{letters[0].ID, inbox.Store.Discard, inbox.ErrNoDeadLetter, "it is resolved"},
-		{letters[0].ID, inbox.Store.Reopen, inbox.ErrNoDeadLetter, "it is resolved, not discarded"},
-		{letters[1].ID, inbox.Store.Replay, inbox.ErrNoDeadLetter, "it is discarded; reopen it"},
-		{letters[1].ID, inbox.Store.Discard, inbox.ErrNoDeadLetter, "it is discarded"},
-		{letters[2].ID, inbox.Store.Reopen, inbox.ErrRedacted, "payload"},
-		{letters[3].ID, inbox.Store.Reopen, inbox.ErrNoDeadLetter, "it is open, not discarded"},
-		{99, inbox.Store.Replay, inbox.ErrNoDeadLetter, "there is none with this id"},
-		{99, inbox.Store.Discard, inbox.ErrNoDeadLetter, "there is none with this id"},
-		{99, inbox.Store.Reopen, inbox.ErrNoDeadLetter, "there is none with this id"},
+		{letters[0].ID, inboxstore.Store.Replay, inbox.ErrNoDeadLetter, "it is resolved"},
+		{letters[0].ID, inboxstore.Store.Discard, inbox.ErrNoDeadLetter, "it is resolved"},
+		{letters[0].ID, inboxstore.Store.Reopen, inbox.ErrNoDeadLetter, "it is resolved, not discarded"},
+		{letters[1].ID, inboxstore.Store.Replay, inbox.ErrNoDeadLetter, "it is discarded; reopen it"},
+		{letters[1].ID, inboxstore.Store.Discard, inbox.ErrNoDeadLetter, "it is discarded"},
+		{letters[2].ID, inboxstore.Store.Reopen, inbox.ErrRedacted, "payload"},
+		{letters[3].ID, inboxstore.Store.Reopen, inbox.ErrNoDeadLetter, "it is open, not discarded"},
+		{99, inboxstore.Store.Replay, inbox.ErrNoDeadLetter, "there is none with this id"},
+		{99, inboxstore.Store.Discard, inbox.ErrNoDeadLetter, "there is none with this id"},
+		{99, inboxstore.Store.Reopen, inbox.ErrNoDeadLetter, "there is none with this id"},
 	}
 	for _, tt := range tests {
 		err := tt.decide(store, t.Context(), b.Pool, tt.id, "bob")
@@ -152,7 +153,7 @@ func TestReplay_FromTwoTabs(t *testing.T) {
 	works(t, one)
 	works(t, two)
 
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 	var wg sync.WaitGroup
 	all := func(replay func(id int64) error) {
 		wg.Go(func() {
@@ -249,7 +250,7 @@ func discardRacesReplay(t *testing.T, ordering inbox.Ordering) {
 	works(t, one)
 	works(t, two)
 
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 	discarded := make([]error, n)
 	queue := make(chan int)
 	var operators sync.WaitGroup
@@ -382,7 +383,7 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 			require.NoError(t, err)
 			works(t, late)
 			require.Eventually(t, func() bool { return slow.Running.Load() == 1 }, deadline, tick)
-			require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, letter, "ann"))
+			require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, letter, "ann"))
 			testkit.AwaitWithin(t, "two leased messages", deadline, func() bool {
 				return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE lease_owner IS NOT NULL`) == 2
 			})
@@ -391,7 +392,7 @@ func TestReplay_OutlivedByItsWorker(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, handler.Dead, outcome)
 			if tt.edit {
-				require.NoError(t, repair.NewStore(b.Schema).Edit(t.Context(), b.Pool, letter, []byte("edited"), "ann"))
+				require.NoError(t, dlqjobs.New(b.Schema).Edit(t.Context(), b.Pool, letter, []byte("edited"), "ann"))
 			}
 			close(slow.Release)
 
@@ -433,7 +434,7 @@ func TestReopen_WhileWorkerRemovesDiscardedRow(t *testing.T) {
 	require.Equal(t, handler.Dead, outcome)
 	fixed.Store(true)
 	letter := b.Letters(t)[0].ID
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 
 	// The process leases the message but has no free slot.
 	_, err = in.Store(t.Context(), keyed("slow", "other"))
@@ -479,7 +480,7 @@ func TestStore_ReplayAfterRowWasDeleted(t *testing.T) {
 	_, err := in.Process(t.Context(), message("evt_1"))
 	require.NoError(t, err)
 	fixed.Store(true)
-	letter, store := b.Letters(t)[0].ID, inbox.NewStore(b.Schema)
+	letter, store := b.Letters(t)[0].ID, inboxstore.New(b.Schema)
 	require.NoError(t, store.Replay(t.Context(), b.Pool, letter, "ann"))
 	require.NoError(t, store.Replay(t.Context(), b.Pool, letter, "ann"))
 	b.Exec(t, `DELETE FROM inbox_messages`)
@@ -493,7 +494,7 @@ func TestStore_ReplayAfterRowWasDeleted(t *testing.T) {
 // overtaken is a pool on which another action commits after a decision has read its
 // letter, and before its transaction begins.
 type overtaken struct {
-	inbox.DB
+	inboxstore.DB
 	first func()
 }
 
@@ -509,7 +510,7 @@ func TestStore_DecisionIsOvertaken(t *testing.T) {
 
 	type testCase struct {
 		*testBundle
-		store  inbox.Store
+		store  inboxstore.Store
 		id     int64
 		handle func()
 	}
@@ -518,7 +519,7 @@ func TestStore_DecisionIsOvertaken(t *testing.T) {
 		b, h := setup(t), &inboxkit.Refusing{}
 		in := b.Inbox(t, h.Handle, inbox.Config{})
 		id := b.dead(t, in, 1)[0]
-		return testCase{testBundle: b, store: inbox.NewStore(b.Schema), id: id, handle: func() {
+		return testCase{testBundle: b, store: inboxstore.New(b.Schema), id: id, handle: func() {
 			h.Fixed.Store(true)
 			outcome, err := in.Replay(t.Context(), id)
 			require.NoError(t, err)
@@ -596,7 +597,7 @@ func TestDiscard_MismatchBehindAnAlias(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			in, store := b.Inbox(t, effect, inbox.Config{Ordering: inbox.Strict}), inbox.NewStore(b.Schema)
+			in, store := b.Inbox(t, effect, inbox.Config{Ordering: inbox.Strict}), inboxstore.New(b.Schema)
 			key := []byte("k")
 			requireOutcome(t, in, &handler.Message{ID: "a0", Key: key, Payload: []byte("x")}, handler.Processed)
 			requireOutcome(t, in, &handler.Message{ID: "a0", Key: key, Payload: []byte("y")}, handler.Mismatch)

@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -66,7 +67,7 @@ func TestStatus(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 	st, err := store.Status(t.Context(), b.Pool)
 	require.NoError(t, err)
 	require.Empty(t, st.Consumers)
@@ -83,11 +84,11 @@ func TestStatus(t *testing.T) {
 	require.False(t, st.AtLeast)
 	require.Len(t, st.Consumers, 3)
 	billing, shipping, unregistered := st.Consumers[0], st.Consumers[1], st.Consumers[2]
-	require.Equal(t, inbox.ConsumerStatus{ConsumerID: -7, Delayed: 1, Oldest: unregistered.Oldest, NextDue: unregistered.NextDue}, unregistered)
-	require.Equal(t, inbox.ConsumerStatus{
+	require.Equal(t, inboxstore.ConsumerStatus{ConsumerID: -7, Delayed: 1, Oldest: unregistered.Oldest, NextDue: unregistered.NextDue}, unregistered)
+	require.Equal(t, inboxstore.ConsumerStatus{
 		Consumer: "billing", ConsumerID: dedup.ConsumerID("billing"), Ready: 1, OldestReady: billing.OldestReady, Oldest: billing.Oldest,
 	}, billing)
-	require.Equal(t, inbox.ConsumerStatus{
+	require.Equal(t, inboxstore.ConsumerStatus{
 		Consumer: "shipping", ConsumerID: dedup.ConsumerID("shipping"), Ready: 1, Delayed: 1, Taken: 1, Behind: 2, Parked: 1,
 		OldestReady: shipping.OldestReady, Oldest: shipping.Oldest, NextDue: shipping.NextDue,
 	}, shipping)
@@ -97,7 +98,7 @@ func TestStatus(t *testing.T) {
 	require.WithinDuration(t, time.Now().Add(30*time.Minute), shipping.NextDue, 5*time.Minute)
 }
 
-func ids(records []inbox.Record) (ids []string) {
+func ids(records []inboxstore.Record) (ids []string) {
 	for i := range records {
 		ids = append(ids, records[i].Message.ID)
 	}
@@ -111,25 +112,25 @@ func TestList(t *testing.T) {
 	b.waiting(t)
 	_, err := b.InboxOn(t, b.Pool, "billing", effect, inbox.Config{}).Store(t.Context(), &handler.Message{ID: "evt_1", Type: "order.sent", Key: []byte("p")})
 	require.NoError(t, err)
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 
 	tests := []struct {
 		name   string
-		filter inbox.Filter
+		filter inboxstore.Filter
 		want   []string
 	}{
 		{name: "All", want: []string{"r1", "t1", "d1", "p1", "b1", "b2", "evt_1"}},
-		{name: "Ready", filter: inbox.Filter{State: inbox.StateReady}, want: []string{"r1", "evt_1"}},
-		{name: "Delayed", filter: inbox.Filter{State: inbox.StateDelayed}, want: []string{"d1"}},
-		{name: "Taken", filter: inbox.Filter{State: inbox.StateTaken}, want: []string{"t1"}},
-		{name: "Behind", filter: inbox.Filter{State: inbox.StateBehind}, want: []string{"b1", "b2"}},
-		{name: "Parked", filter: inbox.Filter{State: inbox.StateParked}, want: []string{"p1"}},
-		{name: "Consumer", filter: inbox.Filter{Consumer: "billing"}, want: []string{"evt_1"}},
-		{name: "NoConsumer", filter: inbox.Filter{Consumer: "unknown"}},
-		{name: "Type", filter: inbox.Filter{Type: "order.sent"}, want: []string{"evt_1"}},
-		{name: "TypeOfParkedMessage", filter: inbox.Filter{Type: "order.paid", State: inbox.StateParked}, want: []string{"p1"}},
-		{name: "Key", filter: inbox.Filter{Key: []byte("p")}, want: []string{"p1", "b1", "b2", "evt_1"}},
-		{name: "KeyOfAConsumer", filter: inbox.Filter{Key: []byte("p"), Consumer: "shipping"}, want: []string{"p1", "b1", "b2"}},
+		{name: "Ready", filter: inboxstore.Filter{State: inboxstore.StateReady}, want: []string{"r1", "evt_1"}},
+		{name: "Delayed", filter: inboxstore.Filter{State: inboxstore.StateDelayed}, want: []string{"d1"}},
+		{name: "Taken", filter: inboxstore.Filter{State: inboxstore.StateTaken}, want: []string{"t1"}},
+		{name: "Behind", filter: inboxstore.Filter{State: inboxstore.StateBehind}, want: []string{"b1", "b2"}},
+		{name: "Parked", filter: inboxstore.Filter{State: inboxstore.StateParked}, want: []string{"p1"}},
+		{name: "Consumer", filter: inboxstore.Filter{Consumer: "billing"}, want: []string{"evt_1"}},
+		{name: "NoConsumer", filter: inboxstore.Filter{Consumer: "unknown"}},
+		{name: "Type", filter: inboxstore.Filter{Type: "order.sent"}, want: []string{"evt_1"}},
+		{name: "TypeOfParkedMessage", filter: inboxstore.Filter{Type: "order.paid", State: inboxstore.StateParked}, want: []string{"p1"}},
+		{name: "Key", filter: inboxstore.Filter{Key: []byte("p")}, want: []string{"p1", "b1", "b2", "evt_1"}},
+		{name: "KeyOfAConsumer", filter: inboxstore.Filter{Key: []byte("p"), Consumer: "shipping"}, want: []string{"p1", "b1", "b2"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -146,7 +147,7 @@ func TestList(t *testing.T) {
 
 	t.Run("Pages", func(t *testing.T) {
 		var all []string
-		for f := (inbox.Filter{Limit: 3}); ; {
+		for f := (inboxstore.Filter{Limit: 3}); ; {
 			page, err := store.List(t.Context(), b.Pool, f)
 			require.NoError(t, err)
 			if len(page) == 0 {
@@ -160,7 +161,7 @@ func TestList(t *testing.T) {
 	})
 
 	t.Run("Refused", func(t *testing.T) {
-		for _, f := range []inbox.Filter{{Limit: -1}, {After: -1}, {State: "lost"}} {
+		for _, f := range []inboxstore.Filter{{Limit: -1}, {After: -1}, {State: "lost"}} {
 			_, err := store.List(t.Context(), b.Pool, f)
 			require.Error(t, err)
 		}
@@ -172,15 +173,15 @@ func TestLoad(t *testing.T) {
 
 	b := setup(t)
 	in := b.waiting(t)
-	store := inbox.NewStore(b.Schema)
-	load := func(id string) *inbox.Whole {
+	store := inboxstore.New(b.Schema)
+	load := func(id string) *inboxstore.Whole {
 		w, err := store.Load(t.Context(), b.Pool, "shipping", id)
 		require.NoError(t, err)
 		return w
 	}
 
 	d1 := load("d1")
-	require.Equal(t, inbox.StateDelayed, d1.State)
+	require.Equal(t, inboxstore.StateDelayed, d1.State)
 	require.Equal(t, 3, d1.Attempts)
 	require.Equal(t, []string{"not yet"}, d1.Errors)
 	require.False(t, d1.FirstFailedAt.IsZero() || d1.LastFailedAt.IsZero() || d1.ReadyAt.IsZero() || d1.StoredAt.IsZero())
@@ -192,7 +193,7 @@ func TestLoad(t *testing.T) {
 	require.Empty(t, d1.Before)
 
 	p1 := load("p1")
-	require.Equal(t, inbox.StateParked, p1.State)
+	require.Equal(t, inboxstore.StateParked, p1.State)
 	require.Equal(t, dlq.Permanent, p1.Letter.Reason)
 	require.Equal(t, p1.Letter.ID, p1.DeadLetterID)
 	require.Equal(t, []byte("p1"), p1.Message.Payload, "the payload comes from the dead letter")
@@ -215,11 +216,11 @@ func TestLoad(t *testing.T) {
 	require.EqualValues(t, 14, last.CountBefore)
 
 	_, err = store.Load(t.Context(), b.Pool, "shipping", "nope")
-	require.ErrorIs(t, err, inbox.ErrNotFound)
+	require.ErrorIs(t, err, inboxstore.ErrNotFound)
 	_, err = store.Load(t.Context(), b.Pool, "billing", "d1")
-	require.ErrorIs(t, err, inbox.ErrNotFound)
+	require.ErrorIs(t, err, inboxstore.ErrNotFound)
 	_, err = store.LoadSeq(t.Context(), b.Pool, 1<<40)
-	require.ErrorIs(t, err, inbox.ErrNotFound)
+	require.ErrorIs(t, err, inboxstore.ErrNotFound)
 }
 
 func TestRunNow(t *testing.T) {
@@ -227,9 +228,9 @@ func TestRunNow(t *testing.T) {
 
 	b := setup(t)
 	b.waiting(t)
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 	places := func() (all map[string]int64) {
-		records, err := store.List(t.Context(), b.Pool, inbox.Filter{})
+		records, err := store.List(t.Context(), b.Pool, inboxstore.Filter{})
 		require.NoError(t, err)
 		all = make(map[string]int64)
 		for _, r := range records {
@@ -242,18 +243,18 @@ func TestRunNow(t *testing.T) {
 	results, err := store.RunNow(t.Context(), b.Pool, "shipping", "d1", "r1", "t1", "b1", "b2", "p1", "nope")
 	require.NoError(t, err)
 	require.Len(t, results, 7)
-	require.Equal(t, inbox.RunNowResult{ID: "d1", Changed: true, State: inbox.StateReady}, results[0])
-	require.Equal(t, inbox.RunNowResult{ID: "r1", State: inbox.StateReady}, results[1])
-	require.Equal(t, inbox.RunNowResult{ID: "t1", State: inbox.StateTaken}, results[2])
+	require.Equal(t, inboxstore.RunNowResult{ID: "d1", Changed: true, State: inboxstore.StateReady}, results[0])
+	require.Equal(t, inboxstore.RunNowResult{ID: "r1", State: inboxstore.StateReady}, results[1])
+	require.Equal(t, inboxstore.RunNowResult{ID: "t1", State: inboxstore.StateTaken}, results[2])
 	for _, r := range results[3:5] {
 		require.False(t, r.Changed)
-		require.Equal(t, inbox.StateBehind, r.State)
+		require.Equal(t, inboxstore.StateBehind, r.State)
 		require.Equal(t, "p1", r.First.Message.ID)
-		require.Equal(t, inbox.StateParked, r.First.State)
+		require.Equal(t, inboxstore.StateParked, r.First.State)
 	}
-	require.Equal(t, inbox.StateParked, results[5].State)
+	require.Equal(t, inboxstore.StateParked, results[5].State)
 	require.Equal(t, b.Letters(t)[0].ID, results[5].DeadLetterID)
-	require.Equal(t, inbox.RunNowResult{ID: "nope"}, results[6])
+	require.Equal(t, inboxstore.RunNowResult{ID: "nope"}, results[6])
 
 	require.Equal(t, before, places(), "the order is unchanged")
 	require.Equal(t, 3, b.Count(t, `SELECT attempts FROM inbox_messages WHERE message_text = 'd1'`))
@@ -283,7 +284,7 @@ func TestRunNow_IsHandled(t *testing.T) {
 	works(t, in)
 	fixed.Store(true)
 
-	results, err := inbox.NewStore(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "a1")
+	results, err := inboxstore.New(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "a1")
 	require.NoError(t, err)
 	require.True(t, results[0].Changed)
 	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })
@@ -358,7 +359,7 @@ func TestPlans_OfTheOperator(t *testing.T) {
 	b.Exec(t, `INSERT INTO inbox_messages (consumer_id, message_id, key_hash, parked_at, dead_letter_id)
 		SELECT $1, gen_random_uuid(), n, clock_timestamp(), n FROM generate_series(1, 30) AS n`, dedup.ConsumerID("shipping"))
 	b.Exec(t, `VACUUM ANALYZE inbox_messages`)
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 	const scan = "Seq Scan on inbox_messages"
 
 	tests := []struct {
@@ -368,16 +369,16 @@ func TestPlans_OfTheOperator(t *testing.T) {
 		want    string
 	}{
 		{name: "Parked", want: "inbox_messages_dead_letter_id_idx", send: func(q *queryRecorder) error {
-			records, err := store.List(t.Context(), q, inbox.Filter{State: inbox.StateParked})
+			records, err := store.List(t.Context(), q, inboxstore.Filter{State: inboxstore.StateParked})
 			require.Len(t, records, 30)
 			return err
 		}},
 		{name: "Ready", want: "inbox_messages_consumer_id_ready_at_idx", send: func(q *queryRecorder) error {
-			_, err := store.List(t.Context(), q, inbox.Filter{State: inbox.StateReady, Consumer: "shipping"})
+			_, err := store.List(t.Context(), q, inboxstore.Filter{State: inboxstore.StateReady, Consumer: "shipping"})
 			return err
 		}},
 		{name: "Key", want: "inbox_messages_consumer_id_key_hash_seq_idx", send: func(q *queryRecorder) error {
-			_, err := store.List(t.Context(), q, inbox.Filter{Key: []byte("k"), Consumer: "shipping"})
+			_, err := store.List(t.Context(), q, inboxstore.Filter{Key: []byte("k"), Consumer: "shipping"})
 			return err
 		}},
 		{name: "RunNow", want: "inbox_messages_pkey", send: func(q *queryRecorder) error {
@@ -419,7 +420,7 @@ func TestPlans_OfTheOperator(t *testing.T) {
 
 	t.Run("DetectsSeqScan", func(t *testing.T) {
 		q := &queryRecorder{Pool: b.Pool}
-		_, err := store.List(t.Context(), q, inbox.Filter{Type: "order.paid"})
+		_, err := store.List(t.Context(), q, inboxstore.Filter{Type: "order.paid"})
 		require.NoError(t, err)
 		require.Contains(t, q.explain(t, q.sent[0], false), scan)
 	})
@@ -504,7 +505,7 @@ func TestBlockedKeys_AtOnce(t *testing.T) {
 	}
 	b.Exec(t, `UPDATE inbox_messages SET place = place + 9999 WHERE message_text = 'behind busy'`)
 
-	worst, total, err := inbox.NewStore(b.Schema).BlockedKeys(t.Context(), b.Pool, "shipping")
+	worst, total, err := inboxstore.New(b.Schema).BlockedKeys(t.Context(), b.Pool, "shipping")
 
 	require.NoError(t, err)
 	require.Equal(t, 2, total)

@@ -73,7 +73,7 @@ func (in *Inbox) stricterOrdering(ctx context.Context, db dedup.DB) (string, err
 		return "", nil
 	}
 	var recorded string
-	err := db.QueryRow(ctx, in.store.t.sql("recorded_ordering"), dedup.ConsumerID(in.consumer)).Scan(&recorded)
+	err := db.QueryRow(ctx, in.tables.sql("recorded_ordering"), dedup.ConsumerID(in.consumer)).Scan(&recorded)
 	switch {
 	case err != nil && !sqlstate.Is(err, sqlstate.Forbidden):
 		return "", fmt.Errorf("read the consumer's ordering: %w", in.startup.Explain(err))

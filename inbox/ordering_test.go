@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -87,7 +88,7 @@ func TestStrict_PoisonAtTheHead(t *testing.T) {
 			require.Equal(t, []string{"b1", "b2"}, h.seen(t))
 			require.Equal(t, 4, b.InboxRows(t))
 
-			store, letters := inbox.NewStore(b.Schema), b.Letters(t)
+			store, letters := inboxstore.New(b.Schema), b.Letters(t)
 			want := []string{"b1", "b2", "a2", "a3", "a4"}
 			if way == "Replayed" {
 				fixed.Store(true)
@@ -198,6 +199,6 @@ func TestOrdering_ChangedToBestEffort(t *testing.T) {
 	works(t, b.Inbox(t, s.handle, inbox.Config{Ordering: inbox.BestEffort}))
 	testkit.AwaitWithin(t, "one remaining message", deadline, func() bool { return b.InboxRows(t) == 1 }) // the parked row
 	require.Equal(t, []string{"evt_1", "evt_2", "evt_3", "evt_4"}, s.seen(t))
-	require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 	require.Zero(t, b.InboxRows(t))
 }

@@ -59,7 +59,7 @@ func (in *Inbox) join(ctx context.Context, conn *pgxpool.Conn) error {
 		return err
 	}
 	in.noteFirstStart(ctx, conn)
-	if err := in.store.t.claims.Register(ctx, conn, in.consumer); err != nil {
+	if err := in.tables.claims.Register(ctx, conn, in.consumer); err != nil {
 		return in.startup.Explain(err)
 	}
 	if err := in.intake.pause.Read(ctx, conn); err != nil {
@@ -99,8 +99,8 @@ func (in *Inbox) newIntake(database *availability.Database) *intake {
 	i.pause = pause.New(pause.Config{
 		Pool:      in.watched,
 		Database:  database,
-		Pauses:    in.store.t.pauses,
-		Consumers: in.store.t.claims.Store,
+		Pauses:    in.tables.pauses,
+		Consumers: in.tables.claims.Store,
 		Consumer:  in.consumer,
 		Logger:    in.log(),
 		Timeout:   in.cfg.StatementTimeout,
@@ -132,7 +132,7 @@ func (in *Inbox) newQueue(wakeups chan struct{}, isDefaultLease bool) *poller.Qu
 		Consumer: in.consumer,
 		DB:       in.watched,
 		Rows:     in.rows,
-		Letters:  in.store.t.letters.Store,
+		Letters:  in.tables.letters.Store,
 		Lines:    in.lines,
 		Wakeups:  wakeups,
 		Terms:    poller.Terms(in.cfg.Lease, isDefaultLease, in.cfg.HandlerTimeout),
@@ -173,9 +173,9 @@ func (in *Inbox) newRetention(isDefault bool) *retention.Keeper {
 		Pool:     in.pool,
 		Schema:   in.cfg.Schema,
 		Consumer: in.consumer,
-		Records:  in.store.t.claims,
-		Letters:  in.store.t.letters,
-		Pauses:   in.store.t.pauses,
+		Records:  in.tables.claims,
+		Letters:  in.tables.letters,
+		Pauses:   in.tables.pauses,
 		Journal:  in.journal,
 		Startup:  in.startup,
 		Logger:   in.log(),

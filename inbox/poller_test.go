@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
@@ -62,7 +63,7 @@ func TestWork_DeadLetteredByAnotherWorker(t *testing.T) {
 				}, inbox.Config{Ordering: ordering}))
 				testkit.AwaitWithin(t, "the dead letter", deadline, func() bool { return len(b.Letters(t)) == 1 })
 				stop()
-				store := inbox.NewStore(b.Schema)
+				store := inboxstore.New(b.Schema)
 				if replayed {
 					require.NoError(t, store.Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 				}
@@ -278,8 +279,8 @@ func TestWork_ClockSkew(t *testing.T) {
 // inbox is empty.
 func (b *testBundle) runDelayedNow(t *testing.T) bool {
 	t.Helper()
-	store := inbox.NewStore(b.Schema)
-	records, err := store.List(t.Context(), b.Pool, inbox.Filter{State: inbox.StateDelayed, Limit: 1000})
+	store := inboxstore.New(b.Schema)
+	records, err := store.List(t.Context(), b.Pool, inboxstore.Filter{State: inboxstore.StateDelayed, Limit: 1000})
 	require.NoError(t, err)
 	for _, r := range records {
 		_, err := store.RunNow(t.Context(), b.Pool, r.Consumer, r.Message.ID)
@@ -322,7 +323,7 @@ func TestWork_TypeOfAnotherProgram(t *testing.T) {
 		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at > clock_timestamp() AND lease_owner IS NULL`) == 2
 	})
 	require.ElementsMatch(t, []string{"k000-0", "k001-4"}, h.seen(t), "successors wait")
-	records, err := inbox.NewStore(b.Schema).List(t.Context(), b.Pool, inbox.Filter{State: inbox.StateDelayed})
+	records, err := inboxstore.New(b.Schema).List(t.Context(), b.Pool, inboxstore.Filter{State: inboxstore.StateDelayed})
 	require.NoError(t, err)
 	require.Len(t, records, 2)
 	for _, r := range records {
@@ -353,8 +354,8 @@ func TestReplay_TypeOfAnotherProgram(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, handler.Stored, outcome)
 	works(t, old)
-	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, letter.ID, "ann"))
-	_, err = inbox.NewStore(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "evt_1")
+	require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, letter.ID, "ann"))
+	_, err = inboxstore.New(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "evt_1")
 	require.NoError(t, err)
 	require.Equal(t, dlq.Replaying, b.Letters(t)[0].State)
 	require.Zero(t, b.Effects(t, "evt_1"))
@@ -405,11 +406,11 @@ func TestWork_AnotherConsumer(t *testing.T) {
 	}
 	works(t, billing)
 	testkit.AwaitWithin(t, "the first dead letter", deadline, func() bool { return len(b.Letters(t)) == 1 })
-	store := inbox.NewStore(b.Schema)
-	status := func() (waiting map[string]inbox.ConsumerStatus) {
+	store := inboxstore.New(b.Schema)
+	status := func() (waiting map[string]inboxstore.ConsumerStatus) {
 		st, err := store.Status(t.Context(), b.Pool)
 		require.NoError(t, err)
-		waiting = make(map[string]inbox.ConsumerStatus)
+		waiting = make(map[string]inboxstore.ConsumerStatus)
 		for _, c := range st.Consumers {
 			waiting[c.Consumer] = c
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -186,7 +187,7 @@ func TestPrepared_MessageBehindItsKeyWaitsWithItsRequest(t *testing.T) {
 	requireOutcome(t, in, behind, handler.Stored)
 	require.Empty(t, provider.requests())
 
-	require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 	works(t, in)
 	testkit.Await(t, "the effect", func() bool { return b.Effects(t, "behind") == 1 })
 	require.Equal(t, []string{"behind"}, provider.requests())

@@ -26,8 +26,8 @@ type renameWatch struct{ timers atomic.Bool }
 
 // noteFirstStart turns the warning on if the name is new. It must run before the consumer's settings
 // are recorded, because those mark the name as started.
-func (in *Inbox) noteFirstStart(ctx context.Context, q Querier) {
-	isFirst, err := pgscan.One(ctx, q, pgx.RowTo[bool], in.store.t.sql("first_start"), dedup.ConsumerID(in.consumer))
+func (in *Inbox) noteFirstStart(ctx context.Context, q pgscan.Querier) {
+	isFirst, err := pgscan.One(ctx, q, pgx.RowTo[bool], in.tables.sql("first_start"), dedup.ConsumerID(in.consumer))
 	if err == nil && isFirst { // the next statement reports a broken connection
 		in.rename.timers.Store(true)
 	}
@@ -55,7 +55,7 @@ func (in *Inbox) warnOfLeftTimers(ctx context.Context) {
 func (in *Inbox) stoppedWithTimers(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, in.cfg.LockTimeout)
 	defer cancel()
-	names, _ := pgscan.All(ctx, in.watched, pgx.RowTo[string], in.store.t.sql("stopped_with_timers"), dedup.ConsumerID(in.consumer))
+	names, _ := pgscan.All(ctx, in.watched, pgx.RowTo[string], in.tables.sql("stopped_with_timers"), dedup.ConsumerID(in.consumer))
 	return names
 }
 
@@ -63,7 +63,7 @@ var _ control.ReadersSink = (*run)(nil)
 
 // Readers implements [control.ReadersSink].
 func (r *run) Readers(ctx context.Context, group string, topicIDs []string) (readers control.Readers, err error) {
-	db, sql, id := r.in.watched, r.in.store.t.sql, dedup.ConsumerID(r.in.consumer)
+	db, sql, id := r.in.watched, r.in.tables.sql, dedup.ConsumerID(r.in.consumer)
 	readers.OwnTopics, err = pgscan.All(ctx, db, pgx.RowTo[string], sql("topics_of_group"), id, group)
 	hasRead := len(readers.OwnTopics) > 0
 	if err == nil && !hasRead && r.in.cfg.Shadow { // shadow mode keeps no offsets, so any record must do

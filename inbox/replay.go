@@ -8,11 +8,11 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/identity"
 	"github.com/semel-go/semel/inbox/internal/pause"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/tables/deadletters"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // Replay handles a dead letter of this consumer again, with a new budget of attempts.
@@ -66,7 +66,7 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*inflight, error) {
 	case letter.ConsumerID != dedup.ConsumerID(in.consumer):
 		return nil, fmt.Errorf("%w: it belongs to consumer %q", ErrNoDeadLetter, letter.Consumer)
 	}
-	row := &stored.Row{Owner: stored.NewOwner(), ID: identity.ReplayID(letter), Key: stored.KeyHash(letter.Message.Key), LetterID: letter.ID}
+	row := &stored.Row{Owner: stored.NewOwner(), ID: deadletters.ReplayID(letter), Key: stored.KeyHash(letter.Message.Key), LetterID: letter.ID}
 
 	// A row's first lease is usually short. This one has the full duration, because no poller renews it.
 	row.Terms = stored.Terms{First: in.cfg.Lease, Full: in.cfg.Lease}
@@ -96,5 +96,5 @@ func (in *Inbox) storeReplay(ctx context.Context, letter *dlq.Letter, row *store
 	defer func() { conn.ReleaseAfter(ctx, err) }()
 
 	// The empty argument is the operator's name, which Replay does not know.
-	return in.store.enqueue(ctx, conn, letter, "", row, in.cfg.Lease)
+	return in.tables.operator.Enqueue(ctx, conn, letter, "", row, in.cfg.Lease)
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -331,7 +332,7 @@ func TestReplay_FailsAfterTheIDChanged(t *testing.T) {
 	in := b.Inbox(t, effect, inbox.Config{ID: orderID})
 
 	requireOutcome(t, in, msg, handler.Duplicate)
-	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, id, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, id, "ann"))
 	works(t, in)
 
 	testkit.AwaitWithin(t, "a resolved letter", deadline, func() bool { return b.Letters(t)[0].State == dlq.Resolved })
@@ -401,7 +402,7 @@ func TestReplay_NewIDKnowsTheContentAsReceived(t *testing.T) {
 			requireOutcome(t, b.Inbox(t, effect, inbox.Config{}), tt.msg, handler.Dead)
 			id := b.Letters(t)[0].ID
 			if tt.edit != "" {
-				require.NoError(t, repair.NewStore(b.Schema).Edit(t.Context(), b.Pool, id, []byte(tt.edit), "ann"))
+				require.NoError(t, dlqjobs.New(b.Schema).Edit(t.Context(), b.Pool, id, []byte(tt.edit), "ann"))
 			}
 			in := b.Inbox(t, effect, inbox.Config{ID: orderID})
 			inboxkit.RequireReplayed(t, in, id, handler.Processed)
@@ -432,7 +433,7 @@ func TestReplay_NewIDOfADiscardedCopy(t *testing.T) {
 			inboxkit.RequireReplayed(t, failing, b.Letters(t)[1].ID, handler.Dead)
 		}
 		letters := b.Letters(t)
-		require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, letters[1].ID, "ann"))
+		require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, letters[1].ID, "ann"))
 		in := b.Inbox(t, effect, inbox.Config{ID: orderID})
 
 		inboxkit.RequireReplayed(t, in, letters[0].ID, handler.Processed)

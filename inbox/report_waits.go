@@ -10,6 +10,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/identity"
 	"github.com/semel-go/semel/inbox/internal/policy"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/tables/activity"
@@ -71,7 +72,7 @@ func (m *inflight) reportHolder(ctx context.Context) bool {
 	case err != nil:
 		m.log().ErrorContext(ctx, "message waits, and the search for a session that holds it failed", slog.Any("error", err))
 	case session != "":
-		m.log().ErrorContext(ctx, "message waits for another database session", slog.String("session", result.Printable(session)))
+		m.log().ErrorContext(ctx, "message waits for another database session", slog.String("session", msgrow.Printable(session)))
 	}
 	return err != nil || session != ""
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/policy"
-	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/msgrow"
@@ -202,7 +201,7 @@ func (r *reporter) noteKey(ctx context.Context, it *attempt.Item) {
 
 // forLog returns a printable copy of a message's text. A log handler may export it after the message's caller
 // has reused that memory.
-func forLog(text string) string { return strings.Clone(result.Printable(text)) }
+func forLog(text string) string { return strings.Clone(msgrow.Printable(text)) }
 
 // loggedID returns the id for a log line: the producer's id, or else the claimed one.
 func loggedID(it *attempt.Item) string {

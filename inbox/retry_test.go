@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -420,7 +421,7 @@ func TestRetryOf_CountsPerSchedule(t *testing.T) {
 					require.NoError(t, err)
 					continue
 				}
-				records, err := inbox.NewStore(b.Schema).List(t.Context(), b.Pool, inbox.Filter{})
+				records, err := inboxstore.New(b.Schema).List(t.Context(), b.Pool, inboxstore.Filter{})
 				require.NoError(t, err)
 				require.Equal(t, tt.errs[i-1].Error(), records[0].Errors[len(records[0].Errors)-1], "the counts are not listed as an error")
 				b.age(t, tt.apart)

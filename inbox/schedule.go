@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // This file runs cron jobs (ADR 37). A consumer with a schedule has one named timer, its clock, which is
@@ -45,7 +46,8 @@ var (
 
 // scheduler starts the runs of one consumer. It is safe for concurrent use.
 type scheduler struct {
-	timers Timers
+	timers   Timers
+	messages inboxstore.Store // reads the clock
 
 	// lockName names the advisory lock of ticks and repairs. It includes the schema, because all schemas of a
 	// database share its advisory locks.
@@ -67,9 +69,10 @@ type clockState [2]time.Time
 func (c clockState) lastEnd() time.Time { return c[0] }
 func (c clockState) nextDue() time.Time { return c[1] }
 
-func newScheduler(consumer string, cfg Config, store Store) *scheduler {
+func newScheduler(consumer string, cfg Config) *scheduler {
 	return &scheduler{
-		timers:   Timers{consumer: consumer, store: store.WithCodec(cfg.Codec)},
+		timers:   NewTimers(cfg.Schema, consumer).WithCodec(cfg.Codec),
+		messages: inboxstore.New(cfg.Schema).WithCodec(cfg.Codec),
 		lockName: producers.Clock + " " + cfg.Schema + " " + consumer,
 		log:      cfg.Logger.With(slog.String("consumer", consumer), slog.String("schema", cfg.Schema)),
 	}
@@ -189,7 +192,7 @@ func (s *scheduler) lock(ctx context.Context, tx pgx.Tx) (now time.Time, latest 
 	if err := tx.QueryRow(ctx, s.timers.sql("lock_clock"), s.lockName).Scan(pgscan.FiniteTime(&now)); err != nil {
 		return now, "", err
 	}
-	latest, err = s.timers.store.timerOfName(ctx, tx, s.timers.consumer, producers.Clock)
+	latest, err = s.messages.TimerOfName(ctx, tx, s.timers.consumer, producers.Clock)
 	return now.UTC(), latest, err
 }
 
@@ -229,11 +232,11 @@ func (s *scheduler) repair(ctx context.Context, tx pgx.Tx) error {
 		return err
 	}
 	state := clockState{now} // without a stored clock, the first period begins now
-	found, err := s.timers.store.Load(ctx, tx, s.timers.consumer, producers.Clock)
+	found, err := s.messages.Load(ctx, tx, s.timers.consumer, producers.Clock)
 	if err == nil {
 		err = json.Unmarshal(found.Message.Payload, &state)
 	}
-	if err != nil && !errors.Is(err, ErrNotFound) {
+	if err != nil && !errors.Is(err, inboxstore.ErrNotFound) {
 		return err
 	}
 	s.watchAnswers(ctx, state.lastEnd())

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/internal/policy"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -197,7 +198,7 @@ func TestShadow_MismatchWhoseReplayWaits(t *testing.T) {
 			plain, inShadow := b.Inbox(t, effect, inbox.Config{}), b.Inbox(t, effect, inbox.Config{Shadow: true})
 			requireOutcome(t, plain, message("m1"), handler.Processed)
 			requireOutcome(t, plain, other, handler.Mismatch)
-			require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
+			require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 
 			var err error
 			if way == "Store" {
@@ -224,7 +225,7 @@ func TestShadow_StrictCopyWaitsBehindTheReplay(t *testing.T) {
 	plain := b.Inbox(t, effect, inbox.Config{Ordering: inbox.Strict})
 	requireOutcome(t, plain, first, handler.Processed)
 	requireOutcome(t, plain, other, handler.Mismatch)
-	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 	refuse := func(context.Context, pgx.Tx, *handler.Message) error { return handler.Permanent(errors.New("refused")) }
 
 	requireOutcome(t, b.Inbox(t, refuse, inbox.Config{Shadow: true, Ordering: inbox.Strict}), other, handler.Stored)

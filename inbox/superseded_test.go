@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -214,7 +215,7 @@ func TestReplay_Superseded(t *testing.T) {
 
 	// The same holds for replays that a poller handles.
 	for _, id := range ids[1:] {
-		require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, id, "ann"))
+		require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, id, "ann"))
 	}
 	works(t, in)
 	testkit.AwaitWithin(t, "an empty inbox", deadline, func() bool { return b.InboxRows(t) == 0 })

@@ -15,10 +15,11 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 const (
@@ -151,7 +152,8 @@ type Timer struct {
 // remove -all leaves them alone, unless it has -timers.
 type Timers struct {
 	consumer string
-	store    Store
+	sql      sqlfiles.Set
+	codec    handler.Codec
 
 	// namesNoSchema is set if NewTimers got an empty schema name.
 	namesNoSchema bool
@@ -162,13 +164,13 @@ type Timers struct {
 // An empty schema name means the default schema. The timers then refuse the context of a handler whose
 // consumer or API has another schema.
 func NewTimers(schemaName, consumer string) Timers {
-	return Timers{consumer: consumer, store: NewStore(schemaName), namesNoSchema: schemaName == ""}
+	return Timers{consumer: consumer, sql: sqlfiles.Load(queries, schemaName), namesNoSchema: schemaName == ""}
 }
 
 // WithCodec returns timers that encode payloads with codec. The consumer needs it too, see
 // [Config.Codec]. If encoding fails, nothing is written.
 func (ts Timers) WithCodec(codec handler.Codec) Timers {
-	ts.store = ts.store.WithCodec(codec)
+	ts.codec = codec
 	return ts
 }
 
@@ -261,8 +263,6 @@ func (ts Timers) QueueCancel(b *pgx.Batch, id string, tooLate func() error) erro
 	return nil
 }
 
-func (ts Timers) sql(name string) string { return ts.store.tables().sql(name) }
-
 func (ts Timers) checkSchema(ctx context.Context) error {
 	if !ts.namesNoSchema {
 		return nil
@@ -276,7 +276,7 @@ func (ts Timers) setArgs(ctx context.Context, t *Timer) ([]any, error) {
 	if err := cmp.Or(dedup.CheckConsumer(ts.consumer), t.check(), ts.checkSchema(ctx)); err != nil {
 		return nil, err
 	}
-	payload, err := msgrow.Encode(ctx, ts.store.codec, t.Payload)
+	payload, err := msgrow.Encode(ctx, ts.codec, t.Payload)
 	if err != nil {
 		return nil, err
 	}
@@ -289,7 +289,7 @@ func (ts Timers) setArgs(ctx context.Context, t *Timer) ([]any, error) {
 	cause := handler.CauseFrom(ctx)
 	text, alias := t.ID, sql.NullString{}
 	if t.Name != "" {
-		text, alias = nextTimerID(t.Name, cause), sql.NullString{String: aliasOfName(t.Name).String(), Valid: true}
+		text, alias = nextTimerID(t.Name, cause), sql.NullString{String: stored.AliasOfName(t.Name).String(), Valid: true}
 	}
 	consumer, id, key := dedup.ConsumerID(ts.consumer), dedup.MessageID(text), stored.KeyHash(t.Key)
 	correlation, causation := causeOf(cause, t.Name)

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -146,10 +147,10 @@ func TestTimerKey_Removed(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	store, key := inbox.NewStore(b.Schema), []byte(b.Schema)
+	store, key := inboxstore.New(b.Schema), []byte(b.Schema)
 	require.NoError(t, b.setTimer(t, inbox.Timer{Name: "renew", Key: key, After: day}))
 	require.NoError(t, b.setTimer(t, inbox.Timer{Name: "other", Key: []byte("ben"), After: day}))
-	records, err := store.List(t.Context(), b.Pool, inbox.Filter{Key: key})
+	records, err := store.List(t.Context(), b.Pool, inboxstore.Filter{Key: key})
 	require.NoError(t, err)
 	require.Len(t, records, 1)
 

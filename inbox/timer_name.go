@@ -1,7 +1,6 @@
 package inbox
 
 import (
-	"context"
 	"crypto/rand"
 
 	"github.com/google/uuid"
@@ -9,15 +8,11 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/producers"
-	"github.com/semel-go/semel/internal/postgres/pgscan"
 )
 
 // A [Timer.Name] stands for a series of timers, of which at most one is unfinished (ADR 34). Each has an id
 // of its own, and so its own claim and idempotency keys. The name itself has a record in processed_messages,
 // its alias, which holds the id of the latest timer.
-
-// aliasOfName returns the id of that record.
-func aliasOfName(name string) dedup.ID { return dedup.HashID(producers.TimerAlias(name)...) }
 
 // nextTimerID returns the id for a new timer of a name. In a handler, the id is derived from the
 // message. If the message runs again after a restore, its timer gets the same id, and repeats its calls
@@ -46,10 +41,4 @@ func nextTimerID(name string, cause *handler.Cause) string {
 // timer, it would set a second timer instead.
 func isNamedTimer(msg *handler.Message) bool {
 	return msg.Origin.Transport == producers.Timer && producers.TimerName(msg.ID) != ""
-}
-
-// timerOfName returns the id of the latest timer of a name, or "" if there is none.
-func (s Store) timerOfName(ctx context.Context, q Querier, consumer, name string) (id string, err error) {
-	err = pgscan.Each(ctx, q, []any{&id}, func() {}, s.tables().sql("named_timer"), dedup.ConsumerID(consumer), aliasOfName(name))
-	return id, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -26,9 +27,9 @@ func (b *testBundle) awaitCount(t *testing.T, rows string, n int) {
 	testkit.AwaitCount(t, "rows in "+rows, n, func() int { return b.Count(t, `SELECT count(*) FROM `+rows) })
 }
 
-func (b *testBundle) loadTimer(t *testing.T, name string) *inbox.Whole {
+func (b *testBundle) loadTimer(t *testing.T, name string) *inboxstore.Whole {
 	t.Helper()
-	whole, err := inbox.NewStore(b.Schema).Load(t.Context(), b.Pool, "shipping", name)
+	whole, err := inboxstore.New(b.Schema).Load(t.Context(), b.Pool, "shipping", name)
 	require.NoError(t, err)
 	return whole
 }
@@ -59,7 +60,7 @@ func TestTimerName_MonthAfterMonth(t *testing.T) {
 			require.NoError(t, way.set(nextMonth))
 
 			for month := range 3 {
-				results, err := inbox.NewStore(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "renew")
+				results, err := inboxstore.New(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "renew")
 				require.NoError(t, err)
 				require.True(t, results[0].Changed)
 				err = way.set(nextMonth)
@@ -96,7 +97,7 @@ func TestTimerName_MoveNeverRunsItTwice(t *testing.T) {
 			b.awaitCount(t, `stored WHERE state = 'delayed'`, 1)
 			stop()
 			return func() {
-				_, err := inbox.NewStore(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "renew")
+				_, err := inboxstore.New(b.Schema).RunNow(t.Context(), b.Pool, "shipping", "renew")
 				require.NoError(t, err)
 				works(t, b.Inbox(t, effect, inbox.Config{}))
 			}

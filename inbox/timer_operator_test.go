@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -32,7 +33,7 @@ func TestTimers_AreNoBacklog(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, handler.Stored, outcome)
 
-	status, err := inbox.NewStore(b.Schema).Status(t.Context(), b.Pool)
+	status, err := inboxstore.New(b.Schema).Status(t.Context(), b.Pool)
 	require.NoError(t, err)
 	c := status.Consumers[0]
 	require.Equal(t, []int64{20, 1, 1}, []int64{c.Scheduled, c.Ready, c.Total()})
@@ -78,7 +79,7 @@ func TestTimers_DeadLetterAndReplay(t *testing.T) {
 	require.ErrorIs(t, b.setTimer(t, inbox.Timer{ID: "expire"}), inbox.ErrTimerDue)
 	mended.Store(true)
 
-	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 
 	testkit.Await(t, "the replay", func() bool { return b.Count(t, `SELECT count(*) FROM stored`) == 0 })
 	require.Equal(t, 1, b.Effects(t, "expire"))
@@ -88,38 +89,38 @@ func TestTimers_Operator(t *testing.T) {
 	t.Parallel()
 
 	b, ctx, codec := setup(t), t.Context(), codectest.New("k1")
-	store, way := inbox.NewStore(b.Schema).WithCodec(codec), b.timerWay(t, "Pgx", b.timers().WithCodec(codec))
+	store, way := inboxstore.New(b.Schema).WithCodec(codec), b.timerWay(t, "Pgx", b.timers().WithCodec(codec))
 	for _, id := range []string{"a", "b", "c"} {
 		require.NoError(t, way.set(inbox.Timer{ID: id, After: time.Hour, Type: "expire." + id, Payload: []byte("secret")}))
 	}
 	in := b.Inbox(t, effect, inbox.Config{Codec: codec})
 	_, err := in.Store(ctx, message("stored"))
 	require.NoError(t, err)
-	list := func(f inbox.Filter) []inbox.Record {
+	list := func(f inboxstore.Filter) []inboxstore.Record {
 		records, err := store.List(ctx, b.Pool, f)
 		require.NoError(t, err)
 		return records
 	}
 
-	page := list(inbox.Filter{Limit: 2})
+	page := list(inboxstore.Filter{Limit: 2})
 	require.Equal(t, []string{"stored", "a"}, ids(page))
-	require.Equal(t, []string{"b", "c"}, ids(list(inbox.Filter{After: page[1].Seq})))
-	require.Equal(t, []string{"b"}, ids(list(inbox.Filter{Type: "expire.b"})))
-	require.Empty(t, list(inbox.Filter{State: inbox.StateDelayed}))
-	require.Empty(t, list(inbox.Filter{Consumer: "other"}))
+	require.Equal(t, []string{"b", "c"}, ids(list(inboxstore.Filter{After: page[1].Seq})))
+	require.Equal(t, []string{"b"}, ids(list(inboxstore.Filter{Type: "expire.b"})))
+	require.Empty(t, list(inboxstore.Filter{State: inboxstore.StateDelayed}))
+	require.Empty(t, list(inboxstore.Filter{Consumer: "other"}))
 	whole, err := store.LoadSeq(ctx, b.Pool, page[1].Seq)
 	require.NoError(t, err)
 	require.Equal(t, []string{"a", "scheduled", "secret", "k1"}, []string{whole.Message.ID, string(whole.State), string(whole.Message.Payload), whole.KeyID})
 
 	results, err := store.RunNow(ctx, b.Pool, "shipping", "b")
 	require.NoError(t, err)
-	require.Equal(t, []inbox.RunNowResult{{ID: "b", Changed: true, State: inbox.StateReady}}, results)
-	require.Equal(t, []string{"stored", "b"}, ids(list(inbox.Filter{State: inbox.StateReady})))
-	require.Equal(t, []string{"a", "c"}, ids(list(inbox.Filter{State: inbox.StateScheduled})))
+	require.Equal(t, []inboxstore.RunNowResult{{ID: "b", Changed: true, State: inboxstore.StateReady}}, results)
+	require.Equal(t, []string{"stored", "b"}, ids(list(inboxstore.Filter{State: inboxstore.StateReady})))
+	require.Equal(t, []string{"a", "c"}, ids(list(inboxstore.Filter{State: inboxstore.StateScheduled})))
 
 	letters, err := store.Remove(ctx, b.Pool, page[1:], "ann")
 	require.NoError(t, err)
-	require.Equal(t, []string{"stored", "b", "c"}, ids(list(inbox.Filter{})))
+	require.Equal(t, []string{"stored", "b", "c"}, ids(list(inboxstore.Filter{})))
 	require.ErrorIs(t, way.set(inbox.Timer{ID: "a"}), inbox.ErrTimerDue)
 	require.NoError(t, store.Reopen(ctx, b.Pool, letters[page[1].Seq], "ann"))
 

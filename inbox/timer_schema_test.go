@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -120,12 +121,12 @@ func TestPlans_OperatorBesideTimers(t *testing.T) {
 	services.Slow(t)
 
 	b, ctx := setup(t), t.Context()
-	store := inbox.NewStore(b.Schema)
+	store := inboxstore.New(b.Schema)
 	b.Exec(t, `INSERT INTO timers (consumer_id, message_id, message_text, due_at)
 		SELECT consumer_id('shipping'), message_id(n::text), n, now() + n * interval '1 hour' FROM generate_series(1, 10000) AS n`)
 	b.Exec(t, `ANALYZE timers`)
 	tx := b.begin(t)
-	list := func(f inbox.Filter) func() error {
+	list := func(f inboxstore.Filter) func() error {
 		return func() error { _, err := store.List(ctx, tx, f); return err }
 	}
 	rowsRead := func() (n int) {
@@ -135,12 +136,12 @@ func TestPlans_OperatorBesideTimers(t *testing.T) {
 		return n
 	}
 	for name, read := range map[string]func() error{
-		"All":       list(inbox.Filter{}),
-		"LastPage":  list(inbox.Filter{Consumer: "shipping", After: 1e15 + 9950}),
-		"Scheduled": list(inbox.Filter{State: inbox.StateScheduled}),
-		"Ready":     list(inbox.Filter{Consumer: "shipping", State: inbox.StateReady}),
-		"AllReady":  list(inbox.Filter{State: inbox.StateReady}),
-		"Other":     list(inbox.Filter{Consumer: "other"}),
+		"All":       list(inboxstore.Filter{}),
+		"LastPage":  list(inboxstore.Filter{Consumer: "shipping", After: 1e15 + 9950}),
+		"Scheduled": list(inboxstore.Filter{State: inboxstore.StateScheduled}),
+		"Ready":     list(inboxstore.Filter{Consumer: "shipping", State: inboxstore.StateReady}),
+		"AllReady":  list(inboxstore.Filter{State: inboxstore.StateReady}),
+		"Other":     list(inboxstore.Filter{Consumer: "other"}),
 		"Load":      func() error { _, err := store.Load(ctx, tx, "shipping", "9000"); return err },
 		"LoadSeq":   func() error { _, err := store.LoadSeq(ctx, tx, 1e15+9000); return err },
 		"Status":    func() error { _, err := store.Status(control.WithCountLimit(ctx, 100), tx); return err },
@@ -166,7 +167,7 @@ func TestTimers_MigrateDown(t *testing.T) {
 	_, err = schema.Up(t.Context(), b.Pool, b.Schema, 0)
 	require.NoError(t, err)
 
-	whole, err := inbox.NewStore(b.Schema).WithCodec(codec).Load(t.Context(), b.Pool, "shipping", "a")
+	whole, err := inboxstore.New(b.Schema).WithCodec(codec).Load(t.Context(), b.Pool, "shipping", "a")
 	require.NoError(t, err)
-	require.Equal(t, []any{inbox.StateDelayed, at, "secret"}, []any{whole.State, whole.ReadyAt, string(whole.Message.Payload)})
+	require.Equal(t, []any{inboxstore.StateDelayed, at, "secret"}, []any{whole.State, whole.ReadyAt, string(whole.Message.Payload)})
 }

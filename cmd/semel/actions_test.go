@@ -26,10 +26,11 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/scenes"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -210,21 +211,21 @@ func stageLetters(t *testing.T, s *shop) {
 
 func stageDiscarded(t *testing.T, s *shop) {
 	stageLetters(t, s)
-	require.NoError(t, inbox.NewStore(s.db.Schema).Discard(t.Context(), s.db.Pool, 1, "ben"))
+	require.NoError(t, inboxstore.New(s.db.Schema).Discard(t.Context(), s.db.Pool, 1, "ben"))
 }
 
 func stageJob(t *testing.T, s *shop) {
 	stageLetters(t, s)
-	jobs := repair.NewStore(s.db.Schema)
+	jobs := dlqjobs.New(s.db.Schema)
 	selection, err := jobs.Select(t.Context(), s.db.Pool, dlq.Filter{Consumer: "shipping"})
 	require.NoError(t, err)
-	_, err = jobs.Start(t.Context(), s.db.Pool, selection, repair.Config{Action: repair.Discard, By: "ben"})
+	_, err = jobs.Start(t.Context(), s.db.Pool, selection, dlqjobs.Config{Action: dlqjobs.Discard, By: "ben"})
 	require.NoError(t, err)
 }
 
 func stageStoppedJob(t *testing.T, s *shop) {
 	stageJob(t, s)
-	_, err := repair.NewStore(s.db.Schema).Stop(t.Context(), s.db.Pool, 1, "ben")
+	_, err := dlqjobs.New(s.db.Schema).Stop(t.Context(), s.db.Pool, 1, "ben")
 	require.NoError(t, err)
 }
 
@@ -236,7 +237,7 @@ func stageUnknownCall(t *testing.T, s *shop) {
 
 func stagePaused(t *testing.T, s *shop) {
 	stageLetters(t, s)
-	_, err := inbox.NewStore(s.db.Schema).Pause(t.Context(), s.db.Pool, "shipping", "ben", "")
+	_, err := inboxstore.New(s.db.Schema).Pause(t.Context(), s.db.Pool, "shipping", "ben", "")
 	require.NoError(t, err)
 }
 

@@ -15,10 +15,10 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/kafkaconn"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/tables/buckets"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
@@ -76,7 +76,7 @@ func (s *splitCommand) run(ctx context.Context) error {
 		if err := s.checkConsumer(ctx, conn, req.Consumer); err != nil {
 			return err
 		}
-		return s.withClone(ctx, func(clone inbox.DB) (err error) {
+		return s.withClone(ctx, func(clone inboxstore.DB) (err error) {
 			plan, err = actions.NewStore(s.schema).Split(ctx, conn, clone, kafkaGroups{kadm.NewClient(client)}, req)
 			if errors.Is(err, actions.ErrUnchanged) {
 				changed, req.Confirmed = false, true // already split: succeed even without -yes
@@ -112,7 +112,7 @@ func (s *splitCommand) request() (req actions.Split, err error) {
 }
 
 // withClone runs do on a connection to the clone, or on nil without -clone.
-func (s *splitCommand) withClone(ctx context.Context, do func(inbox.DB) error) error {
+func (s *splitCommand) withClone(ctx context.Context, do func(inboxstore.DB) error) error {
 	if s.clone == "" {
 		return do(nil)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -77,7 +78,7 @@ func TestSessionSettings(t *testing.T) {
 			require.NoError(t, err)
 			requireSameOutput(t, s.db, db, "inbox show -consumer shipping evt_1")
 			s.exec(t, `UPDATE inbox_messages SET stored_at = now() - interval '123 hours'`)
-			status, err := inbox.NewStore(db.Schema).Status(t.Context(), db.Pool)
+			status, err := inboxstore.New(db.Schema).Status(t.Context(), db.Pool)
 			require.NoError(t, err)
 			require.Equal(t, 123*time.Hour, status.Consumers[0].Oldest.Round(time.Hour))
 

@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
@@ -225,7 +225,7 @@ func dlqShow(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
-			edits, err := repair.NewStore(c.schema).Edits(ctx, conn, id)
+			edits, err := dlqjobs.New(c.schema).Edits(ctx, conn, id)
 			if err != nil {
 				return err
 			}

@@ -13,8 +13,8 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
@@ -26,7 +26,7 @@ const bulkExamined = 10 * bulkPage
 
 // bulk holds the flags that semel dlq replay and semel dlq discard share.
 type bulk struct {
-	repair.Config
+	dlqjobs.Config
 	*confirmation
 	filter     dlq.Filter
 	rate       rate
@@ -34,9 +34,9 @@ type bulk struct {
 }
 
 // declareBulk adds those flags. perSecond is the default of -rate, and 0 means no limit.
-func declareBulk(c *invocation, action repair.Action, perSecond rate) *bulk {
+func declareBulk(c *invocation, action dlqjobs.Action, perSecond rate) *bulk {
 	c.needsDatabase()
-	b := &bulk{Config: repair.Config{Action: action}, rate: perSecond}
+	b := &bulk{Config: dlqjobs.Config{Action: action}, rate: perSecond}
 	groupFlag(c, &b.filter)
 	c.flags.StringVar(&b.filter.Consumer, "consumer", "", "select the open dead letters of the consumer with this `name`")
 	c.flags.StringVar(&b.filter.Type, "type", "", "only messages of this `type`")
@@ -84,7 +84,7 @@ func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 				return err
 			}
 		}
-		jobs := repair.NewStore(c.schema)
+		jobs := dlqjobs.New(c.schema)
 		sel, err := jobs.Select(ctx, conn, b.filter)
 		if err != nil {
 			return err
@@ -101,12 +101,12 @@ func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 		}
 		job, err := jobs.Start(ctx, conn, sel, b.Config)
 		switch {
-		case errors.Is(err, repair.ErrEmpty): // another operator was faster
-			return reportJob(ctx, c, conn, repair.Job{Config: b.Config, State: repair.Done}, b.asJSON)
-		case errors.Is(err, repair.ErrStarted) && job.Action == b.Action:
+		case errors.Is(err, dlqjobs.ErrEmpty): // another operator was faster
+			return reportJob(ctx, c, conn, dlqjobs.Job{Config: b.Config, State: dlqjobs.Done}, b.asJSON)
+		case errors.Is(err, dlqjobs.ErrStarted) && job.Action == b.Action:
 			fmt.Fprintf(c.stderr, "job %d has the same filter and is unfinished: continuing it, with its own list and settings\n", job.ID)
-			if job.State == repair.Running {
-				if _, err := jobs.TakeOver(ctx, conn, job.ID, b.By); err != nil && !errors.Is(err, repair.ErrState) { // it may have just ended
+			if job.State == dlqjobs.Running {
+				if _, err := jobs.TakeOver(ctx, conn, job.ID, b.By); err != nil && !errors.Is(err, dlqjobs.ErrState) { // it may have just ended
 					return err
 				}
 			}
@@ -119,7 +119,7 @@ func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 
 // previewBulk shows the letters of sel that the job would change. With -json and -yes it prints nothing, so
 // that the report is the only JSON value.
-func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlqstore.Store, b *bulk, sel repair.Selection) error {
+func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlqstore.Store, b *bulk, sel dlqjobs.Selection) error {
 	if b.asJSON && b.yes {
 		return nil
 	}
@@ -139,7 +139,7 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlqstor
 	}
 	will, n := willOrWould(b.yes), sel.Count-int64(len(redacted))
 	how := ", oldest first, " + b.rate.String()
-	if b.Action == repair.Discard {
+	if b.Action == dlqjobs.Discard {
 		how = " without handling"
 	}
 	fmt.Fprintf(w, "%s %s %s%s:\n", will, b.Action, display.Count(n, "dead letter"), how)
@@ -160,7 +160,7 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlqstor
 // examineLetters reads up to limit letters of a selection, the oldest first, and returns their ids.
 // For a replay, redacted has the ids of those whose payload was deleted, because the replay will refuse them.
 // first has up to bulkShown of the other letters, for the preview's table. It also fills warnings.
-func examineLetters(ctx context.Context, conn *pgx.Conn, store dlqstore.Store, sel repair.Selection, limit int, action repair.Action, warnings dropWarnings) (ids, redacted []int64, first []dlq.Letter, err error) {
+func examineLetters(ctx context.Context, conn *pgx.Conn, store dlqstore.Store, sel dlqjobs.Selection, limit int, action dlqjobs.Action, warnings dropWarnings) (ids, redacted []int64, first []dlq.Letter, err error) {
 	f := sel.Filter
 	f.OldestFirst, f.Before = true, sel.LastID+1
 	for len(ids) < limit {
@@ -172,12 +172,12 @@ func examineLetters(ctx context.Context, conn *pgx.Conn, store dlqstore.Store, s
 		for l := range slices.Values(page) {
 			ids = append(ids, l.ID)
 			f.After = l.ID
-			if action == repair.Discard {
+			if action == dlqjobs.Discard {
 				warnings.add(l.Consumer, l.Message)
 			} else {
 				warnings.addReplay(&l)
 			}
-			if action == repair.Replay && !l.RedactedAt.IsZero() {
+			if action == dlqjobs.Replay && !l.RedactedAt.IsZero() {
 				redacted = append(redacted, l.ID)
 			} else if len(first) < bulkShown {
 				first = append(first, l)

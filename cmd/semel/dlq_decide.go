@@ -15,11 +15,12 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // This file has semel dlq replay, discard and assign. decideLetters changes the dead letters that are named
@@ -27,7 +28,7 @@ import (
 
 func dlqReplay(c *invocation) runFunc {
 	c.takesArguments()
-	r := declareBulk(c, repair.Replay, 50) // by default 50 replays a second
+	r := declareBulk(c, dlqjobs.Replay, 50) // by default 50 replays a second
 	c.flags.IntVar(&r.MaxFailures, "stop-after", 10, "stop after this many have failed again; -1 never stops")
 	c.flags.IntVar(&r.Try, "try", 0, "replay this many first, and continue only when all of them are handled")
 	c.flags.DurationVar(&r.TryWait, "try-wait", time.Minute, "how long -try waits for their results")
@@ -59,10 +60,10 @@ func dlqReplay(c *invocation) runFunc {
 
 // replayNamed replays the dead letters with these ids. With reopen, it reverses their discard instead.
 func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reopen bool) error {
-	store := inbox.NewStore(c.schema)
+	store := inboxstore.New(c.schema)
 	// The state "replaying" does not prove that the message is queued, because its inbox row may have been
 	// deleted manually. So IsReplaying looks for that row, and Replay restores a missing one.
-	again := func(db inbox.DB, l *dlq.Letter) error {
+	again := func(db inboxstore.DB, l *dlq.Letter) error {
 		replaying, err := store.IsReplaying(ctx, db, l)
 		if err != nil {
 			return err
@@ -75,7 +76,7 @@ func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reope
 	p := proposal[int64]{will: "replay", did: "queued for replay", warnings: dropWarnings{}}
 	if reopen {
 		p.will, p.did = "replay as new messages, last in their key's order", "queued for replay as new messages"
-		again = func(db inbox.DB, l *dlq.Letter) error { return store.Reopen(ctx, db, l.ID, r.By) }
+		again = func(db inboxstore.DB, l *dlq.Letter) error { return store.Reopen(ctx, db, l.ID, r.By) }
 	}
 	applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {
 		replaying, err := store.IsReplaying(ctx, conn, l)
@@ -90,7 +91,7 @@ func replayNamed(ctx context.Context, c *invocation, r *bulk, ids []int64, reope
 		return true, err
 	}
 	begun := 0
-	err := decideLetters(ctx, c, ids, r.confirmation, p, applies, func(db inbox.DB, l *dlq.Letter) error {
+	err := decideLetters(ctx, c, ids, r.confirmation, p, applies, func(db inboxstore.DB, l *dlq.Letter) error {
 		err := again(db, l)
 		if err == nil {
 			begun++
@@ -113,7 +114,7 @@ func printWaiting(w io.Writer, consumer string) {
 
 func dlqDiscard(c *invocation) runFunc {
 	c.takesArguments()
-	r := declareBulk(c, repair.Discard, 0)
+	r := declareBulk(c, dlqjobs.Discard, 0)
 	c.flags.StringVar(&r.Note, "why", "", "the `reason`, which the audit keeps as a note")
 	return func(ctx context.Context) error {
 		if err := audit.CheckNote(r.Note); err != nil {
@@ -136,7 +137,7 @@ func dlqDiscard(c *invocation) runFunc {
 			}
 			return isUndecided(l), nil
 		}
-		return decideLetters(ctx, c, ids, r.confirmation, p, applies, func(db inbox.DB, l *dlq.Letter) error {
+		return decideLetters(ctx, c, ids, r.confirmation, p, applies, func(db inboxstore.DB, l *dlq.Letter) error {
 			return actions.NewStore(c.schema).Discard(ctx, db, l, r.By, r.Note)
 		})
 	}
@@ -167,7 +168,7 @@ func dlqAssign(c *invocation) runFunc {
 		if *owner == "" {
 			p.will, p.did = "remove the owner of", "unassigned"
 		}
-		return decideLetters(ctx, c, ids, confirmed, p, ifUndecided, func(db inbox.DB, l *dlq.Letter) error {
+		return decideLetters(ctx, c, ids, confirmed, p, ifUndecided, func(db inboxstore.DB, l *dlq.Letter) error {
 			return actions.NewStore(c.schema).Assign(ctx, db, l.ID, *owner, name)
 		})
 	}
@@ -209,7 +210,7 @@ func isUndecided(l *dlq.Letter) bool { return l.State == dlq.Open || l.State == 
 func isOpenWithPayload(l *dlq.Letter) bool { return l.State == dlq.Open && l.RedactedAt.IsZero() }
 
 // letterAction calls the function of an action for one dead letter.
-type letterAction func(db inbox.DB, l *dlq.Letter) error
+type letterAction func(db inboxstore.DB, l *dlq.Letter) error
 
 // decideLetters previews an action on dead letters and, with -yes, applies it.
 // An unknown id fails before any change. The caller gives p its texts, and decideLetters fills in the rest.
@@ -240,7 +241,9 @@ func decideLetters(ctx context.Context, c *invocation, ids []int64, confirmed *c
 		p.noun, p.chosen, p.why = "dead letters", ids, map[int64]string{}
 		p.print = func() error { return printLetters(c.stdout, letters) }
 		// AsSeen makes the action fail if the letter has changed since applyToLetter loaded it.
-		asSeen := func(db inbox.DB, l *dlq.Letter) error { return action(actions.NewStore(c.schema).AsSeen(db, l), l) }
+		asSeen := func(db inboxstore.DB, l *dlq.Letter) error {
+			return action(actions.NewStore(c.schema).AsSeen(db, l), l)
+		}
 		p.apply = func(id int64) (err error) {
 			p.why[id], err = applyToLetter(ctx, conn, store, id, asSeen)
 			return err

@@ -17,10 +17,10 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // maxPayloadFile is the maximum size of a corrected payload, in bytes.
@@ -61,8 +61,8 @@ func dlqEdit(c *invocation) runFunc {
 			warnOfPayload(c.stderr, l.Message, payload)
 			return true, warnOfDoneCalls(ctx, c, conn, l)
 		}
-		err = decideLetters(ctx, c, ids, confirmed, p, applies, func(db inbox.DB, l *dlq.Letter) error {
-			return repair.NewStore(c.schema).Edit(ctx, db, l.ID, payload, name)
+		err = decideLetters(ctx, c, ids, confirmed, p, applies, func(db inboxstore.DB, l *dlq.Letter) error {
+			return dlqjobs.New(c.schema).Edit(ctx, db, l.ID, payload, name)
 		})
 		if err == nil && !confirmed.asJSON {
 			printWaiting(c.stdout, "") // says that the replay needs a running consumer, without naming one
@@ -109,7 +109,7 @@ func warnOfDoneCalls(ctx context.Context, c *invocation, conn *pgx.Conn, l *dlq.
 	return err
 }
 
-func printEdits(w io.Writer, edits []repair.Edit) {
+func printEdits(w io.Writer, edits []dlqjobs.Edit) {
 	for i, e := range edits {
 		fmt.Fprintf(w, "\nbefore the edit by %s at %s:", display.Escape(cmp.Or(e.By, "an operator")), output.Time(e.At))
 		switch {
@@ -124,7 +124,7 @@ func printEdits(w io.Writer, edits []repair.Edit) {
 }
 
 // withEdits adds the edits, if there are any, to the JSON form of a dead letter.
-func withEdits(letter output.Object, edits []repair.Edit) output.Object {
+func withEdits(letter output.Object, edits []dlqjobs.Edit) output.Object {
 	var objects []output.Object
 	for _, e := range edits {
 		o := output.Object{"by": e.By, "redacted": e.Redacted, "encoded": e.Encoded}

@@ -14,9 +14,9 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
@@ -36,7 +36,7 @@ func dlqJobs(c *invocation) runFunc {
 			return c.usage("-limit must be at least 1")
 		}
 		return c.withSchema(ctx, func(conn *pgx.Conn) error {
-			jobs, err := repair.NewStore(c.schema).Jobs(ctx, conn, repair.JobFilter{Limit: *limit})
+			jobs, err := dlqjobs.New(c.schema).Jobs(ctx, conn, dlqjobs.JobFilter{Limit: *limit})
 			if err != nil {
 				return err
 			}
@@ -57,7 +57,7 @@ func dlqStop(c *invocation) runFunc {
 			return err
 		}
 		return c.withSchema(ctx, func(conn *pgx.Conn) error {
-			job, err := repair.NewStore(c.schema).Stop(ctx, conn, id, by)
+			job, err := dlqjobs.New(c.schema).Stop(ctx, conn, id, by)
 			if err != nil {
 				return err
 			}
@@ -77,12 +77,12 @@ func dlqResume(c *invocation) runFunc {
 			return err
 		}
 		return c.withSchema(ctx, func(conn *pgx.Conn) error {
-			jobs := repair.NewStore(c.schema)
+			jobs := dlqjobs.New(c.schema)
 			job, err := jobs.Job(ctx, conn, id)
 			switch {
 			case err != nil:
 				return err
-			case job.State == repair.Done:
+			case job.State == dlqjobs.Done:
 				return fmt.Errorf("job %d is done: there is nothing to continue", id)
 			case !confirmed.asJSON:
 				remaining, err := jobs.Remaining(ctx, conn, id)
@@ -121,7 +121,7 @@ func jobAndOperator(c *invocation, name string) (id int64, by string, err error)
 	return id, by, err
 }
 
-func printJobs(w io.Writer, asJSON bool, jobs ...repair.Job) error {
+func printJobs(w io.Writer, asJSON bool, jobs ...dlqjobs.Job) error {
 	objects := make([]output.Object, len(jobs))
 	t := output.NewTable(w, "JOB", "ACTION", "STATE", "STARTED", "HANDLED", "FAILED", "FILTER", "BY", "CREATED")
 	t.Fit(output.Shares{"STATE": 3, "FILTER": 3, "BY": 1})
@@ -140,9 +140,9 @@ func printJobs(w io.Writer, asJSON bool, jobs ...repair.Job) error {
 	return t.Flush()
 }
 
-func jobState(j *repair.Job) string {
+func jobState(j *dlqjobs.Job) string {
 	switch {
-	case j.State == repair.Stopped:
+	case j.State == dlqjobs.Stopped:
 		return "stopped: " + string(j.Cause)
 	case isAbandoned(j):
 		return "running, no process"
@@ -152,8 +152,8 @@ func jobState(j *repair.Job) string {
 
 // isAbandoned reports whether a running job has lost the process that drove it. A
 // new job has no driver yet, so it is not abandoned until abandonedAfter has passed since its creation.
-func isAbandoned(j *repair.Job) bool {
-	return j.State == repair.Running && time.Since(j.DrivenAt) > abandonedAfter && time.Since(j.CreatedAt) > abandonedAfter
+func isAbandoned(j *dlqjobs.Job) bool {
+	return j.State == dlqjobs.Running && time.Since(j.DrivenAt) > abandonedAfter && time.Since(j.CreatedAt) > abandonedAfter
 }
 
 // filterText returns f in the form of command-line flags.
@@ -173,7 +173,7 @@ func filterText(f *dlq.Filter) string {
 	return strings.Join(flags, " ")
 }
 
-func jobObject(j *repair.Job) output.Object {
+func jobObject(j *dlqjobs.Job) output.Object {
 	o := output.Object{
 		"id": j.ID, "action": j.Action, "state": j.State, "filter": filterText(&j.Filter), "trying": j.Trying,
 		"total": j.Total, "started": j.Started, "refused": j.Refused, "handled": j.Handled, "superseded": j.Superseded,
@@ -208,13 +208,13 @@ func replayCodes() exitCodes {
 
 // driveJob drives a job to its end and reports it. An interruption stops the job, so
 // that no other process continues it.
-func driveJob(ctx context.Context, c *invocation, conn *pgx.Conn, job repair.Job, by string, asJSON bool) error {
-	if job.Action == repair.Replay {
+func driveJob(ctx context.Context, c *invocation, conn *pgx.Conn, job dlqjobs.Job, by string, asJSON bool) error {
+	if job.Action == dlqjobs.Replay {
 		notePauses(ctx, c, conn, consumerOf(ctx, c, conn, job.Filter))
 	}
-	jobs, line := repair.NewStore(c.schema), output.NewProgress(c.stderr)
+	jobs, line := dlqjobs.New(c.schema), output.NewProgress(c.stderr)
 	started, since, noted := job.Started, time.Now(), false
-	driven, err := jobs.Drive(ctx, conn, job.ID, func(j repair.Job) {
+	driven, err := jobs.Drive(ctx, conn, job.ID, func(j dlqjobs.Job) {
 		if j.Started != started {
 			started, since = j.Started, time.Now()
 		}
@@ -237,17 +237,17 @@ func driveJob(ctx context.Context, c *invocation, conn *pgx.Conn, job repair.Job
 	defer cancel()
 	return c.withDatabase(ctx, func(conn *pgx.Conn) error { // the interruption may have closed the first connection
 		job, err := jobs.Stop(ctx, conn, job.ID, by)
-		if err != nil && !errors.Is(err, repair.ErrState) { // ErrState: the job has already ended
+		if err != nil && !errors.Is(err, dlqjobs.ErrState) { // ErrState: the job has already ended
 			return err
 		}
 		return reportJob(ctx, c, conn, job, asJSON)
 	})
 }
 
-func jobProgress(j *repair.Job) string {
+func jobProgress(j *dlqjobs.Job) string {
 	part := float64(j.Total-j.Left()) / float64(max(j.Total, 1))
 	text := fmt.Sprintf("%s %d of %d started", output.Bar(part), j.Started, j.Total)
-	if j.Action == repair.Replay {
+	if j.Action == dlqjobs.Replay {
 		text += ": " + jobResults(j)
 	}
 	if j.Trying { // the first replays, those of -try, have not all succeeded yet
@@ -257,7 +257,7 @@ func jobProgress(j *repair.Job) string {
 }
 
 // jobResults summarizes the started replays. It omits the rare results if they are zero.
-func jobResults(j *repair.Job) string {
+func jobResults(j *dlqjobs.Job) string {
 	text := fmt.Sprintf("%d handled, ", j.Handled)
 	if j.Superseded > 0 {
 		text += fmt.Sprintf("%d superseded by newer ones, ", j.Superseded)
@@ -273,12 +273,12 @@ func jobResults(j *repair.Job) string {
 }
 
 // reportJob prints the results of an ended job. It returns an error unless the job changed all its letters.
-func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j repair.Job, asJSON bool) error {
-	started, refused, err := repair.NewStore(c.schema).Letters(ctx, conn, j.ID)
+func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j dlqjobs.Job, asJSON bool) error {
+	started, refused, err := dlqjobs.New(c.schema).Letters(ctx, conn, j.ID)
 	if err != nil {
 		return err
 	}
-	remaining, err := repair.NewStore(c.schema).Remaining(ctx, conn, j.ID)
+	remaining, err := dlqjobs.New(c.schema).Remaining(ctx, conn, j.ID)
 	if err != nil {
 		return err
 	}
@@ -297,7 +297,7 @@ func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j repair.Job,
 		err = output.JSON(c.stdout, out)
 	} else {
 		did := string(j.Action) + "ed"
-		if j.Action == repair.Replay {
+		if j.Action == dlqjobs.Replay {
 			did = "queued for replay: " + jobResults(&j)
 		}
 		fmt.Fprintf(c.stdout, "\n%d of %d %s\n", j.Started, j.Total, did)
@@ -330,19 +330,19 @@ var errDieAgain = errors.New("the replayed messages die again")
 
 // whyStopped returns the reason why a job has stopped, with the command that continues it if letters
 // remain. It returns nil for a job that ended well.
-func whyStopped(j *repair.Job, remaining int64) error {
+func whyStopped(j *dlqjobs.Job, remaining int64) error {
 	var why error
 	failures := j.Failed()
 	switch j.Cause {
-	case repair.ByOperator:
+	case dlqjobs.ByOperator:
 		why = fmt.Errorf("%s stopped it", cmp.Or(j.StoppedBy, "an operator"))
-	case repair.DieAgain:
+	case dlqjobs.DieAgain:
 		why = fmt.Errorf("%w: %d of them", errDieAgain, failures)
-	case repair.TryFailed:
+	case dlqjobs.TryFailed:
 		why = fmt.Errorf("%d of the %d tried messages failed again: fix the cause first", failures, j.Started)
-	case repair.TryTimeout:
+	case dlqjobs.TryTimeout:
 		why = fmt.Errorf("%d of the %d tried messages had no result within %s", j.Waiting, j.Started, j.TryWait)
-	case repair.NoConsumer:
+	case dlqjobs.NoConsumer:
 		why = fmt.Errorf("no consumer took the tried messages within %s: start one, or check whether it is paused", j.TryWait)
 	default: // the job was not stopped, but it may have reached its end with too many failures
 		if j.MaxFailures > 0 && j.DiedAgain >= int64(j.MaxFailures) {

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -168,7 +169,7 @@ func TestDLQ_ReplayFromTwoTabsAndInABulk(t *testing.T) {
 	s.startWorker(t)
 	s.startWorker(t)
 
-	store := inbox.NewStore(s.db.Schema)
+	store := inboxstore.New(s.db.Schema)
 	in := s.consumer(t, s.db.Pool)
 	replays := []func(id int64) error{
 		func(id int64) error { return store.Replay(t.Context(), s.db.Pool, id, "ann") },

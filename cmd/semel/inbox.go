@@ -13,15 +13,15 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // The inbox is the table of stored messages, which wait for a worker, a retry or an operator. An
-// [inbox.Record] is one of them, and its seq is its sequence number. docs/reference/states.md explains the
+// [inboxstore.Record] is one of them, and its seq is its sequence number. docs/reference/states.md explains the
 // states.
 
 func inboxCommands() []command {
@@ -39,14 +39,14 @@ func inboxCommands() []command {
 
 // withInbox checks the schema and the consumer, if one is named, and then runs
 // do.
-func withInbox(ctx context.Context, c *invocation, consumer string, do func(conn *pgx.Conn, store inbox.Store) error) error {
+func withInbox(ctx context.Context, c *invocation, consumer string, do func(conn *pgx.Conn, store inboxstore.Store) error) error {
 	return c.withSchema(ctx, func(conn *pgx.Conn) error {
 		if consumer != "" {
 			if err := c.checkConsumer(ctx, conn, consumer); err != nil {
 				return err
 			}
 		}
-		return do(conn, inbox.NewStore(c.schema))
+		return do(conn, inboxstore.New(c.schema))
 	})
 }
 
@@ -54,7 +54,7 @@ func inboxStatus(c *invocation) runFunc {
 	c.needsDatabase()
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
-		return withInbox(ctx, c, "", func(conn *pgx.Conn, store inbox.Store) error {
+		return withInbox(ctx, c, "", func(conn *pgx.Conn, store inboxstore.Store) error {
 			st, err := store.Status(ctx, conn)
 			if err != nil {
 				return err
@@ -67,7 +67,7 @@ func inboxStatus(c *invocation) runFunc {
 	}
 }
 
-func printInboxStatus(w io.Writer, st *inbox.Status) error {
+func printInboxStatus(w io.Writer, st *inboxstore.Status) error {
 	if len(st.Consumers) == 0 {
 		fmt.Fprintln(w, "the inbox is empty")
 		return nil
@@ -99,7 +99,7 @@ func printInboxStatus(w io.Writer, st *inbox.Status) error {
 
 // printScheduled prints the number of each consumer's timers that are not due yet. They are no backlog, so
 // they stand below the table and not in it.
-func printScheduled(w io.Writer, consumers []inbox.ConsumerStatus) {
+func printScheduled(w io.Writer, consumers []inboxstore.ConsumerStatus) {
 	gap := "\n"
 	for i := range consumers {
 		if c := &consumers[i]; c.Scheduled > 0 {
@@ -116,10 +116,10 @@ func printScheduled(w io.Writer, consumers []inbox.ConsumerStatus) {
 func inboxList(c *invocation) runFunc {
 	c.needsDatabase()
 	states := []string{
-		string(inbox.StateReady), string(inbox.StateDelayed), string(inbox.StateTaken),
-		string(inbox.StateBehind), string(inbox.StateParked), string(inbox.StateScheduled), allStates,
+		string(inboxstore.StateReady), string(inboxstore.StateDelayed), string(inboxstore.StateTaken),
+		string(inboxstore.StateBehind), string(inboxstore.StateParked), string(inboxstore.StateScheduled), allStates,
 	}
-	f := inbox.Filter{}
+	f := inboxstore.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
 	state := c.flags.String("state", allStates, "filter by `state`: "+strings.Join(states, ", "))
 	c.offer("state", states...)
@@ -136,10 +136,10 @@ func inboxList(c *invocation) runFunc {
 			return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
 		}
 		if *state != allStates {
-			f.State = inbox.State(*state)
+			f.State = inboxstore.State(*state)
 		}
 		f.Key = []byte(*key)
-		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, store inbox.Store) error {
+		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, store inboxstore.Store) error {
 			records, err := store.List(ctx, conn, f)
 			if err != nil {
 				return err
@@ -154,7 +154,7 @@ func inboxList(c *invocation) runFunc {
 			if err := printStored(c.stdout, records); err != nil {
 				return err
 			}
-			if slices.ContainsFunc(records, func(r inbox.Record) bool { return r.Message.ID == "" }) {
+			if slices.ContainsFunc(records, func(r inboxstore.Record) bool { return r.Message.ID == "" }) {
 				fmt.Fprintln(c.stdout, "\nfor a message without an id, use -seq SEQ with show, run-now or remove")
 			}
 			if len(records) == f.Limit {
@@ -165,7 +165,7 @@ func inboxList(c *invocation) runFunc {
 	}
 }
 
-func printStored(w io.Writer, records []inbox.Record) error {
+func printStored(w io.Writer, records []inboxstore.Record) error {
 	t := output.NewTable(w, "SEQ", "CONSUMER", "STATE", "READY", "KEY", "TYPE", "MESSAGE", "ATTEMPTS", "LETTER", "ERROR")
 	for i := range records {
 		r := &records[i]
@@ -185,7 +185,7 @@ func printStored(w io.Writer, records []inbox.Record) error {
 
 // errorText returns the cell ERROR. For a damaged row, it says what is wrong with the row. Otherwise it has
 // the circuit breaker that the message waits for, if any, and the last error.
-func errorText(r *inbox.Record) string {
+func errorText(r *inboxstore.Record) string {
 	if len(r.Damage) > 0 {
 		return "DAMAGED: " + strings.Join(r.Damage, "; ")
 	}
@@ -217,16 +217,16 @@ func seqFlag(c *invocation) *[]int64 {
 
 // loadByID loads a stored message by the id that an operator has typed. If there is none, the error may add a
 // hint, because an operator often has a provider's id without the prefix under which it is stored.
-func loadByID(ctx context.Context, conn *pgx.Conn, store inbox.Store, consumer, id string) (*inbox.Whole, error) {
+func loadByID(ctx context.Context, conn *pgx.Conn, store inboxstore.Store, consumer, id string) (*inboxstore.Whole, error) {
 	w, err := store.Load(ctx, conn, consumer, id)
-	if errors.Is(err, inbox.ErrNotFound) {
+	if errors.Is(err, inboxstore.ErrNotFound) {
 		return nil, fmt.Errorf("%w%s", err, activity.PrefixHint(id))
 	}
 	return w, err
 }
 
 // loadStored returns one record for each id, then one for each seq.
-func loadStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, consumer string, ids []string, seqs []int64) (records []inbox.Record, err error) {
+func loadStored(ctx context.Context, conn *pgx.Conn, store inboxstore.Store, consumer string, ids []string, seqs []int64) (records []inboxstore.Record, err error) {
 	for _, id := range ids {
 		w, err := loadByID(ctx, conn, store, consumer, id)
 		if err != nil {
@@ -259,8 +259,8 @@ func inboxShow(c *invocation) runFunc {
 		case *seq == 0 && (len(c.args) != 1 || *consumer == ""):
 			return c.usage("%s needs -consumer and one argument, the id of a message, or -seq: see \"semel inbox list\"", c.path)
 		}
-		return withInbox(ctx, c, *consumer, func(conn *pgx.Conn, store inbox.Store) error {
-			var w *inbox.Whole
+		return withInbox(ctx, c, *consumer, func(conn *pgx.Conn, store inboxstore.Store) error {
+			var w *inboxstore.Whole
 			var err error
 			if *seq > 0 {
 				w, err = store.LoadSeq(ctx, conn, *seq)
@@ -280,7 +280,7 @@ func inboxShow(c *invocation) runFunc {
 	}
 }
 
-func printWholeStored(out io.Writer, w *inbox.Whole) error {
+func printWholeStored(out io.Writer, w *inboxstore.Whole) error {
 	field := output.Fields(out)
 	field("seq", strconv.FormatInt(w.Seq, 10))
 	field("consumer", nameOr(w.Consumer, w.ConsumerID))
@@ -308,7 +308,7 @@ func printWholeStored(out io.Writer, w *inbox.Whole) error {
 		field("  state", string(w.Letter.State))
 		field("  owner", w.Letter.Owner)
 		field("  decided by", w.Letter.DecidedBy)
-		if w.State != inbox.StateParked { // a parked message has its letter's errors, which are printed above
+		if w.State != inboxstore.StateParked { // a parked message has its letter's errors, which are printed above
 			printErrors(out, w.Letter.Errors)
 		}
 	}
@@ -324,7 +324,7 @@ func printWholeStored(out io.Writer, w *inbox.Whole) error {
 }
 
 // printBefore lists the earlier messages with the same key.
-func printBefore(out io.Writer, w *inbox.Whole) error {
+func printBefore(out io.Writer, w *inboxstore.Whole) error {
 	if w.CountBefore == 0 {
 		return nil
 	}
@@ -332,7 +332,7 @@ func printBefore(out io.Writer, w *inbox.Whole) error {
 	return printStored(out, w.Before)
 }
 
-func inboxStatusObject(st *inbox.Status) output.Object {
+func inboxStatusObject(st *inboxstore.Status) output.Object {
 	consumers := make([]output.Object, 0, len(st.Consumers))
 	for i := range st.Consumers {
 		s := &st.Consumers[i]
@@ -355,7 +355,7 @@ func inboxStatusObject(st *inbox.Status) output.Object {
 
 // storedTimes returns the times of a stored message. For a message in a breaker's line, ReadyAt is only an
 // upper bound, and its label says so.
-func storedTimes(r *inbox.Record) []namedTime {
+func storedTimes(r *inboxstore.Record) []namedTime {
 	ready := "ready"
 	if waitsForItsTurn(r) {
 		ready = "ready at latest"
@@ -369,7 +369,7 @@ func storedTimes(r *inbox.Record) []namedTime {
 	}
 }
 
-func storedObjects(records []inbox.Record) []output.Object {
+func storedObjects(records []inboxstore.Record) []output.Object {
 	objects := make([]output.Object, 0, len(records))
 	for i := range records {
 		objects = append(objects, storedObject(&records[i]))
@@ -379,7 +379,7 @@ func storedObjects(records []inbox.Record) []output.Object {
 
 // storedObject returns the JSON form of a stored message without payload and
 // headers. The keys match the column names.
-func storedObject(r *inbox.Record) output.Object {
+func storedObject(r *inboxstore.Record) output.Object {
 	out := output.Object{
 		"seq": r.Seq, "consumer": nameOr(r.Consumer, r.ConsumerID), "consumer_id": r.ConsumerID, "claimed_as": uuidText(r.MessageID),
 		"state": r.State, "attempts": r.Attempts, "errors": r.Errors, "damage": r.Damage,
@@ -401,7 +401,7 @@ func storedObject(r *inbox.Record) output.Object {
 
 // wholeStored is storedObject with payload, headers, the dead letter and the
 // earlier messages of the key.
-func wholeStored(w *inbox.Whole) output.Object {
+func wholeStored(w *inboxstore.Whole) output.Object {
 	out := storedObject(&w.Record)
 	content{w.Message.Headers, w.Message.Payload, w.Encoded, w.KeyID}.put(out)
 	out["before"], out["count_before"] = storedObjects(w.Before), w.CountBefore

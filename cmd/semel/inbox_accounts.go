@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // semel inbox accounts lists the accounts for which messages wait. An account is the name of a circuit breaker,
@@ -37,7 +37,7 @@ func inboxAccounts(c *invocation) runFunc {
 		case len(c.args) > 1 || len(c.args) == 1 && *consumer == "":
 			return c.usage("%s takes one account at most, which needs -consumer", c.path)
 		}
-		return withInbox(ctx, c, *consumer, func(conn *pgx.Conn, _ inbox.Store) error {
+		return withInbox(ctx, c, *consumer, func(conn *pgx.Conn, _ inboxstore.Store) error {
 			store := health.NewStore(c.schema)
 			if len(c.args) == 1 {
 				waiters, err := store.Waiters(ctx, conn, *consumer, c.args[0], min(*limit, math.MaxInt32))

@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/retrying"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // In this file, a group is the stored messages that wait for a retry and agree in consumer, type and the cause
@@ -38,7 +38,7 @@ func inboxGroups(c *invocation) runFunc {
 		if *limit < 1 {
 			return c.usage("-limit must be at least 1")
 		}
-		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, _ inbox.Store) error {
+		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, _ inboxstore.Store) error {
 			survey, err := retrying.NewStore(c.schema).Survey(ctx, conn, f)
 			if err != nil {
 				return err

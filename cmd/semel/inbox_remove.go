@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 const aboutRemove = `Each message is kept as a discarded dead letter: "semel dlq replay -reopen" brings it back.
@@ -21,7 +21,7 @@ Its id stays on record, so a later copy is a duplicate. The next message of its 
 func inboxRemove(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	f := inbox.Filter{Limit: bulkPage}
+	f := inboxstore.Filter{Limit: bulkPage}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages wait for")
 	c.flags.StringVar(&f.Type, "type", "", "its messages of this `type`, instead of ids")
 	key := c.flags.String("key", "", "its messages of this `key`, instead of ids")
@@ -44,7 +44,7 @@ func inboxRemove(c *invocation) runFunc {
 		if err != nil {
 			return err
 		}
-		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, store inbox.Store) error {
+		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, store inboxstore.Store) error {
 			// -type selects the scheduled timers of that type too. -key and -all do so only with -timers.
 			records, err := chooseStored(ctx, conn, store, f, ids, *seqs, *timers || f.Type != "")
 			if err != nil {
@@ -74,11 +74,11 @@ func inboxRemove(c *invocation) runFunc {
 // chooseStored returns the stored messages with these ids and sequence numbers or, without any, all that
 // match f. In the latter case it leaves out scheduled timers, which are not due yet, unless withTimers is set.
 // An operator who clears a backlog does not mean those timers.
-func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbox.Filter, ids []string, seqs []int64, withTimers bool) (records []inbox.Record, err error) {
+func chooseStored(ctx context.Context, conn *pgx.Conn, store inboxstore.Store, f inboxstore.Filter, ids []string, seqs []int64, withTimers bool) (records []inboxstore.Record, err error) {
 	if len(ids)+len(seqs) > 0 {
 		named, err := loadStored(ctx, conn, store, f.Consumer, ids, seqs)
 		for i := range named {
-			if !slices.ContainsFunc(records, func(r inbox.Record) bool { return r.Seq == named[i].Seq }) {
+			if !slices.ContainsFunc(records, func(r inboxstore.Record) bool { return r.Seq == named[i].Seq }) {
 				records = append(records, named[i])
 			}
 		}
@@ -86,11 +86,11 @@ func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbo
 	}
 	for {
 		page, err := store.List(ctx, conn, f)
-		if i := slices.IndexFunc(page, func(r inbox.Record) bool { return r.State == inbox.StateScheduled }); i >= 0 && !withTimers {
+		if i := slices.IndexFunc(page, func(r inboxstore.Record) bool { return r.State == inboxstore.StateScheduled }); i >= 0 && !withTimers {
 			records = append(records, page[:i]...)
 			// List returns timers last, so only timers follow this first scheduled one. Some of them may be due
 			// already. The next pages ask only for those, whose state is ready.
-			f.State, f.After = inbox.StateReady, page[i].Seq
+			f.State, f.After = inboxstore.StateReady, page[i].Seq
 			continue
 		}
 		records = append(records, page...)
@@ -102,8 +102,8 @@ func chooseStored(ctx context.Context, conn *pgx.Conn, store inbox.Store, f inbo
 }
 
 // printLeftTimers lists the scheduled timers that match f, which a removal without -timers leaves in place.
-func printLeftTimers(ctx context.Context, w io.Writer, conn *pgx.Conn, store inbox.Store, f inbox.Filter) error {
-	f.State, f.Limit = inbox.StateScheduled, bulkShown+1 // the extra row reveals that there are more
+func printLeftTimers(ctx context.Context, w io.Writer, conn *pgx.Conn, store inboxstore.Store, f inboxstore.Filter) error {
+	f.State, f.Limit = inboxstore.StateScheduled, bulkShown+1 // the extra row reveals that there are more
 	left, err := store.List(ctx, conn, f)
 	if err != nil || len(left) == 0 {
 		return err
@@ -117,7 +117,7 @@ func printLeftTimers(ctx context.Context, w io.Writer, conn *pgx.Conn, store inb
 	return err
 }
 
-func previewRemoval(w io.Writer, records []inbox.Record, f *confirmation) error {
+func previewRemoval(w io.Writer, records []inboxstore.Record, f *confirmation) error {
 	switch {
 	case f.asJSON && f.yes:
 		return nil
@@ -139,7 +139,7 @@ func previewRemoval(w io.Writer, records []inbox.Record, f *confirmation) error 
 
 // reportRemoval prints the result, and returns an error if a message was not removed. letters maps the Seq of
 // each removed message to the id of the discarded dead letter that now keeps it.
-func reportRemoval(w io.Writer, records []inbox.Record, letters map[int64]int64, f *confirmation) error {
+func reportRemoval(w io.Writer, records []inboxstore.Record, letters map[int64]int64, f *confirmation) error {
 	if !f.asJSON {
 		fmt.Fprintf(w, "\n%d of %d removed: see semel dlq list -state discarded\n", len(letters), len(records))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -24,9 +25,9 @@ func (s *shop) store(t *testing.T, key string, ids ...string) {
 	}
 }
 
-func (s *shop) stored(t *testing.T) []inbox.Record {
+func (s *shop) stored(t *testing.T) []inboxstore.Record {
 	t.Helper()
-	records, err := inbox.NewStore(s.db.Schema).List(t.Context(), s.db.Pool, inbox.Filter{})
+	records, err := inboxstore.New(s.db.Schema).List(t.Context(), s.db.Pool, inboxstore.Filter{})
 	require.NoError(t, err)
 	return records
 }
@@ -37,7 +38,7 @@ func TestInbox_Remove(t *testing.T) {
 
 	s := newShop(t)
 	s.store(t, "k", "a", "b", "c", "d")
-	before, err := inbox.NewStore(s.db.Schema).Load(t.Context(), s.db.Pool, "shipping", "a")
+	before, err := inboxstore.New(s.db.Schema).Load(t.Context(), s.db.Pool, "shipping", "a")
 	require.NoError(t, err)
 	require.Contains(t, s.semel(t, "inbox", "remove", "-consumer", "shipping", "-all").stderr, "add -yes")
 	require.Contains(t, s.semel(t, "inbox", "remove", "-consumer", "shipping", "a", "typo", "-yes").stderr, "no such message")
@@ -49,7 +50,7 @@ func TestInbox_Remove(t *testing.T) {
 	l := s.letter(t, 2)
 	require.Equal(t, []any{dlq.Removed, dlq.Discarded, "ann", before.Message}, []any{l.Reason, l.State, l.DecidedBy, l.Message})
 	left := s.stored(t)
-	require.Equal(t, []inbox.State{inbox.StateReady, inbox.StateBehind}, []inbox.State{left[0].State, left[1].State})
+	require.Equal(t, []inboxstore.State{inboxstore.StateReady, inboxstore.StateBehind}, []inboxstore.State{left[0].State, left[1].State})
 	s.send(t, handler.Duplicate, "k", "c")
 	mustRun(t, s.db, "dlq", "replay", "-reopen", "2", "-yes")
 	s.repaired.Store(true)
@@ -65,9 +66,9 @@ func TestInbox_RemoveWithDeadLetters(t *testing.T) {
 	s.store(t, "sad", "a", "b")
 	stale := s.stored(t)
 	stop := s.startWorker(t)
-	testkit.Await(t, "a parked message", func() bool { return s.stored(t)[0].State == inbox.StateParked })
+	testkit.Await(t, "a parked message", func() bool { return s.stored(t)[0].State == inboxstore.StateParked })
 	stop()
-	letters, err := inbox.NewStore(s.db.Schema).Remove(t.Context(), s.db.Pool, stale[:1], "ann")
+	letters, err := inboxstore.New(s.db.Schema).Remove(t.Context(), s.db.Pool, stale[:1], "ann")
 	require.NoError(t, err)
 	require.Empty(t, letters, "the message died after its record was read")
 	s.store(t, "other", "c")
@@ -99,7 +100,7 @@ func TestInbox_RemoveBesideAWorker(t *testing.T) {
 	stop := s.startWorker(t)
 	testkit.AwaitEvery(t, "the first effect", deadline, tick/10, func() bool { return len(s.effects(t)) > 0 })
 
-	letters, err := inbox.NewStore(s.db.Schema).Remove(t.Context(), s.db.Pool, records, "ann")
+	letters, err := inboxstore.New(s.db.Schema).Remove(t.Context(), s.db.Pool, records, "ann")
 
 	require.NoError(t, err)
 	stop()
@@ -130,7 +131,7 @@ func TestInbox_MessagesWithoutAnID(t *testing.T) {
 	out := s.semel(t, "inbox", "run-now", "-seq", "1", "-seq", "2", "-seq", "1", "-yes").stdout
 
 	require.Contains(t, out, "1 of 2 made ready\nseq 2 is behind")
-	require.Equal(t, inbox.StateReady, s.stored(t)[0].State)
+	require.Equal(t, inboxstore.StateReady, s.stored(t)[0].State)
 
 	require.Contains(t, mustRun(t, s.db, "inbox", "remove", "-seq", "2", "-yes"), "1 of 1 removed")
 

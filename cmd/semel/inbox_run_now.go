@@ -9,9 +9,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/retrying"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // inboxRunNow ends the delay of stored messages or timers, so that a consumer may handle them at once. A
@@ -35,7 +35,7 @@ func inboxRunNow(c *invocation) runFunc {
 		case *group != "" && len(c.args)+len(*seqs) > 0:
 			return c.usage("choose messages by -group, by id or by -seq, not by several")
 		case *group != "":
-			return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, _ inbox.Store) error {
+			return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, _ inboxstore.Store) error {
 				err := runGroupNow(ctx, c, conn, f, *group, by, confirmed)
 				if !confirmed.asJSON {
 					noteHalts(ctx, c, conn, f.Consumer)
@@ -68,14 +68,14 @@ func runMessagesNow(ctx context.Context, c *invocation, consumer string, argumen
 	for _, seq := range seqs {
 		p.chosen = append(p.chosen, fmt.Sprint("seq ", seq))
 	}
-	return withInbox(ctx, c, consumer, func(conn *pgx.Conn, store inbox.Store) error {
+	return withInbox(ctx, c, consumer, func(conn *pgx.Conn, store inboxstore.Store) error {
 		records, err := loadStored(ctx, conn, store, consumer, ids, seqs)
 		if err != nil {
 			return err
 		}
 		p.objects = storedObjects(records)
 		p.print = func() error { return printStored(c.stdout, records) }
-		results := make(map[string]inbox.RunNowResult)
+		results := make(map[string]inboxstore.RunNowResult)
 		p.apply = func(name string) error {
 			// records has the order of p.chosen: first the ids, then the seqs.
 			r, err := actions.NewStore(c.schema).RunNow(ctx, conn, &records[slices.Index(p.chosen, name)], by)
@@ -99,17 +99,17 @@ func runMessagesNow(ctx context.Context, c *invocation, consumer string, argumen
 }
 
 // whyNotNow explains why a message could not be made ready.
-func whyNotNow(r *inbox.RunNowResult) string {
+func whyNotNow(r *inboxstore.RunNowResult) string {
 	switch {
 	case r.State == "": // the message is no longer in the inbox
 		return "it was handled meanwhile"
-	case r.State == inbox.StateTaken:
+	case r.State == inboxstore.StateTaken:
 		return "a worker holds its lease"
-	case r.State == inbox.StateParked:
+	case r.State == inboxstore.StateParked:
 		return fmt.Sprintf("it is dead: semel dlq replay %d, or discard; for call_unknown, first use semel calls resolve", r.DeadLetterID)
-	case r.State == inbox.StateBehind && r.First != nil:
+	case r.State == inboxstore.StateBehind && r.First != nil:
 		return fmt.Sprintf("it waits for message %s of its key, at seq %d, which is %s", cmp.Or(r.First.Message.ID, "(no id)"), r.First.Seq, r.First.State)
-	case r.State == inbox.StateBehind:
+	case r.State == inboxstore.StateBehind:
 		return "it waits for earlier messages with the same key"
 	}
 	return ""

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // This file shows lines. A line is the stored messages that wait for one circuit breaker, or for its rate limit.
@@ -68,6 +68,6 @@ func waitText(breaker string, since time.Time) string {
 
 // waitsForItsTurn reports whether a message is delayed in a line. It runs when its turn comes, so its
 // ReadyAt is only an upper bound.
-func waitsForItsTurn(r *inbox.Record) bool {
-	return r.State == inbox.StateDelayed && !r.WaitsSince.IsZero()
+func waitsForItsTurn(r *inboxstore.Record) bool {
+	return r.State == inboxstore.StateDelayed && !r.WaitsSince.IsZero()
 }

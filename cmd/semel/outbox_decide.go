@@ -6,13 +6,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
 )
 
 // eventAction is a method of [actions.Store] that changes one event.
-type eventAction func(s actions.Store, ctx context.Context, db inbox.DB, id, by string, seen *actions.Seen) error
+type eventAction func(s actions.Store, ctx context.Context, db inboxstore.DB, id, by string, seen *actions.Seen) error
 
 func outboxRetry(c *invocation) runFunc {
 	p := proposal[string]{will: "retry immediately", did: "marked for retry", unchanged: "it is neither waiting nor quarantined"}

@@ -11,11 +11,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -88,21 +88,21 @@ func status(c *invocation) runFunc {
 
 // readStatus returns the overview and the running jobs. It skips the jobs if the dead letters
 // could not be read, because they would fail for the same reason.
-func readStatus(ctx context.Context, pool *pgxpool.Pool, schemaName string) (*health.Overview, []repair.Job) {
+func readStatus(ctx context.Context, pool *pgxpool.Pool, schemaName string) (*health.Overview, []dlqjobs.Job) {
 	ctx, cancel := context.WithTimeout(ctx, overviewTimeout)
 	defer cancel()
 	state := health.NewStore(schemaName).Read(ctx, pool)
 	if !state.Knows(health.PartLetters) {
 		return health.Summarize(state), nil
 	}
-	jobs, err := repair.NewStore(schemaName).Jobs(ctx, pool, repair.JobFilter{State: repair.Running})
+	jobs, err := dlqjobs.New(schemaName).Jobs(ctx, pool, dlqjobs.JobFilter{State: dlqjobs.Running})
 	if err != nil {
 		state.Unread = append(state.Unread, health.Unread{Part: partJobs, Err: err})
 	}
 	return health.Summarize(state), jobs
 }
 
-func printOverview(w io.Writer, o *health.Overview, jobs []repair.Job) error {
+func printOverview(w io.Writer, o *health.Overview, jobs []dlqjobs.Job) error {
 	problems := o.Problems()
 	fmt.Fprintf(w, "%s  %s\n", output.Time(o.At), headline(o, problems))
 	if len(problems) > 0 {
@@ -173,7 +173,7 @@ func printConsumers(w io.Writer, o *health.Overview) error {
 	fmt.Fprintln(w)
 	t := output.NewTable(w, "CONSUMER", "CONDITION", "HANDLED/MIN", "WAITING", "DEAD", "OLDEST")
 	t.Fit(output.Shares{"CONSUMER": 1, "CONDITION": 1})
-	var stored []inbox.ConsumerStatus
+	var stored []inboxstore.ConsumerStatus
 	for _, c := range o.Summaries {
 		stored = append(stored, c.Stored)
 		oldest := ""
@@ -213,7 +213,7 @@ func printBacklog(w io.Writer, o *health.Overview) error {
 }
 
 // overviewObject returns the JSON form of the overview. Each count and each part that is unknown is null.
-func overviewObject(o *health.Overview, jobs []repair.Job) output.Object {
+func overviewObject(o *health.Overview, jobs []dlqjobs.Job) output.Object {
 	out := output.Object{
 		"ok":        verdictOn(o.Concerns) == nil,
 		"concerns":  output.Objects(o.Concerns, concernObject),
@@ -227,7 +227,7 @@ func overviewObject(o *health.Overview, jobs []repair.Job) output.Object {
 		out["groups"] = output.Objects(o.Causes.List, func(g dlqstore.Group) output.Object { return groupObject(&g) })
 	}
 	if o.Err(health.PartLetters, partJobs) == nil {
-		out["jobs"] = output.Objects(jobs, func(j repair.Job) output.Object { return jobObject(&j) })
+		out["jobs"] = output.Objects(jobs, func(j dlqjobs.Job) output.Object { return jobObject(&j) })
 	}
 	if o.Outbox.Status != nil {
 		events := statusObject(o.Outbox.Status)

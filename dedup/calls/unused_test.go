@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -86,7 +87,7 @@ func TestStep_AnsweredWithoutAnEffect(t *testing.T) {
 		}},
 		{name: "Discarded", end: func(t *testing.T, b *testBundle) {
 			b.callThen(t, passOn, handler.Permanent(errReset))
-			require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, 1, "ann"))
+			require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, 1, "ann"))
 		}},
 		{name: "ByAnEarlierRelease", end: func(t *testing.T, b *testBundle) {
 			b.callThen(t, passOn)
@@ -127,7 +128,7 @@ func TestStep_ReopenedLetterKeepsItsAnswer(t *testing.T) {
 	services.Slow(t)
 
 	b := setupEngine(t)
-	in, store := b.callThen(t, passOn, handler.Permanent(errReset)), inbox.NewStore(b.Schema)
+	in, store := b.callThen(t, passOn, handler.Permanent(errReset)), inboxstore.New(b.Schema)
 	require.NoError(t, store.Discard(t.Context(), b.Pool, 1, "ann"))
 
 	require.NoError(t, store.Reopen(t.Context(), b.Pool, 1, "ann"))

@@ -22,9 +22,9 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/inbox/inboxtest/embedded"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -146,10 +146,10 @@ func newShop(t *testing.T) *testShop {
 func (s *testShop) pause(t *testing.T, consumer string) (resume func()) {
 	t.Helper()
 	require.NoError(t, dedup.Register(t.Context(), s.pool, consumer))
-	_, err := inbox.NewStore("").Pause(t.Context(), s.pool, consumer, "ann", "maintenance")
+	_, err := inboxstore.New("").Pause(t.Context(), s.pool, consumer, "ann", "maintenance")
 	require.NoError(t, err)
 	return func() {
-		_, err := inbox.NewStore("").Resume(t.Context(), s.pool, consumer, "ann")
+		_, err := inboxstore.New("").Resume(t.Context(), s.pool, consumer, "ann")
 		require.NoError(t, err)
 	}
 }
@@ -221,7 +221,7 @@ func (s *testShop) postWebhook(t *testing.T, id, orderID string) (status int) {
 // expire makes the timers of these orders due now.
 func (s *testShop) expire(t *testing.T, orderIDs ...string) {
 	t.Helper()
-	_, err := inbox.NewStore("").RunNow(t.Context(), s.pool, "expiry", orderIDs...)
+	_, err := inboxstore.New("").RunNow(t.Context(), s.pool, "expiry", orderIDs...)
 	require.NoError(t, err)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // Fire lets h handle a timer of the consumer now, and returns after the commit. id is the timer's id or its
@@ -20,7 +21,7 @@ import (
 //
 // The test fails with t.Fatalf if there is no such timer, as after a cancel. It also fails if the first
 // attempt fails, or if a failed message blocks the timer's key. Of the options only [Config] applies,
-// without its retry schedule. If the test runs a worker of its own, call [inbox.Store.RunNow] instead.
+// without its retry schedule. If the test runs a worker of its own, call [inboxstore.Store.RunNow] instead.
 func Fire(t testing.TB, db *DB, consumer, id string, h handler.Func, options ...Option) {
 	t.Helper()
 	var s settings
@@ -48,9 +49,9 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 		return err
 	}
 
-	store := inbox.NewStore(cfg.Schema)
+	store := inboxstore.New(cfg.Schema)
 	timer, err := store.Load(ctx, db.Pool, consumer, id)
-	if errors.Is(err, inbox.ErrNotFound) {
+	if errors.Is(err, inboxstore.ErrNotFound) {
 		return errors.New("there is no such timer: it was not set, or was cancelled or handled")
 	}
 	if err != nil {
@@ -72,11 +73,11 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 		return poll(running, func() (bool, error) {
 			waiting, err := store.Load(running, db.Pool, consumer, id)
 			switch {
-			case errors.Is(err, inbox.ErrNotFound):
+			case errors.Is(err, inboxstore.ErrNotFound):
 				return true, nil
 			case err != nil:
 				return false, err
-			case waiting.MessageID != timer.MessageID, waiting.State == inbox.StateParked:
+			case waiting.MessageID != timer.MessageID, waiting.State == inboxstore.StateParked:
 				return true, nil
 			}
 			return false, obstacleOf(waiting)
@@ -97,9 +98,9 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 
 // obstacleOf returns an error if a waiting timer will not run soon: either a failed earlier message blocks
 // its key, or the inbox has postponed the timer itself.
-func obstacleOf(timer *inbox.Whole) error {
-	if timer.State == inbox.StateBehind && len(timer.Before) > 0 {
-		if first := timer.Before[0]; first.State == inbox.StateParked || first.State == inbox.StateDelayed {
+func obstacleOf(timer *inboxstore.Whole) error {
+	if timer.State == inboxstore.StateBehind && len(timer.Before) > 0 {
+		if first := timer.Before[0]; first.State == inboxstore.StateParked || first.State == inboxstore.StateDelayed {
 			return fmt.Errorf("it waits behind message %q of its key, which is %s", first.Message.ID, first.State)
 		}
 	}

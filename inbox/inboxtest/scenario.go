@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/provider/twopass"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -178,7 +179,7 @@ func (s *scenario) abort(ctx context.Context, msg *handler.Message, f fault, sta
 
 // finish handles the messages that were stored for a retry, and returns the effect.
 func (s *scenario) finish(ctx context.Context) (effect, error) {
-	store := inbox.NewStore(cmp.Or(s.config.Schema, schema.Default))
+	store := inboxstore.New(cmp.Or(s.config.Schema, schema.Default))
 	group, running := errgroup.WithContext(ctx)
 	working, stop := context.WithCancel(running)
 	startWorker := sync.OnceFunc(func() { group.Go(func() error { return s.inbox.Work(working) }) })

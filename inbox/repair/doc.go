@@ -1,24 +1,5 @@
-// Package repair replays, discards or assigns many dead letters at once, and
-// replays a letter with a corrected payload. It needs no handler.
-// [Store.Erase] removes one person's data from all of Semel's tables.
+// Package repair replays or discards a dead letter, and erases one person's data. It needs no handler.
 //
-//	sel, err := store.Select(ctx, pool, dlq.Filter{Group: group.ID})
-//	job, err := store.Start(ctx, pool, sel, repair.Config{Action: repair.Replay, By: "ann", Try: 5})
-//	job, err = store.Drive(ctx, pool, job.ID, nil)
-//
-// # Jobs
-//
-// A job is one decision on a fixed list of letters. The list and the progress are
-// stored, so any process can show, drive, stop or resume the job.
-//
-// A job changes each of its letters at most once, even after a crash. The change
-// and the progress commit together. A letter that dies again stays open.
-// The job keeps the result of each replay, even if the letter is later changed or purged.
-//
-// A job advances only while a process calls [Store.Drive]. It only queues the
-// replays: a running consumer must handle them. Stopping a job does not withdraw
-// the queued replays.
-//
-// [Store.Start] deletes jobs that ended more than 30 days ago. The decisions on
-// their letters stay, see package audit.
+// Operators use the command semel or the console, which also replay many letters at once. Use this package in
+// your own tools, and to erase payloads that a codec has encoded. Package dlq lists the dead letters.
 package repair

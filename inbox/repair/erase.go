@@ -1,12 +1,17 @@
 package repair
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/internal/erasure"
+	"github.com/semel-go/semel/schema"
 )
+
+// ErrInvalid is returned for a malformed [Erasure].
+var ErrInvalid = errors.New("invalid request")
 
 // Erasure names the person whose data [Store.Erase] removes. It needs a key or a text.
 //
@@ -159,9 +164,9 @@ type ErasedRows struct {
 //
 // The error wraps [ErrInvalid] for an unusable e, and schema.ErrForbidden if the role lacks a privilege
 // of the tables' owner. With any other error, the result counts the work done so far.
-func (s Store) Erase(ctx context.Context, db inbox.DB, e Erasure) (Erased, error) {
+func (s Store) Erase(ctx context.Context, db DB, e Erasure) (Erased, error) {
 	cfg := erasure.Config{
-		Schema: s.tables().schema, Codec: s.codec,
+		Schema: cmp.Or(s.schema, schema.Default), Codec: s.codec,
 		Keys: e.Keys, Texts: e.Texts, Only: e.Only, Apply: e.Apply, By: e.By, Progress: e.Progress,
 		KeepsDoubtful: e.Doubtful == KeepDoubtful, ErasesDoubtful: e.Doubtful == EraseDoubtful,
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/idempotency"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -47,7 +48,7 @@ func runShop(url, schema, step string) string {
 	s.deliver(ctx)
 	s.sendWebhook(ctx)
 	s.sendRequest(ctx)
-	store := inbox.NewStore(schema)
+	store := inboxstore.New(schema)
 	if step == "first" {
 		fmt.Fprintln(&s.out, "decisions:", store.Replay(ctx, s.pool, 1, "bob"), store.Discard(ctx, s.pool, 2, "bob"))
 	} else {

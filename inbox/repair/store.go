@@ -1,71 +1,50 @@
 package repair
 
 import (
-	"cmp"
 	"context"
-	"embed"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/internal/deadletters"
-	"github.com/semel-go/semel/internal/postgres/sqlfiles"
-	"github.com/semel-go/semel/internal/tables/audit"
-	"github.com/semel-go/semel/internal/tables/dlqstore"
-	"github.com/semel-go/semel/schema"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
-//go:embed queries
-var queries embed.FS
-
-// Store holds the jobs and edits of one schema. An edit is an operator's correction of a dead letter's
-// payload. The zero value uses [schema.Default]. It is safe for concurrent use.
+// Store changes the data of one schema. The zero value uses [schema.Default]. It is safe for concurrent use.
 type Store struct {
-	// t is nil in the zero value. The method tables then returns those of the default schema.
-	t *tables
-
-	// codec encodes the payloads of edits. Without one they are stored as they are.
-	codec handler.Codec
+	schema string
+	codec  handler.Codec
 }
 
-// tables has the statements of one schema.
-type tables struct {
-	schema    string
-	sql       sqlfiles.Set
-	decisions deadletters.Store
-	letters   dlqstore.Store
-	audit     audit.Store
+// DB begins the transactions of a [Store]. Pass a *pgxpool.Pool or a *pgx.Conn.
+type DB interface {
+	BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error)
+	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
-
-var defaultTables = NewStore(schema.Default).t
 
 // NewStore returns the store of the named schema. An empty name means the default schema.
-func NewStore(schemaName string) Store {
-	return Store{t: &tables{
-		schema:    cmp.Or(schemaName, schema.Default),
-		sql:       sqlfiles.Load(queries, schemaName),
-		decisions: deadletters.NewStore(schemaName),
-		letters:   dlqstore.New(schemaName),
-		audit:     audit.NewStore(schemaName),
-	}}
-}
+func NewStore(schemaName string) Store { return Store{schema: schemaName} }
 
-// WithCodec returns a copy of the store that encodes and decodes the payloads of
-// edits. [Store.Erase] also decodes all other encoded columns with this codec. So the codec should
-// have every encryption key that the consumers, outbox writers, ledgers of calls and idempotent APIs
-// use. Jobs need no codec.
+// WithCodec returns a copy of the store with which [Store.Erase] decodes all encoded columns. So the codec should
+// have every encryption key that the consumers, outbox writers, ledgers of calls and idempotent APIs use.
+// Replay and Discard need no codec.
 func (s Store) WithCodec(codec handler.Codec) Store {
 	s.codec = codec
 	return s
 }
 
-func (s Store) tables() *tables { return cmp.Or(s.t, defaultTables) }
+// Replay queues the message of a dead letter for any process of its consumer, as semel dlq replay does. A message
+// that blocks its key keeps its place, and any other goes to the end of its key. If the message is queued
+// already, Replay does nothing. The audit records by as the operator's name.
+//
+// The error wraps inbox.ErrNoDeadLetter or inbox.ErrRedacted if the letter cannot be replayed.
+func (s Store) Replay(ctx context.Context, db DB, id int64, by string) error {
+	return inboxstore.New(s.schema).Replay(ctx, db, id, by)
+}
 
-func (s Store) sql(name string) string { return s.tables().sql(name) }
-
-// inTx runs f in a transaction. It is READ COMMITTED, so that after a wait for a lock, f sees the commit of
-// the lock's holder.
-func inTx(ctx context.Context, db inbox.DB, f func(pgx.Tx) error) error {
-	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, f)
+// Discard records that the message of a dead letter will not be handled, and unblocks its key, as semel dlq discard
+// does. The audit records by as the operator's name.
+//
+// The error wraps inbox.ErrNoDeadLetter if a replay or another decision came first.
+func (s Store) Discard(ctx context.Context, db DB, id int64, by string) error {
+	return inboxstore.New(s.schema).Discard(ctx, db, id, by)
 }

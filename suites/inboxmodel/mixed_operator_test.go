@@ -11,9 +11,10 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/idimport"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 const (
@@ -34,9 +35,9 @@ func (w *world) operate(ctx context.Context, s step) error {
 	case remove:
 		return w.remove(ctx, s)
 	case replayJob:
-		return w.runJob(ctx, repair.Replay)
+		return w.runJob(ctx, dlqjobs.Replay)
 	case discardJob:
-		return w.runJob(ctx, repair.Discard)
+		return w.runJob(ctx, dlqjobs.Discard)
 	}
 	state := dlq.Open
 	if s.Do == reopen {
@@ -56,7 +57,7 @@ func (w *world) operate(ctx context.Context, s step) error {
 
 // decide applies a decision to one letter. Only this operator decides, so it has no reason to fail.
 func (w *world) decide(ctx context.Context, do feature, letter *dlq.Letter) error {
-	store, name := inbox.NewStore(w.Schema), nameOf(letter.Message)
+	store, name := inboxstore.New(w.Schema), nameOf(letter.Message)
 	switch do {
 	case discard:
 		w.seen.discard(name)
@@ -87,14 +88,14 @@ func (w *world) decide(ctx context.Context, do feature, letter *dlq.Letter) erro
 }
 
 // runJob replays or discards all open letters.
-func (w *world) runJob(ctx context.Context, action repair.Action) error {
+func (w *world) runJob(ctx context.Context, action dlqjobs.Action) error {
 	store := w.repairs()
 	selection, err := store.Select(ctx, w.pool, dlq.Filter{Consumer: w.consumerName()})
 	if err != nil || selection.Count == 0 {
 		return err
 	}
-	job, err := store.Start(ctx, w.pool, selection, repair.Config{Action: action, By: operator, Rate: -1, MaxFailures: -1})
-	if errors.Is(err, repair.ErrEmpty) {
+	job, err := store.Start(ctx, w.pool, selection, dlqjobs.Config{Action: action, By: operator, Rate: -1, MaxFailures: -1})
+	if errors.Is(err, dlqjobs.ErrEmpty) {
 		return nil // a copy has changed the time of the only letter
 	}
 	if err == nil {
@@ -103,7 +104,7 @@ func (w *world) runJob(ctx context.Context, action repair.Action) error {
 	if err != nil {
 		return &broken{verdict{decisionRefused, fmt.Sprintf("%s by a job: %v", action, err)}}
 	}
-	if action == repair.Replay {
+	if action == dlqjobs.Replay {
 		return nil
 	}
 	discarded, _, err := store.Letters(ctx, w.pool, job.ID)
@@ -121,8 +122,8 @@ func (w *world) runJob(ctx context.Context, action repair.Action) error {
 
 // remove takes waiting messages out of the inbox.
 func (w *world) remove(ctx context.Context, s step) error {
-	store := inbox.NewStore(w.Schema)
-	records, err := store.List(ctx, w.pool, inbox.Filter{Consumer: w.consumerName()})
+	store := inboxstore.New(w.Schema)
+	records, err := store.List(ctx, w.pool, inboxstore.Filter{Consumer: w.consumerName()})
 	if err != nil {
 		return err
 	}
@@ -211,8 +212,8 @@ func (w *world) letters(ctx context.Context, state dlq.State) ([]*dlq.Letter, er
 	return letters, nil
 }
 
-func (w *world) repairs() repair.Store {
-	store := repair.NewStore(w.Schema)
+func (w *world) repairs() dlqjobs.Store {
+	store := dlqjobs.New(w.Schema)
 	if w.History.Settings.has(codec) {
 		return store.WithCodec(reversingCodec{})
 	}

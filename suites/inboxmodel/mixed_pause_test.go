@@ -7,14 +7,15 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // pause pauses the consumer, and waits until each process has come to rest. The following
 // steps meet that pause, until one of them resumes or settles.
 func (w *world) pause(ctx context.Context) error {
-	_, err := inbox.NewStore(w.Schema).Pause(ctx, w.pool, w.consumerName(), operator, "")
-	if errors.Is(err, inbox.ErrNoConsumer) {
+	_, err := inboxstore.New(w.Schema).Pause(ctx, w.pool, w.consumerName(), operator, "")
+	if errors.Is(err, consumerpause.ErrNoConsumer) {
 		return nil // no process has passed its start checks yet
 	}
 	if err != nil {
@@ -49,7 +50,7 @@ func (w *world) resume(ctx context.Context) error {
 	for _, c := range w.consumers {
 		c.mustRest.Store(false)
 	}
-	_, err := inbox.NewStore(w.Schema).Resume(ctx, w.pool, w.consumerName(), operator)
+	_, err := inboxstore.New(w.Schema).Resume(ctx, w.pool, w.consumerName(), operator)
 	return err
 }
 

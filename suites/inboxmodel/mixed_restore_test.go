@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -197,7 +197,7 @@ func (w *world) judgeReaction(ctx context.Context, sampled map[*life]string) err
 // followManual repeats the operator's last pause or resume, and has the messages sent again.
 // With AutoRecover nothing is sent again, and all messages must keep their order.
 func (w *world) followManual(ctx context.Context) (err error) {
-	if store := inbox.NewStore(w.Schema); w.paused {
+	if store := inboxstore.New(w.Schema); w.paused {
 		_, err = store.Pause(ctx, w.pool, w.consumerName(), operator, "")
 	} else {
 		_, err = store.Resume(ctx, w.pool, w.consumerName(), operator)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // Replay requests a replay as an operator, sometimes after fixing the failure.
@@ -17,23 +18,23 @@ func (sc *scenario) Replay(t *rapid.T) {
 	if rapid.Bool().Draw(t, "fixed") {
 		sc.fix(m, behaviour{failures: rapid.IntRange(0, modelQuick).Draw(t, "fails")})
 	}
-	sc.decide(t, m, sc.model.replay, inbox.Store.Replay)
+	sc.decide(t, m, sc.model.replay, inboxstore.Store.Replay)
 }
 
 // Discard discards a dead letter.
 func (sc *scenario) Discard(t *rapid.T) {
-	sc.decide(t, sc.drawKnown(t, (*modelled).hasLetter), sc.model.discard, inbox.Store.Discard)
+	sc.decide(t, sc.drawKnown(t, (*modelled).hasLetter), sc.model.discard, inboxstore.Store.Discard)
 }
 
 // Reopen reopens a discarded letter. It leaves out a mismatch whose original is purged:
 // that mismatch would take over the original's id, which the model cannot express.
 func (sc *scenario) Reopen(t *rapid.T) {
 	m := sc.drawKnown(t, func(m *modelled) bool { return m.hasLetter() && (m.original == nil || m.original.outcome != 0) })
-	sc.decide(t, m, sc.model.reopen, inbox.Store.Reopen)
+	sc.decide(t, m, sc.model.reopen, inboxstore.Store.Reopen)
 }
 
-func (sc *scenario) decide(t *rapid.T, m *modelled, inModel func(*modelled) bool, real func(inbox.Store, context.Context, inbox.DB, int64, string) error) {
-	err := real(inbox.NewStore(sc.system.Schema), t.Context(), sc.system.Pool, sc.system.letter(t, m), "ann")
+func (sc *scenario) decide(t *rapid.T, m *modelled, inModel func(*modelled) bool, real func(inboxstore.Store, context.Context, inboxstore.DB, int64, string) error) {
+	err := real(inboxstore.New(sc.system.Schema), t.Context(), sc.system.Pool, sc.system.letter(t, m), "ann")
 	if inModel(m) {
 		require.NoError(t, err)
 	} else {
@@ -83,7 +84,7 @@ func (sc *scenario) ReplayTwice(t *rapid.T) {
 // win, but only one decision takes effect.
 func (sc *scenario) DecideDuringWork(t *rapid.T) {
 	m := sc.drawKnown(t, func(m *modelled) bool { return m.letter == dlq.Open || m.letter == dlq.Replaying })
-	id, store := sc.system.letter(t, m), inbox.NewStore(sc.system.Schema)
+	id, store := sc.system.letter(t, m), inboxstore.New(sc.system.Schema)
 	require.NoError(t, store.Replay(t.Context(), sc.system.Pool, id, "ann"))
 	sc.model.replay(m)
 

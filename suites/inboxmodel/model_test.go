@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -161,7 +162,7 @@ func (sc *scenario) finish(t *rapid.T) {
 	for _, m := range sc.model.messages {
 		if m.letter == dlq.Open {
 			sc.model.replay(m)
-			require.NoError(t, inbox.NewStore(sc.system.Schema).Replay(t.Context(), sc.system.Pool, sc.system.letter(t, m), "ann"))
+			require.NoError(t, inboxstore.New(sc.system.Schema).Replay(t.Context(), sc.system.Pool, sc.system.letter(t, m), "ann"))
 		}
 	}
 	sc.Work(t)

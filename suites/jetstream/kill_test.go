@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -152,7 +152,7 @@ func (b *testBundle) replayCrashed(t *testing.T) int {
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[int64])
 	require.NoError(t, err)
 	for _, id := range ids {
-		t.Logf("replay of dead letter %d: %v", id, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, id, "test"))
+		t.Logf("replay of dead letter %d: %v", id, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, id, "test"))
 	}
 	return len(ids)
 }

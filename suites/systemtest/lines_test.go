@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/child"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -476,7 +477,7 @@ func TestLines_Replays(t *testing.T) {
 			p.answer(func(string) int { return http.StatusTooManyRequests })
 
 			for _, letter := range b.letters(t) {
-				require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, letter.ID, "ann"))
+				require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, letter.ID, "ann"))
 			}
 			_, err := in.StoreAll(t.Context(), sent[3:])
 			require.NoError(t, err)

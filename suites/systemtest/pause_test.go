@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/transports/rabbitmq"
@@ -16,7 +17,7 @@ import (
 
 func (b *testBundle) pause(t *testing.T, processes ...*running) {
 	t.Helper()
-	_, err := inbox.NewStore(b.Schema).Pause(t.Context(), b.Pool, consumer, "ann", "bad deploy")
+	_, err := inboxstore.New(b.Schema).Pause(t.Context(), b.Pool, consumer, "ann", "bad deploy")
 	require.NoError(t, err)
 	for _, r := range processes {
 		r.awaitOperator(t)
@@ -25,7 +26,7 @@ func (b *testBundle) pause(t *testing.T, processes ...*running) {
 
 func (b *testBundle) resume(t *testing.T) {
 	t.Helper()
-	_, err := inbox.NewStore(b.Schema).Resume(t.Context(), b.Pool, consumer, "ann")
+	_, err := inboxstore.New(b.Schema).Resume(t.Context(), b.Pool, consumer, "ann")
 	require.NoError(t, err)
 }
 

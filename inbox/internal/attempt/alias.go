@@ -2,18 +2,17 @@ package attempt
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/tables/deadletters"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // This file keeps a message with two ids from taking effect once under each.
@@ -34,7 +33,7 @@ type aliasRecord struct {
 	// name is the id as text, for the error in a dead letter.
 	name string
 
-	// replay is set if id is a [MismatchID]. former is set if id is [Identity.FormerID]: another id under
+	// replay is set if id is a [deadletters.MismatchID]. former is set if id is [Identity.FormerID]: another id under
 	// which this very message may have become a dead letter.
 	replay, former bool
 
@@ -45,26 +44,6 @@ type aliasRecord struct {
 
 // hasOwnRecord reports whether a message is on record under the id, and not only an alias.
 func (a *aliasRecord) hasOwnRecord() bool { return a.seen.Found && a.seen.AliasOf == "" }
-
-// MismatchID returns the id under which a mismatch is replayed. A mismatch is a message with a known id
-// and a different fingerprint, so its own id belongs to another message.
-func MismatchID(id dedup.ID, fingerprint int64) dedup.ID {
-	return dedup.HashID(id[:], binary.BigEndian.AppendUint64(nil, uint64(fingerprint)))
-}
-
-// FindReusedID recovers the id under which a mismatch arrived. Shadow mode (the inbox's Config.Shadow) runs
-// the handler even for a known id. It stores and dead-letters a mismatch under its [MismatchID], and those
-// rows have no column for the reused id.
-//
-// name is the message's id as text, and claimed is the id in its row. FindReusedID returns name as a
-// [dedup.ID] if claimed is the MismatchID of name, and otherwise nil.
-func FindReusedID(name string, claimed dedup.ID, fingerprint pgtype.Int8) *dedup.ID {
-	arrived := dedup.MessageID(name)
-	if arrived == claimed || MismatchID(arrived, fingerprint.Int64) != claimed {
-		return nil
-	}
-	return new(arrived)
-}
 
 // HasAliases reports whether the claim involves further ids, and so needs more than one statement.
 // Besides a second and a former id, these are the id that earlier releases derived from the position in Kafka
@@ -79,7 +58,7 @@ func (it *Item) HasAliases() bool {
 func (it *Item) aliasRecords() (records []*aliasRecord) {
 	addReplay := func(id dedup.ID, name string) {
 		if it.Fingerprint.Valid {
-			records = append(records, &aliasRecord{id: MismatchID(id, it.Fingerprint.Int64), name: name, replay: true})
+			records = append(records, &aliasRecord{id: deadletters.MismatchID(id, it.Fingerprint.Int64), name: name, replay: true})
 		}
 	}
 	if it.Alias != "" {

@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/tables/stored"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )
 

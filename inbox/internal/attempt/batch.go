@@ -16,8 +16,8 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // A batch handles several messages in one transaction, so that they share the cost of its round trips

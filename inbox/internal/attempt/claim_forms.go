@@ -4,8 +4,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/tables/dedupstore"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // claimForm selects a version of the statement that claims a message for its handler. Each field adds

@@ -11,9 +11,9 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // reducedPayload is how many bytes are kept of a payload that the database refused.

@@ -9,7 +9,8 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/tables/deadletters"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // followUp finishes a message that an earlier attempt could not claim or run. For example, it writes the
@@ -47,7 +48,7 @@ func (r *Runner) writeFollowUp(ctx context.Context, tx pgx.Tx, it *Item) (res re
 // discarded, the message is a duplicate.
 func (r *Runner) recordMismatch(ctx context.Context, tx pgx.Tx, it *Item) (result.Result, error) {
 	var settled bool
-	own := MismatchID(it.ID, it.Fingerprint.Int64)
+	own := deadletters.MismatchID(it.ID, it.Fingerprint.Int64)
 	if err := tx.QueryRow(ctx, r.sql("count_settled_mismatch"), r.consumer, it.ID, it.Fingerprint, own).Scan(&settled); err != nil {
 		return result.Result{}, fmt.Errorf("read the record of a mismatch: %w", err)
 	}

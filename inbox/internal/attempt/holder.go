@@ -9,9 +9,9 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/poolconfig"
 	"github.com/semel-go/semel/internal/tables/dedupstore"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // FindHolder describes the sessions that hold a lock which the message needs.

@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/tables/deadletters"
 )
 
 // NewID is the id that a dead letter's message would get today, if that is not the letter's id.
@@ -73,10 +74,10 @@ func (r *Runner) shareNewID(ctx context.Context, it *Item, other dedup.Seen) res
 	return res
 }
 
-// recordAsMismatch records the replay under the [MismatchID] of the new id and fingerprint. A copy that
+// recordAsMismatch records the replay under the [deadletters.MismatchID] of the new id and fingerprint. A copy that
 // later arrives with this fingerprint then counts as a duplicate, and not as a new mismatch.
 func (r *Runner) recordAsMismatch(ctx context.Context, it *Item, fingerprint pgtype.Int8) (other dedup.Seen, res result.Result) {
-	return r.recordNewID(ctx, it, MismatchID(it.NewID.ID, fingerprint.Int64), fingerprint)
+	return r.recordNewID(ctx, it, deadletters.MismatchID(it.NewID.ID, fingerprint.Int64), fingerprint)
 }
 
 // recordNewID commits a record of the replay under id. If another message has that id, recordNewID returns

@@ -7,7 +7,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // This file keeps a Kafka record from taking effect again after an upgrade.

@@ -22,7 +22,6 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/route"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/primary"
@@ -30,6 +29,7 @@ import (
 	"github.com/semel-go/semel/internal/provider/twopass"
 	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 //go:embed queries
@@ -250,7 +250,7 @@ type Identity struct {
 	ByPosition *Identity
 
 	// ReusedID is the id under which the message arrived, if another message owns that id. For example,
-	// it is set for a mismatch that runs under its [MismatchID].
+	// it is set for a mismatch that runs under its [deadletters.MismatchID].
 	ReusedID *dedup.ID
 
 	// NewID is set for a replay whose message would get another id today.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // This file has the attempt that runs no handler, and leaves the message in inbox_messages for later. The
@@ -263,7 +263,7 @@ func (r *Runner) checkRoom(ctx context.Context, it *Item) result.Result {
 // notInserted explains why a claimed message got no row. Usually its key has MaxStoredPerKey rows already.
 //
 // With inbox.Config.Shadow, mismatches run too, and there is another cause. A mismatch is stored under its
-// [MismatchID], and a waiting replay of the same mismatch may have a row under that id. Such a replay has no
+// [deadletters.MismatchID], and a waiting replay of the same mismatch may have a row under that id. Such a replay has no
 // record yet, so the claim has not noticed it.
 func (r *Runner) notInserted(ctx context.Context, tx pgx.Tx, it *Item, row *stored.NewRow) result.Result {
 	if !r.cfg.Shadow || it.ReusedID == nil {
@@ -280,5 +280,5 @@ func (r *Runner) notInserted(ctx context.Context, tx pgx.Tx, it *Item, row *stor
 
 func keyFull(row *stored.NewRow) result.Result {
 	return result.Result{Kind: result.Full, Err: fmt.Errorf("%w: %d messages of key %.64q wait in it (MaxStoredPerKey)",
-		result.ErrFull, row.MaxPerKey, result.Printable(string(row.Message.Key)))}
+		result.ErrFull, row.MaxPerKey, msgrow.Printable(string(row.Message.Key)))}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // StoreAll stores messages in one transaction. None of them may have an alias, which is a second id: see

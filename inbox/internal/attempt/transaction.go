@@ -12,10 +12,10 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // transaction is one database transaction, for a single message or a batch. It is never reused, because

@@ -22,6 +22,7 @@ import (
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/tables/deadletters"
 )
 
 // Rules is the settings of inbox.Config that decide identities. It is safe for concurrent use.
@@ -76,11 +77,11 @@ func (r *Rules) WithoutUserCode(it *attempt.Item) attempt.Identity {
 	n := IDOnly(it.Message)
 	switch {
 	case it.Replay != nil:
-		e := EntryOf(it.Replay)
-		return attempt.Identity{ID: e.MessageID, Text: e.Text, Fingerprint: e.Fingerprint, ReusedID: ReusedID(it.Replay), Known: true}
+		e := deadletters.EntryOf(it.Replay)
+		return attempt.Identity{ID: e.MessageID, Text: e.Text, Fingerprint: e.Fingerprint, ReusedID: deadletters.ReusedID(it.Replay), Known: true}
 	case it.Row != nil:
-		reused := attempt.FindReusedID(it.Message.ID, it.Row.ID, it.Row.Fingerprint)
-		return attempt.Identity{ID: it.Row.ID, Text: textOf(it.Message, it.Row.ID), Fingerprint: it.Row.Fingerprint, ReusedID: reused, Known: true}
+		reused := deadletters.FindReusedID(it.Message.ID, it.Row.ID, it.Row.Fingerprint)
+		return attempt.Identity{ID: it.Row.ID, Text: deadletters.TextOf(it.Message, it.Row.ID), Fingerprint: it.Row.Fingerprint, ReusedID: reused, Known: true}
 	case !r.NeedsUserCode(it):
 		n = ownNames(it.Message)
 	case r.ID != nil: // only a message that has crashed its process too often gets here
@@ -199,14 +200,6 @@ func (r *Rules) check(msg *handler.Message, n Names) attempt.Identity {
 	return identity
 }
 
-// textOf is the readable id in the record of a stored or replayed message.
-func textOf(msg *handler.Message, id dedup.ID) pgtype.Text {
-	if dedup.CheckID(msg.ID) != nil {
-		return pgtype.Text{}
-	}
-	return msgrow.IDText(msg.ID, id)
-}
-
 // WithUsableID returns msg, or a copy under its AliasID if its ID is unusable.
 func WithUsableID(msg *handler.Message) *handler.Message {
 	if msg.AliasID != "" && dedup.CheckID(msg.ID) != nil {
@@ -259,7 +252,7 @@ func withIDAdvice(err error, origin *handler.Origin) error {
 }
 
 func positionText(o *handler.Origin) pgtype.Text {
-	return pgtype.Text{String: result.Printable(o.Transport + " " + o.Position), Valid: true}
+	return pgtype.Text{String: msgrow.Printable(o.Transport + " " + o.Position), Valid: true}
 }
 
 // Surrogate identifies a message without a usable id: by its position, or else
@@ -281,5 +274,5 @@ func (r *Rules) variantOf(msg *handler.Message, fingerprint pgtype.Int8) pgtype.
 	if custom := r.Fingerprint != nil && fingerprint != ownNames(msg).fingerprint; custom {
 		return pgtype.Text{}
 	}
-	return pgtype.Text{String: result.Printable(msg.Variant), Valid: true}
+	return pgtype.Text{String: msgrow.Printable(msg.Variant), Valid: true}
 }

@@ -1,12 +1,10 @@
 package identity
 
 import (
-	"github.com/jackc/pgx/v5/pgtype"
-
-	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/tables/deadletters"
 )
 
 // mayHaveNewID reports whether the message replays a dead letter, and might get another id today than the
@@ -28,7 +26,7 @@ func (r *Rules) withNewID(it *attempt.Item, current attempt.Identity) attempt.Id
 	identity := r.WithoutUserCode(it)
 	identity.LacksID = current.LacksID
 	switch {
-	case attempt.MismatchID(current.ID, identity.Fingerprint.Int64) == identity.ID:
+	case deadletters.MismatchID(current.ID, identity.Fingerprint.Int64) == identity.ID:
 		// The letter's id was derived from the current id, because the message was a mismatch. So the current id
 		// belongs to another message, and the replay must not claim it.
 		identity.ReusedID = new(current.ID)
@@ -36,33 +34,4 @@ func (r *Rules) withNewID(it *attempt.Item, current attempt.Identity) attempt.Id
 		identity.NewID = &attempt.NewID{ID: current.ID, Fingerprint: current.Fingerprint, Shadow: r.Shadow}
 	}
 	return identity
-}
-
-// ReplayID is the id under which a dead letter is claimed again. A mismatch is a message that arrived with
-// a known id but other content. It gets an id of its own, because the record of the known id belongs to the
-// other message.
-func ReplayID(letter *dlq.Letter) dedup.ID {
-	if letter.Reason != dlq.Mismatch {
-		return letter.MessageID
-	}
-	return attempt.MismatchID(letter.MessageID, *letter.Fingerprint) // a constraint ensures that a mismatch has one
-}
-
-// ReusedID is the id under which a mismatch arrived. It is nil for other messages.
-func ReusedID(letter *dlq.Letter) *dedup.ID {
-	if letter.Reason != dlq.Mismatch {
-		// It may still be a mismatch, which shadow mode has run under an id of its own.
-		return attempt.FindReusedID(letter.Message.ID, letter.MessageID, EntryOf(letter).Fingerprint)
-	}
-	return new(dedup.ID(letter.MessageID))
-}
-
-// EntryOf returns the record under which a dead letter is claimed again, without an outcome.
-func EntryOf(letter *dlq.Letter) dedup.Entry {
-	e := dedup.Entry{ConsumerID: letter.ConsumerID, MessageID: ReplayID(letter)}
-	e.Text = textOf(letter.Message, e.MessageID)
-	if letter.Fingerprint != nil {
-		e.Fingerprint = pgtype.Int8{Int64: *letter.Fingerprint, Valid: true}
-	}
-	return e
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/attempt"
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/tables/deadletters"
 )
 
 // ForShadow returns the identity under which shadow mode runs a message that would have had outcome, because
@@ -29,10 +31,10 @@ func ForShadow(msg *handler.Message, old attempt.Identity, outcome handler.Outco
 		old.Text, old.Surrogate, old.Rejection = positionText(&msg.Origin), false, nil
 		return old
 	}
-	text := pgtype.Text{String: "shadow copy of " + result.Printable(msg.ID), Valid: true}
+	text := pgtype.Text{String: "shadow copy of " + msgrow.Printable(msg.ID), Valid: true}
 	own := attempt.Identity{Text: text, Fingerprint: old.Fingerprint, Known: true}
 	if outcome == handler.Mismatch { // its id belongs to a message with other content
-		own.ID, own.ReusedID = attempt.MismatchID(old.ID, old.Fingerprint.Int64), new(old.ID)
+		own.ID, own.ReusedID = deadletters.MismatchID(old.ID, old.Fingerprint.Int64), new(old.ID)
 		return own
 	}
 	_, _ = rand.Read(own.ID[:]) // never fails

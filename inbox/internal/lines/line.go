@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // line is this process's view of the stored messages that wait for one breaker. The [scheduler] guards

@@ -6,9 +6,8 @@ import (
 
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // Member answers the questions about lines for one message, whether or not it is in one. It implements
@@ -82,7 +81,7 @@ func (m *Member) LineOf(b *breaker.Breaker) (line string, clashes bool) {
 }
 
 // NoteOutcome notes the message's outcome. place is where the policy has planned to store it, or nil.
-func (m *Member) NoteOutcome(outcome handler.Outcome, place *result.Place) {
+func (m *Member) NoteOutcome(outcome handler.Outcome, place *stored.Place) {
 	switch {
 	case outcome == handler.Stored && place != nil:
 		m.join(place)
@@ -94,7 +93,7 @@ func (m *Member) NoteOutcome(outcome handler.Outcome, place *result.Place) {
 }
 
 // join notes that the message is now stored in a line, and wakes the poller to plan the line's turn.
-func (m *Member) join(place *result.Place) {
+func (m *Member) join(place *stored.Place) {
 	b := m.Tracker
 	if len(m.Message.Key) > 0 {
 		b.keys.Add(m.keyHash(), place.Line)

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 type statusError int
@@ -59,7 +59,7 @@ func TestMember_OutageSeenElsewhere(t *testing.T) {
 		{name: "OtherLine", failure: statusError(503), adjust: func(m *Member, _ *breaker.Breaker) { m.Row.Line.String = "mail" }},
 		{name: "Delivery", failure: statusError(503), adjust: func(m *Member, _ *breaker.Breaker) { m.Row = nil }},
 		{name: "HeldHere", failure: statusError(503), adjust: func(m *Member, bank *breaker.Breaker) {
-			delivery(m.Tracker).NoteOutcome(handler.Stored, &result.Place{Line: "bank", Breaker: bank})
+			delivery(m.Tracker).NoteOutcome(handler.Stored, &stored.Place{Line: "bank", Breaker: bank})
 		}},
 	}
 	for _, tt := range tests {
@@ -106,7 +106,7 @@ func TestMember_BesideALine(t *testing.T) {
 			t.Parallel()
 
 			tracker := newTestTracker(tt.cfg)
-			delivery(tracker).NoteOutcome(handler.Stored, &result.Place{Line: "bank", Breaker: bank})
+			delivery(tracker).NoteOutcome(handler.Stored, &stored.Place{Line: "bank", Breaker: bank})
 			m := delivery(tracker)
 			if tt.adjust != nil {
 				tt.adjust(m)
@@ -144,7 +144,7 @@ func TestMember_WaitsInMemory(t *testing.T) {
 
 			synctest.Test(t, func(t *testing.T) {
 				tracker, bank := newTestTracker(Config{}), breaker.New("bank", breaker.Config{})
-				delivery(tracker).NoteOutcome(handler.Stored, &result.Place{Line: "bank", Breaker: bank, RetryIn: tt.retryIn})
+				delivery(tracker).NoteOutcome(handler.Stored, &stored.Place{Line: "bank", Breaker: bank, RetryIn: tt.retryIn})
 				m := delivery(tracker)
 				tt.adjust(m)
 

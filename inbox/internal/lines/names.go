@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
@@ -60,7 +60,7 @@ func (s *scheduler) indexOfOwn(names []string, b request.Breaker) int {
 
 // namesOf returns all names that a line of b can have, in rising order.
 func namesOf(b request.Breaker) []string {
-	base, names := result.Printable(b.Name()), make([]string, len(suffixes))
+	base, names := msgrow.Printable(b.Name()), make([]string, len(suffixes))
 	for i, suffix := range suffixes {
 		names[i] = base + suffix
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 func TestScheduler_Name(t *testing.T) {
@@ -18,7 +18,7 @@ func TestScheduler_Name(t *testing.T) {
 		s := newScheduler(4, 16, nil)
 		join := func(b *breaker.Breaker, current string) string {
 			name, _ := s.Name(b, current)
-			s.Join(&result.Place{Line: name, Breaker: b})
+			s.Join(&stored.Place{Line: name, Breaker: b})
 			return name
 		}
 		newBreaker := func() *breaker.Breaker { return breaker.New("a", breaker.Config{}) }

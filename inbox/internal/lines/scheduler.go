@@ -8,9 +8,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 const (
@@ -74,7 +73,7 @@ func (s *scheduler) Add(names ...string) {
 }
 
 // Join records that a breaker has rejected a message, which is now stored at p.
-func (s *scheduler) Join(p *result.Place) {
+func (s *scheduler) Join(p *stored.Place) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.named(p.Line)

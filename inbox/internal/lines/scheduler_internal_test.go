@@ -10,8 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // Held messages arrive all the time, and each reports a further wait. The line still gets its turn.
@@ -21,7 +20,7 @@ func TestScheduler_ArrivalsPostponeNoTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, b := newScheduler(4, 16, nil), breaker.New("a", breaker.Config{})
 		for range 10 {
-			s.Join(&result.Place{Line: "a", Breaker: b, RetryIn: time.Second})
+			s.Join(&stored.Place{Line: "a", Breaker: b, RetryIn: time.Second})
 			turns, _ := s.BeginTurns(16)
 			require.Empty(t, turns)
 			time.Sleep(100 * time.Millisecond)
@@ -63,7 +62,7 @@ func TestScheduler_JoinDuringATurn(t *testing.T) {
 	s := newScheduler(4, 16, nil)
 	s.Add("a")
 	turns, _ := s.BeginTurns(16)
-	s.Join(&result.Place{Line: "a", Breaker: breaker.New("a", breaker.Config{})})
+	s.Join(&stored.Place{Line: "a", Breaker: breaker.New("a", breaker.Config{})})
 	s.EndTurns(turns)
 	require.False(t, s.IsEmpty())
 
@@ -77,7 +76,7 @@ func TestScheduler_RefusalLetsOthersTry(t *testing.T) {
 	t.Parallel()
 
 	s := newScheduler(1, 16, nil)
-	s.Join(&result.Place{Line: "a", Breaker: breaker.New("a", breaker.Config{})})
+	s.Join(&stored.Place{Line: "a", Breaker: breaker.New("a", breaker.Config{})})
 
 	turns, _ := s.BeginTurns(16)
 
@@ -109,7 +108,7 @@ func TestScheduler_MayHangAfterATimeout(t *testing.T) {
 		s, b := newScheduler(4, 16, nil), breaker.New("a", breaker.Config{Failures: 1})
 		require.Error(t, b.Do(t.Context(), func(context.Context) error { return cause }))
 
-		s.Join(&result.Place{Line: "a", Breaker: b})
+		s.Join(&stored.Place{Line: "a", Breaker: b})
 
 		require.Equal(t, want, s.MayHang("a"), cause)
 	}

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/pace"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // Config configures a [Tracker].

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // searchEvery is the time between two searches for the lines of other processes.

@@ -14,11 +14,11 @@ import (
 
 	"github.com/semel-go/semel/inbox/internal/availability"
 	"github.com/semel-go/semel/inbox/internal/sampling"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // Config configures a [Watch]. All fields are required.

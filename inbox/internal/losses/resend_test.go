@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
@@ -109,7 +110,7 @@ func resendCases() []resendCase {
 			t.Helper()
 			w.ProcessEach(t, deadMessage())
 			id := w.Bundle.Count(t, `SELECT id FROM dead_letters WHERE consumer_id = consumer_id($1)`, w.Consumer())
-			require.NoError(t, inbox.NewStore("").Discard(t.Context(), w.Bundle.Pool, int64(id), "ann"))
+			require.NoError(t, inboxstore.New("").Discard(t.Context(), w.Bundle.Pool, int64(id), "ann"))
 		}},
 		{name: "StoreTxRolledBack", kept: func(t *testing.T, w *inboxkit.Sampled) {
 			t.Helper()

@@ -18,6 +18,8 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/history"
+	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -38,10 +40,10 @@ func TestPause_UnknownConsumer(t *testing.T) {
 	t.Parallel()
 
 	b := inboxkit.SetupQuiet(t)
-	_, err := inbox.NewStore(b.Schema).Pause(t.Context(), b.Pool, "shipment", "ann", "")
-	require.ErrorIs(t, err, inbox.ErrNoConsumer)
-	_, err = inbox.NewStore(b.Schema).Resume(t.Context(), b.Pool, "shipment", "ann")
-	require.ErrorIs(t, err, inbox.ErrNoConsumer)
+	_, err := inboxstore.New(b.Schema).Pause(t.Context(), b.Pool, "shipment", "ann", "")
+	require.ErrorIs(t, err, consumerpause.ErrNoConsumer)
+	_, err = inboxstore.New(b.Schema).Resume(t.Context(), b.Pool, "shipment", "ann")
+	require.ErrorIs(t, err, consumerpause.ErrNoConsumer)
 }
 
 // A handler runs when the pause begins, and finishes. No other code of the user starts until

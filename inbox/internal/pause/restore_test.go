@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
@@ -70,7 +71,7 @@ func TestPause_SurvivesARestore(t *testing.T) {
 				testkit.Await(t, "the same pause", func() bool { return storedPause(t, b) == before })
 			}
 
-			_, err = inbox.NewStore(b.Schema).Resume(t.Context(), b.Pool, "shipping", "ben")
+			_, err = inboxstore.New(b.Schema).Resume(t.Context(), b.Pool, "shipping", "ben")
 			require.NoError(t, err)
 			inboxkit.AwaitPausedBy(t, in)
 		})

@@ -7,6 +7,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // A line is the stored messages that wait for one breaker, or for its rate limit. They wait in the inbox
@@ -21,9 +22,9 @@ func (d *decider) mayJoin(b *breaker.Breaker) bool {
 //
 // NeedsRepeat lets the message pass the line's backlog, so that its call is repeated before the idempotency
 // key expires. It is set if an attempt has left a call unfinished (keyExpires), or if a rate limit has refused
-// a request (limitWait). [result.Place] explains the other fields.
+// a request (limitWait). [stored.Place] explains the other fields.
 func (d *decider) join(b *breaker.Breaker, retryIn, delay time.Duration, cause error) Action {
-	d.Plan.Place = &result.Place{
+	d.Plan.Place = &stored.Place{
 		Line: d.s.Breakers[b].Line, Breaker: b, RetryIn: retryIn, Full: request.CapOf(cause),
 		Tried:       !errors.Is(cause, breaker.ErrOpen),
 		NeedsRepeat: d.keyExpires || d.Stalls.limitWait > 0,
@@ -37,7 +38,7 @@ func (d *decider) join(b *breaker.Breaker, retryIn, delay time.Duration, cause e
 // waiting.
 func (d *decider) stayInLine() {
 	if d.s.InLine {
-		d.Plan.Place = &result.Place{Line: d.s.Line, Tried: true, RefusedFor: d.Stalls.limitWait, Suspect: d.s.Suspect}
+		d.Plan.Place = &stored.Place{Line: d.s.Line, Tried: true, RefusedFor: d.Stalls.limitWait, Suspect: d.s.Suspect}
 	}
 }
 
@@ -55,7 +56,7 @@ func (d *decider) storeWaiting(delay time.Duration, cause error) Action {
 func (d *decider) behindLine() Action {
 	switch {
 	case d.s.Stored, d.s.MayJoinLine:
-		d.Plan.Place = &result.Place{Line: d.r.Line, NeedsRepeat: d.keyExpires, RefusedFor: d.Stalls.limitWait, Suspect: d.s.Suspect}
+		d.Plan.Place = &stored.Place{Line: d.r.Line, NeedsRepeat: d.keyExpires, RefusedFor: d.Stalls.limitWait, Suspect: d.s.Suspect}
 		return d.store(0, nil)
 	case d.s.Draining:
 		return Action{Kind: GiveBack, Err: result.ErrDraining}

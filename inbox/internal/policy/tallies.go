@@ -1,10 +1,10 @@
 package policy
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // tally counts the failed attempts of a message under one [retryRule]. See retry.go.
@@ -19,9 +19,6 @@ type tally struct {
 // tallies has one entry for each rule that a message has met.
 type tallies []tally
 
-// maxTallies bounds the history if RetryOf computes a new rule for every error.
-const maxTallies = 16
-
 // add counts an attempt that failed at age, the time since the message's first failure.
 func (ts tallies) add(r Retry, age time.Duration) tallies {
 	if i := ts.index(r); i >= 0 {
@@ -35,7 +32,7 @@ func (ts tallies) add(r Retry, age time.Duration) tallies {
 	}
 
 	// To make room, the two oldest entries are merged. The merged entry has no Delay, so it matches no rule.
-	if len(ts) >= maxTallies {
+	if len(ts) >= stored.MaxTallies {
 		ts[1] = tally{retry: ts[:2].largest(Retry{}), attempts: ts[0].attempts + ts[1].attempts}
 		ts = ts[1:]
 	}
@@ -62,43 +59,23 @@ func (ts tallies) largest(r Retry) Retry {
 	return r
 }
 
-// The tallies of a stored message are the last element of inbox_messages.errors.
-// That needs no column, and a replay resets them together with the errors.
-const (
-	talliesPrefix = "semel attempts by schedule: " // also in stored/queries/take.sql
-	tallyFormat   = "%d of %d (ns: delay %d to %d, max age %d, began %d)"
-)
-
 // String returns the stored form, which is empty without tallies.
 func (ts tallies) String() string {
-	if len(ts) == 0 {
-		return ""
-	}
-	parts := make([]string, len(ts))
+	rows := make([]stored.Tally, len(ts))
 	for i, t := range ts {
-		parts[i] = fmt.Sprintf(tallyFormat, t.attempts, t.retry.Attempts, t.retry.Delay, t.retry.MaxDelay, t.retry.MaxAge, t.began)
+		rows[i] = stored.Tally{
+			Attempts: t.attempts, Began: t.began,
+			MaxAttempts: t.retry.Attempts, Delay: t.retry.Delay, MaxDelay: t.retry.MaxDelay, MaxAge: t.retry.MaxAge,
+		}
 	}
-	return talliesPrefix + strings.Join(parts, "; ")
+	return stored.FormatTallies(rows)
 }
 
 // parseTallies returns nil for any text that String did not write.
-func parseTallies(text string) tallies {
-	text, ok := strings.CutPrefix(text, talliesPrefix)
-	if !ok {
-		return nil
-	}
-	var ts tallies
-	for part := range strings.SplitSeq(text, "; ") {
-		var t tally
-		_, err := fmt.Sscanf(part, tallyFormat, &t.attempts, &t.retry.Attempts, &t.retry.Delay, &t.retry.MaxDelay, &t.retry.MaxAge, &t.began)
-		plausible := t.attempts >= 1 && t.attempts <= 1<<30
-		if err != nil || !plausible || len(ts) == maxTallies {
-			return nil
-		}
-		ts = append(ts, t)
+func parseTallies(text string) (ts tallies) {
+	for _, t := range stored.ParseTallies(text) {
+		retry := Retry{Attempts: t.MaxAttempts, Delay: t.Delay, MaxDelay: t.MaxDelay, MaxAge: t.MaxAge}
+		ts = append(ts, tally{retry: retry, attempts: t.Attempts, began: t.Began})
 	}
 	return ts
 }
-
-// IsTallies reports whether an element of a row's errors holds its tallies.
-func IsTallies(text string) bool { return parseTallies(text) != nil }

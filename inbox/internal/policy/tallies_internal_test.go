@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/inbox/internal/result"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 func TestTallies_Bounded(t *testing.T) {
@@ -18,7 +19,7 @@ func TestTallies_Bounded(t *testing.T) {
 	}
 	rule := retryRule{Retry: ts[len(ts)-1].retry}
 
-	require.Len(t, ts, maxTallies)
+	require.Len(t, ts, stored.MaxTallies)
 	require.Equal(t, ts, parseTallies(ts.String()))
 	require.Equal(t, 1000, ts.largest(Retry{}).Attempts)
 	require.Equal(t, 1, rule.allowance(result.Failures{Attempts: 100}, ts, time.Time{}).used)
@@ -28,7 +29,7 @@ func TestTallies_Bounded(t *testing.T) {
 func FuzzParseTallies(f *testing.F) {
 	f.Add(tallies{{attempts: 1}, {attempts: 2}}.String())
 	f.Add(tallies{{attempts: -1}}.String())
-	f.Add(talliesPrefix + "1 of")
+	f.Add("semel attempts by schedule: " + "1 of")
 	f.Fuzz(func(t *testing.T, text string) {
 		if ts := parseTallies(text); ts != nil {
 			require.Positive(t, ts[0].attempts)

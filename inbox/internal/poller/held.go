@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/pace"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // This file has the rows that a poller holds: it has leased them, and the engine has not finished with them.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // By default a row's first lease is short, so that other pollers soon take over after a crash.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/inbox/internal/stored"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // defaultTerms are those of a default inbox.Config.

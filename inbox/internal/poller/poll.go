@@ -9,9 +9,9 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // poll takes and delivers at most n rows, and returns the time until the next poll. The result ok is false

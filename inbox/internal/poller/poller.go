@@ -11,10 +11,10 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/lines"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 const (

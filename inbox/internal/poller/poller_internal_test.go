@@ -9,8 +9,8 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox/internal/lines"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/tables/stored"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 )

@@ -14,8 +14,8 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/lines"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/primary"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // Config is the settings and tables of one consumer. A field without a comment is that of inbox.Config.

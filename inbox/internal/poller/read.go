@@ -11,11 +11,9 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox/internal/policy"
-	"github.com/semel-go/semel/inbox/internal/result"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/errchain"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // unreadableDelay postpones a row that only an operator can make readable.
@@ -83,7 +81,7 @@ func (q *Queue) postponeUnreadable(ctx context.Context, row *stored.Row, cause e
 
 	// The tallies count the failed attempts for each retry rule. They are stored as the last of the row's
 	// errors, which this write replaces. So they are written again, if they are well-formed.
-	if policy.IsTallies(row.Tallies) {
+	if stored.IsTallies(row.Tallies) {
 		delay.Tallies = row.Tallies
 	}
 	if needsOperator(cause) {
@@ -97,7 +95,7 @@ func (q *Queue) postponeUnreadable(ctx context.Context, row *stored.Row, cause e
 	// A row that was in a line returns to it, so that the later messages of its key go on waiting. With Tried,
 	// the row gets no turn until its delay is over. The other fields keep the row's history.
 	if row.Line.Valid {
-		place := &result.Place{Line: row.Line.String, Tried: true, RefusedFor: row.RefusedFor, Suspect: row.Suspect || row.Abandoned}
+		place := &stored.Place{Line: row.Line.String, Tried: true, RefusedFor: row.RefusedFor, Suspect: row.Suspect || row.Abandoned}
 		q.logLeaseError(ctx, q.Rows.Join(context.WithoutCancel(ctx), q.DB, row, place, delay))
 		return
 	}

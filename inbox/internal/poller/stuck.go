@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/pace"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // A stored message can be stuck: it waits for a predecessor that is gone, or for a wrong time. The poller

@@ -7,7 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
@@ -69,8 +68,3 @@ type codecError struct{ error }
 
 func (e *codecError) Unwrap() error        { return e.error }
 func (e *codecError) Is(target error) bool { return target == ErrOutage }
-
-// Printable shortens and cleans text from outside for a log line or a text column.
-func Printable(text string) string {
-	return msgrow.MakeStorable(text[:min(len(text), 255)])
-}

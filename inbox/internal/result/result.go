@@ -10,11 +10,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
-	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // Kind says what happened. The zero value means that a step passed and the next one follows.
@@ -136,7 +135,7 @@ type Plan struct {
 	Delay time.Duration
 
 	// Place, if set, stores the message in a line.
-	Place *Place
+	Place *stored.Place
 
 	// Reason is the reason of the dead letter.
 	Reason dlq.Reason
@@ -157,31 +156,6 @@ type Plan struct {
 	// ClaimCommitted reports that a handler has committed Claim itself. The attempt that writes the dead
 	// letter then updates that record, instead of making a new claim.
 	ClaimCommitted bool
-}
-
-// Place describes a message in a line: the stored messages that wait for one breaker.
-type Place struct {
-	Line string
-
-	// Breaker has held the message, and lets no request through for RetryIn. It is nil if the
-	// message is in the line only to keep the order of its key.
-	Breaker *breaker.Breaker
-	RetryIn time.Duration
-
-	// Full is set if the breaker's cap on concurrent requests has held the message.
-	Full request.Cap
-
-	// Tried reports that the breaker did not hold the attempt back. NeedsRepeat reports that a call must
-	// be repeated before its idempotency key expires. With either, the message goes ahead of the others
-	// that wait in the line, once its delay is over.
-	Tried, NeedsRepeat bool
-
-	// RefusedFor is the sum of the waits that a rate limit has asked of the message.
-	RefusedFor time.Duration
-
-	// Suspect reports that the message may have crashed a process. The message stays a suspect in the line,
-	// because a breaker may have ended its latest run before the handler reached the code that crashes.
-	Suspect bool
 }
 
 // Failures counts the failed attempts of a message.

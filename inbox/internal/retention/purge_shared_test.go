@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -61,7 +62,7 @@ func TestPurge_OneScanServesAll(t *testing.T) {
 			require.Zero(t, round(), "%s only leaves a request", consumer)
 		}
 	}
-	_, err := inbox.NewStore(b.Schema).Pause(t.Context(), b.Pool, "paused", "ann", "")
+	_, err := inboxstore.New(b.Schema).Pause(t.Context(), b.Pool, "paused", "ann", "")
 	require.NoError(t, err)
 	require.NoError(t, lostcommits.NewStore(b.Schema).Note(t.Context(), b.Pool, lostcommits.Loss{
 		ID: pgtype.UUID{Valid: true}, Consumer: "gap", Source: "gap", Since: time.Now(), Until: time.Now(),

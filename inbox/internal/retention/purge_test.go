@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
@@ -180,14 +181,14 @@ func TestPurge_AfterADecisionOnAMismatch(t *testing.T) {
 	}
 	discard := func(t *testing.T, b *inboxkit.Bundle, _ *inbox.Inbox, id int64) {
 		t.Helper()
-		require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, id, "ann"))
+		require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, id, "ann"))
 	}
 	reopenLater := func(t *testing.T, b *inboxkit.Bundle, in *inbox.Inbox, id int64) {
 		t.Helper()
 		discard(t, b, in, id)
 		b.PassDays(t, 15)
 		require.Zero(t, b.PurgeRecords(t))
-		require.NoError(t, inbox.NewStore(b.Schema).Reopen(t.Context(), b.Pool, id, "ann"))
+		require.NoError(t, inboxstore.New(b.Schema).Reopen(t.Context(), b.Pool, id, "ann"))
 		replay(t, b, in, id)
 	}
 	const (

@@ -8,7 +8,8 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
@@ -75,8 +76,8 @@ func workOff(t *testing.T, b *inboxkit.Bundle, in *inbox.Inbox) {
 
 func removeStored(t *testing.T, b *inboxkit.Bundle, _ *inbox.Inbox) {
 	t.Helper()
-	store := inbox.NewStore(b.Schema)
-	records, err := store.List(t.Context(), b.Pool, inbox.Filter{})
+	store := inboxstore.New(b.Schema)
+	records, err := store.List(t.Context(), b.Pool, inboxstore.Filter{})
 	require.NoError(t, err)
 	removed, err := store.Remove(t.Context(), b.Pool, records, "ann")
 	require.NoError(t, err)
@@ -90,15 +91,15 @@ func replayLetter(t *testing.T, b *inboxkit.Bundle, in *inbox.Inbox) {
 
 func discardLetter(t *testing.T, b *inboxkit.Bundle, _ *inbox.Inbox) {
 	t.Helper()
-	require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 }
 
 func discardByJob(t *testing.T, b *inboxkit.Bundle, _ *inbox.Inbox) {
 	t.Helper()
-	store := repair.NewStore(b.Schema)
+	store := dlqjobs.New(b.Schema)
 	selection, err := store.Select(t.Context(), b.Pool, dlq.Filter{Consumer: "shipping"})
 	require.NoError(t, err)
-	job, err := store.Start(t.Context(), b.Pool, selection, repair.Config{Action: repair.Discard, By: "ann"})
+	job, err := store.Start(t.Context(), b.Pool, selection, dlqjobs.Config{Action: dlqjobs.Discard, By: "ann"})
 	require.NoError(t, err)
 	_, err = store.Drive(t.Context(), b.Pool, job.ID, nil)
 	require.NoError(t, err)

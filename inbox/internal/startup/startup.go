@@ -17,9 +17,9 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox/internal/result"
 	"github.com/semel-go/semel/inbox/internal/route"
-	"github.com/semel-go/semel/inbox/internal/stored"
 	"github.com/semel-go/semel/internal/postgres/pooler"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/stored"
 )
 
 // Config configures [Checks]. Only Codec may be nil.

@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
@@ -332,7 +333,7 @@ func TestStart_SequenceIsBehind(t *testing.T) {
 			cfg := inbox.Config{Ordering: inbox.ViaInbox, DeadLetterRoute: inboxkit.Route, Activity: inbox.ActivityAll}
 			before := b.Inbox(t, inboxkit.Effect, cfg)
 			inboxkit.ProcessAll(t, before, inboxkit.Keyed("m1", "k"), inboxkit.Keyed("m2", "k"), inboxkit.Keyed("m3", "k"), inboxkit.Message(" "))
-			require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
+			require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 			require.NoError(t, before.FlushActivity(t.Context()))
 			for _, sequence := range tt.sequences {
 				b.Exec(t, `SELECT setval($1, 1, false)`, sequence)

@@ -12,12 +12,13 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // ResolveCall records the operator's answer for a call to a provider whose outcome is unknown, and returns
 // the call. It does not replay the message. It returns [ErrUnchanged] for a call that [calls.Store.Resolve]
 // skips, or that has changed since the operator saw it: see [Seen].
-func (s Store) ResolveCall(ctx context.Context, db inbox.DB, ref calls.Ref, r calls.Resolution, seen *Seen) (call *calls.Record, err error) {
+func (s Store) ResolveCall(ctx context.Context, db inboxstore.DB, ref calls.Ref, r calls.Resolution, seen *Seen) (call *calls.Record, err error) {
 	d := audit.Decision{
 		Action: audit.ResolveCall, By: r.By, ConsumerID: ref.ConsumerID, MessageID: ref.MessageID,
 		Detail: ref.Step + ": " + string(r.Decision),
@@ -69,7 +70,7 @@ func UnderWayUntil(call *calls.Record) (end time.Time) {
 
 // ReplayAfterCall replays the open dead letter of a call that [Store.ResolveCall] has returned.
 // If no such letter can be replayed, it does nothing: the call is resolved all the same.
-func (s Store) ReplayAfterCall(ctx context.Context, db inbox.DB, call *calls.Record, by string) error {
+func (s Store) ReplayAfterCall(ctx context.Context, db inboxstore.DB, call *calls.Record, by string) error {
 	if call.LetterState != string(dlq.Open) {
 		return nil
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
@@ -20,7 +20,7 @@ var ErrRunning = errors.New("it runs: stop its processes first")
 // Retire records that a consumer need not run, so that it is no longer reported as stopped. It deletes
 // nothing, and the retirement ends when the consumer runs again. The error wraps [ErrRunning] for a
 // running consumer, and [consumerpause.ErrNoConsumer] for an unknown one.
-func (s Store) Retire(ctx context.Context, db inbox.DB, consumer, by string) error {
+func (s Store) Retire(ctx context.Context, db inboxstore.DB, consumer, by string) error {
 	d := audit.Decision{Action: audit.Retire, By: by, ConsumerID: dedup.ConsumerID(consumer)}
 	err := s.decide(ctx, db, &d, func(tx pgx.Tx) (bool, error) {
 		var running bool
@@ -45,7 +45,7 @@ func (s Store) Retire(ctx context.Context, db inbox.DB, consumer, by string) err
 //
 // DecideLoss returns [ErrUnchanged] if another decision came after l was read, or if the answer does not
 // apply: see [lostcommits.Store.Decide].
-func (s Store) DecideLoss(ctx context.Context, db inbox.DB, l lostcommits.Loss, answer lostcommits.Decision, by string) error {
+func (s Store) DecideLoss(ctx context.Context, db inboxstore.DB, l lostcommits.Loss, answer lostcommits.Decision, by string) error {
 	d := audit.Decision{Action: audit.GoBack, By: by, ConsumerID: dedup.ConsumerID(l.Consumer), Detail: lossDetail(l)}
 	if answer == lostcommits.Accept {
 		d.Action = audit.AcceptLoss

@@ -6,21 +6,21 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
 )
 
 // RetryEvent makes a waiting or quarantined event due at once. It returns [ErrUnchanged] for any
 // other event. If seen is not nil, the event must still be in quarantine, with the attempts that seen has.
-func (s Store) RetryEvent(ctx context.Context, db inbox.DB, id, by string, seen *Seen) error {
+func (s Store) RetryEvent(ctx context.Context, db inboxstore.DB, id, by string, seen *Seen) error {
 	return s.decideEvent(ctx, db, &audit.Decision{Action: audit.RetryEvent, By: by, EventID: id}, seen, s.outbox.Retry)
 }
 
 // DiscardEvent gives up an event. It returns [ErrUnchanged] for an event that is published or
 // discarded already. If seen is not nil, the event must still be in quarantine, with the attempts that seen
 // has.
-func (s Store) DiscardEvent(ctx context.Context, db inbox.DB, id, by string, seen *Seen) error {
+func (s Store) DiscardEvent(ctx context.Context, db inboxstore.DB, id, by string, seen *Seen) error {
 	return s.decideEvent(ctx, db, &audit.Decision{Action: audit.DiscardEvent, By: by, EventID: id}, seen, s.outbox.Discard)
 }
 
@@ -28,7 +28,7 @@ func (s Store) DiscardEvent(ctx context.Context, db inbox.DB, id, by string, see
 type eventUpdate func(ctx context.Context, q outbox.Querier, ids ...string) (changed []string, err error)
 
 // decideEvent applies update to the event that d names, and records d in the same transaction.
-func (s Store) decideEvent(ctx context.Context, db inbox.DB, d *audit.Decision, seen *Seen, update eventUpdate) error {
+func (s Store) decideEvent(ctx context.Context, db inboxstore.DB, d *audit.Decision, seen *Seen, update eventUpdate) error {
 	return s.decide(ctx, db, d, func(tx pgx.Tx) (bool, error) {
 		if seen != nil {
 			locked, err := tx.Exec(ctx, s.sql("lock_event"), d.EventID, seen.Attempts)
@@ -55,7 +55,7 @@ type ArchiveFile struct {
 
 // RestoreEvents puts the events of all files back into the outbox, or none of them. It calls
 // progress after each file, with the number of files so far.
-func (s Store) RestoreEvents(ctx context.Context, db inbox.DB, files []ArchiveFile, progress func(done int)) error {
+func (s Store) RestoreEvents(ctx context.Context, db inboxstore.DB, files []ArchiveFile, progress func(done int)) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{}, func(tx pgx.Tx) (err error) {
 		for i := range files {
 			f := &files[i]

@@ -7,13 +7,13 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // Assign gives a dead letter an owner. An empty owner removes the assignment. It returns
 // [ErrUnchanged] for a letter that is closed or does not exist.
-func (s Store) Assign(ctx context.Context, db inbox.DB, letter int64, owner, by string) error {
+func (s Store) Assign(ctx context.Context, db inboxstore.DB, letter int64, owner, by string) error {
 	d := audit.Decision{Action: audit.Assign, By: by, LetterID: letter, Detail: owner}
 	return s.decide(ctx, db, &d, func(tx pgx.Tx) (bool, error) {
 		assigned, err := s.letters.Assign(ctx, tx, owner, letter)
@@ -21,9 +21,9 @@ func (s Store) Assign(ctx context.Context, db inbox.DB, letter int64, owner, by 
 	})
 }
 
-// Discard is [inbox.Store.Discard] for a dead letter as the operator saw it: see [Store.AsSeen]. Unless note
+// Discard is [inboxstore.Store.Discard] for a dead letter as the operator saw it: see [Store.AsSeen]. Unless note
 // is empty, the same transaction records it.
-func (s Store) Discard(ctx context.Context, db inbox.DB, seen *dlq.Letter, by, note string) error {
+func (s Store) Discard(ctx context.Context, db inboxstore.DB, seen *dlq.Letter, by, note string) error {
 	if note == "" {
 		return s.inbox.Discard(ctx, s.AsSeen(db, seen), seen.ID, by)
 	}
@@ -41,7 +41,7 @@ func MayRepeat(reason dlq.Reason) bool {
 
 // RunNow ends the wait of a stored message for its next attempt. With [ErrUnchanged], the
 // result tells why the message cannot run.
-func (s Store) RunNow(ctx context.Context, db inbox.DB, message *inbox.Record, by string) (result inbox.RunNowResult, err error) {
+func (s Store) RunNow(ctx context.Context, db inboxstore.DB, message *inboxstore.Record, by string) (result inboxstore.RunNowResult, err error) {
 	d := audit.Decision{Action: audit.RunNow, By: by, ConsumerID: message.ConsumerID, MessageID: message.MessageID}
 	err = s.decide(ctx, db, &d, func(tx pgx.Tx) (_ bool, err error) {
 		result, err = s.inbox.RunRecordNow(ctx, tx, message)

@@ -8,11 +8,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/destinations"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // OutboxMove is the action that the audit records for [Store.MoveOutbox].
@@ -56,7 +56,7 @@ func (s Store) PreviewMove(ctx context.Context, q pgscan.Querier, req MoveReques
 // destination while a relay to another is running, because that relay could not restart.
 //
 // A request that changes nothing succeeds and is not recorded, so that a script may repeat it.
-func (s Store) MoveOutbox(ctx context.Context, db inbox.DB, req MoveRequest, by string) (move Move, _ error) {
+func (s Store) MoveOutbox(ctx context.Context, db inboxstore.DB, req MoveRequest, by string) (move Move, _ error) {
 	d := audit.Decision{Action: OutboxMove, By: by}
 	err := s.decide(ctx, db, &d, func(tx pgx.Tx) (bool, error) {
 		before, err := s.destinations.Lock(ctx, tx)

@@ -7,9 +7,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // An operator decides on the state that a view, such as a page of the console, has shown. Another decision
@@ -31,13 +31,13 @@ type Seen struct {
 
 // AsSeen returns the database for a replay, discard, reopening or edit of this letter. That action
 // fails with [inbox.ErrNoDeadLetter] if the letter's state or attempts have changed.
-func (s Store) AsSeen(db inbox.DB, letter *dlq.Letter) inbox.DB {
+func (s Store) AsSeen(db inboxstore.DB, letter *dlq.Letter) inboxstore.DB {
 	return letterDB{DB: db, lock: s.sql("lock_letter"), seen: letter}
 }
 
 // letterDB wraps each transaction that it begins in a [letterTx].
 type letterDB struct {
-	inbox.DB
+	inboxstore.DB
 	lock string
 	seen *dlq.Letter
 }
@@ -67,7 +67,7 @@ func (tx letterTx) QueueGuard(b *pgx.Batch) *pgx.QueuedQuery {
 // ResumeJob is [repair.Store.Resume] for a job that a view has shown. It returns [ErrUnchanged] if the job
 // was stopped since. If the job is running, the operator takes it over. The caller then calls
 // [repair.Store.Drive].
-func (s Store) ResumeJob(ctx context.Context, db inbox.DB, seen *repair.Job, by string) error {
+func (s Store) ResumeJob(ctx context.Context, db inboxstore.DB, seen *dlqjobs.Job, by string) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, s.sql("lock_job"), seen.ID)
 		if err != nil {
@@ -75,9 +75,9 @@ func (s Store) ResumeJob(ctx context.Context, db inbox.DB, seen *repair.Job, by 
 		}
 		job, err := s.jobs.Job(ctx, nested{tx}, seen.ID)
 		switch {
-		case err != nil || job.State == repair.Done:
+		case err != nil || job.State == dlqjobs.Done:
 			return err
-		case job.State == repair.Running:
+		case job.State == dlqjobs.Running:
 			_, err = s.jobs.TakeOver(ctx, nested{tx}, seen.ID, by)
 			return err
 		case !job.EndedAt.Equal(seen.EndedAt):

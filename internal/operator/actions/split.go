@@ -12,12 +12,12 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/buckets"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
@@ -102,7 +102,7 @@ type half struct {
 // The two databases commit one after the other. If only one has committed, a repeat completes
 // the split. If both have, it returns [ErrUnchanged]. A repeat also narrows a half that was
 // restored from before the split. Its consumer then finds the lost commits by the checkpoints.
-func (s Store) Split(ctx context.Context, db, clone inbox.DB, kafka Groups, req Split) (plan SplitPlan, err error) {
+func (s Store) Split(ctx context.Context, db, clone inboxstore.DB, kafka Groups, req Split) (plan SplitPlan, err error) {
 	err = s.withHalf(ctx, db, "the database", req.Consumer, func(own *half) error {
 		if clone == nil {
 			req.Confirmed = false
@@ -304,7 +304,7 @@ func (s Store) narrow(ctx context.Context, h *half, plan SplitPlan, to buckets.R
 }
 
 // withHalf runs do in a transaction of db, during which no Kafka source can begin to deliver.
-func (s Store) withHalf(ctx context.Context, db inbox.DB, name, consumer string, do func(*half) error) error {
+func (s Store) withHalf(ctx context.Context, db inboxstore.DB, name, consumer string, do func(*half) error) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		h := &half{name: name, tx: tx}
 		err := s.readHalf(ctx, h, consumer)

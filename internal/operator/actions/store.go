@@ -9,13 +9,13 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/buckets"
 	"github.com/semel-go/semel/internal/tables/destinations"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/outbox"
 )
@@ -32,8 +32,8 @@ var queries embed.FS
 type Store struct {
 	sql       sqlfiles.Set
 	letters   dlqstore.Store
-	inbox     inbox.Store
-	jobs      repair.Store
+	inbox     inboxstore.Store
+	jobs      dlqjobs.Store
 	calls     calls.Store
 	outbox    outbox.Store
 	losses    lostcommits.Store
@@ -48,8 +48,8 @@ func NewStore(schemaName string) Store {
 	return Store{
 		sql:       sqlfiles.Load(queries, schemaName),
 		letters:   dlqstore.New(schemaName),
-		inbox:     inbox.NewStore(schemaName),
-		jobs:      repair.NewStore(schemaName),
+		inbox:     inboxstore.New(schemaName),
+		jobs:      dlqjobs.New(schemaName),
 		calls:     calls.NewStore(schemaName),
 		outbox:    outbox.NewStore(schemaName),
 		losses:    lostcommits.NewStore(schemaName),
@@ -69,7 +69,7 @@ func (s Store) WithCodec(codec handler.Codec) Store {
 // decide runs change, and commits it together with d, its row in the audit. The change may fill in fields of
 // d from the rows that it has locked. If it reports that it does not apply, decide rolls back and returns
 // [ErrUnchanged].
-func (s Store) decide(ctx context.Context, db inbox.DB, d *audit.Decision, change func(pgx.Tx) (applies bool, err error)) error {
+func (s Store) decide(ctx context.Context, db inboxstore.DB, d *audit.Decision, change func(pgx.Tx) (applies bool, err error)) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		applies, err := change(tx)
 		switch {

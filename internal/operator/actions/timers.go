@@ -7,8 +7,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // DropWarning returns a warning for an operator who is about to discard or remove a message, or "". Only a
@@ -28,18 +28,18 @@ func DropWarning(consumer string, msg *handler.Message) string {
 
 // RunTimer is [Store.RunNow] for a timer that an operator has seen. It returns [ErrUnchanged] if the timer
 // was set again since, or is no longer stored.
-func (s Store) RunTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, by string) error {
-	return s.onTimer(ctx, db, seen, func(db inbox.DB) error {
+func (s Store) RunTimer(ctx context.Context, db inboxstore.DB, seen *inboxstore.Record, by string) error {
+	return s.onTimer(ctx, db, seen, func(db inboxstore.DB) error {
 		_, err := s.RunNow(ctx, db, seen, by)
 		return err
 	})
 }
 
-// RemoveTimer is [inbox.Store.Remove] for a timer that an operator has seen. It returns [ErrUnchanged] in the
+// RemoveTimer is [inboxstore.Store.Remove] for a timer that an operator has seen. It returns [ErrUnchanged] in the
 // same cases as [Store.RunTimer].
-func (s Store) RemoveTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, by string) error {
-	return s.onTimer(ctx, db, seen, func(db inbox.DB) error {
-		letters, err := s.inbox.Remove(ctx, db, []inbox.Record{*seen}, by)
+func (s Store) RemoveTimer(ctx context.Context, db inboxstore.DB, seen *inboxstore.Record, by string) error {
+	return s.onTimer(ctx, db, seen, func(db inboxstore.DB) error {
+		letters, err := s.inbox.Remove(ctx, db, []inboxstore.Record{*seen}, by)
 		if err == nil && len(letters) == 0 {
 			return ErrUnchanged
 		}
@@ -49,7 +49,7 @@ func (s Store) RemoveTimer(ctx context.Context, db inbox.DB, seen *inbox.Record,
 
 // onTimer locks the timer's row, and runs act in the same transaction if the timer is still as seen. In
 // Semel's lock order, a timer comes before claims, keys, inbox rows and dead letters, so act may lock those.
-func (s Store) onTimer(ctx context.Context, db inbox.DB, seen *inbox.Record, act func(inbox.DB) error) error {
+func (s Store) onTimer(ctx context.Context, db inboxstore.DB, seen *inboxstore.Record, act func(inboxstore.DB) error) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		tag, err := tx.Exec(ctx, s.sql("lock_timer"), seen.ConsumerID, seen.MessageID, seen.StoredAt, seen.ReadyAt)
 		switch {

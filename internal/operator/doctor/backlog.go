@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 const (
@@ -25,7 +25,7 @@ func InboxBacklogs(ctx context.Context, db DB, schemaName string, consumers []Co
 	if !slices.ContainsFunc(consumers, Consumer.CouldBeFaster) {
 		return nil
 	}
-	status, err := inbox.NewStore(schemaName).Status(ctx, db)
+	status, err := inboxstore.New(schemaName).Status(ctx, db)
 	if err != nil {
 		return []Finding{BacklogUnknown("", err, "let this role read inbox_messages")}
 	}

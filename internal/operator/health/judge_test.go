@@ -8,12 +8,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
@@ -66,8 +66,8 @@ func TestJudge_Consumer(t *testing.T) {
 		allFail   = minutes([2]int64{500, 0}, [2]int64{0, 4}, [2]int64{0, 0}, [2]int64{0, 0}, [2]int64{0, 4}, [2]int64{0, 4})
 		repeated  = health.Failures{Messages: health.Count{N: 1}, Attempts: 9, Since: ago(3), RepeatedSince: ago(3)}
 		postponed = health.Failures{Messages: health.Count{N: 5}, PostponedSince: ago(4)}
-		late      = inbox.ConsumerStatus{Ready: 9, OldestReady: time.Hour}
-		ready     = inbox.ConsumerStatus{Ready: 9, OldestReady: 3 * time.Minute}
+		late      = inboxstore.ConsumerStatus{Ready: 9, OldestReady: time.Hour}
+		ready     = inboxstore.ConsumerStatus{Ready: 9, OldestReady: 3 * time.Minute}
 		blocked   = blockedkeys.Keys{Worst: []blockedkeys.Key{{Key: "a", Behind: 2}}, Total: 1, Holding: 1, Behind: 2}
 	)
 	lastFailed := func(minutes float64) health.Failures {
@@ -219,7 +219,7 @@ func TestState_Backlog(t *testing.T) {
 	t.Parallel()
 
 	type consumer = health.Consumer
-	stored := inbox.ConsumerStatus{Ready: 2, Parked: 9}
+	stored := inboxstore.ConsumerStatus{Ready: 2, Parked: 9}
 	sample := func(minutes float64) health.Sample {
 		return health.Sample{At: ago(minutes), InBroker: 40, HasBroker: true}
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/operator/history"
@@ -21,6 +20,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/outbox"
 )
@@ -53,7 +53,7 @@ type Store struct {
 	limit   int64 // the number of rows at which a count stops
 	sql     sqlfiles.Set
 	letters dlqstore.Store
-	inbox   inbox.Store
+	inbox   inboxstore.Store
 	outbox  outbox.Store
 	blocked blockedkeys.Finder
 	losses  lostcommits.Store
@@ -67,7 +67,7 @@ func NewStore(schemaName string) Store {
 		limit:   maxCounted,
 		sql:     sqlfiles.Load(queryFiles, schemaName),
 		letters: dlqstore.New(schemaName),
-		inbox:   inbox.NewStore(schemaName),
+		inbox:   inboxstore.New(schemaName),
 		outbox:  outbox.NewStore(schemaName),
 		blocked: blockedkeys.NewFinder(schemaName),
 		losses:  lostcommits.NewStore(schemaName),

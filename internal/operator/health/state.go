@@ -4,11 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
 	"github.com/semel-go/semel/outbox"
 )
@@ -133,7 +133,7 @@ type Consumer struct {
 	Sample Sample
 
 	// Stored counts its messages in the inbox's table, by state.
-	Stored inbox.ConsumerStatus
+	Stored inboxstore.ConsumerStatus
 
 	// StoredAtLeast is set if the counts of Stored have reached the limit, and so are lower bounds.
 	StoredAtLeast bool

@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/history"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -56,7 +57,7 @@ func TestFind_Order(t *testing.T) {
 	b.exec(t, `UPDATE outbox SET published_at = clock_timestamp()`)
 	process(t, shipping, paid("evt_1"), handler.Dead)
 	process(t, shipping, paid("evt_2"), handler.Stored)
-	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, 1, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, 1, "ann"))
 	stop := start(t, shipping.Work)
 	testkit.Await(t, "two dead letters", func() bool { return shipping.Stats().Dead == 2 })
 	stop()
@@ -172,7 +173,7 @@ func TestFind_Discarded(t *testing.T) {
 
 	b := setup(t)
 	process(t, b.inbox(t, "shipping", refuse, inbox.Config{}), paid("evt_1"), handler.Dead)
-	require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, 1, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, 1, "ann"))
 
 	s := b.find(t, "evt_1")
 
@@ -188,7 +189,7 @@ func TestFind_DiedAgainWithoutActivity(t *testing.T) {
 	b := setup(t)
 	in := b.inbox(t, "shipping", refuse, inbox.Config{Activity: inbox.ActivityOff})
 	process(t, in, paid("evt_1"), handler.Dead)
-	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, 1, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, 1, "ann"))
 	require.Equal(t, []string{"shipping evt_1 ready"}, states(b.find(t, "evt_1")))
 	start(t, in.Work)
 	testkit.Await(t, "two dead letters", func() bool { return in.Stats().Dead == 2 })

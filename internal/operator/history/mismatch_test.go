@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/history"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -76,7 +77,7 @@ func TestFind_DiscardedMismatch(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	in, operator := b.inbox(t, "ledger", succeed, inbox.Config{}), inbox.NewStore(b.Schema)
+	in, operator := b.inbox(t, "ledger", succeed, inbox.Config{}), inboxstore.New(b.Schema)
 	process(t, in, paid("evt_1"), handler.Processed)
 	process(t, in, reusing(1), handler.Mismatch)
 	require.NoError(t, operator.Discard(t.Context(), b.Pool, 1, "ann"))

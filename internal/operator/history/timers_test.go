@@ -12,6 +12,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/history"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -71,13 +72,13 @@ func TestFind_TimersInEachState(t *testing.T) {
 	}
 	require.Empty(t, messageOf(t, b.find(t, "no-timer"), "no-timer").SetBy)
 
-	require.NoError(t, inbox.NewStore(b.Schema).Replay(t.Context(), b.Pool, messageOf(t, s, "charge").Letters[0].ID, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, messageOf(t, s, "charge").Letters[0].ID, "ann"))
 	await("billing charge-again dead")
 	s = b.find(t, "evt_1")
 	require.Equal(t, "processed", messageOf(t, s, "charge").State)
 	require.Equal(t, []string{"charge-again"}, messageOf(t, s, "evt_1").DeadTimers)
 
-	require.NoError(t, inbox.NewStore(b.Schema).Discard(t.Context(), b.Pool, messageOf(t, s, "charge-again").Letters[0].ID, "ann"))
+	require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, messageOf(t, s, "charge-again").Letters[0].ID, "ann"))
 	require.Empty(t, messageOf(t, b.find(t, "evt_1"), "evt_1").DeadTimers)
 
 	b.exec(t, `DELETE FROM processed_messages WHERE message_text = 'evt_1'`)

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -82,9 +82,9 @@ func (v view) addLosses() {
 func (v view) addMessages() {
 	for _, c := range v.state.Consumers {
 		name, stored := v.consumers.Of(c.Name), &c.Stored
-		v.add(StoredMessages, float64(stored.Ready), name, string(inbox.StateReady))
-		v.add(StoredMessages, float64(stored.Taken), name, string(inbox.StateTaken))
-		v.add(StoredMessages, float64(stored.Delayed), name, string(inbox.StateDelayed))
+		v.add(StoredMessages, float64(stored.Ready), name, string(inboxstore.StateReady))
+		v.add(StoredMessages, float64(stored.Taken), name, string(inboxstore.StateTaken))
+		v.add(StoredMessages, float64(stored.Delayed), name, string(inboxstore.StateDelayed))
 		// The label "blocked" is part of the released metrics. It covers two states: behind an earlier message
 		// of the key, and parked as a dead letter.
 		v.addCount(StoredMessages, health.Count{N: stored.Behind + stored.Parked, AtLeast: c.StoredAtLeast}, name, "blocked")

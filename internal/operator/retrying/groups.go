@@ -11,10 +11,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 const (
@@ -56,7 +56,7 @@ type Survey struct {
 	At time.Time
 
 	// Consumers counts all stored messages of the matching consumers, whatever their errors are.
-	Consumers []inbox.ConsumerStatus
+	Consumers []inboxstore.ConsumerStatus
 
 	// CountsPartial reports that the counts of Consumers are lower bounds.
 	CountsPartial bool
@@ -98,7 +98,7 @@ type Group struct {
 
 // Survey groups the messages that match f. Without a search its cost is bounded for any backlog.
 // A search reads until it has enough matches. The error wraps [ErrGaveUp] if that takes too long.
-func (s Store) Survey(ctx context.Context, db inbox.DB, f Filter) (*Survey, error) {
+func (s Store) Survey(ctx context.Context, db inboxstore.DB, f Filter) (*Survey, error) {
 	var survey Survey
 	err := CheckSearch(f.Search)
 	if err == nil {
@@ -121,11 +121,11 @@ func (s Store) survey(ctx context.Context, tx pgx.Tx, f Filter, survey *Survey) 
 		return err
 	}
 	survey.CountsPartial = status.AtLeast
-	survey.Consumers = slices.DeleteFunc(status.Consumers, func(c inbox.ConsumerStatus) bool {
+	survey.Consumers = slices.DeleteFunc(status.Consumers, func(c inboxstore.ConsumerStatus) bool {
 		return f.Consumer != "" && c.Consumer != f.Consumer
 	})
 	// Small consumers come first, and leave the rest of their share to the large ones.
-	bySize := slices.SortedFunc(slices.Values(survey.Consumers), func(a, b inbox.ConsumerStatus) int {
+	bySize := slices.SortedFunc(slices.Values(survey.Consumers), func(a, b inboxstore.ConsumerStatus) int {
 		return cmp.Compare(size(&a), size(&b))
 	})
 	left := int64(maxExamined)
@@ -152,11 +152,11 @@ func (s Store) survey(ctx context.Context, tx pgx.Tx, f Filter, survey *Survey) 
 
 // size returns the share that lets a survey examine all messages of a consumer. The share applies twice: once
 // to the delayed and taken messages, and once to the ready ones.
-func size(c *inbox.ConsumerStatus) int64 { return max(c.Delayed+c.Taken, c.Ready) }
+func size(c *inboxstore.ConsumerStatus) int64 { return max(c.Delayed+c.Taken, c.Ready) }
 
 // addGroups adds the groups of one consumer to the survey. It examines one message more than the share, to
 // learn whether the share was enough.
-func (s Store) addGroups(ctx context.Context, tx pgx.Tx, survey *Survey, c *inbox.ConsumerStatus, search string, share int64) error {
+func (s Store) addGroups(ctx context.Context, tx pgx.Tx, survey *Survey, c *inboxstore.ConsumerStatus, search string, share int64) error {
 	// completed inserts the fragments of SQL that this query shares with [Store.RunNow].
 	groups, err := pgscan.All(ctx, tx, decodeGroup, s.withFragments(s.sql("groups")), c.ConsumerID, SearchPattern(search), share+1, MaxListed)
 	if err != nil {
@@ -196,7 +196,7 @@ type Message struct {
 	// ID is the UUID of its record if the message has no id.
 	ID       string
 	Key      []byte
-	State    inbox.State
+	State    inboxstore.State
 	Attempts int
 
 	// Error is the outermost error of its last attempt.

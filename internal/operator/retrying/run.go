@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // stepSize is the number of messages that one transaction examines.
@@ -43,7 +43,7 @@ type Result struct {
 //
 // It reads all stored messages of the consumer, in short transactions that wait for no row. It calls
 // progress, if set, after each transaction. The result is valid also with an error.
-func (s Store) RunNow(ctx context.Context, db inbox.DB, sel Selection, by string, progress func(Result)) (total Result, err error) {
+func (s Store) RunNow(ctx context.Context, db inboxstore.DB, sel Selection, by string, progress func(Result)) (total Result, err error) {
 	var after pgtype.UUID
 	for {
 		var step Result
@@ -65,7 +65,7 @@ func (s Store) RunNow(ctx context.Context, db inbox.DB, sel Selection, by string
 // step examines up to stepSize messages in one transaction, in the order of their ids. The parameter after is
 // the last id of the previous step, or NULL at the start. step returns the last id that it has examined, which
 // is NULL if no message was left.
-func (s Store) step(ctx context.Context, db inbox.DB, sel Selection, by string, after pgtype.UUID) (last pgtype.UUID, r Result, err error) {
+func (s Store) step(ctx context.Context, db inboxstore.DB, sel Selection, by string, after pgtype.UUID) (last pgtype.UUID, r Result, err error) {
 	var chosen int64
 	err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		// configure makes the planner use indexes. The timeout 0 keeps the session's statement timeout.

@@ -14,10 +14,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 //go:embed queries
@@ -26,12 +26,12 @@ var queries embed.FS
 // Store is the inbox of one schema. It is safe for concurrent use.
 type Store struct {
 	sql   sqlfiles.Set
-	inbox inbox.Store
+	inbox inboxstore.Store
 }
 
 // NewStore returns the store of the named schema.
 func NewStore(schemaName string) Store {
-	return Store{sql: sqlfiles.Load(queries, schemaName), inbox: inbox.NewStore(schemaName)}
+	return Store{sql: sqlfiles.Load(queries, schemaName), inbox: inboxstore.New(schemaName)}
 }
 
 // withFragments replaces two placeholders in sql with the text of search.sql and cause.sql. [Store.Survey] and

@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -55,7 +56,7 @@ func (d *Downtime) Outage() (end func()) {
 // Pause pauses a consumer until end is called. A process that starts meanwhile obeys at once.
 func (d *Downtime) Pause(consumer string) (end func()) {
 	d.t.Helper()
-	ctx, store := d.t.Context(), inbox.NewStore(d.schema)
+	ctx, store := d.t.Context(), inboxstore.New(d.schema)
 	require.NoError(d.t, dedup.NewStore(d.schema).Register(ctx, d.direct, consumer))
 	_, err := store.Pause(ctx, d.direct, consumer, "ann", "maintenance")
 	require.NoError(d.t, err)

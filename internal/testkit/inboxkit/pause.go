@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit"
 )
@@ -27,7 +28,7 @@ func (b *Bundle) Pausable(t *testing.T, pool *pgxpool.Pool, h handler.Func, cfg 
 // Pause pauses the consumer shipping, as an operator does.
 func (b *Bundle) Pause(t *testing.T) {
 	t.Helper()
-	changed, err := inbox.NewStore(b.Schema).Pause(t.Context(), b.Pool, "shipping", "ann", "bad deploy")
+	changed, err := inboxstore.New(b.Schema).Pause(t.Context(), b.Pool, "shipping", "ann", "bad deploy")
 	require.NoError(t, err)
 	require.True(t, changed)
 }
@@ -35,7 +36,7 @@ func (b *Bundle) Pause(t *testing.T) {
 // Resume ends the pause of [Bundle.Pause].
 func (b *Bundle) Resume(t *testing.T) {
 	t.Helper()
-	changed, err := inbox.NewStore(b.Schema).Resume(t.Context(), b.Pool, "shipping", "ben")
+	changed, err := inboxstore.New(b.Schema).Resume(t.Context(), b.Pool, "shipping", "ben")
 	require.NoError(t, err)
 	require.True(t, changed)
 }

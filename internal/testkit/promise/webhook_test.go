@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -37,7 +37,7 @@ func TestAResentWebhookHasOneEffectAndAForgedOneNone(t *testing.T) {
 	require.Equal(t, http.StatusOK, post("evt_1", key))
 	require.Equal(t, http.StatusUnauthorized, post("evt_2", "a guessed key"))
 
-	stored, err := inbox.NewStore(b.Schema).List(t.Context(), b.Pool, inbox.Filter{})
+	stored, err := inboxstore.New(b.Schema).List(t.Context(), b.Pool, inboxstore.Filter{})
 	require.NoError(t, err)
 	require.Len(t, stored, 1)
 	background(t, in.Work)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit/provider"
 	"github.com/semel-go/semel/suites/chaos/wire"
 )
@@ -48,7 +48,7 @@ func (g *clients) replayUnchecked(ctx context.Context) error {
 		return err
 	}
 	for _, letter := range letters {
-		if err := inbox.NewStore(g.store.name).Replay(ctx, g.store.pool, letter.ID, "chaos"); err != nil {
+		if err := inboxstore.New(g.store.name).Replay(ctx, g.store.pool, letter.ID, "chaos"); err != nil {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/suites/chaos/wire"
 )
 
@@ -44,14 +45,14 @@ func (s store) runOperator(ctx context.Context) error {
 }
 
 func (s store) decide(ctx context.Context, letter openLetter) error {
-	decisions, do := inbox.NewStore(s.name), inbox.Store.Replay
+	decisions, do := inboxstore.New(s.name), inboxstore.Store.Replay
 	switch {
 	case letter.Type == wire.Broken:
 		if _, err := s.pool.Exec(ctx, s.sql("fix"), letter.Message); err != nil {
 			return err
 		}
 	case letter.DecidedBy != "":
-		do = inbox.Store.Discard
+		do = inboxstore.Store.Discard
 	}
 	for range 1 + rand.IntN(2) { // simulates a double click
 		if err := do(decisions, ctx, s.pool, letter.ID, "ann"); err != nil {

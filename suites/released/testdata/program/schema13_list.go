@@ -13,10 +13,10 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
-	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -29,7 +29,7 @@ func list(ctx context.Context, pool *pgxpool.Pool) {
 	listActivity(ctx, pool)
 	runSteps(ctx, pool, added.lists)
 
-	jobs := get(repairs.Jobs(ctx, pool, repair.JobFilter{}))
+	jobs := get(repairs.Jobs(ctx, pool, dlqjobs.JobFilter{}))
 	show("jobs", jobs)
 	for _, job := range jobs {
 		started, refused, err := repairs.Letters(ctx, pool, job.ID)
@@ -58,12 +58,12 @@ func listLetters(ctx context.Context, pool *pgxpool.Pool) {
 }
 
 func listWaiting(ctx context.Context, pool *pgxpool.Pool) {
-	messages := get(stored.List(ctx, pool, inbox.Filter{}))
+	messages := get(stored.List(ctx, pool, inboxstore.Filter{}))
 	show("messages", len(messages))
 	for _, m := range messages {
 		record := get(stored.LoadSeq(ctx, pool, m.Seq)).Record
-		if record.State == inbox.StateDelayed {
-			record.State = inbox.StateReady
+		if record.State == inboxstore.StateDelayed {
+			record.State = inboxstore.StateReady
 		}
 		show(fmt.Sprint("message ", m.Seq), record)
 	}

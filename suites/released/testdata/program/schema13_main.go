@@ -28,8 +28,9 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -43,9 +44,9 @@ const (
 
 var (
 	letters = dlqstore.New("").WithCodec(reversed{})
-	repairs = repair.NewStore("").WithCodec(reversed{})
+	repairs = dlqjobs.New("").WithCodec(reversed{})
 	events  = outbox.NewStore("").WithCodec(reversed{})
-	stored  = inbox.NewStore("").WithCodec(reversed{})
+	stored  = inboxstore.New("").WithCodec(reversed{})
 )
 
 var commands = map[string]step{"seed": seed, "list": list, "verify": verify}

@@ -14,9 +14,10 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -53,7 +54,7 @@ func seedLedger(ctx context.Context, pool *pgxpool.Pool) {
 	get(in.Store(ctx, detailed(storedID, "stored", good)))
 
 	get(in.Store(ctx, message("removed", "removed", good)))
-	get(stored.Remove(ctx, pool, []inbox.Record{get(stored.Load(ctx, pool, "ledger", "removed")).Record}, "ann"))
+	get(stored.Remove(ctx, pool, []inboxstore.Record{get(stored.Load(ctx, pool, "ledger", "removed")).Record}, "ann"))
 	must(audit.Store{}.Record(ctx, pool, audit.Decision{Action: audit.Look, By: "cleo", LetterID: letterOf(ctx, pool, "held_0"), Detail: "payload"}))
 }
 
@@ -101,9 +102,9 @@ func seedFinishedRepairs(ctx context.Context, pool *pgxpool.Pool) {
 	stop := start(ctx, broken.Work)
 	must(repairs.Edit(ctx, pool, letterOf(ctx, pool, "edit_handled"), []byte(bad), "ann"))
 	awaitEmpty(ctx, pool, "imports")
-	failing := startJob(ctx, pool, "replay", repair.Config{Action: repair.Replay, By: "ann", Try: 1})
+	failing := startJob(ctx, pool, "replay", dlqjobs.Config{Action: dlqjobs.Replay, By: "ann", Try: 1})
 	failing = get(repairs.Drive(ctx, pool, failing.ID, nil))
-	check(failing.Cause == repair.TryFailed, "the failing job is %s (%s)", failing.State, failing.Cause)
+	check(failing.Cause == dlqjobs.TryFailed, "the failing job is %s (%s)", failing.State, failing.Cause)
 	stop()
 
 	// The breaker is open at first, so the worker records a pause.
@@ -116,16 +117,16 @@ func seedFinishedRepairs(ctx context.Context, pool *pgxpool.Pool) {
 	}
 	stop = start(ctx, get(inbox.New(pool, "imports", added.healedImports, cfg)).Work)
 	must(repairs.Edit(ctx, pool, letterOf(ctx, pool, "edit_handled"), []byte(edited), "ben"))
-	finishJob(ctx, pool, startJob(ctx, pool, "replay", repair.Config{Action: repair.Replay, By: "ben", Try: 1, Rate: 12.5, MaxFailures: 3}).ID)
+	finishJob(ctx, pool, startJob(ctx, pool, "replay", dlqjobs.Config{Action: dlqjobs.Replay, By: "ben", Try: 1, Rate: 12.5, MaxFailures: 3}).ID)
 	for _, kind := range added.replayedKinds {
-		finishJob(ctx, pool, startJob(ctx, pool, kind, repair.Config{Action: repair.Replay, By: "ben"}).ID)
+		finishJob(ctx, pool, startJob(ctx, pool, kind, dlqjobs.Config{Action: dlqjobs.Replay, By: "ben"}).ID)
 	}
 	awaitEmpty(ctx, pool, "imports")
 	stop()
 
 	get(letters.Purge(ctx, pool, dlqstore.PurgeConfig{Consumer: "imports", RedactAfter: time.Microsecond}))
-	finishJob(ctx, pool, startJob(ctx, pool, "discard", repair.Config{Action: repair.Discard, By: "ann"}).ID)
-	finishJob(ctx, pool, startJob(ctx, pool, "assign", repair.Config{Action: repair.Assign, By: "ann", Owner: "cleo"}).ID)
+	finishJob(ctx, pool, startJob(ctx, pool, "discard", dlqjobs.Config{Action: dlqjobs.Discard, By: "ann"}).ID)
+	finishJob(ctx, pool, startJob(ctx, pool, "assign", dlqjobs.Config{Action: dlqjobs.Assign, By: "ann", Owner: "cleo"}).ID)
 }
 
 // seedIndex changes one letter 128 times, because each 128th change fills the index of the groups.
@@ -180,22 +181,22 @@ func resolveCall(ctx context.Context, pool *pgxpool.Pool, messageID string) {
 	must(audit.Store{}.Record(ctx, pool, audit.Decision{Action: audit.ResolveCall, By: "ann", LetterID: call.LetterID, Detail: "charge: done"}))
 }
 
-func startJob(ctx context.Context, pool *pgxpool.Pool, kind string, cfg repair.Config) repair.Job {
+func startJob(ctx context.Context, pool *pgxpool.Pool, kind string, cfg dlqjobs.Config) dlqjobs.Job {
 	selection := get(repairs.Select(ctx, pool, dlq.Filter{Consumer: "imports", Type: kind}))
 	return get(repairs.Start(ctx, pool, selection, cfg))
 }
 
 func finishJob(ctx context.Context, pool *pgxpool.Pool, id int64) {
 	job := get(repairs.Drive(ctx, pool, id, nil))
-	check(job.State == repair.Done && job.Started == 2, "job %d is %s (%s) after %d of 2 letters", id, job.State, job.Cause, job.Started)
+	check(job.State == dlqjobs.Done && job.Started == 2, "job %d is %s (%s) after %d of 2 letters", id, job.State, job.Cause, job.Started)
 }
 
 // interruptJob starts a job and cancels its driver after the first letter. It returns the job's id.
 func interruptJob(ctx context.Context, pool *pgxpool.Pool, kind string) int64 {
-	job := startJob(ctx, pool, kind, repair.Config{Action: repair.Replay, By: "ann", Try: 1})
+	job := startJob(ctx, pool, kind, dlqjobs.Config{Action: dlqjobs.Replay, By: "ann", Try: 1})
 	driving, cancel := context.WithCancel(ctx)
 	defer cancel()
-	job, err := repairs.Drive(driving, pool, job.ID, func(job repair.Job) {
+	job, err := repairs.Drive(driving, pool, job.ID, func(job dlqjobs.Job) {
 		if job.Started == 1 {
 			cancel()
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -101,9 +101,9 @@ func verifyJobs(ctx context.Context, pool *pgxpool.Pool) {
 	}
 }
 
-func jobOf(ctx context.Context, pool *pgxpool.Pool, kind string) repair.Job {
-	jobs := get(repairs.Jobs(ctx, pool, repair.JobFilter{}))
-	i := slices.IndexFunc(jobs, func(job repair.Job) bool { return job.Filter.Type == kind })
+func jobOf(ctx context.Context, pool *pgxpool.Pool, kind string) dlqjobs.Job {
+	jobs := get(repairs.Jobs(ctx, pool, dlqjobs.JobFilter{}))
+	i := slices.IndexFunc(jobs, func(job dlqjobs.Job) bool { return job.Filter.Type == kind })
 	check(i >= 0, "the %s job is missing", kind)
 	return jobs[i]
 }

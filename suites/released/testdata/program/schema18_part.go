@@ -10,7 +10,7 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/audit"
 )
 
@@ -73,8 +73,8 @@ func verifyRecords(ctx context.Context, pool *pgxpool.Pool) {
 
 // verifyJobResults checks that the first job keeps its result, although a later one has repaired the letter.
 func verifyJobResults(ctx context.Context, pool *pgxpool.Pool) {
-	jobs := get(repairs.Jobs(ctx, pool, repair.JobFilter{}))
-	failed := slices.IndexFunc(jobs, func(job repair.Job) bool { return job.Cause == repair.TryFailed })
+	jobs := get(repairs.Jobs(ctx, pool, dlqjobs.JobFilter{}))
+	failed := slices.IndexFunc(jobs, func(job dlqjobs.Job) bool { return job.Cause == dlqjobs.TryFailed })
 	check(failed >= 0 && jobs[failed].DiedAgain == 1 && jobs[failed].Handled == 0, "the failed job has lost its result")
 	check(jobOf(ctx, pool, "skip").Skipped == 2, "the job of the skipped letters has lost its results")
 }

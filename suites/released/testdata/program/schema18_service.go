@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/dedupstore"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/webhook"
 )
@@ -160,7 +161,7 @@ func verifyService(ctx context.Context, pool *pgxpool.Pool) {
 	awaitOffset(ctx, pool, 3, "undecided")
 
 	_, err := stored.Load(ctx, pool, "refunds", refund().id)
-	check(!errors.Is(err, inbox.ErrNotFound), "the paused consumer has handled its message")
+	check(!errors.Is(err, inboxstore.ErrNotFound), "the paused consumer has handled its message")
 	must(err)
 	check(get(stored.Resume(ctx, pool, "refunds", "ben")), "the consumer refunds is no longer paused")
 	awaitEmpty(ctx, pool, "refunds")

@@ -1,0 +1,101 @@
+package dlqjobs
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/dlqstore"
+)
+
+// Action is the decision of a job. The texts are stored.
+type Action string
+
+// The actions. Each has the effect of [inbox.Store.Replay], [inbox.Store.Discard]
+// or [dlq.Store.Assign] on every letter that is still open.
+const (
+	Replay  Action = "replay"
+	Discard Action = "discard"
+	Assign  Action = "assign"
+)
+
+const (
+	defaultRate     = 50
+	defaultFailures = 10
+	defaultTryWait  = time.Minute
+
+	minRate, maxRate = 1e-6, 1e9
+)
+
+// Config describes a job. Only Action is required.
+type Config struct {
+	// Action is the decision for the job's dead letters.
+	Action Action
+
+	// By names the operator who starts the job, see [dlqstore.CheckOwner].
+	By string
+
+	// Note is the operator's reason, see [audit.CheckNote]. It is recorded as a decision on the job,
+	// and is empty in a [Job].
+	Note string
+
+	// Owner is the new owner for [Assign]. Empty removes the assignment.
+	Owner string
+
+	// Rate is the number of letters started per second, by all calls of [Store.Drive] together.
+	// Negative means no limit. Defaults to 50 for [Replay], otherwise to no limit.
+	Rate float64
+
+	// MaxFailures is the number of failed replays that stops the job. A replay
+	// counts as soon as it waits for a retry, because it may die only hours later.
+	// Defaults to 10; negative means no limit.
+	//
+	// A consumer that is paused or not running gives no results, so nothing could stop the job. A job
+	// with a Rate therefore queues only MaxFailures replays for it, until it has handled one.
+	MaxFailures int
+
+	// Try is the number of letters that [Replay] starts first, as a test: the job's try. The job continues
+	// when all of them are handled, and stops if one fails. Zero means no try.
+	Try int
+
+	// TryWait is how long the job waits for these letters before it stops.
+	// Defaults to one minute. While an operator has paused their consumer, the job
+	// keeps waiting, and this time begins again at the resume.
+	TryWait time.Duration
+}
+
+func (c Config) withDefaults() Config {
+	if c.Action == Replay {
+		c.Rate = cmp.Or(c.Rate, defaultRate)
+	}
+	if c.Rate <= 0 {
+		c.Rate = -1
+	}
+	c.MaxFailures, c.TryWait = cmp.Or(c.MaxFailures, defaultFailures), cmp.Or(c.TryWait, defaultTryWait)
+	return c
+}
+
+// validate expects the defaults to be set.
+func (c Config) validate() error {
+	errs := []error{dlqstore.CheckOwner(c.By), dlqstore.CheckOwner(c.Owner), audit.CheckNote(c.Note)}
+	if c.Action != Replay && c.Action != Discard && c.Action != Assign {
+		errs = append(errs, fmt.Errorf("action %.64q must be %s, %s or %s", c.Action, Replay, Discard, Assign))
+	}
+	if valid := c.Rate < 0 || c.Rate >= minRate && c.Rate <= maxRate; !valid {
+		errs = append(errs, fmt.Errorf("rate %g must be between %g and %g, or negative", c.Rate, minRate, maxRate))
+	}
+	if c.Try < 0 || c.TryWait < 0 {
+		errs = append(errs, fmt.Errorf("try %d and its wait %s must not be negative", c.Try, c.TryWait))
+	}
+	misplacedTry := c.Try > 0 && c.Action != Replay
+	misplacedOwner := c.Owner != "" && c.Action != Assign
+	if misplacedTry || misplacedOwner {
+		errs = append(errs, fmt.Errorf("only %s has a try, and only %s has an owner", Replay, Assign))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package dlqjobs
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/tables/deadletters"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
+)
+
+// lockWait is how long a step of a job waits for a lock. It is shorter than the server's default
+// deadlock_timeout, so that in a deadlock the job gives way before a worker fails.
+const lockWait = 250 * time.Millisecond
+
+// claimLimits apply lockWait to a discard, which may wait for a running handler. The server ends the
+// transaction if it is idle for a minute.
+var claimLimits = dedupstore.NewLimits(lockWait, time.Minute)
+
+// onlyOpen is the state in which a job or an edit may change a letter. A letter that is
+// replaying already belongs to an earlier decision.
+var onlyOpen = []dlq.State{dlq.Open}
+
+// apply runs the action of a job on open letters, and returns the letters that it changed.
+// The error is [deadletters.ErrChanged] if another decision came first.
+func (s Store) apply(ctx context.Context, tx pgx.Tx, job *Job, letters []deadletters.Letter, by string) ([]deadletters.Letter, error) {
+	decisions := s.decisions
+	switch job.Action {
+	case Replay:
+		return letters, decisions.Replay(ctx, tx, letters, deadletters.Replay{By: by, From: onlyOpen})
+	case Discard:
+		return decisions.Discard(ctx, tx, letters, deadletters.Discard{By: by, From: onlyOpen, Limits: claimLimits})
+	case Assign:
+		b := &pgx.Batch{}
+		b.Queue(s.sql("assign"), deadletters.IDs(letters), by, job.Owner).Exec(deadletters.ChangesAll(letters))
+		return letters, tx.SendBatch(ctx, b).Close()
+	}
+	return letters, nil // Start accepts no other action
+}
+
+// decodeLetter reads a row of queries/open_letters.sql, and derives the id under which the letter's message
+// is claimed. A mismatch arrived with the id of another message, so it gets an id of its own. ReusedID is then
+// the id that it arrived with.
+func decodeLetter(row pgx.CollectableRow) (deadletters.Letter, error) {
+	var (
+		l        deadletters.Letter
+		id       pgtype.UUID
+		text     string
+		mismatch bool
+	)
+	err := row.Scan(&l.ID, &l.Claim.ConsumerID, &id, &l.Claim.Fingerprint, &mismatch, &text, pgscan.Bytes(&l.Key))
+	l.Claim.MessageID = id.Bytes
+	if mismatch {
+		l.Claim.MessageID = deadletters.MismatchID(id.Bytes, l.Claim.Fingerprint.Int64)
+		l.ReusedID = new(dedup.ID(id.Bytes))
+	} else {
+		// With inbox.Config.Shadow, a mismatch runs under a new id, and can become a letter with another reason.
+		// FindReusedID recognises such a letter, and returns nil for all others.
+		l.ReusedID = deadletters.FindReusedID(text, id.Bytes, l.Claim.Fingerprint)
+	}
+	if dedup.CheckID(text) == nil { // text is the message's id as it arrived, which may be missing or invalid
+		l.Claim.Text = msgrow.IDText(text, l.Claim.MessageID)
+	}
+	return l, err
+}

@@ -1,0 +1,112 @@
+package dlqjobs
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/tables/inboxstore"
+)
+
+// maxToken bounds the input of [ParseSelection], in bytes.
+const maxToken = 64 << 10
+
+// Selection describes the open dead letters that matched a filter at one time. It holds their bounds and not
+// their ids, so it is small enough for an HTML form.
+type Selection struct {
+	Filter dlq.Filter
+
+	// Count is the number of letters, and LastID the highest id among them.
+	Count, LastID int64
+
+	// At is the database's time. Letters that fail later are not selected.
+	At time.Time
+}
+
+// Select returns the open letters that match f. If [dlq.Filter.Limit] is positive,
+// it selects only that many, the oldest. It ignores the state and the paging of f.
+// It writes nothing.
+func (s Store) Select(ctx context.Context, db inboxstore.DB, f dlq.Filter) (Selection, error) {
+	sel := Selection{Filter: normalized(f)}
+	err := sel.check()
+	if err == nil {
+		options := pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}
+		err = pgx.BeginTxFunc(ctx, db, options, func(tx pgx.Tx) error { return s.bound(ctx, tx, &sel) })
+	}
+	if err != nil {
+		return Selection{}, fmt.Errorf("select dead letters: %w", err)
+	}
+	return sel, nil
+}
+
+// normalized selects open letters and clears the paging, so that equal selections have equal filters.
+func normalized(f dlq.Filter) dlq.Filter {
+	f.State, f.Before, f.After, f.OldestFirst, f.Group = dlq.Open, 0, 0, false, strings.ToLower(f.Group)
+	return f
+}
+
+// bound fills in At, Count and LastID. The transaction must be REPEATABLE READ, so that all come from one
+// snapshot.
+func (s Store) bound(ctx context.Context, tx pgx.Tx, sel *Selection) error {
+	var at pgtype.Timestamptz
+	if err := tx.QueryRow(ctx, `SELECT timestamptz_send(clock_timestamp())`).Scan(pgscan.Time(&at)); err != nil {
+		return err
+	}
+
+	// With a limit, the ids of the oldest letters give both the count and the highest id. Without one, only the
+	// newest id is read, and a second statement counts the letters.
+	f, letters := sel.Filter, s.letters
+	f.OldestFirst, f.Limit = f.Limit > 0, max(f.Limit, 1)
+	ids, err := letters.IDs(ctx, tx, f)
+	sel.At = at.Time.UTC()
+	if err != nil || len(ids) == 0 {
+		return err
+	}
+	sel.Count, sel.LastID = int64(len(ids)), ids[len(ids)-1]
+	if !f.OldestFirst {
+		sel.Count, err = letters.Count(ctx, tx, f)
+	}
+	return err
+}
+
+func (sel Selection) check() error {
+	f := &sel.Filter
+	for _, text := range []string{f.Consumer, string(f.Reason), f.Type, f.Owner, f.Group} {
+		if !msgrow.Storable(text) {
+			return fmt.Errorf("%w: filter %.64q is not text", ErrInvalid, text)
+		}
+	}
+	if f.Limit < 0 || sel.Count < 0 || sel.LastID < 0 {
+		return fmt.Errorf("%w: limit %d, count %d and last id %d must not be negative", ErrInvalid, f.Limit, sel.Count, sel.LastID)
+	}
+	return nil
+}
+
+// Token returns the selection as text for a URL or a form. It is not signed:
+// check the operator's rights when the token comes back.
+func (sel Selection) Token() string {
+	text, _ := json.Marshal(sel) // only a year above 9999 fails, and the empty token is invalid
+	return base64.RawURLEncoding.EncodeToString(text)
+}
+
+// ParseSelection reverses [Selection.Token]. The error wraps [ErrInvalid].
+func ParseSelection(token string) (Selection, error) {
+	var sel Selection
+	text, err := base64.RawURLEncoding.DecodeString(token[:min(len(token), maxToken)])
+	if err != nil || json.Unmarshal(text, &sel) != nil || sel.At.IsZero() {
+		return Selection{}, fmt.Errorf("read a selection: %w: its token is malformed", ErrInvalid)
+	}
+	if err := sel.check(); err != nil {
+		return Selection{}, fmt.Errorf("read a selection: %w", err)
+	}
+	return sel, nil
+}
