@@ -10,17 +10,17 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // callList is the page of the calls, the requests to external providers, whose outcome is unknown. It has
 // no forms: its rows move as operators decide, and a browser would restore one call's answer into another's.
 type callList struct {
 	*frame
-	Calls []calls.Record
+	Calls []callstore.Record
 	Pages pager
 	Total int64 // counts the calls of all pages
 }
@@ -31,7 +31,7 @@ func (h *Handler) callsPage(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	unknown, err := h.calls.List(ctx, h.pool, calls.Filter{State: calls.Unknown, Limit: filter.Skip + pageSize + 1})
+	unknown, err := h.calls.List(ctx, h.pool, callstore.Filter{State: callstore.Unknown, Limit: filter.Skip + pageSize + 1})
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (h *Handler) callsPage(ctx context.Context, r *request) error {
 // callView is the page of one call, in any state.
 type callView struct {
 	*frame
-	Call *calls.Record
+	Call *callstore.Record
 
 	// Decided is the last decision on the call, or nil. Answer is what that operator found.
 	Decided *audit.Decision
@@ -58,7 +58,7 @@ type callView struct {
 }
 
 // Unknown reports whether the call needs one of the three answers.
-func (v *callView) Unknown() bool { return v.Call.State == calls.Unknown }
+func (v *callView) Unknown() bool { return v.Call.State == callstore.Unknown }
 
 // LacksResult reports whether the call is done without a result, while its message is dead.
 func (v *callView) LacksResult() bool {
@@ -74,10 +74,10 @@ func (v *callView) RunsUntil() time.Time {
 }
 
 // readCall returns the page of a call. It does not decode the result, which the page does not show.
-func (h *Handler) readCall(ctx context.Context, r *request, ref calls.Ref) (*callView, error) {
+func (h *Handler) readCall(ctx context.Context, r *request, ref callstore.Ref) (*callView, error) {
 	r.Section, r.Title = "calls", "Call"
 	call, err := h.calls.WithCodec(nil).Load(ctx, h.pool, ref)
-	if errors.Is(err, calls.ErrNotFound) {
+	if errors.Is(err, callstore.ErrNotFound) {
 		return nil, &problem{Status: http.StatusNotFound, Title: "There is no such call", Text: "It never existed, or its retention has ended."}
 	} else if err != nil {
 		return nil, err
@@ -110,29 +110,29 @@ func (h *Handler) callPage(ctx context.Context, r *request) error {
 }
 
 // refOf returns the call that the request's parameters name.
-func refOf(r *request) (calls.Ref, error) {
+func refOf(r *request) (callstore.Ref, error) {
 	consumer, consumerErr := strconv.ParseInt(r.value("consumer"), 10, 32)
 	message, messageErr := uuid.Parse(r.value("message"))
 	step, stepErr := r.text("step")
 	if errors.Join(consumerErr, messageErr, stepErr) != nil {
-		return calls.Ref{}, invalid("The address does not name a call.")
+		return callstore.Ref{}, invalid("The address does not name a call.")
 	}
-	return calls.Ref{ConsumerID: int32(consumer), MessageID: [16]byte(message), Step: step}, nil
+	return callstore.Ref{ConsumerID: int32(consumer), MessageID: [16]byte(message), Step: step}, nil
 }
 
 // callsOf selects the audit's decisions on the calls of ref's message, whatever their step is.
-func callsOf(ref calls.Ref) subject {
+func callsOf(ref callstore.Ref) subject {
 	return subject{message: ref.MessageID, consumer: ref.ConsumerID, only: audit.ResolveCall}
 }
 
 // checkResolution returns the reason why the form's answer cannot be applied, or "". The operator says that
 // the provider has carried out the call, that it has not, or that they cannot tell. Only the first answer may
 // come with the provider's result.
-func checkResolution(res calls.Resolution, seen actions.Seen) string {
+func checkResolution(res callstore.Resolution, seen actions.Seen) string {
 	switch {
-	case res.Decision != calls.WasDone && res.Decision != calls.NotDone && res.Decision != calls.Retry:
+	case res.Decision != callstore.WasDone && res.Decision != callstore.NotDone && res.Decision != callstore.Retry:
 		return "Choose one of the three answers."
-	case res.Result != nil && res.Decision != calls.WasDone:
+	case res.Result != nil && res.Decision != callstore.WasDone:
 		return "You pasted a response, but did not choose that the provider carried out the call. Correct one of them."
 	case res.Result == nil && seen.Done:
 		return "Paste the provider's response."
@@ -151,7 +151,7 @@ func (h *Handler) decideCall(ctx context.Context, r *request) error {
 	page := callLink(ref.ConsumerID, ref.MessageID, ref.Step)
 	result := strings.ReplaceAll(strings.TrimSpace(r.value("result")), "\r\n", "\n")
 	r.Sent = result
-	resolution := calls.Resolution{Decision: calls.Decision(r.value("found")), By: r.Access.Name}
+	resolution := callstore.Resolution{Decision: callstore.Decision(r.value("found")), By: r.Access.Name}
 	if result != "" {
 		resolution.Result = []byte(result)
 	}
@@ -161,7 +161,7 @@ func (h *Handler) decideCall(ctx context.Context, r *request) error {
 	if err != nil {
 		return h.overtaken(ctx, callsOf(ref), page)
 	}
-	seen := actions.Seen{Attempts: attempts, Done: r.value("state") == calls.Done.String()}
+	seen := actions.Seen{Attempts: attempts, Done: r.value("state") == callstore.Done.String()}
 	if mistake := checkResolution(resolution, seen); mistake != "" {
 		v, err := h.readCall(ctx, r, ref)
 		if err != nil {

@@ -6,25 +6,25 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // errorBodyView is the page of an error body: the beginning of a provider's answer to a failed call.
 type errorBodyView struct {
 	*frame
-	Call *calls.Record
+	Call *callstore.Record
 	Body content
 }
 
 // callsWithErrorBody returns those calls of a letter's message that have an error body, without the bodies.
-func (h *Handler) callsWithErrorBody(ctx context.Context, l *dlq.Letter) ([]calls.Record, error) {
-	records, err := h.calls.List(ctx, h.pool, calls.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID)})
+func (h *Handler) callsWithErrorBody(ctx context.Context, l *dlq.Letter) ([]callstore.Record, error) {
+	records, err := h.calls.List(ctx, h.pool, callstore.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID)})
 	if sqlstate.IsMisinstalled(err) { // if a program makes no calls, its role may lack the privilege to read them
 		return nil, nil
 	}
-	return slices.DeleteFunc(records, func(c calls.Record) bool { return c.LetterID != l.ID || c.ErrorBody.At.IsZero() }), err
+	return slices.DeleteFunc(records, func(c callstore.Record) bool { return c.LetterID != l.ID || c.ErrorBody.At.IsZero() }), err
 }
 
 // errorBodyPage treats an error body like a payload. The operator needs [Access.Payloads], and the audit
@@ -36,7 +36,7 @@ func (h *Handler) errorBodyPage(ctx context.Context, r *request) error {
 	}
 	call, err := h.calls.Load(ctx, h.pool, ref)
 	switch {
-	case errors.Is(err, calls.ErrNotFound), err == nil && call.ErrorBody.At.IsZero():
+	case errors.Is(err, callstore.ErrNotFound), err == nil && call.ErrorBody.At.IsZero():
 		return &problem{Status: http.StatusGone, Title: "The provider's reason was deleted", Text: "The call has succeeded since, or its retention has ended."}
 	case err != nil:
 		return err

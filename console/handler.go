@@ -14,7 +14,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/health"
@@ -24,6 +23,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
@@ -64,7 +64,7 @@ type Handler struct {
 	waiting   retrying.Store
 	repair    dlqjobs.Store
 	outbox    outbox.Store
-	calls     calls.Store
+	calls     callstore.Store
 	stories   history.Store
 	decisions audit.Store
 	concerns  health.Store
@@ -103,7 +103,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		waiting:   retrying.NewStore(cfg.Schema),
 		repair:    dlqjobs.New(cfg.Schema).WithCodec(cfg.Codec),
 		outbox:    outbox.NewStore(cfg.Schema),
-		calls:     calls.NewStore(cfg.Schema).WithCodec(cfg.Codec),
+		calls:     callstore.New(cfg.Schema).WithCodec(cfg.Codec),
 		stories:   history.NewStore(cfg.Schema),
 		decisions: audit.NewStore(cfg.Schema),
 		concerns:  health.NewStore(cfg.Schema),

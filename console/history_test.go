@@ -10,9 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	operator "github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
 )
 
@@ -51,15 +51,15 @@ func (b *testBundle) replayAs(t *testing.T, want handler.Outcome) {
 }
 
 // decideUnknownCall resolves the only unknown call as ann, and replays its dead letter.
-func (b *testBundle) decideUnknownCall(t *testing.T, decision calls.Decision) {
+func (b *testBundle) decideUnknownCall(t *testing.T, decision callstore.Decision) {
 	t.Helper()
 	b.Exec(t, `UPDATE calls SET deadline = now()`)
-	unknown, err := calls.NewStore(b.Schema).List(t.Context(), b.Pool, calls.Filter{State: calls.Unknown})
+	unknown, err := callstore.New(b.Schema).List(t.Context(), b.Pool, callstore.Filter{State: callstore.Unknown})
 	require.NoError(t, err)
 	require.Len(t, unknown, 1)
 	require.NotZero(t, unknown[0].LetterID)
 	act := operator.NewStore(b.Schema)
-	call, err := act.ResolveCall(t.Context(), b.Pool, unknown[0].Ref, calls.Resolution{Decision: decision, By: "ann"}, nil)
+	call, err := act.ResolveCall(t.Context(), b.Pool, unknown[0].Ref, callstore.Resolution{Decision: decision, By: "ann"}, nil)
 	require.NoError(t, err)
 	require.NoError(t, act.ReplayAfterCall(t.Context(), b.Pool, call, "ann"))
 }
@@ -111,7 +111,7 @@ func TestHistory_UnknownCallOfAMismatch(t *testing.T) {
 		require.Regexp(t, `href="call\?consumer=-?\d+&amp;message=`+claimedAs+`&amp;step=create-invoice">decide on the call`, p.html)
 	}
 
-	b.decideUnknownCall(t, calls.NotDone)
+	b.decideUnknownCall(t, callstore.NotDone)
 	b.Work(t)
 	b.Await(t, 2, `SELECT count(*) FROM effects`)
 	_, rows := b.visit(t, "ann").get("message?q=evt-1").historyRows("ann decided that the call create-invoice was not done")
@@ -123,10 +123,10 @@ func TestHistory_UnknownCallOfAMismatch(t *testing.T) {
 func TestHistory_DecisionOnACall(t *testing.T) {
 	t.Parallel()
 
-	for decision, want := range map[calls.Decision][]string{
-		calls.WasDone: {"ann decided that the call create-invoice was done", "is done, as an operator decided"},
-		calls.NotDone: {"ann decided that the call create-invoice was not done", "was not done, as an operator decided"},
-		calls.Retry:   {"ann allowed a retry of the call create-invoice under the same key", "waits to be sent"},
+	for decision, want := range map[callstore.Decision][]string{
+		callstore.WasDone: {"ann decided that the call create-invoice was done", "is done, as an operator decided"},
+		callstore.NotDone: {"ann decided that the call create-invoice was not done", "was not done, as an operator decided"},
+		callstore.Retry:   {"ann allowed a retry of the call create-invoice under the same key", "waits to be sent"},
 	} {
 		t.Run(string(decision), func(t *testing.T) {
 			t.Parallel()

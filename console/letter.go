@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
@@ -24,7 +24,7 @@ type letterPanel struct {
 	Cause *cause
 
 	// Refused has the message's calls to a provider that failed with an error body, the provider's reason.
-	Refused []calls.Record
+	Refused []callstore.Record
 
 	// Corrected is set if the letter is resolved, and an operator edited its
 	// payload.

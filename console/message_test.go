@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // The page called a message handled although its timer was dead.
@@ -48,9 +48,9 @@ func TestMessage_StateOfACall(t *testing.T) {
 
 	b := setup(t)
 	b.LoseAnswer(t, 1)
-	for state, want := range map[calls.State][2]string{
-		calls.Done: {"", "is done"}, calls.Failed: {"bad", "has failed"}, calls.Unknown: {"now", "has an unknown outcome"},
-		calls.Started: {"wait", "has no result yet"}, calls.Ready: {"wait", "waits to be sent"},
+	for state, want := range map[callstore.State][2]string{
+		callstore.Done: {"", "is done"}, callstore.Failed: {"bad", "has failed"}, callstore.Unknown: {"now", "has an unknown outcome"},
+		callstore.Started: {"wait", "has no result yet"}, callstore.Ready: {"wait", "waits to be sent"},
 	} {
 		b.Exec(t, `UPDATE calls SET state = $1`, int(state))
 
@@ -64,7 +64,7 @@ func TestMessage_CallThatSucceedsLater(t *testing.T) {
 
 	b := setup(t)
 	b.LoseAnswer(t, 1)
-	b.Exec(t, `UPDATE calls SET state = $1, attempts = 2`, int(calls.Done))
+	b.Exec(t, `UPDATE calls SET state = $1, attempts = 2`, int(callstore.Done))
 
 	b.visit(t, "ann").get("message?q=order-1").says(http.StatusOK, "began, and was done later, at")
 }

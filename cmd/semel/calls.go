@@ -11,10 +11,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/tables/activity"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // A call is a request that a handler sends to an external provider. The ledger, package calls, records it
@@ -38,11 +38,11 @@ const openCalls = "open"
 func callsList(c *invocation) runFunc {
 	c.needsDatabase()
 	states := []string{openCalls}
-	for s := calls.Started; s <= calls.Ready; s++ {
+	for s := callstore.Started; s <= callstore.Ready; s++ {
 		states = append(states, s.String())
 	}
 	states = append(states, allStates)
-	f := calls.Filter{}
+	f := callstore.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "filter by consumer `name`")
 	state := c.flags.String("state", openCalls, "filter by `state`: "+strings.Join(states, ", ")+"; open means unknown, or started by a process that has exited")
 	c.offer("state", states...)
@@ -59,9 +59,9 @@ func callsList(c *invocation) runFunc {
 		case *state == openCalls:
 			f.Open = true
 		case *state != allStates:
-			f.State = calls.State(at) // the index in states equals the value of the state
+			f.State = callstore.State(at) // the index in states equals the value of the state
 		}
-		return withCalls(ctx, c, f.Consumer, func(conn *pgx.Conn, store calls.Store) error {
+		return withCalls(ctx, c, f.Consumer, func(conn *pgx.Conn, store callstore.Store) error {
 			records, err := store.List(ctx, conn, f)
 			switch {
 			case err != nil:
@@ -85,18 +85,18 @@ func callsList(c *invocation) runFunc {
 
 // withCalls checks the schema and the consumer, if one is named, and then runs
 // do.
-func withCalls(ctx context.Context, c *invocation, consumer string, do func(conn *pgx.Conn, store calls.Store) error) error {
+func withCalls(ctx context.Context, c *invocation, consumer string, do func(conn *pgx.Conn, store callstore.Store) error) error {
 	return c.withSchema(ctx, func(conn *pgx.Conn) error {
 		if consumer != "" {
 			if err := c.checkConsumer(ctx, conn, consumer); err != nil {
 				return err
 			}
 		}
-		return do(conn, calls.NewStore(c.schema))
+		return do(conn, callstore.New(c.schema))
 	})
 }
 
-func printCalls(w io.Writer, records []calls.Record) error {
+func printCalls(w io.Writer, records []callstore.Record) error {
 	t := output.NewTable(w, "CONSUMER", "MESSAGE", "STEP", "STATE", "GENERATION", "ATTEMPTS", "SENT FIRST", "LETTER", "ERROR")
 	for i := range records {
 		r := &records[i]
@@ -114,11 +114,11 @@ func printCalls(w io.Writer, records []calls.Record) error {
 
 // callState formats the state for display. If a call is done and has an error, that error says why its
 // result was not kept.
-func callState(r *calls.Record) string {
+func callState(r *callstore.Record) string {
 	switch {
 	case r.UnderWay:
 		return r.State.String() + ", in progress"
-	case r.State == calls.Done && r.Error != "":
+	case r.State == callstore.Done && r.Error != "":
 		return "done, no result"
 	}
 	return r.State.String()
@@ -127,7 +127,7 @@ func callState(r *calls.Record) string {
 func callsShow(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	f := calls.Filter{}
+	f := callstore.Filter{}
 	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer whose message made the calls")
 	c.flags.StringVar(&f.Step, "step", "", "only the call of this `step`")
 	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
@@ -136,7 +136,7 @@ func callsShow(c *invocation) runFunc {
 			return c.usage("%s needs -consumer and one argument, the id of a message: see \"semel calls list\"", c.path)
 		}
 		f.Message = c.args[0]
-		return withCalls(ctx, c, f.Consumer, func(conn *pgx.Conn, store calls.Store) error {
+		return withCalls(ctx, c, f.Consumer, func(conn *pgx.Conn, store callstore.Store) error {
 			records, err := callsOf(ctx, conn, store, f)
 			if err != nil {
 				return err
@@ -169,7 +169,7 @@ func callsShow(c *invocation) runFunc {
 }
 
 // callsOf returns the calls of one message, or an error if it has none.
-func callsOf(ctx context.Context, conn *pgx.Conn, store calls.Store, f calls.Filter) ([]calls.Record, error) {
+func callsOf(ctx context.Context, conn *pgx.Conn, store callstore.Store, f callstore.Filter) ([]callstore.Record, error) {
 	records, err := store.List(ctx, conn, f)
 	if err == nil && len(records) == 0 {
 		of := ""
@@ -183,7 +183,7 @@ func callsOf(ctx context.Context, conn *pgx.Conn, store calls.Store, f calls.Fil
 
 // printCall prints one call with its result. jsonPath locates the call in the output of -json, to which the
 // text refers if it cuts a long body.
-func printCall(w io.Writer, r *calls.Record, jsonPath string) {
+func printCall(w io.Writer, r *callstore.Record, jsonPath string) {
 	field := output.Fields(w)
 	field("consumer", nameOr(r.Consumer, r.ConsumerID))
 	field("message", r.Message)
@@ -207,7 +207,7 @@ func printCall(w io.Writer, r *calls.Record, jsonPath string) {
 	}
 	printErrorBody(w, r, jsonPath+".error_body")
 	switch {
-	case r.Result == nil && (r.State != calls.Done || r.Error != ""): // print nothing: the state says why there is no result
+	case r.Result == nil && (r.State != callstore.Done || r.Error != ""): // print nothing: the state says why there is no result
 	case r.Encoded:
 		fmt.Fprintf(w, "\nresult is encoded: %d bytes under key id %q\n", len(r.Result), r.KeyID)
 	case r.Result == nil:
@@ -219,7 +219,7 @@ func printCall(w io.Writer, r *calls.Record, jsonPath string) {
 	}
 }
 
-func callTimes(r *calls.Record) []namedTime {
+func callTimes(r *callstore.Record) []namedTime {
 	return []namedTime{
 		{"written", "created_at", r.CreatedAt},
 		{"changed", "updated_at", r.UpdatedAt},
@@ -229,7 +229,7 @@ func callTimes(r *calls.Record) []namedTime {
 	}
 }
 
-func callObjects(records []calls.Record) []output.Object {
+func callObjects(records []callstore.Record) []output.Object {
 	objects := make([]output.Object, 0, len(records))
 	for i := range records {
 		objects = append(objects, callObject(&records[i]))
@@ -239,7 +239,7 @@ func callObjects(records []calls.Record) []output.Object {
 
 // callObject returns the JSON form of a call without its result. The keys match
 // the column names.
-func callObject(r *calls.Record) output.Object {
+func callObject(r *callstore.Record) output.Object {
 	out := output.Object{
 		"consumer": nameOr(r.Consumer, r.ConsumerID), "consumer_id": r.ConsumerID, "claimed_as": r.MessageID.String(),
 		"step": r.Step, "state": r.State.String(), "under_way": r.UnderWay, "generation": r.Generation, "attempts": r.Attempts,
@@ -259,11 +259,11 @@ func callObject(r *calls.Record) output.Object {
 }
 
 // wholeCall is callObject with the result and the error body.
-func wholeCall(r *calls.Record) output.Object {
+func wholeCall(r *callstore.Record) output.Object {
 	out := callObject(r)
 	putErrorBody(out, &r.ErrorBody)
 	switch {
-	case r.Result == nil && r.State != calls.Done: // omit the key; only a done call gets a null result
+	case r.Result == nil && r.State != callstore.Done: // omit the key; only a done call gets a null result
 	case r.Encoded:
 		out["result_encoded"] = output.Object{"key_id": r.KeyID, "bytes": len(r.Result)}
 	default:

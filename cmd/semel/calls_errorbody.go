@@ -8,10 +8,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // An error body, or "provider's reason", is the beginning of a provider's answer to a failed call. A call has
@@ -20,9 +20,9 @@ import (
 
 // lookAtErrorBodies loads the calls that the message of the dead letter l has made, if they have an error
 // body. It records the looks, because its caller, semel dlq show, prints those bodies.
-func lookAtErrorBodies(ctx context.Context, c *invocation, conn *pgx.Conn, l *dlq.Letter) (found []*calls.Record, err error) {
-	store := calls.NewStore(c.schema)
-	records, err := store.List(ctx, conn, calls.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID)})
+func lookAtErrorBodies(ctx context.Context, c *invocation, conn *pgx.Conn, l *dlq.Letter) (found []*callstore.Record, err error) {
+	store := callstore.New(c.schema)
+	records, err := store.List(ctx, conn, callstore.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID)})
 	if sqlstate.IsMisinstalled(err) { // the role of a program without calls needs no privilege on them
 		return nil, nil
 	} else if err != nil {
@@ -43,14 +43,14 @@ func lookAtErrorBodies(ctx context.Context, c *invocation, conn *pgx.Conn, l *dl
 	return found, nil
 }
 
-func recordLookAtErrorBody(ctx context.Context, c *invocation, conn *pgx.Conn, r *calls.Record) {
+func recordLookAtErrorBody(ctx context.Context, c *invocation, conn *pgx.Conn, r *callstore.Record) {
 	if !r.ErrorBody.At.IsZero() {
 		warnUnrecorded(c, actions.NewStore(c.schema).LookAtErrorBody(ctx, conn, r.Ref, systemLogin()))
 	}
 }
 
 // printErrorBody prints the provider's reason, if the call has one. jsonPath locates it in the output of -json.
-func printErrorBody(w io.Writer, r *calls.Record, jsonPath string) {
+func printErrorBody(w io.Writer, r *callstore.Record, jsonPath string) {
 	body := &r.ErrorBody
 	if body.At.IsZero() {
 		return
@@ -64,7 +64,7 @@ func printErrorBody(w io.Writer, r *calls.Record, jsonPath string) {
 }
 
 // putErrorBody adds the provider's reason to the JSON form of a call, if it has one.
-func putErrorBody(out output.Object, body *calls.ErrorBody) {
+func putErrorBody(out output.Object, body *callstore.ErrorBody) {
 	switch {
 	case body.At.IsZero():
 	case body.Encoded:
@@ -75,7 +75,7 @@ func putErrorBody(out output.Object, body *calls.ErrorBody) {
 }
 
 // withRefusedCalls adds the result of lookAtErrorBodies to the JSON form of a letter.
-func withRefusedCalls(letter output.Object, records []*calls.Record) output.Object {
+func withRefusedCalls(letter output.Object, records []*callstore.Record) output.Object {
 	var objects []output.Object
 	for _, r := range records {
 		objects = append(objects, wholeCall(r))

@@ -10,11 +10,11 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
@@ -56,7 +56,7 @@ func (g *callGroup) Set(text string) error {
 func (g *callGroup) String() string { return g.letters.Group }
 
 // resolveGroup previews the unknown calls of a group and, with -yes, resolves those of an earlier preview.
-func resolveGroup(ctx context.Context, c *invocation, conn *pgx.Conn, g *callGroup, confirmed *confirmation, r calls.Resolution) error {
+func resolveGroup(ctx context.Context, c *invocation, conn *pgx.Conn, g *callGroup, confirmed *confirmation, r callstore.Resolution) error {
 	records, more, err := g.load(ctx, c, conn)
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func resolveGroup(ctx context.Context, c *invocation, conn *pgx.Conn, g *callGro
 	if g.previewed != "" && g.previewed != seen {
 		return fmt.Errorf("nothing was done, because the calls have changed since the preview: preview them again with -group %s", id)
 	}
-	_, err = resolveCalls(ctx, c, conn, calls.NewStore(c.schema), confirmed, r, records)
+	_, err = resolveCalls(ctx, c, conn, callstore.New(c.schema), confirmed, r, records)
 	if more {
 		fmt.Fprintf(c.stderr, "the group has more unknown calls than these %d: preview them afterwards with -group %s\n", len(records), id)
 	}
@@ -79,7 +79,7 @@ func resolveGroup(ctx context.Context, c *invocation, conn *pgx.Conn, g *callGro
 }
 
 // load returns up to g.limit calls, those of the oldest letters first, and reports whether there are more.
-func (g *callGroup) load(ctx context.Context, c *invocation, conn *pgx.Conn) (records []calls.Record, more bool, err error) {
+func (g *callGroup) load(ctx context.Context, c *invocation, conn *pgx.Conn) (records []callstore.Record, more bool, err error) {
 	if err := catchUpGroups(ctx, c.stderr, conn, dlqstore.New(c.schema)); err != nil {
 		return nil, false, err
 	}
@@ -87,7 +87,7 @@ func (g *callGroup) load(ctx context.Context, c *invocation, conn *pgx.Conn) (re
 	if err != nil {
 		return nil, false, err
 	}
-	store := calls.NewStore(c.schema)
+	store := callstore.New(c.schema)
 	for i, ref := range refs[:min(len(refs), g.limit)] {
 		r, err := store.Load(ctx, conn, ref)
 		if err != nil {
@@ -102,7 +102,7 @@ func (g *callGroup) load(ctx context.Context, c *invocation, conn *pgx.Conn) (re
 }
 
 // find reads the letters page by page, until it has all unknown calls or more than g.limit.
-func (g *callGroup) find(ctx context.Context, conn *pgx.Conn, schemaName string) (refs []calls.Ref, err error) {
+func (g *callGroup) find(ctx context.Context, conn *pgx.Conn, schemaName string) (refs []callstore.Ref, err error) {
 	letters, sql := dlqstore.New(schemaName), sqlfiles.Load(queryFiles, schemaName)
 	f := g.letters
 	f.Reason, f.OldestFirst, f.Limit = dlq.CallUnknown, true, bulkPage
@@ -116,7 +116,7 @@ func (g *callGroup) find(ctx context.Context, conn *pgx.Conn, schemaName string)
 		case len(ids) == 0:
 			return refs, nil
 		}
-		page, err := pgscan.All(ctx, conn, pgx.RowToStructByPos[calls.Ref], sql("unknown_calls"), ids, g.step)
+		page, err := pgscan.All(ctx, conn, pgx.RowToStructByPos[callstore.Ref], sql("unknown_calls"), ids, g.step)
 		if err != nil {
 			return nil, fmt.Errorf("list the calls of group %s: %w", f.Group, err)
 		}
@@ -126,7 +126,7 @@ func (g *callGroup) find(ctx context.Context, conn *pgx.Conn, schemaName string)
 }
 
 // nameOfPreview returns GROUP:COUNT:HASH. The hash changes if one of the calls is sent again.
-func nameOfPreview(group string, records []calls.Record) string {
+func nameOfPreview(group string, records []callstore.Record) string {
 	h := sha256.New()
 	for i := range records {
 		r := &records[i]

@@ -12,10 +12,10 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // A call has an unknown outcome if Semel cannot tell whether the provider has executed it. The operator asks
@@ -55,9 +55,9 @@ func callsResolve(c *invocation) runFunc {
 	confirmed := c.confirmFlags("calls")
 	return func(ctx context.Context) error {
 		messages, byGroup := c.args, group.letters.Group != ""
-		r := calls.Resolution{}
+		r := callstore.Resolution{}
 		answers := 0
-		for answer, given := range map[calls.Decision]bool{calls.WasDone: *done, calls.NotDone: *notDone, calls.Retry: *retry} {
+		for answer, given := range map[callstore.Decision]bool{callstore.WasDone: *done, callstore.NotDone: *notDone, callstore.Retry: *retry} {
 			if given {
 				r.Decision = answer
 				answers++
@@ -86,19 +86,19 @@ func callsResolve(c *invocation) runFunc {
 				return err
 			}
 		}
-		return withCalls(ctx, c, *consumer, func(conn *pgx.Conn, store calls.Store) error {
+		return withCalls(ctx, c, *consumer, func(conn *pgx.Conn, store callstore.Store) error {
 			if byGroup {
 				group.letters.Consumer, group.step = *consumer, *step
 				return resolveGroup(ctx, c, conn, &group, confirmed, r)
 			}
-			return resolveNamed(ctx, c, conn, store, calls.Filter{Consumer: *consumer, Step: *step}, confirmed, r)
+			return resolveNamed(ctx, c, conn, store, callstore.Filter{Consumer: *consumer, Step: *step}, confirmed, r)
 		})
 	}
 }
 
 // resolveNamed resolves one call of each message that the arguments name.
-func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store calls.Store, f calls.Filter, confirmed *confirmation, r calls.Resolution) error {
-	var chosen []calls.Record
+func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store callstore.Store, f callstore.Filter, confirmed *confirmation, r callstore.Resolution) error {
+	var chosen []callstore.Record
 	for _, message := range c.args {
 		f.Message = message
 		records, err := callsOf(ctx, conn, store, f)
@@ -107,7 +107,7 @@ func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 		}
 		// Prefer the calls that need a resolution. Without any, keep the others, so that the report can say why
 		// nothing changed.
-		open := slices.DeleteFunc(slices.Clone(records), func(r calls.Record) bool { return isKnown(&r) })
+		open := slices.DeleteFunc(slices.Clone(records), func(r callstore.Record) bool { return isKnown(&r) })
 		if len(open) > 0 {
 			records = open
 		}
@@ -120,7 +120,7 @@ func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 		}
 
 		// Exactly one record is left, because callsOf fails if it finds none.
-		if !slices.ContainsFunc(chosen, func(r calls.Record) bool { return r.Ref == records[0].Ref }) {
+		if !slices.ContainsFunc(chosen, func(r callstore.Record) bool { return r.Ref == records[0].Ref }) {
 			chosen = append(chosen, records[0])
 		}
 	}
@@ -135,7 +135,7 @@ func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 
 // ofOneMessage returns the calls of the message that id names. A replayed mismatch has the same id as the first
 // message. If both have calls, only the UUID under which a message is claimed tells them apart.
-func ofOneMessage(c *invocation, records []calls.Record, id string) ([]calls.Record, error) {
+func ofOneMessage(c *invocation, records []callstore.Record, id string) ([]callstore.Record, error) {
 	var uuids []string
 	for i := range records {
 		if claimed := records[i].MessageID.String(); !slices.Contains(uuids, claimed) {
@@ -146,25 +146,25 @@ func ofOneMessage(c *invocation, records []calls.Record, id string) ([]calls.Rec
 		return records, nil
 	}
 	if slices.Contains(uuids, id) && records[0].Message != id {
-		return slices.DeleteFunc(records, func(r calls.Record) bool { return r.MessageID.String() != id }), nil
+		return slices.DeleteFunc(records, func(r callstore.Record) bool { return r.MessageID.String() != id }), nil
 	}
 	return nil, c.usage("several messages have the id %.255q: compare their calls with semel show, and name one as %s", display.Escape(id), strings.Join(uuids, " or "))
 }
 
 // resolveCalls previews the calls and, with -yes, resolves them. It returns the changed calls, also with an error.
-func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store calls.Store, confirmed *confirmation, r calls.Resolution, records []calls.Record) (resolved []calls.Record, err error) {
+func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store callstore.Store, confirmed *confirmation, r callstore.Resolution, records []callstore.Record) (resolved []callstore.Record, err error) {
 	p := proposal[chosenCall]{noun: "calls", unchanged: "it was changed concurrently", objects: callObjects(records), why: map[chosenCall]string{}}
 	p.will, p.did = "mark as done", "marked as done"
 	switch r.Decision {
-	case calls.WasDone:
+	case callstore.WasDone:
 		if r.Result != nil {
 			p.will += fmt.Sprintf(", with a result of %d bytes", len(r.Result))
 		} else {
 			p.will += ", without a result"
 		}
-	case calls.NotDone:
+	case callstore.NotDone:
 		p.will, p.did = "mark as not done, to be repeated under a new key", "marked as not done"
-	case calls.Retry:
+	case callstore.Retry:
 		p.will, p.did = "allow a retry under the same key", "marked for retry"
 	}
 	for i := range records {
@@ -174,7 +174,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 	act := actions.NewStore(c.schema)
 	p.apply = func(id chosenCall) error {
 		// With Seen, the action leaves a call unchanged if it was sent again or resolved after this command read it.
-		call, err := act.ResolveCall(ctx, conn, id.Ref, r, &actions.Seen{Attempts: int64(id.Attempts), Done: id.State == calls.Done})
+		call, err := act.ResolveCall(ctx, conn, id.Ref, r, &actions.Seen{Attempts: int64(id.Attempts), Done: id.State == callstore.Done})
 		if err == nil {
 			resolved = append(resolved, withoutBodies(call))
 		}
@@ -182,7 +182,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 	}
 	p.state = func(id chosenCall) (string, error) {
 		now, err := store.Load(ctx, conn, id.Ref)
-		if errors.Is(err, calls.ErrNotFound) {
+		if errors.Is(err, callstore.ErrNotFound) {
 			return gone, nil
 		}
 		if err != nil {
@@ -203,7 +203,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 
 // chosenCall is a call's id in a [proposal]. It is compared as a pointer, because two messages can have the
 // same id as text.
-type chosenCall struct{ *calls.Record }
+type chosenCall struct{ *callstore.Record }
 
 // String implements [fmt.Stringer].
 func (c chosenCall) String() string { return c.Message + " " + c.Step }
@@ -212,7 +212,7 @@ func (c chosenCall) String() string { return c.Message + " " + c.Step }
 func (c chosenCall) MarshalText() ([]byte, error) { return []byte(c.String()), nil }
 
 // withoutBodies returns a call without its result and its error body, to bound memory use.
-func withoutBodies(r *calls.Record) calls.Record {
+func withoutBodies(r *callstore.Record) callstore.Record {
 	small := *r
 	small.Result, small.ErrorBody.Bytes = nil, nil
 	return small
@@ -221,12 +221,12 @@ func withoutBodies(r *calls.Record) calls.Record {
 // isKnown reports whether a call needs no resolution. A failed or ready call is sent by the next attempt of
 // its message. A done call needs a resolution only if its result was not kept, and it then has an error. One
 // whose result was left out counts as known, because its handler may need none.
-func isKnown(r *calls.Record) bool {
-	return r.State == calls.Failed || r.State == calls.Ready || r.State == calls.Done && r.Error == ""
+func isKnown(r *callstore.Record) bool {
+	return r.State == callstore.Failed || r.State == callstore.Ready || r.State == callstore.Done && r.Error == ""
 }
 
 // whyNotResolved explains from its current state why a call was not changed.
-func whyNotResolved(r *calls.Record) string {
+func whyNotResolved(r *callstore.Record) string {
 	by := ""
 	if r.ResolvedBy != "" {
 		by = ", decided by " + r.ResolvedBy
@@ -235,18 +235,18 @@ func whyNotResolved(r *calls.Record) string {
 	switch {
 	case r.UnderWay && !end.IsZero():
 		return "decide after " + output.Time(end)
-	case r.State == calls.Done && r.Error != "":
+	case r.State == callstore.Done && r.Error != "":
 		return "only -done can give it a result"
 	case actions.LacksResult(r):
 		return "it has no result, which -done with -result can add" + by
-	case r.State == calls.Failed || r.State == calls.Ready:
+	case r.State == callstore.Failed || r.State == callstore.Ready:
 		return "the call is repeated on the next attempt of its message" + by
 	}
 	return "there is nothing to decide" + by
 }
 
 // printNextStep explains how the message of a resolved call continues.
-func printNextStep(w io.Writer, r *calls.Record) {
+func printNextStep(w io.Writer, r *callstore.Record) {
 	switch {
 	case r.LetterID == 0:
 		fmt.Fprintf(w, "%s has no dead letter: it continues with its next attempt, unless it was skipped or superseded\n", display.Escape(r.Message))
@@ -256,7 +256,7 @@ func printNextStep(w io.Writer, r *calls.Record) {
 }
 
 // steps lists the steps of the calls. A step is the handler's name for a call.
-func steps(records []calls.Record) string {
+func steps(records []callstore.Record) string {
 	text := ""
 	for i := range records {
 		if i > 0 {

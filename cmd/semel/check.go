@@ -12,10 +12,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/outbox"
 )
@@ -94,7 +94,7 @@ func check(c *invocation) runFunc {
 				results = append(results, compareCount(l.name, n, l.limit))
 			}
 			if asked["max-unknown-calls"] {
-				n, err := calls.NewStore(c.schema).CountUnknown(ctx, conn)
+				n, err := callstore.New(c.schema).CountUnknown(ctx, conn)
 				if err != nil {
 					return err
 				}

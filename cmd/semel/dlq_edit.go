@@ -14,12 +14,12 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/input"
 	"github.com/semel-go/semel/cmd/semel/internal/output"
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
@@ -99,7 +99,7 @@ func isMeantAsJSON(m *handler.Message) bool {
 // warnOfDoneCalls warns of the calls to providers that the message has already completed. An edited message
 // keeps its id, so its handler gets the stored results, and does not repeat those calls with the new payload.
 func warnOfDoneCalls(ctx context.Context, c *invocation, conn *pgx.Conn, l *dlq.Letter) error {
-	done, err := calls.NewStore(c.schema).List(ctx, conn, calls.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID), State: calls.Done})
+	done, err := callstore.New(c.schema).List(ctx, conn, callstore.Filter{Consumer: l.Consumer, Message: uuidText(l.MessageID), State: callstore.Done})
 	for i := range done {
 		if done[i].LetterID != l.ID { // the call of another message with this id
 			continue

@@ -32,7 +32,7 @@ type admission struct {
 	// expectsHeader is set if the ledger relies on an idempotency key, and a header must have it.
 	expectsHeader bool
 
-	// Before the function runs, the ledger commits the intent to send: the state [Started] in the call's row.
+	// Before the function runs, the ledger commits the intent to send: the state [callstore.Started] in the call's row.
 	// A crash in that state leaves the outcome unknown, even if the first request was only sleeping. So suspend
 	// takes the intent back, runs the sleep of that request, and commits the intent again.
 	//

@@ -8,10 +8,11 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // This file decides what an error of the user's function says about the call. The danger is to record
-// [Failed] although a request had an effect: the retry would get a new idempotency key, and double that
+// [callstore.Failed] although a request had an effect: the retry would get a new idempotency key, and double that
 // effect. In doubt, the ledger asks [Options.WasItDone], which answers [Yes], [No] or [Unclear]. The table
 // under "Refused repeats" in doc.go lists the results.
 
@@ -49,15 +50,15 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 		reason := fmt.Errorf("the provider answered with a redirect: %w", err)
 		l.clarify(ctx, t, reason, t.unknown(reason))
 	case (refused || t.refusedCredentials(err)) && !t.isRepeat() && !t.followsEffect(err):
-		t.outcome = outcome{state: Failed, err: err}
+		t.outcome = outcome{state: callstore.Failed, err: err}
 	case awaitsCredentials(err): // refused credentials say nothing about an earlier request
 		t.outcome = t.inconclusive(callCtx, err)
 	case refused && !t.isRepeat():
 		reason := fmt.Errorf("an earlier request of the call may have taken effect, and the provider refused a later one: %w", err)
-		l.clarify(ctx, t, reason, outcome{state: Failed, err: err})
+		l.clarify(ctx, t, reason, outcome{state: callstore.Failed, err: err})
 	case refused:
 		reason := fmt.Errorf("an earlier attempt has an unknown outcome, and the provider refused the repeat: %w", err)
-		l.clarify(ctx, t, reason, outcome{state: Failed, err: err})
+		l.clarify(ctx, t, reason, outcome{state: callstore.Failed, err: err})
 	case request.IsStoredReply(err):
 		// A No is not final here: Stripe may complete a request later that it answered with 500.
 		reason := fmt.Errorf("the provider replays a stored error: %w", err)
@@ -140,13 +141,13 @@ func (t *try) redirected(err error) bool {
 	return request.Status(err)/100 == 3 || t.admission.call.Log.WasRedirected()
 }
 
-// inconclusive is the outcome of an attempt that may have had an effect. The call stays [Started], and
+// inconclusive is the outcome of an attempt that may have had an effect. The call stays [callstore.Started], and
 // the message's next attempt resolves it.
 func (t *try) inconclusive(callCtx context.Context, err error) outcome {
 	if errors.Is(context.Cause(callCtx), ErrTimeout) {
 		err = fmt.Errorf("%w within %s: %w", ErrTimeout, t.opts.Timeout, err)
 	}
-	return outcome{state: Started, err: fmt.Errorf("%s has an unknown outcome: %w", t.call.name(), err), reason: err}
+	return outcome{state: callstore.Started, err: fmt.Errorf("%s has an unknown outcome: %w", t.call.name(), err), reason: err}
 }
 
 // clarify asks the provider, or else an operator, after a final answer that leaves the
@@ -169,7 +170,7 @@ func (l *Ledger) clarify(ctx context.Context, t *try, reason error, ifNotDone ou
 		t.lastError = reason.Error()
 	case l.confirmsNotDone(ctx, t):
 		t.outcome = ifNotDone
-	case t.outcome.state == Unknown: // the question has left the call to an operator, who needs both reasons
+	case t.outcome.state == callstore.Unknown: // the question has left the call to an operator, who needs both reasons
 		t.outcome = t.unknown(fmt.Errorf("%w; %w", reason, t.outcome.reason))
 	default: // the provider answered Yes, or the question failed; ask has set the outcome
 		t.lastError = reason.Error()

@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -45,13 +46,13 @@ func TestAnswer_RetryRefused(t *testing.T) {
 
 	b := setup(t)
 	b.unknown(t)
-	require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.Retry}), 1)
+	require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.Retry}), 1)
 	b.provider.fails = []error{handler.Permanent(errReset)}
 
 	_, err := b.do(t, calls.Options{KeyTTL: hour})
 
 	require.ErrorIs(t, err, handler.ErrCallUnknown)
-	require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.NotDone}), 1, "an answered attempt is not in progress")
+	require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.NotDone}), 1, "an answered attempt is not in progress")
 }
 
 // The HTTP client resends a request whose answer was lost, within one attempt.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // confirmsNotDone asks [Options.WasItDone]. After any answer but No, it sets the outcome of t.
@@ -33,7 +34,7 @@ func (l *Ledger) confirmsNotDone(ctx context.Context, t *try) bool {
 	case err != nil: // the call keeps its state, so the next try asks again
 		t.outcome = outcome{state: t.row().state, err: fmt.Errorf("ask whether %s was done: %w", t.call.name(), err)}
 	case answer == Yes:
-		t.outcome = outcome{state: Done, result: result}
+		t.outcome = outcome{state: callstore.Done, result: result}
 	case answer == No:
 		t.notDone = true // the rest of this try treats the earlier requests as resolved: see [try.unresolved]
 		return true

@@ -8,6 +8,7 @@ import (
 	"github.com/semel-go/semel/breaker"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // After some errors, such as "in progress" or a failure that a breaker counts, the inbox's engine may run
@@ -41,7 +42,7 @@ func (t *try) boundRepeats() {
 		limit = maxSameAnswer
 	}
 	switch age := t.now.Sub(t.call.SentFirst); {
-	case t.outcome.state == Failed: // each repeat has a new key, so it has no age
+	case t.outcome.state == callstore.Failed: // each repeat has a new key, so it has no age
 		t.outcome.err = handler.Permanent(counted(err))
 	case t.outcome.keepLease && !t.resent():
 		// The ledger only waits for the call's deadline, and the next try then asks the provider. So no bound is

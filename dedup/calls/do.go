@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/provider/request"
 	"github.com/semel-go/semel/internal/provider/twopass"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/keyhash"
 )
 
@@ -140,7 +141,7 @@ func (c Call) name() string { return fmt.Sprintf("call %q of message %s", c.Step
 
 // work performs the action that [try.next] chooses, and sets the outcome of the try.
 //
-// All requests under one idempotency key form a generation. If the call is [Failed], because the provider has
+// All requests under one idempotency key form a generation. If the call is [callstore.Failed], because the provider has
 // refused it or an operator has resolved it as not done, the next request begins a new generation.
 func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 	if !t.taken {
@@ -157,7 +158,7 @@ func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 		}
 		return l.intendAndSend(ctx, t, call)
 	case ask:
-		if t.before.state == Failed {
+		if t.before.state == callstore.Failed {
 			if err := t.nextGeneration(); err != nil {
 				return err
 			}
@@ -177,12 +178,12 @@ func (l *Ledger) work(ctx context.Context, t *try, call Func) error {
 // worker, or belongs to a message that has its outcome already.
 func (l *Ledger) notTaken(ctx context.Context, t *try) error {
 	switch {
-	case t.stored.found && t.before.state == Done:
+	case t.stored.found && t.before.state == callstore.Done:
 		result, err := t.stored.decode(ctx, l.cfg.Codec)
 		if err != nil {
 			return fmt.Errorf("result of %s: %w", t.call.name(), err)
 		}
-		t.outcome = outcome{state: Done, recorded: true, result: result}
+		t.outcome = outcome{state: callstore.Done, recorded: true, result: result}
 		return nil
 	case t.stored.settled:
 		return handler.InFlight(fmt.Errorf("%s: %w", t.call.name(), ErrSettled))
@@ -231,7 +232,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	l.trace(ctx, AfterAnswer, t.call)
 	switch {
 	case r.err == nil:
-		t.outcome = outcome{state: Done, result: result}
+		t.outcome = outcome{state: callstore.Done, result: result}
 	case r.stopped != nil && !errors.Is(r.err, handler.ErrCallUnknown): // the function's own error may hide why it was stopped
 		t.outcome = t.notSent(r.stopped)
 	default:
@@ -244,7 +245,7 @@ func (l *Ledger) send(ctx context.Context, t *try, call Func) {
 	}
 	// Let the next try wait for this rate limit before it commits an intent. A call that is Started
 	// already would gain nothing from that, and its next try must read the row for markExpiry.
-	if r.limit != nil && t.outcome.state == Ready {
+	if r.limit != nil && t.outcome.state == callstore.Ready {
 		l.limits.remember(t.call, r.limit)
 	}
 }
@@ -260,7 +261,7 @@ func (t *try) awaitDeadline() outcome {
 
 // unknown returns the outcome of a call that an operator must resolve.
 func (t *try) unknown(err error) outcome {
-	return outcome{state: Unknown, err: handler.Permanent(fmt.Errorf("%s: %w: %w; check with the provider, then run semel calls resolve", t.call.name(), handler.ErrCallUnknown, counted(err))), reason: err}
+	return outcome{state: callstore.Unknown, err: handler.Permanent(fmt.Errorf("%s: %w: %w; check with the provider, then run semel calls resolve", t.call.name(), handler.ErrCallUnknown, counted(err))), reason: err}
 }
 
 // nextGeneration advances the generation and derives its key.

@@ -46,13 +46,13 @@
 //   - any other error, a panic or a crash: the outcome is unknown. This
 //     includes a timeout and a shutdown.
 //
-// The ledger keeps the first 4 KB of the body of the provider's last error: see [ErrorBody]. The
+// The ledger keeps the first 4 KB of the body of the provider's last error: see "Error bodies". The
 // commands semel dlq show and semel calls show display it, and so does "Show reason" in the
 // console. The ledger also stores up to 2,000 bytes of an error's text.
 //
-// After an error marked by [handler.InFlight], the call stays [Started] and its message waits.
-// [handler.ErrCallUnknown] makes the call [Unknown], and its message a dead letter. After an unsent
-// request the state is unchanged, except that [Failed] becomes [Ready]. The message is then treated
+// After an error marked by [handler.InFlight], the call stays started and its message waits.
+// [handler.ErrCallUnknown] makes the call unknown, and its message a dead letter. After an unsent
+// request the state is unchanged, except that failed becomes ready. The message is then treated
 // as if its handler had returned the error of that request.
 //
 // # Several requests in one call
@@ -153,13 +153,13 @@
 //     function runs again later, as after a 429. A later request can wait in this way too, if all
 //     earlier ones were a GET or a HEAD through another breaker of package httpbreaker.
 //   - Otherwise the request sleeps in its worker, and the function continues afterwards. Without
-//     idempotency keys and WasItDone, the call is [Ready] during that sleep, so a crash needs no operator.
+//     idempotency keys and WasItDone, the call is ready during that sleep, so a crash needs no operator.
 //
 // A line is the queue of stored messages that wait for one breaker, without occupying a worker.
 //
 // The ledger sees only HTTP requests with the function's context. Give any other effect its own step.
 //
-// The ledger marks a call as [Started] before your function runs, and learns which limit applies only
+// The ledger marks a call as started before your function runs, and learns which limit applies only
 // from the first request. If that request is held back, the call stays Started until the ledger's next
 // SQL statement has changed the state. If a later request is held back, the call stays Started while
 // that request sleeps. So fetch access tokens before the call, not as its first request. A crash at
@@ -206,7 +206,7 @@
 // made its call, and a version guard then skips version 1.
 //
 // Middleware can skip a message after its call, and an operator can discard or remove it. The call
-// then becomes [Unknown], whether it was answered or not, and no purge deletes it. The console, the
+// then becomes unknown, whether it was answered or not, and no purge deletes it. The console, the
 // metrics and semel check -max-unknown-calls report it, and semel calls show prints its answer. If
 // an operator reopens a discarded letter, its replay gets the stored answer.
 //
@@ -267,4 +267,17 @@
 // and uses the database's clock. A worker that has lost its lease can record
 // only a success. If a shutdown interrupts a call, the worker releases the
 // lease immediately and the next attempt resolves the call.
+//
+// # Error bodies
+//
+// The body of a provider's last error often gives its reason. The ledger takes up to 4 KB
+// from the error's method ResponseBody() []byte.
+//
+// A body may echo the request, so treat it like a payload. The ledger encodes it with [Config.Codec].
+// It is deleted when the call is done or purged, and when its message's dead letter is redacted or purged.
+//
+// The provider's next error replaces the body. No log, trace or event of a dead letter contains it. The
+// console shows it only to a user with the right to see payloads, and records each look. The command
+// semel cannot decode it. So if you use a codec, read it in your own console, and set
+// console.Config.Codec. Without the ledger, only httpbreaker.StatusError has the body.
 package calls

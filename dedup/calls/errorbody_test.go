@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
@@ -22,9 +23,9 @@ import (
 
 const expiredVAT = "VAT number has expired"
 
-func (b *testBundle) errorBody(t *testing.T, codec handler.Codec) calls.ErrorBody {
+func (b *testBundle) errorBody(t *testing.T, codec handler.Codec) callstore.ErrorBody {
 	t.Helper()
-	r, err := calls.NewStore(b.Schema).WithCodec(codec).Load(t.Context(), b.Pool, b.ref())
+	r, err := callstore.New(b.Schema).WithCodec(codec).Load(t.Context(), b.Pool, b.ref())
 	require.NoError(t, err)
 	return r.ErrorBody
 }
@@ -78,7 +79,7 @@ func TestErrorBody_IsNoResult(t *testing.T) {
 	require.Equal(t, expiredVAT, string(b.errorBody(t, nil).Bytes))
 	b.age(t, time.Minute)
 
-	_, err := calls.NewStore(b.Schema).Resolve(t.Context(), b.Pool, calls.Resolution{Decision: calls.WasDone}, b.ref())
+	_, err := callstore.New(b.Schema).Resolve(t.Context(), b.Pool, callstore.Resolution{Decision: callstore.WasDone}, b.ref())
 
 	require.NoError(t, err)
 	result, err := b.result(t)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -60,7 +61,7 @@ func TestPlans(t *testing.T) {
 	}))
 	_, err = b.store().Load(t.Context(), pool, b.ref())
 	require.NoError(t, err)
-	_, err = b.store().Resolve(t.Context(), pool, calls.Resolution{Decision: calls.Retry}, b.ref())
+	_, err = b.store().Resolve(t.Context(), pool, callstore.Resolution{Decision: callstore.Retry}, b.ref())
 	require.NoError(t, err)
 	_, err = b.store().CountUnknown(t.Context(), pool)
 	require.NoError(t, err)
@@ -77,7 +78,7 @@ func TestPlans(t *testing.T) {
 
 	// The filters that operators use need no table scan either.
 	clear(r.sent)
-	for _, f := range []calls.Filter{{Open: true}, {State: calls.Unknown}, {Consumer: consumer, Message: "evt_1"}} {
+	for _, f := range []callstore.Filter{{Open: true}, {State: callstore.Unknown}, {Consumer: consumer, Message: "evt_1"}} {
 		_, err = b.store().List(t.Context(), pool, f)
 		require.NoError(t, err)
 		for sql, args := range r.sent {

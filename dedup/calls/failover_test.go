@@ -16,6 +16,7 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -107,7 +108,7 @@ func TestDo_SendsNothingThatAFailoverForgets(t *testing.T) {
 		earlier error
 
 		// decision is made by an operator after the standby left.
-		decision calls.Decision
+		decision callstore.Decision
 
 		// before is the call's state before the failover, and after is its state then.
 		before, after string
@@ -117,9 +118,9 @@ func TestDo_SendsNothingThatAFailoverForgets(t *testing.T) {
 		{name: "AskFirst", o: askFirst, interrupt: primary.CancelWaiting, before: "ready"},
 		{name: "Repeat", o: repeatable, interrupt: primary.CancelWaiting, earlier: errReset, before: "started", after: "started"},
 		{name: "NewGeneration", o: keyless, interrupt: primary.CancelWaiting, earlier: handler.Permanent(errReset), before: "failed", after: "failed"},
-		{name: "DecidedNotDone", o: keyless, interrupt: primary.CancelWaiting, earlier: handler.ErrCallUnknown, decision: calls.NotDone, before: "failed", after: "unknown"},
-		{name: "DecidedRetry", o: keyless, interrupt: primary.CancelWaiting, earlier: handler.ErrCallUnknown, decision: calls.Retry, before: "ready", after: "unknown"},
-		{name: "DecidedDone", o: keyless, interrupt: primary.CancelWaiting, earlier: handler.ErrCallUnknown, decision: calls.WasDone, before: "done", after: "unknown"},
+		{name: "DecidedNotDone", o: keyless, interrupt: primary.CancelWaiting, earlier: handler.ErrCallUnknown, decision: callstore.NotDone, before: "failed", after: "unknown"},
+		{name: "DecidedRetry", o: keyless, interrupt: primary.CancelWaiting, earlier: handler.ErrCallUnknown, decision: callstore.Retry, before: "ready", after: "unknown"},
+		{name: "DecidedDone", o: keyless, interrupt: primary.CancelWaiting, earlier: handler.ErrCallUnknown, decision: callstore.WasDone, before: "done", after: "unknown"},
 	}
 	bundles := make([]replicated, len(tests))
 	for i, tt := range tests {
@@ -165,12 +166,12 @@ func TestDo_SendsNothingThatAFailoverForgets(t *testing.T) {
 }
 
 // resolveLocally leaves an operator's decision that is visible, but on no standby.
-func (r replicated) resolveLocally(t *testing.T, d calls.Decision) {
+func (r replicated) resolveLocally(t *testing.T, d callstore.Decision) {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), r.pair.Primary.LocalURL())
 	require.NoError(t, err)
 	defer func() { require.NoError(t, conn.Close(t.Context())) }()
-	changed, err := r.store().Resolve(t.Context(), conn, calls.Resolution{Decision: d}, r.ref())
+	changed, err := r.store().Resolve(t.Context(), conn, callstore.Resolution{Decision: d}, r.ref())
 	require.NoError(t, err)
 	require.Len(t, changed, 1)
 }

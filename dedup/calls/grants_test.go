@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup/calls"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -38,10 +39,10 @@ func TestGrants(t *testing.T) {
 	b.ledger, err = calls.New(pool, calls.Config{Schema: b.Schema})
 	require.NoError(t, err)
 	b.unknown(t)
-	records, err := b.store().List(t.Context(), pool, calls.Filter{Open: true})
+	records, err := b.store().List(t.Context(), pool, callstore.Filter{Open: true})
 	require.NoError(t, err)
 	require.Len(t, records, 1)
-	changed, err := b.store().Resolve(t.Context(), pool, calls.Resolution{Decision: calls.Retry}, b.ref())
+	changed, err := b.store().Resolve(t.Context(), pool, callstore.Resolution{Decision: callstore.Retry}, b.ref())
 	require.NoError(t, err)
 	require.Len(t, changed, 1)
 	_, err = b.do(t, calls.Options{KeyTTL: hour})

@@ -9,6 +9,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // acquire takes the lease of a call if it can, and loads the row into t.
@@ -23,7 +24,7 @@ func (l *Ledger) acquire(ctx context.Context, t *try) error {
 	switch {
 	case t.taken:
 		err = l.awaitStandbyInTime(ctx, t)
-	case t.before.state == Done: // in other states the message only waits
+	case t.before.state == callstore.Done: // in other states the message only waits
 		err = l.awaitStandby(ctx, t)
 	}
 	if err != nil {
@@ -44,7 +45,7 @@ func (t *try) load(f found) {
 		}
 	}
 	if t.fresh && !t.opts.AskFirst { // the new row has this try's intent already, and nothing was sent before it
-		t.before, t.intent = rowState{state: Ready}, f.row
+		t.before, t.intent = rowState{state: callstore.Ready}, f.row
 	}
 	t.lastError = t.lastErrorIn(f.stored.lost.String) // lost is the column error, which also holds a request's error
 }

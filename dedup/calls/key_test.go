@@ -11,6 +11,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // The key is a hash formatted as a UUID, which every provider accepts. It does
@@ -83,7 +84,7 @@ func TestKey_Custom(t *testing.T) {
 	_, _ = b.do(t, derive("old"))
 	_, _ = b.do(t, derive("new"))
 	b.age(t, callTime)
-	b.resolve(t, calls.Resolution{Decision: calls.NotDone})
+	b.resolve(t, callstore.Resolution{Decision: callstore.NotDone})
 	_, _ = b.do(t, derive("new"))
 
 	require.Equal(t, []string{"old-billing-evt_1-1", "old-billing-evt_1-1", "new-billing-evt_1-2"}, b.provider.requests())

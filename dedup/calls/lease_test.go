@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -187,17 +188,17 @@ func TestLease_OperatorWins(t *testing.T) {
 
 	tests := []struct {
 		name  string
-		r     calls.Resolution
+		r     callstore.Resolution
 		late  []byte
 		err   error
 		want  string
 		state string
 	}{
-		{name: "Done", r: calls.Resolution{Decision: calls.WasDone, Result: []byte("manual")}, late: []byte("late"), want: "manual", state: "done"},
-		{name: "NotDone", r: calls.Resolution{Decision: calls.NotDone}, late: []byte("late"), state: "failed"},
-		{name: "Retry", r: calls.Resolution{Decision: calls.Retry}, late: []byte("late"), want: "late", state: "done"}, // the retry becomes unnecessary
-		{name: "DoneRefused", r: calls.Resolution{Decision: calls.WasDone}, err: handler.Permanent(errReset), state: "done"},
-		{name: "RetryRefused", r: calls.Resolution{Decision: calls.Retry}, err: handler.Permanent(errReset), state: "ready"},
+		{name: "Done", r: callstore.Resolution{Decision: callstore.WasDone, Result: []byte("manual")}, late: []byte("late"), want: "manual", state: "done"},
+		{name: "NotDone", r: callstore.Resolution{Decision: callstore.NotDone}, late: []byte("late"), state: "failed"},
+		{name: "Retry", r: callstore.Resolution{Decision: callstore.Retry}, late: []byte("late"), want: "late", state: "done"}, // the retry becomes unnecessary
+		{name: "DoneRefused", r: callstore.Resolution{Decision: callstore.WasDone}, err: handler.Permanent(errReset), state: "done"},
+		{name: "RetryRefused", r: callstore.Resolution{Decision: callstore.Retry}, err: handler.Permanent(errReset), state: "ready"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

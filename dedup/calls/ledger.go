@@ -18,12 +18,12 @@ import (
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/schema"
 )
 
 const (
 	defaultGrace            = 5 * time.Second
-	defaultMaxResult        = 1 << 20
 	defaultStatementTimeout = 5 * time.Second
 )
 
@@ -49,7 +49,7 @@ type Config struct {
 	// synchronous standby. Defaults to 5 s.
 	StatementTimeout time.Duration
 
-	// Codec encodes stored results and each [ErrorBody], usually to encrypt them. If it is
+	// Codec encodes stored results and the bodies of providers' errors, usually to encrypt them. If it is
 	// nil, they are stored unchanged.
 	Codec handler.Codec
 
@@ -64,7 +64,7 @@ type Config struct {
 func (c Config) withDefaults() Config {
 	c.Schema = cmp.Or(c.Schema, schema.Default)
 	c.Grace = cmp.Or(c.Grace, defaultGrace)
-	c.MaxResult = cmp.Or(c.MaxResult, defaultMaxResult)
+	c.MaxResult = cmp.Or(c.MaxResult, callstore.MaxResult)
 	c.StatementTimeout = cmp.Or(c.StatementTimeout, defaultStatementTimeout)
 	c.Logger = display.BoundedLogger(cmp.Or(c.Logger, slog.Default()))
 	return c

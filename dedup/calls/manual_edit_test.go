@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -45,7 +46,7 @@ func TestManualEdit_NoBlindRepeat(t *testing.T) {
 			_, err = b.do(t, calls.Options{KeyTTL: hour})
 			require.ErrorIs(t, err, handler.ErrCallUnknown)
 			require.Len(t, b.provider.requests(), 1)
-			records, err := b.store().List(t.Context(), b.Pool, calls.Filter{Open: true})
+			records, err := b.store().List(t.Context(), b.Pool, callstore.Filter{Open: true})
 			require.NoError(t, err)
 			require.Len(t, records, 1)
 		})
@@ -99,13 +100,13 @@ func TestManualEdit_DistantDeadline(t *testing.T) {
 				require.ErrorIs(t, err, calls.ErrInProgress)
 			}
 			require.Empty(t, l.asked)
-			records, err := b.store().List(t.Context(), b.Pool, calls.Filter{Open: true})
+			records, err := b.store().List(t.Context(), b.Pool, callstore.Filter{Open: true})
 			require.NoError(t, err)
 			require.Len(t, records, 1)
 			require.True(t, records[0].UnderWay)
 			require.GreaterOrEqual(t, records[0].Deadline.Year(), 2499)
 
-			require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.NotDone}), 1)
+			require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.NotDone}), 1)
 			_, err = b.do(t, o)
 			require.NoError(t, err)
 			require.Len(t, b.provider.requests(), 2)
@@ -128,7 +129,7 @@ func TestManualEdit_DistantLease(t *testing.T) {
 
 			_, err := b.do(t, calls.Options{KeyTTL: hour})
 			require.ErrorIs(t, err, calls.ErrInProgress)
-			records, err := b.store().List(t.Context(), b.Pool, calls.Filter{Open: true})
+			records, err := b.store().List(t.Context(), b.Pool, callstore.Filter{Open: true})
 			require.NoError(t, err)
 			require.Len(t, records, 1)
 			require.True(t, records[0].UnderWay)
@@ -137,9 +138,9 @@ func TestManualEdit_DistantLease(t *testing.T) {
 			_, err = b.store().Load(t.Context(), b.Pool, b.ref())
 			require.NoError(t, err)
 
-			require.Empty(t, b.resolve(t, calls.Resolution{Decision: calls.Retry}), "its last attempt may be in progress")
+			require.Empty(t, b.resolve(t, callstore.Resolution{Decision: callstore.Retry}), "its last attempt may be in progress")
 			b.exec(t, `UPDATE calls SET deadline = deadline - $1::interval`, callTime)
-			require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.Retry}), 1)
+			require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.Retry}), 1)
 			_, err = b.do(t, calls.Options{KeyTTL: hour})
 			require.NoError(t, err)
 		})

@@ -19,6 +19,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -105,11 +106,11 @@ func TestResolve_MissingKey(t *testing.T) {
 	b, p := setup(t), newBank(t, false, true)
 	_, _ = b.doWith(t, p.sends("POST /lost"), calls.Stripe())
 	b.age(t, callTime)
-	listed, err := b.store().List(t.Context(), b.Pool, calls.Filter{})
+	listed, err := b.store().List(t.Context(), b.Pool, callstore.Filter{})
 	require.NoError(t, err)
 	require.WithinDuration(t, time.Now(), listed[0].SentFirst, time.Minute)
 
-	require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.Retry}), 1)
+	require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.Retry}), 1)
 	_, err = b.doWith(t, p.sends("POST /422"), calls.Options{KeyTTL: hour, KeyInBody: true})
 
 	require.ErrorIs(t, err, handler.ErrCallUnknown)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -158,11 +159,11 @@ func (w *modelProvider) ask(_ context.Context, c calls.Call) ([]byte, calls.Answ
 // resolveAsOperator resolves the call according to the provider's records.
 func (b *testBundle) resolveAsOperator(t *testing.T, w *modelProvider) {
 	t.Helper()
-	d := calls.NotDone
+	d := callstore.NotDone
 	if w.done(b.msg.ID) {
-		d = calls.WasDone
+		d = callstore.WasDone
 	}
-	b.resolve(t, calls.Resolution{Decision: d, By: "ann"})
+	b.resolve(t, callstore.Resolution{Decision: d, By: "ann"})
 }
 
 // freezes starts a call that takes effect immediately and returns when thaw is

@@ -1,6 +1,10 @@
 package calls
 
-import "time"
+import (
+	"time"
+
+	"github.com/semel-go/semel/internal/tables/callstore"
+)
 
 // action is the next step of a try (one invocation of [Ledger.Do]) that has got the lease on its call. The
 // intent is the row's note that a request is about to be sent. Each generation of a call has its own
@@ -26,16 +30,16 @@ func (t *try) next(grace time.Duration) action {
 	o, unsent := &t.opts, t.unsent()
 	switch {
 	// With AskFirst, the provider is asked even if sending would be safe, as for an unsent or a failed call.
-	case o.AskFirst && unsent, o.AskFirst && t.before.state == Failed:
+	case o.AskFirst && unsent, o.AskFirst && t.before.state == callstore.Failed:
 		return ask
 	case t.fresh: // this try has inserted the row, together with the intent
 		return sendIntended
-	case t.before.state == Failed:
+	case t.before.state == callstore.Failed:
 		return sendNewKey
 
 	// The same key is safe if the provider has not seen it, if an operator has asked for a retry, or if the
 	// provider still knows it. Only such an operator's request makes a call Ready after it was sent.
-	case !o.AskFirst && (unsent || t.before.state == Ready || t.remembered(grace)):
+	case !o.AskFirst && (unsent || t.before.state == callstore.Ready || t.remembered(grace)):
 		return sendAgain
 	case o.WasItDone == nil:
 		return giveUp
@@ -50,7 +54,7 @@ func (t *try) next(grace time.Duration) action {
 // In a state other than Ready or Failed, a request may have been sent without the key.
 func (t *try) unsent() bool {
 	state := t.row().state
-	return t.call.SentFirst.IsZero() && (state == Ready || state == Failed)
+	return t.call.SentFirst.IsZero() && (state == callstore.Ready || state == callstore.Failed)
 }
 
 // remembered reports whether the provider will still know the key when the

@@ -14,18 +14,19 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-func (b *testBundle) store() calls.Store { return calls.NewStore(b.Schema) }
+func (b *testBundle) store() callstore.Store { return callstore.New(b.Schema) }
 
-func (b *testBundle) ref() calls.Ref {
-	return calls.Ref{ConsumerID: dedup.ConsumerID(consumer), MessageID: dedup.MessageID(b.msg.ID), Step: step}
+func (b *testBundle) ref() callstore.Ref {
+	return callstore.Ref{ConsumerID: dedup.ConsumerID(consumer), MessageID: dedup.MessageID(b.msg.ID), Step: step}
 }
 
 // resolve applies r to the call of the message.
-func (b *testBundle) resolve(t *testing.T, r calls.Resolution) []calls.Ref {
+func (b *testBundle) resolve(t *testing.T, r callstore.Resolution) []callstore.Ref {
 	t.Helper()
 	changed, err := b.store().Resolve(t.Context(), b.Pool, r, b.ref())
 	require.NoError(t, err)
@@ -46,7 +47,7 @@ func TestResolve(t *testing.T) {
 
 	tests := []struct {
 		name     string
-		r        calls.Resolution
+		r        callstore.Resolution
 		after    row
 		want     string
 		requests int
@@ -54,20 +55,20 @@ func TestResolve(t *testing.T) {
 		end      row
 	}{
 		{
-			name: "DoneWithResult", r: calls.Resolution{Decision: calls.WasDone, Result: []byte("invoice 7"), By: "ann"},
+			name: "DoneWithResult", r: callstore.Resolution{Decision: callstore.WasDone, Result: []byte("invoice 7"), By: "ann"},
 			after: row{State: "done", Generation: 1, Attempts: 1, Sent: true}, want: "invoice 7", requests: 1,
 		},
 		{
-			name: "Done", r: calls.Resolution{Decision: calls.WasDone, By: "ann"},
+			name: "Done", r: callstore.Resolution{Decision: callstore.WasDone, By: "ann"},
 			after: row{State: "done", Generation: 1, Attempts: 1, Sent: true}, requests: 1,
 		},
 		{
-			name: "NotDone", r: calls.Resolution{Decision: calls.NotDone, By: "ann"},
+			name: "NotDone", r: callstore.Resolution{Decision: callstore.NotDone, By: "ann"},
 			after: row{State: "failed", Generation: 1, Attempts: 1, Sent: true}, want: "invoice 1", requests: 2,
 			end: row{State: "done", Generation: 2, Attempts: 2, Sent: true},
 		},
 		{
-			name: "Retry", r: calls.Resolution{Decision: calls.Retry, By: "ann"},
+			name: "Retry", r: callstore.Resolution{Decision: callstore.Retry, By: "ann"},
 			after: row{State: "ready", Generation: 1, Attempts: 1, Sent: true}, want: "invoice 1", requests: 2, sameKey: true,
 			end: row{State: "done", Generation: 1, Attempts: 2, Sent: true},
 		},
@@ -79,7 +80,7 @@ func TestResolve(t *testing.T) {
 			b := setup(t)
 			b.unknown(t)
 
-			require.Equal(t, []calls.Ref{b.ref()}, b.resolve(t, tt.r))
+			require.Equal(t, []callstore.Ref{b.ref()}, b.resolve(t, tt.r))
 			require.Equal(t, tt.after, b.row(t))
 			require.Empty(t, b.resolve(t, tt.r), "a second decision has no effect")
 			r, err := b.store().Load(t.Context(), b.Pool, b.ref())
@@ -107,7 +108,7 @@ func TestResolve_RetryIsForOneCall(t *testing.T) {
 
 	b := setup(t)
 	b.unknown(t)
-	require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.Retry}), 1)
+	require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.Retry}), 1)
 	none := calls.Options{KeyTTL: calls.NoKeys}
 
 	b.provider.fails = []error{unsent{errReset}} // an unsent attempt does not use up the retry
@@ -130,8 +131,8 @@ func TestResolve_Concurrent(t *testing.T) {
 	changed := make([]int, 8)
 	for i := range changed {
 		deciding.Go(func() {
-			d := []calls.Decision{calls.WasDone, calls.NotDone, calls.Retry}[i%3]
-			refs, err := b.store().Resolve(context.Background(), b.Pool, calls.Resolution{Decision: d}, b.ref())
+			d := []callstore.Decision{callstore.WasDone, callstore.NotDone, callstore.Retry}[i%3]
+			refs, err := b.store().Resolve(context.Background(), b.Pool, callstore.Resolution{Decision: d}, b.ref())
 			if err != nil {
 				t.Error(err)
 			}
@@ -171,14 +172,14 @@ func TestResolve_EligibleStates(t *testing.T) {
 			b.provider.fails = []error{tt.make(b)}
 			_, _ = b.do(t, calls.Options{KeyTTL: hour})
 			b.age(t, tt.age)
-			for _, d := range []calls.Decision{calls.NotDone, calls.WasDone, calls.Retry} {
-				require.Equal(t, tt.want && d == calls.NotDone, len(b.resolve(t, calls.Resolution{Decision: d})) == 1, d)
+			for _, d := range []callstore.Decision{callstore.NotDone, callstore.WasDone, callstore.Retry} {
+				require.Equal(t, tt.want && d == callstore.NotDone, len(b.resolve(t, callstore.Resolution{Decision: d})) == 1, d)
 			}
 		})
 	}
 	t.Run("NotFound", func(t *testing.T) {
 		t.Parallel()
-		require.Empty(t, setup(t).resolve(t, calls.Resolution{Decision: calls.WasDone}))
+		require.Empty(t, setup(t).resolve(t, callstore.Resolution{Decision: callstore.WasDone}))
 	})
 }
 
@@ -191,9 +192,9 @@ func TestResolve_ResultAfterwards(t *testing.T) {
 	_, err := b.do(t, calls.Options{KeyTTL: hour})
 	require.ErrorIs(t, err, calls.ErrNotKept)
 
-	require.Empty(t, b.resolve(t, calls.Resolution{Decision: calls.NotDone}))
-	require.Empty(t, b.resolve(t, calls.Resolution{Decision: calls.Retry}))
-	require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.WasDone, Result: []byte("invoice 7")}), 1)
+	require.Empty(t, b.resolve(t, callstore.Resolution{Decision: callstore.NotDone}))
+	require.Empty(t, b.resolve(t, callstore.Resolution{Decision: callstore.Retry}))
+	require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone, Result: []byte("invoice 7")}), 1)
 
 	result, err := b.do(t, calls.Options{KeyTTL: hour})
 	require.NoError(t, err)
@@ -215,12 +216,12 @@ func TestResolve_ResultLeftOut(t *testing.T) {
 			_, err := b.do(t, calls.Options{KeyTTL: calls.NoKeys})
 			require.Error(t, err)
 			b.age(t, hour)
-			require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.WasDone, Result: leftOut}), 1)
+			require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone, Result: leftOut}), 1)
 
-			require.Empty(t, b.resolve(t, calls.Resolution{Decision: calls.WasDone}))
-			require.Empty(t, b.resolve(t, calls.Resolution{Decision: calls.NotDone}))
-			require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.WasDone, Result: []byte("invoice 7")}), 1)
-			require.Empty(t, b.resolve(t, calls.Resolution{Decision: calls.WasDone, Result: []byte("invoice 8")}))
+			require.Empty(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone}))
+			require.Empty(t, b.resolve(t, callstore.Resolution{Decision: callstore.NotDone}))
+			require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone, Result: []byte("invoice 7")}), 1)
+			require.Empty(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone, Result: []byte("invoice 8")}))
 
 			result, err := b.do(t, calls.Options{KeyTTL: calls.NoKeys})
 			require.NoError(t, err)
@@ -235,14 +236,14 @@ func TestResolve_InvalidResolution(t *testing.T) {
 
 	b := setup(t)
 	tests := []struct {
-		r    calls.Resolution
+		r    callstore.Resolution
 		want string
 	}{
-		{calls.Resolution{}, "unknown decision \"\": use done, not-done or retry"},
-		{calls.Resolution{Decision: calls.Retry, Result: []byte("x")}, "a result is only for a call that was done"},
-		{calls.Resolution{Decision: calls.WasDone, Result: make([]byte, 1<<20+1)}, "the result has 1048577 bytes"},
-		{calls.Resolution{Decision: calls.WasDone, By: strings.Repeat("x", 256)}, "operator name must be"},
-		{calls.Resolution{Decision: calls.WasDone, By: "a\nb"}, "operator name must be"},
+		{callstore.Resolution{}, "unknown decision \"\": use done, not-done or retry"},
+		{callstore.Resolution{Decision: callstore.Retry, Result: []byte("x")}, "a result is only for a call that was done"},
+		{callstore.Resolution{Decision: callstore.WasDone, Result: make([]byte, 1<<20+1)}, "the result has 1048577 bytes"},
+		{callstore.Resolution{Decision: callstore.WasDone, By: strings.Repeat("x", 256)}, "operator name must be"},
+		{callstore.Resolution{Decision: callstore.WasDone, By: "a\nb"}, "operator name must be"},
 	}
 	for _, tt := range tests {
 		_, err := b.store().Resolve(t.Context(), b.Pool, tt.r, b.ref())
@@ -268,7 +269,7 @@ func TestList(t *testing.T) {
 	b.exec(t, `INSERT INTO dead_letters (consumer_id, message_id, message_text, fingerprint, reason, state)
 		VALUES (consumer_id($1), message_id('unknown'), 'unknown', 1, 'call_unknown', 'open'), (consumer_id($1), message_id('unknown'), 'unknown', 2, 'mismatch', 'open')`, consumer)
 
-	list := func(f calls.Filter) (found []string) {
+	list := func(f callstore.Filter) (found []string) {
 		records, err := b.store().List(t.Context(), b.Pool, f)
 		require.NoError(t, err)
 		for _, r := range records {
@@ -277,15 +278,15 @@ func TestList(t *testing.T) {
 		}
 		return found
 	}
-	require.Equal(t, []string{"in progress started", "unknown unknown", "unsent ready", "started started", "failed failed", "done done"}, list(calls.Filter{}))
-	require.Equal(t, []string{"in progress started", "unknown unknown"}, list(calls.Filter{Limit: 2, Consumer: consumer, Step: step}))
-	require.Equal(t, []string{"unknown unknown", "started started"}, list(calls.Filter{Open: true}))
-	require.Equal(t, []string{"unknown unknown"}, list(calls.Filter{State: calls.Unknown}))
-	require.Equal(t, []string{"failed failed"}, list(calls.Filter{Message: "failed"}))
-	require.Equal(t, []string{"failed failed"}, list(calls.Filter{Message: dedup.MessageID("failed").String()}))
-	require.Empty(t, list(calls.Filter{Consumer: "shipping"}))
-	require.Empty(t, list(calls.Filter{Step: "other"}))
-	_, err := b.store().List(t.Context(), b.Pool, calls.Filter{Limit: -1})
+	require.Equal(t, []string{"in progress started", "unknown unknown", "unsent ready", "started started", "failed failed", "done done"}, list(callstore.Filter{}))
+	require.Equal(t, []string{"in progress started", "unknown unknown"}, list(callstore.Filter{Limit: 2, Consumer: consumer, Step: step}))
+	require.Equal(t, []string{"unknown unknown", "started started"}, list(callstore.Filter{Open: true}))
+	require.Equal(t, []string{"unknown unknown"}, list(callstore.Filter{State: callstore.Unknown}))
+	require.Equal(t, []string{"failed failed"}, list(callstore.Filter{Message: "failed"}))
+	require.Equal(t, []string{"failed failed"}, list(callstore.Filter{Message: dedup.MessageID("failed").String()}))
+	require.Empty(t, list(callstore.Filter{Consumer: "shipping"}))
+	require.Empty(t, list(callstore.Filter{Step: "other"}))
+	_, err := b.store().List(t.Context(), b.Pool, callstore.Filter{Limit: -1})
 	require.ErrorContains(t, err, "limit -1 must not be negative")
 
 	n, err := b.store().CountUnknown(t.Context(), b.Pool)
@@ -300,7 +301,7 @@ func TestList(t *testing.T) {
 	require.Contains(t, r.Error, handler.ErrCallUnknown.Error())
 	b.msg = &handler.Message{ID: "nowhere"}
 	_, err = b.store().Load(t.Context(), b.Pool, b.ref())
-	require.ErrorIs(t, err, calls.ErrNotFound)
+	require.ErrorIs(t, err, callstore.ErrNotFound)
 }
 
 // With a codec, the table holds no plaintext result.
@@ -338,7 +339,7 @@ func TestCodec(t *testing.T) {
 	// The ledger can decode a result that an operator supplied.
 	b.msg = &handler.Message{ID: "evt_2"}
 	b.unknown(t)
-	changed, err := b.store().WithCodec(keys).Resolve(t.Context(), b.Pool, calls.Resolution{Decision: calls.WasDone, Result: []byte("invoice 7")}, b.ref())
+	changed, err := b.store().WithCodec(keys).Resolve(t.Context(), b.Pool, callstore.Resolution{Decision: callstore.WasDone, Result: []byte("invoice 7")}, b.ref())
 	require.NoError(t, err)
 	require.Len(t, changed, 1)
 	result, err := b.result(t)

@@ -11,27 +11,28 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // requireShownAs requires that all of an operator's reads agree on the state of the call.
-func (b *testBundle) requireShownAs(t *testing.T, want calls.State) {
+func (b *testBundle) requireShownAs(t *testing.T, want callstore.State) {
 	t.Helper()
 	loaded, err := b.store().Load(t.Context(), b.Pool, b.ref())
 	require.NoError(t, err)
 	require.Equal(t, want, loaded.State)
-	listed := map[calls.State]int{}
-	for _, state := range []calls.State{calls.Started, calls.Unknown, calls.Done} {
-		records, err := b.store().List(t.Context(), b.Pool, calls.Filter{State: state})
+	listed := map[callstore.State]int{}
+	for _, state := range []callstore.State{callstore.Started, callstore.Unknown, callstore.Done} {
+		records, err := b.store().List(t.Context(), b.Pool, callstore.Filter{State: state})
 		require.NoError(t, err)
 		for i := range records {
 			require.Equal(t, state, records[i].State)
 			listed[state]++
 		}
 	}
-	require.Equal(t, map[calls.State]int{want: 1}, listed)
+	require.Equal(t, map[callstore.State]int{want: 1}, listed)
 	unknown, err := b.store().CountUnknown(t.Context(), b.Pool)
 	require.NoError(t, err)
-	require.EqualValues(t, listed[calls.Unknown], unknown)
+	require.EqualValues(t, listed[callstore.Unknown], unknown)
 }
 
 // The answer to a call was lost, and middleware skipped the message on its retry. No attempt
@@ -53,10 +54,10 @@ func TestStep_SkippedAfterALostAnswer(t *testing.T) {
 
 	b.process(t, skipRetries, inbox.Config{}, b.msg.ID)
 
-	b.requireShownAs(t, calls.Unknown)
+	b.requireShownAs(t, callstore.Unknown)
 	b.age(t, time.Hour)
-	require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.WasDone, By: "ann"}), 1)
-	b.requireShownAs(t, calls.Done)
+	require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone, By: "ann"}), 1)
+	b.requireShownAs(t, callstore.Done)
 }
 
 func TestStore_StartedCallOfAMessageWithAnOutcome(t *testing.T) {
@@ -66,13 +67,13 @@ func TestStore_StartedCallOfAMessageWithAnOutcome(t *testing.T) {
 		name    string
 		outcome handler.Outcome
 		leased  bool
-		want    calls.State
+		want    callstore.State
 	}{
-		{name: "Superseded", outcome: handler.Superseded, want: calls.Unknown},
-		{name: "Skipped", outcome: handler.Skipped, want: calls.Unknown},
-		{name: "StillInProgress", outcome: handler.Superseded, leased: true, want: calls.Started},
-		{name: "WaitsForARetry", outcome: handler.Stored, want: calls.Started},
-		{name: "WaitsForAReplay", outcome: handler.Dead, want: calls.Started},
+		{name: "Superseded", outcome: handler.Superseded, want: callstore.Unknown},
+		{name: "Skipped", outcome: handler.Skipped, want: callstore.Unknown},
+		{name: "StillInProgress", outcome: handler.Superseded, leased: true, want: callstore.Started},
+		{name: "WaitsForARetry", outcome: handler.Stored, want: callstore.Started},
+		{name: "WaitsForAReplay", outcome: handler.Dead, want: callstore.Started},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -80,7 +81,7 @@ func TestStore_StartedCallOfAMessageWithAnOutcome(t *testing.T) {
 
 			b := setup(t)
 			b.lost(t, calls.Options{KeyTTL: hour})
-			b.requireShownAs(t, calls.Started)
+			b.requireShownAs(t, callstore.Started)
 			if tt.leased {
 				b.exec(t, `UPDATE calls SET lease_until = now() + interval '1 day'`)
 			}

@@ -9,9 +9,10 @@ import (
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 	"github.com/semel-go/semel/internal/provider/request"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
-// Before a call, the ledger commits its intent: it marks the row as [Started]. A crash in that state
+// Before a call, the ledger commits its intent: it marks the row as [callstore.Started]. A crash in that state
 // leaves the outcome unknown, so a call should not be Started while it waits for a provider's rate limit.
 // But only the call's first HTTP request tells which limit applies, and the intent must precede that request.
 //
@@ -116,7 +117,7 @@ func (l *Ledger) suspend(ctx context.Context, t *try, sleep func()) error {
 // that time, because the provider could forget the idempotency key while the message waits behind a
 // backlog. grace is [Config.Grace], the time for which a request may still be in transit after its timeout.
 func (t *try) markExpiry(err error, grace time.Duration) error {
-	if err == nil || t.outcome.state != Started || !t.opts.reliesOnKey() || !t.row().sentFirst.Valid {
+	if err == nil || t.outcome.state != callstore.Started || !t.opts.reliesOnKey() || !t.row().sentFirst.Valid {
 		return err
 	}
 	// lastStart is the latest time at which a repeat still reaches the provider before the key expires.

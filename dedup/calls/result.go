@@ -13,6 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // Result is for a call from the inbox's Config.Prepare; [handler.Prepared] passes the result to its
@@ -34,7 +35,7 @@ func (l *Ledger) Result(ctx context.Context, tx pgx.Tx, msg *handler.Message, st
 		return nil, err
 	case !s.found:
 		return nil, fmt.Errorf("result of %s: %w: it was not made", t.call.name(), ErrNotDone)
-	case state != Done:
+	case state != callstore.Done:
 		return nil, fmt.Errorf("result of %s: %w: its state is %s", t.call.name(), ErrNotDone, state)
 	}
 	result, err := s.decode(ctx, l.cfg.Codec)
@@ -46,7 +47,7 @@ func (l *Ledger) Result(ctx context.Context, tx pgx.Tx, msg *handler.Message, st
 
 // load reads the state and the result of the call that t names. It notes in t.server which database server
 // has answered. A missing call is no error: s.found is then false.
-func (l *Ledger) load(ctx context.Context, db Querier, t *try) (s stored, state State, err error) {
+func (l *Ledger) load(ctx context.Context, db callstore.Querier, t *try) (s stored, state callstore.State, err error) {
 	err = db.QueryRow(ctx, l.sql("result"), t.consumerID, t.call.MessageID, t.call.Step).
 		Scan(t.server.Targets(&state, pgscan.Bytes(&s.result), &s.codec, &s.lost)...)
 	switch {

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/msgrow"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // This file ends a try, which is one invocation of [Ledger.Do]: see do.go. A try holds a lease on the
@@ -31,7 +32,7 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 	}
 	l.trace(ctx, BeforeResult, t.call)
 	defer l.trace(ctx, AfterResult, t.call)
-	if e.state == Done {
+	if e.state == callstore.Done {
 		return l.done(ctx, t)
 	}
 	s := t.row()
@@ -45,14 +46,14 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 	t.held = false
 	ours, err := l.release(ctx, t, s, reason)
 	switch {
-	case err != nil && e.state == Unknown:
+	case err != nil && e.state == callstore.Unknown:
 		// e.err would make a dead letter, although the row does not say Unknown. With err, the message is
 		// retried, and its next attempt decides again.
 		return nil, err
 	case err != nil:
 		l.cfg.Logger.WarnContext(ctx, "call outcome not recorded: it is unknown after the lease expires", slog.String("step", t.call.Step),
 			slog.String("consumer", t.call.Consumer), slog.String("message_id", t.call.MessageID.String()), slog.Any("error", err))
-	case !ours && (e.state == Failed || e.state == Unknown):
+	case !ours && (e.state == callstore.Failed || e.state == callstore.Unknown):
 		// The lease was lost, so this final outcome was not written. The message waits, and reads the row
 		// again.
 		return nil, handler.InFlight(fmt.Errorf("%s: lease expired: %w", t.call.name(), ErrInProgress))
@@ -126,7 +127,7 @@ func (l *Ledger) doneLate(ctx context.Context, t *try) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.found && state == Done {
+	if s.found && state == callstore.Done {
 		if err := l.awaitStandby(ctx, t); err != nil {
 			return nil, err
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/semel-go/semel/internal/postgres/durable"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // try is the state of one invocation of Do.
@@ -70,21 +71,21 @@ type try struct {
 // rowState is the state of a call's row. The times keep their database type so
 // that they are written back unchanged.
 type rowState struct {
-	state     State
+	state     callstore.State
 	sentFirst pgtype.Timestamptz
 	deadline  pgtype.Timestamptz
 }
 
 // neverSent reports whether no request was sent under the current key.
-func (s rowState) neverSent() bool { return s.state == Ready && !s.sentFirst.Valid }
+func (s rowState) neverSent() bool { return s.state == callstore.Ready && !s.sentFirst.Valid }
 
 // isUnresolved reports whether a request under the current key may have had an effect. An operator's decision
 // to retry does not resolve such a request.
-func (s rowState) isUnresolved() bool { return !s.neverSent() && s.state != Failed }
+func (s rowState) isUnresolved() bool { return !s.neverSent() && s.state != callstore.Failed }
 
 // outcome is the end of a try: the state that [Ledger.settle] writes to the row, and the results of Do.
 type outcome struct {
-	state State
+	state callstore.State
 
 	// result is set if state is Done. recorded reports that the ledger holds it already.
 	result   []byte
@@ -118,7 +119,7 @@ func (t *try) row() rowState {
 		// ledger would never ask.
 		s.deadline = t.before.deadline
 	}
-	if t.outcome.state != Failed && t.lackedKey() {
+	if t.outcome.state != callstore.Failed && t.lackedKey() {
 		s.sentFirst = pgtype.Timestamptz{} // forbids a repeat: see missingkey.go
 	}
 	return s
@@ -126,8 +127,8 @@ func (t *try) row() rowState {
 
 // withoutIntent returns the state of the call if this try takes its intent back.
 func (t *try) withoutIntent() rowState {
-	if t.before.state == Failed { // the try has begun a new generation, whose key was never sent
-		return rowState{state: Ready, deadline: t.before.deadline}
+	if t.before.state == callstore.Failed { // the try has begun a new generation, whose key was never sent
+		return rowState{state: callstore.Ready, deadline: t.before.deadline}
 	}
 	return t.before
 }

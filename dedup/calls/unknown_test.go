@@ -10,6 +10,7 @@ import (
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -313,7 +314,7 @@ func TestAskFirst(t *testing.T) {
 		o := calls.Options{AskFirst: true, WasItDone: l.ask}
 		b.lost(t, o)
 		b.age(t, callTime)
-		require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.NotDone}), 1)
+		require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.NotDone}), 1)
 		l.answer, l.result = calls.Yes, []byte("invoice 7")
 		result, err := b.do(t, o)
 		require.NoError(t, err)

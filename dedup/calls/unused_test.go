@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
@@ -103,22 +104,22 @@ func TestStep_AnsweredWithoutAnEffect(t *testing.T) {
 
 			tt.end(t, b)
 
-			b.requireShownAs(t, calls.Unknown)
+			b.requireShownAs(t, callstore.Unknown)
 			call, err := b.store().Load(t.Context(), b.Pool, b.ref())
 			require.NoError(t, err)
 			require.Contains(t, call.Error, "its message ended without its effect")
 			require.False(t, call.UnderWay)
 			b.purgeLater(t)
-			b.requireShownAs(t, calls.Unknown)
+			b.requireShownAs(t, callstore.Unknown)
 
-			require.Len(t, b.resolve(t, calls.Resolution{Decision: calls.WasDone}), 1)
+			require.Len(t, b.resolve(t, callstore.Resolution{Decision: callstore.WasDone}), 1)
 			call, err = b.store().Load(t.Context(), b.Pool, b.ref())
 			require.NoError(t, err)
 			require.Equal(t, "invoice 1", string(call.Result))
-			b.requireShownAs(t, calls.Done)
+			b.requireShownAs(t, callstore.Done)
 			b.purgeLater(t)
 			_, err = b.store().Load(t.Context(), b.Pool, b.ref())
-			require.ErrorIs(t, err, calls.ErrNotFound)
+			require.ErrorIs(t, err, callstore.ErrNotFound)
 		})
 	}
 }
@@ -137,7 +138,7 @@ func TestStep_ReopenedLetterKeepsItsAnswer(t *testing.T) {
 	require.NoError(t, err)
 	b.requireOneEffect(t)
 	require.Len(t, b.provider.requests(), 1)
-	b.requireShownAs(t, calls.Done)
+	b.requireShownAs(t, callstore.Done)
 }
 
 // Two routes share a type, as when a middleware finds the route in the payload. The one that calls
@@ -169,5 +170,5 @@ func TestDo_InAHandlerBesideAPreparedRoute(t *testing.T) {
 	}
 
 	b.requireOneEffect(t)
-	b.requireShownAs(t, calls.Done)
+	b.requireShownAs(t, callstore.Done)
 }

@@ -15,16 +15,17 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 // This file has the statements with which a try changes the row of its call. They decide nothing.
 //
 // A try takes a lease on the row, which keeps other workers away. Before a request it commits the
-// intent, the state [Started], so that a crash leaves evidence of the request. At the end it writes the
+// intent, the state [callstore.Started], so that a crash leaves evidence of the request. At the end it writes the
 // outcome and releases the lease.
 //
 // The row's epoch grows each time that the lease is taken, so a statement can tell whether its try still has
-// the lease. The generation grows when a [Failed] call is made again: see [Call.Generation].
+// the lease. The generation grows when a [callstore.Failed] call is made again: see [Call.Generation].
 
 // maxError bounds the text of an error in the ledger, in bytes.
 const maxError = 2000
@@ -86,7 +87,7 @@ func (l *Ledger) take(ctx context.Context, t *try) (found, error) {
 		f.stored.settled = o != handler.Stored && o != handler.Dead
 	}
 	f.now, f.taken, f.epoch, f.stored.found = now.Time, taken.Bool, epoch.Int64, state.Valid
-	f.row.state, f.generation, f.attempts, f.key = State(state.Int16), int(generation.Int32), int(attempts.Int32), key.String
+	f.row.state, f.generation, f.attempts, f.key = callstore.State(state.Int16), int(generation.Int32), int(attempts.Int32), key.String
 	f.created = created.Time
 	return f, nil
 }
@@ -100,7 +101,7 @@ func (l *Ledger) intend(ctx context.Context, t *try) (row rowState, attempt int,
 		t.consumerID, t.call.MessageID, t.call.Step, t.owner, t.epoch,
 		t.call.Generation, t.call.Key, interval(t.lease), interval(t.opts.Timeout + l.cfg.Grace),
 	}
-	row.state = Started
+	row.state = callstore.Started
 	err = l.begin(bounded, t, l.sql("intend"), args, &attempt, pgscan.Time(&row.sentFirst), pgscan.Time(&row.deadline))
 	switch {
 	case err == pgx.ErrNoRows: //nolint:errorlint // Scan returns it unwrapped

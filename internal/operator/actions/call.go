@@ -8,17 +8,17 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
 // ResolveCall records the operator's answer for a call to a provider whose outcome is unknown, and returns
-// the call. It does not replay the message. It returns [ErrUnchanged] for a call that [calls.Store.Resolve]
+// the call. It does not replay the message. It returns [ErrUnchanged] for a call that [callstore.Store.Resolve]
 // skips, or that has changed since the operator saw it: see [Seen].
-func (s Store) ResolveCall(ctx context.Context, db inboxstore.DB, ref calls.Ref, r calls.Resolution, seen *Seen) (call *calls.Record, err error) {
+func (s Store) ResolveCall(ctx context.Context, db inboxstore.DB, ref callstore.Ref, r callstore.Resolution, seen *Seen) (call *callstore.Record, err error) {
 	d := audit.Decision{
 		Action: audit.ResolveCall, By: r.By, ConsumerID: ref.ConsumerID, MessageID: ref.MessageID,
 		Detail: ref.Step + ": " + string(r.Decision),
@@ -52,14 +52,14 @@ func (s Store) ResolveCall(ctx context.Context, db inboxstore.DB, ref calls.Ref,
 }
 
 // LacksResult reports whether an operator can still give a done call its result. The record must come from
-// [calls.Store.Load], because a list omits results.
-func LacksResult(call *calls.Record) bool {
-	return call.State == calls.Done && (call.Error != "" || len(call.Result) == 0)
+// [callstore.Store.Load], because a list omits results.
+func LacksResult(call *callstore.Record) bool {
+	return call.State == callstore.Done && (call.Error != "" || len(call.Result) == 0)
 }
 
 // UnderWayUntil returns the time by which a call in progress must have ended. It ignores times in the far
 // future, which were set manually and do not block a resolution.
-func UnderWayUntil(call *calls.Record) (end time.Time) {
+func UnderWayUntil(call *callstore.Record) (end time.Time) {
 	for _, t := range []time.Time{call.LeaseUntil, call.Deadline} {
 		if t.After(end) && t.Before(time.Now().AddDate(300, 0, 0)) {
 			end = t
@@ -70,7 +70,7 @@ func UnderWayUntil(call *calls.Record) (end time.Time) {
 
 // ReplayAfterCall replays the open dead letter of a call that [Store.ResolveCall] has returned.
 // If no such letter can be replayed, it does nothing: the call is resolved all the same.
-func (s Store) ReplayAfterCall(ctx context.Context, db inboxstore.DB, call *calls.Record, by string) error {
+func (s Store) ReplayAfterCall(ctx context.Context, db inboxstore.DB, call *callstore.Record, by string) error {
 	if call.LetterState != string(dlq.Open) {
 		return nil
 	}

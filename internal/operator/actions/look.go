@@ -3,8 +3,8 @@ package actions
 import (
 	"context"
 
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
@@ -31,14 +31,14 @@ func (s Store) LookAtEvent(ctx context.Context, db inboxstore.DB, id, by string)
 }
 
 // LookAtResult records a look at the result of a call.
-func (s Store) LookAtResult(ctx context.Context, db inboxstore.DB, call calls.Ref, by string) error {
+func (s Store) LookAtResult(ctx context.Context, db inboxstore.DB, call callstore.Ref, by string) error {
 	return s.decisions.Record(ctx, db, audit.Decision{
 		Action: audit.Look, By: by, ConsumerID: call.ConsumerID, MessageID: call.MessageID, Detail: "result of " + call.Step,
 	})
 }
 
 // LookAtErrorBody records a look at the body of a provider's error.
-func (s Store) LookAtErrorBody(ctx context.Context, db inboxstore.DB, call calls.Ref, by string) error {
+func (s Store) LookAtErrorBody(ctx context.Context, db inboxstore.DB, call callstore.Ref, by string) error {
 	return s.decisions.Record(ctx, db, audit.Decision{
 		Action: audit.Look, By: by, ConsumerID: call.ConsumerID, MessageID: call.MessageID, Detail: "provider's reason for " + call.Step,
 	})

@@ -7,12 +7,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/buckets"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/destinations"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
@@ -34,7 +34,7 @@ type Store struct {
 	letters   dlqstore.Store
 	inbox     inboxstore.Store
 	jobs      dlqjobs.Store
-	calls     calls.Store
+	calls     callstore.Store
 	outbox    outbox.Store
 	losses    lostcommits.Store
 	ranges    buckets.Store
@@ -50,7 +50,7 @@ func NewStore(schemaName string) Store {
 		letters:   dlqstore.New(schemaName),
 		inbox:     inboxstore.New(schemaName),
 		jobs:      dlqjobs.New(schemaName),
-		calls:     calls.NewStore(schemaName),
+		calls:     callstore.New(schemaName),
 		outbox:    outbox.NewStore(schemaName),
 		losses:    lostcommits.NewStore(schemaName),
 		ranges:    buckets.NewStore(schemaName),

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/schema"
@@ -114,7 +114,7 @@ func TestPurges_AgreesWithThePurge(t *testing.T) {
 	level := func() doctor.Level {
 		return doctor.Purges(t.Context(), conn, db.Schema, withRetention(14*day))[0].Level
 	}
-	for state, kept := range map[calls.State]bool{calls.Started: true, calls.Unknown: true, calls.Done: false, calls.Failed: false, calls.Ready: false} {
+	for state, kept := range map[callstore.State]bool{callstore.Started: true, callstore.Unknown: true, callstore.Done: false, callstore.Failed: false, callstore.Ready: false} {
 		handled(t, db, "shipping", state.String(), 3, 30)
 		exec(t, db, `INSERT INTO calls (consumer_id, message_id, step, state, idempotency_key)
 			VALUES (consumer_id('shipping'), message_id($1), 'charge', $2, 'key')`, state.String(), int(state))

@@ -11,11 +11,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup"
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
 )
@@ -74,10 +74,10 @@ func listWaiting(ctx context.Context, pool *pgxpool.Pool) {
 		show(fmt.Sprint("event ", e.Seq), get(events.Load(ctx, pool, e.ID)))
 	}
 
-	made := get(calls.Store{}.List(ctx, pool, calls.Filter{}))
+	made := get(callstore.New("").List(ctx, pool, callstore.Filter{}))
 	show("calls", len(made))
 	for _, c := range made {
-		call := get(calls.Store{}.Load(ctx, pool, c.Ref))
+		call := get(callstore.New("").Load(ctx, pool, c.Ref))
 		call.UnderWay = false
 		show("call "+c.Message, call)
 	}

@@ -10,12 +10,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/breaker"
-	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/tables/audit"
+	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
@@ -175,8 +175,8 @@ func seedCalls(ctx context.Context, pool *pgxpool.Pool) {
 
 func resolveCall(ctx context.Context, pool *pgxpool.Pool, messageID string) {
 	await(ctx, pool, `SELECT bool_and(deadline < now()) FROM semel.calls WHERE state = 4`)
-	call := get(calls.Store{}.List(ctx, pool, calls.Filter{Message: messageID}))[0]
-	changed := get(calls.Store{}.Resolve(ctx, pool, calls.Resolution{Decision: calls.WasDone, Result: []byte("ch_" + messageID), By: "ann"}, call.Ref))
+	call := get(callstore.New("").List(ctx, pool, callstore.Filter{Message: messageID}))[0]
+	changed := get(callstore.New("").Resolve(ctx, pool, callstore.Resolution{Decision: callstore.WasDone, Result: []byte("ch_" + messageID), By: "ann"}, call.Ref))
 	check(len(changed) == 1, "the call of %s cannot be resolved", messageID)
 	must(audit.Store{}.Record(ctx, pool, audit.Decision{Action: audit.ResolveCall, By: "ann", LetterID: call.LetterID, Detail: "charge: done"}))
 }

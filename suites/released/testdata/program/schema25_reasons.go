@@ -9,6 +9,7 @@ import (
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
 const reason = `{"error":"account_closed"}`
@@ -36,9 +37,9 @@ func seedReasons(ctx context.Context, pool *pgxpool.Pool) {
 }
 
 func verifyReasons(ctx context.Context, pool *pgxpool.Pool) {
-	store := calls.NewStore("").WithCodec(reversed{})
+	store := callstore.New("").WithCodec(reversed{})
 	for id := range payouts {
-		call := get(store.List(ctx, pool, calls.Filter{Message: id}))[0]
+		call := get(store.List(ctx, pool, callstore.Filter{Message: id}))[0]
 		body := get(store.Load(ctx, pool, call.Ref)).ErrorBody
 		check(string(body.Bytes) == reason, "the call of %s has the reason %q", id, body.Bytes)
 	}

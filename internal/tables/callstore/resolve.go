@@ -1,4 +1,4 @@
-package calls
+package callstore
 
 import (
 	"context"
@@ -62,8 +62,8 @@ func (r Resolution) check() error {
 		return fmt.Errorf("unknown decision %q: use %s, %s or %s", r.Decision, WasDone, NotDone, Retry)
 	case r.Result != nil && r.Decision != WasDone:
 		return fmt.Errorf("a result is only for a call that was done, not for %q", r.Decision)
-	case len(r.Result) > defaultMaxResult:
-		return fmt.Errorf("the result has %d bytes, at most %d are allowed", len(r.Result), defaultMaxResult)
+	case len(r.Result) > MaxResult:
+		return fmt.Errorf("the result has %d bytes, at most %d are allowed", len(r.Result), MaxResult)
 	case len(r.By) > maxBy || !utf8.ValidString(r.By) || strings.ContainsFunc(r.By, unicode.IsControl):
 		return fmt.Errorf("operator name must be UTF-8 without control characters and at most %d bytes long", maxBy)
 	}
@@ -81,7 +81,7 @@ func (r Resolution) check() error {
 // Resolve does not resume the message: replay its dead letter afterwards. An
 // error does not undo earlier changes.
 //
-// [Ledger.Do] acts on a decision only after a synchronous standby has it. If a
+// calls.Ledger.Do acts on a decision only after a synchronous standby has it. If a
 // failover removes a decision before that, the call needs it again.
 func (s Store) Resolve(ctx context.Context, q Querier, r Resolution, refs ...Ref) (changed []Ref, err error) {
 	if err := r.check(); err != nil {
@@ -92,7 +92,7 @@ func (s Store) Resolve(ctx context.Context, q Querier, r Resolution, refs ...Ref
 		return nil, fmt.Errorf("resolve calls: %w", err)
 	}
 	for _, ref := range refs { // one row per statement, to avoid deadlocks
-		tag, err := q.Exec(ctx, s.queries().sql("resolve"), ref.ConsumerID, ref.MessageID, ref.Step, int16(r.Decision.state()),
+		tag, err := q.Exec(ctx, s.sql("resolve"), ref.ConsumerID, ref.MessageID, ref.Step, int16(r.Decision.state()),
 			p.Bytes, pgtype.Text{String: p.KeyID, Valid: p.Encoded}, r.By)
 		if err != nil {
 			return changed, fmt.Errorf("resolve call %.64q of message %s: %w", ref.Step, ref.MessageID, err)

@@ -1,4 +1,4 @@
-package calls
+package callstore
 
 import (
 	"context"
@@ -38,7 +38,7 @@ type Record struct {
 	Message string
 
 	State      State
-	Generation int    // starts at 1, and rises when the call is made again under a new key: see [Call.Generation]
+	Generation int    // starts at 1, and rises when the call is made again under a new key: see calls.Call.Generation
 	Attempts   int    // how often the ledger has recorded that it is about to send the call
 	Key        string // idempotency key
 
@@ -124,7 +124,7 @@ func (s Store) List(ctx context.Context, q Querier, f Filter) ([]Record, error) 
 		}
 	}
 	state := pgtype.Int2{Int16: int16(f.State), Valid: f.State != 0}
-	records, err := pgscan.All(ctx, q, decodeRecord, s.queries().sql("list"), consumer, state, f.Open, f.Step, ids, f.Limit)
+	records, err := pgscan.All(ctx, q, decodeRecord, s.sql("list"), consumer, state, f.Open, f.Step, ids, f.Limit)
 	if err != nil {
 		return nil, fmt.Errorf("list calls: %w", err)
 	}
@@ -135,7 +135,7 @@ func (s Store) List(ctx context.Context, q Querier, f Filter) ([]Record, error) 
 // none, and [handler.ErrCodec] when the store has a codec that cannot decode the
 // result.
 func (s Store) Load(ctx context.Context, q Querier, ref Ref) (*Record, error) {
-	r, err := pgscan.One(ctx, q, decodeRecord, s.queries().sql("load"), ref.ConsumerID, ref.MessageID, ref.Step)
+	r, err := pgscan.One(ctx, q, decodeRecord, s.sql("load"), ref.ConsumerID, ref.MessageID, ref.Step)
 	if errors.Is(err, pgx.ErrNoRows) {
 		err = ErrNotFound
 	}
@@ -152,7 +152,7 @@ func (s Store) Load(ctx context.Context, q Querier, ref Ref) (*Record, error) {
 
 // CountUnknown returns the number of [Unknown] calls, which need an operator.
 func (s Store) CountUnknown(ctx context.Context, q Querier) (n int64, err error) {
-	if err := q.QueryRow(ctx, s.queries().sql("count")).Scan(&n); err != nil {
+	if err := q.QueryRow(ctx, s.sql("count")).Scan(&n); err != nil {
 		return 0, fmt.Errorf("count calls with an unknown outcome: %w", err)
 	}
 	return n, nil
