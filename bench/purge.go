@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 )
 
 // purgeWriters compares the latency of writers during a purge with their
@@ -65,7 +65,7 @@ func (db *database) startPurge(ctx context.Context) *pausedPurge {
 	p.group, p.run = errgroup.WithContext(ctx)
 	p.group.Go(func() error {
 		goal := p.next()
-		_, err := outbox.NewStore(db.schema).Purge(p.run, db.pool, time.Hour, outbox.PurgeConfig{Progress: func(deleted int64, _ float64) {
+		_, err := outboxpurge.New(db.schema).Purge(p.run, db.pool, time.Hour, outboxpurge.Config{Progress: func(deleted int64, _ float64) {
 			p.deleted.Store(deleted)
 			if deleted >= goal {
 				goal = p.next()

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -79,7 +80,7 @@ func (db *database) archive(ctx context.Context) (bytes float64, err error) {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if _, err := outbox.NewStore(db.schema).Purge(ctx, db.pool, 0, outbox.PurgeConfig{Archive: outbox.DirectoryArchive(dir)}); err != nil {
+	if _, err := outboxpurge.New(db.schema).Purge(ctx, db.pool, 0, outboxpurge.Config{Archive: outbox.DirectoryArchive(dir)}); err != nil {
 		return 0, err
 	}
 	err = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {

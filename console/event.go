@@ -8,14 +8,14 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/tables/audit"
-	"github.com/semel-go/semel/outbox"
 )
 
 // eventView is the page of one event of the outbox, in any state. It shows no payload and no headers.
 type eventView struct {
 	*frame
-	Event *outbox.Record
+	Event *outboxstore.Record
 
 	// Behind counts the events that wait behind a quarantined event. With Partial, it is a lower bound.
 	Behind  int64
@@ -32,7 +32,7 @@ func (h *Handler) eventPage(ctx context.Context, r *request) error {
 		return invalid("The address does not name an event.")
 	}
 	event, err := h.outbox.Load(ctx, h.pool, id.String())
-	if errors.Is(err, outbox.ErrNotFound) {
+	if errors.Is(err, outboxstore.ErrNotFound) {
 		return &problem{Status: http.StatusNotFound, Title: "There is no such event", Text: "It never existed, or it was archived or purged."}
 	} else if err != nil {
 		return err
@@ -42,9 +42,9 @@ func (h *Handler) eventPage(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
-	if event.State == outbox.StateQuarantined {
+	if event.State == outboxstore.StateQuarantined {
 		r.Refresh = 0 // the forms must stay those of the failure that the operator has read
-		behind, err := h.countBehind(ctx, []outbox.Record{*event})
+		behind, err := h.countBehind(ctx, []outboxstore.Record{*event})
 		if err != nil {
 			return err
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/operator/history"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/operator/retrying"
 	"github.com/semel-go/semel/internal/operator/web"
 	"github.com/semel-go/semel/internal/postgres/durable"
@@ -27,7 +28,6 @@ import (
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
-	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -63,7 +63,7 @@ type Handler struct {
 	inbox     inboxstore.Store
 	waiting   retrying.Store
 	repair    dlqjobs.Store
-	outbox    outbox.Store
+	outbox    outboxstore.Store
 	calls     callstore.Store
 	stories   history.Store
 	decisions audit.Store
@@ -102,7 +102,7 @@ func New(pool *pgxpool.Pool, cfg Config) *Handler {
 		inbox:     inboxstore.New(cfg.Schema),
 		waiting:   retrying.NewStore(cfg.Schema),
 		repair:    dlqjobs.New(cfg.Schema).WithCodec(cfg.Codec),
-		outbox:    outbox.NewStore(cfg.Schema),
+		outbox:    outboxstore.New(cfg.Schema),
 		calls:     callstore.New(cfg.Schema).WithCodec(cfg.Codec),
 		stories:   history.NewStore(cfg.Schema),
 		decisions: audit.NewStore(cfg.Schema),

@@ -11,8 +11,8 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/operator/history"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/tables/activity"
-	"github.com/semel-go/semel/outbox"
 )
 
 // This file serves the page of a story: the history of one id or key at all consumers. timeline.go turns its
@@ -194,7 +194,7 @@ func (h *Handler) keyPrefixes(ctx context.Context) (prefixes []string, err error
 	for i := range letters {
 		add(string(letters[i].Message.Key))
 	}
-	events, err := h.outbox.List(ctx, h.pool, outbox.Filter{})
+	events, err := h.outbox.List(ctx, h.pool, outboxstore.Filter{})
 	for i := range events {
 		add(events[i].AggregateID)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/operator/history"
-	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 )
 
 // maxBehind is the number of pending events that a page examines, the oldest first, to count those that
@@ -19,9 +19,9 @@ const maxBehind = 100_000
 // outboxState is the backlog of the outbox and the state of its relays, which publish the events. An event
 // is in quarantine when the relays have stopped retrying it. Later events of its aggregate wait behind it.
 type outboxState struct {
-	*outbox.Status
-	Total outbox.KindStatus // the sums over all aggregate types
-	Chart series            // the waiting events of all aggregate types over time
+	*outboxstore.Status
+	Total outboxstore.KindStatus // the sums over all aggregate types
+	Chart series                 // the waiting events of all aggregate types over time
 
 	// Charts holds a chart for each aggregate type.
 	Charts map[string]*series
@@ -97,7 +97,7 @@ func (h *Handler) readOutbox(ctx context.Context, s *snapshot, overview *health.
 // outboxView is the page of the outbox.
 type outboxView struct {
 	*frame
-	Quarantined []outbox.Record
+	Quarantined []outboxstore.Record
 	Pages       pager
 
 	// Behind counts the events that wait behind each quarantined event, by its id.
@@ -120,7 +120,7 @@ func (h *Handler) outboxPage(ctx context.Context, r *request) error {
 	// The charts get a time range that fits the start of the outbox's most urgent problem.
 	h.fitCharts(ctx, r.frame, startOfRows(r.Snapshot.rowsWhere(func(r *row) bool { return r.Outbox != nil })))
 	v := outboxView{frame: r.frame, Partial: r.Snapshot.Outbox.Total.Pending > maxBehind}
-	quarantined, err := h.outbox.List(ctx, h.pool, outbox.Filter{State: outbox.StateQuarantined, Limit: filter.Skip + pageSize + 1})
+	quarantined, err := h.outbox.List(ctx, h.pool, outboxstore.Filter{State: outboxstore.StateQuarantined, Limit: filter.Skip + pageSize + 1})
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (h *Handler) outboxPage(ctx context.Context, r *request) error {
 	return r.show("outbox", v)
 }
 
-func (h *Handler) countBehind(ctx context.Context, events []outbox.Record) (map[string]int64, error) {
+func (h *Handler) countBehind(ctx context.Context, events []outboxstore.Record) (map[string]int64, error) {
 	if len(events) == 0 {
 		return nil, nil
 	}

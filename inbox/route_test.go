@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -25,14 +26,14 @@ import (
 )
 
 // routedEvents returns the events of dead letters, oldest first.
-func (b *testBundle) routedEvents(t *testing.T) []outbox.Record {
+func (b *testBundle) routedEvents(t *testing.T) []outboxstore.Record {
 	t.Helper()
-	store := outbox.NewStore(b.Schema)
+	store := outboxstore.New(b.Schema)
 	rows, err := b.Pool.Query(t.Context(), `SELECT id::text FROM outbox WHERE aggregatetype = $1 ORDER BY seq`, route)
 	require.NoError(t, err)
 	ids, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	require.NoError(t, err)
-	var events []outbox.Record
+	var events []outboxstore.Record
 	for _, id := range ids {
 		event, err := store.Load(t.Context(), b.Pool, id)
 		require.NoError(t, err)
@@ -42,7 +43,7 @@ func (b *testBundle) routedEvents(t *testing.T) []outbox.Record {
 }
 
 // headerOf returns the value of a header, or "-" if it is missing.
-func headerOf(e outbox.Record, header string) string {
+func headerOf(e outboxstore.Record, header string) string {
 	value, ok := e.Headers.First(header)
 	if !ok {
 		return "-"

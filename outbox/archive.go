@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/semel-go/semel/outbox/internal/archive"
+	"github.com/semel-go/semel/internal/tables/archive"
 )
 
 // Errors of an [ArchiveStore].
@@ -25,12 +25,6 @@ var (
 	// ErrBadObjectName is returned for a name that [CheckObjectName] refuses.
 	ErrBadObjectName = errors.New("invalid object name")
 )
-
-// ErrRestoreConflict is returned by [Store.Restore] when an event in the outbox
-// differs from its archived copy.
-var ErrRestoreConflict = archive.ErrRestoreConflict
-
-const defaultArchiveRetention = 10 * 365 * 24 * time.Hour
 
 // ArchiveStore stores archived objects in a directory ([DirectoryArchive]) or
 // in object storage. An object is written once and atomically, even if the

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -60,7 +62,7 @@ func TestPurge_ArchivesChangedRows(t *testing.T) {
 		seen := map[string][]string{}
 		for _, name := range files(t, dir) {
 			if strings.HasSuffix(name, ".gz") {
-				a, err := outbox.ReadArchived(t.Context(), f, name)
+				a, err := outboxstore.ReadArchived(t.Context(), f, name)
 				require.NoError(t, err)
 				for _, r := range a.Records() {
 					seen[r.ID] = append(seen[r.ID], string(r.Payload))
@@ -99,7 +101,7 @@ func TestPurge_ArchivesChangedRows(t *testing.T) {
 		dir := t.TempDir()
 		f := &faults{DirectoryArchive: outbox.DirectoryArchive(dir)}
 		b.stop(t, f, "create", ".gz")
-		_, err := outbox.NewStore(b.Schema).Purge(t.Context(), b.Pool, week, outbox.PurgeConfig{})
+		_, err := outboxpurge.New(b.Schema).Purge(t.Context(), b.Pool, week, outboxpurge.Config{})
 		require.ErrorContains(t, err, "is purged to an archive", "a purge without the archive setting")
 		b.exec(t, `DELETE FROM semel.outbox WHERE coalesce(published_at, discarded_at) < now() - interval '7 days'`)
 		b.fill(t, 1)

@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/archive"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -66,13 +68,13 @@ func TestArchive_EveryColumn(t *testing.T) {
 	b.restore(t, objects...)
 
 	require.Equal(t, old, b.stored(t, "true"))
-	records := map[string]outbox.Record{}
+	records := map[string]outboxstore.Record{}
 	for _, r := range objects[0].Records() {
 		records[r.Type] = r
 		if r.AggregateType != "a" { // a Record cannot represent their times
 			continue
 		}
-		stored, err := outbox.NewStore(b.Schema).Load(t.Context(), b.Pool, r.ID)
+		stored, err := outboxstore.New(b.Schema).Load(t.Context(), b.Pool, r.ID)
 		require.NoError(t, err)
 		require.Equal(t, *stored, r)
 	}
@@ -153,9 +155,9 @@ func TestReadArchived_OneFlippedByte(t *testing.T) {
 	dir := t.TempDir()
 	_, err := b.purgeTo(t, outbox.DirectoryArchive(dir), 0)
 	require.NoError(t, err)
-	archive := outbox.DirectoryArchive(dir)
+	objects := outbox.DirectoryArchive(dir)
 	object := query[string](t, b, `SELECT object FROM semel.archive_batches`)
-	for _, name := range []string{object, outbox.ManifestName(object)} {
+	for _, name := range []string{object, outboxstore.ManifestName(object)} {
 		path := filepath.Join(dir, filepath.FromSlash(name))
 		right, err := os.ReadFile(path)
 		require.NoError(t, err)
@@ -165,9 +167,9 @@ func TestReadArchived_OneFlippedByte(t *testing.T) {
 			wrong[i] ^= []byte{0x01, 0x20, 0xff}[i%3]
 			require.NoError(t, os.WriteFile(path, wrong, 0o600))
 
-			_, err := outbox.ReadArchived(t.Context(), archive, object)
+			_, err := outboxstore.ReadArchived(t.Context(), objects, object)
 
-			var damage *outbox.ArchiveError
+			var damage *archive.Error
 			require.ErrorAs(t, err, &damage, "byte %d of %s", i, name)
 			require.Equal(t, name, damage.Object)
 			require.Positive(t, damage.Line, "byte %d of %s: %v", i, name, err)
@@ -175,19 +177,19 @@ func TestReadArchived_OneFlippedByte(t *testing.T) {
 		}
 		for _, n := range []int{0, 1, len(right) / 2, len(right) - 1} {
 			require.NoError(t, os.WriteFile(path, right[:n], 0o600))
-			_, err := outbox.ReadArchived(t.Context(), archive, object)
-			var damage *outbox.ArchiveError
+			_, err := outboxstore.ReadArchived(t.Context(), objects, object)
+			var damage *archive.Error
 			require.ErrorAs(t, err, &damage, "the first %d bytes of %s", n, name)
 			require.Equal(t, name, damage.Object)
 		}
 		require.NoError(t, os.WriteFile(path, right, 0o600))
 	}
-	_, err = outbox.ReadArchived(t.Context(), archive, object)
+	_, err = outboxstore.ReadArchived(t.Context(), objects, object)
 	require.NoError(t, err)
-	_, err = outbox.ReadArchived(t.Context(), archive, "other.jsonl.gz")
+	_, err = outboxstore.ReadArchived(t.Context(), objects, "other.jsonl.gz")
 	require.ErrorIs(t, err, outbox.ErrNotArchived)
-	require.NoError(t, os.Remove(filepath.Join(dir, filepath.FromSlash(outbox.ManifestName(object)))))
-	_, err = outbox.ReadArchived(t.Context(), archive, object)
+	require.NoError(t, os.Remove(filepath.Join(dir, filepath.FromSlash(outboxstore.ManifestName(object)))))
+	_, err = outboxstore.ReadArchived(t.Context(), objects, object)
 	require.ErrorIs(t, err, outbox.ErrNotArchived)
 	require.ErrorContains(t, err, "manifest")
 }
@@ -210,7 +212,7 @@ func TestReadArchived_NamesTheLine(t *testing.T) {
 	require.NoError(t, os.Chmod(path, 0o600))
 	require.NoError(t, os.WriteFile(path, zip(t, strings.Join(lines, "")), 0o600))
 
-	_, err = outbox.ReadArchived(t.Context(), outbox.DirectoryArchive(dir), object)
+	_, err = outboxstore.ReadArchived(t.Context(), outbox.DirectoryArchive(dir), object)
 
 	require.ErrorContains(t, err, object+" of the archive, line 17: data is corrupt: checksum mismatch")
 }
@@ -236,11 +238,11 @@ func TestStore_RestoreConflict(t *testing.T) {
 		b.exec(t, otherwise, id)
 
 		err = pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
-			_, _, err := outbox.NewStore(b.Schema).Restore(t.Context(), tx, objects[0])
+			_, _, err := outboxstore.New(b.Schema).Restore(t.Context(), tx, objects[0])
 			return err
 		})
 
-		require.ErrorIs(t, err, outbox.ErrRestoreConflict)
+		require.ErrorIs(t, err, archive.ErrRestoreConflict)
 		require.ErrorContains(t, err, id)
 		require.ErrorContains(t, err, objects[0].Manifest.Object)
 		require.Len(t, b.stored(t, "true"), len(before)+1, "nothing is restored")

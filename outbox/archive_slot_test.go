@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/commitlog"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 )
@@ -24,7 +25,7 @@ func TestRestore_BesideASlot(t *testing.T) {
 	objects, _ := archived(t, dir)
 	restore := func() error {
 		tx := b.begin(t)
-		_, _, err := outbox.Store{}.Restore(t.Context(), tx, objects[0])
+		_, _, err := outboxstore.New("").Restore(t.Context(), tx, objects[0])
 		require.NoError(t, tx.Rollback(t.Context()))
 		return err
 	}

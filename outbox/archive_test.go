@@ -15,6 +15,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -25,18 +27,18 @@ const week = 7 * 24 * time.Hour
 // purgeTo archives and deletes the events older than a week.
 func (b *testBundle) purgeTo(t *testing.T, archive outbox.ArchiveStore, batch int) (int64, error) {
 	t.Helper()
-	return outbox.NewStore(b.Schema).Purge(t.Context(), b.Pool, week, outbox.PurgeConfig{Archive: archive, Batch: batch})
+	return outboxpurge.New(b.Schema).Purge(t.Context(), b.Pool, week, outboxpurge.Config{Archive: archive, Batch: batch})
 }
 
 // archived reads all objects of a folder, and requires that no event is in two.
-func archived(t *testing.T, dir string) (objects []*outbox.Archived, ids map[string]string) {
+func archived(t *testing.T, dir string) (objects []*outboxstore.Archived, ids map[string]string) {
 	t.Helper()
 	ids = map[string]string{}
 	for _, name := range files(t, dir) {
 		if !strings.HasSuffix(name, ".jsonl.gz") {
 			continue
 		}
-		a, err := outbox.ReadArchived(t.Context(), outbox.DirectoryArchive(dir), name)
+		a, err := outboxstore.ReadArchived(t.Context(), outbox.DirectoryArchive(dir), name)
 		require.NoError(t, err)
 		objects = append(objects, a)
 		for _, r := range a.Records() {
@@ -110,11 +112,11 @@ func TestPurge_Archives(t *testing.T) {
 }
 
 // restore restores objects in one transaction and returns the number of events.
-func (b *testBundle) restore(t *testing.T, objects ...*outbox.Archived) (restored int) {
+func (b *testBundle) restore(t *testing.T, objects ...*outboxstore.Archived) (restored int) {
 	t.Helper()
 	require.NoError(t, pgx.BeginFunc(t.Context(), b.Pool, func(tx pgx.Tx) error {
 		for _, a := range objects {
-			n, skipped, err := outbox.NewStore(b.Schema).Restore(t.Context(), tx, a)
+			n, skipped, err := outboxstore.New(b.Schema).Restore(t.Context(), tx, a)
 			if err != nil {
 				return err
 			}
@@ -307,7 +309,7 @@ func TestPurge_ManyArchiveAtOnce(t *testing.T) {
 	var purging sync.WaitGroup
 	for range 4 {
 		purging.Go(func() {
-			_, err := outbox.NewStore(b.Schema).Purge(context.WithoutCancel(t.Context()), b.Pool, week, outbox.PurgeConfig{Archive: outbox.DirectoryArchive(dir), Batch: 300})
+			_, err := outboxpurge.New(b.Schema).Purge(context.WithoutCancel(t.Context()), b.Pool, week, outboxpurge.Config{Archive: outbox.DirectoryArchive(dir), Batch: 300})
 			if err != nil {
 				t.Error(err)
 			}
@@ -332,9 +334,10 @@ func TestPurge_ArchivesLargePayloads(t *testing.T) {
 		FROM generate_series(1, 7) AS n`)
 	dir := t.TempDir()
 
-	store := outbox.NewStore(b.Schema).WithMaxObject(32 << 10)
+	store := outboxpurge.New(b.Schema)
+	store.Archive.MaxObject = 32 << 10
 
-	deleted, err := store.Purge(t.Context(), b.Pool, week, outbox.PurgeConfig{Archive: outbox.DirectoryArchive(dir)})
+	deleted, err := store.Purge(t.Context(), b.Pool, week, outboxpurge.Config{Archive: outbox.DirectoryArchive(dir)})
 
 	require.NoError(t, err)
 	require.EqualValues(t, 7, deleted)
@@ -351,12 +354,12 @@ func TestPurge_ArchivesAsRelay(t *testing.T) {
 	relay := b.asRole(t, schema.Relay)
 	b.fill(t, 5)
 	dir := t.TempDir()
-	_, err := outbox.NewStore(b.Schema).Purge(t.Context(), relay, week, outbox.PurgeConfig{Archive: outbox.DirectoryArchive(dir)})
+	_, err := outboxpurge.New(b.Schema).Purge(t.Context(), relay, week, outboxpurge.Config{Archive: outbox.DirectoryArchive(dir)})
 	require.NoError(t, err)
 	objects, _ := archived(t, dir)
 	try := func(pool *pgxpool.Pool) error {
 		return pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
-			_, _, err := outbox.NewStore(b.Schema).Restore(t.Context(), tx, objects[0])
+			_, _, err := outboxstore.New(b.Schema).Restore(t.Context(), tx, objects[0])
 			return err
 		})
 	}

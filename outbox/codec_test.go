@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -68,7 +69,7 @@ func TestWriter_WithCodec(t *testing.T) {
 			}
 
 			require.Empty(t, codectest.TablesWith(t, b.Pool, b.Schema, card))
-			plain := outbox.NewStore(b.Schema)
+			plain := outboxstore.New(b.Schema)
 			for _, e := range events {
 				r, err := plain.WithCodec(ring).Load(t.Context(), b.Pool, e.ID)
 				require.NoError(t, err)

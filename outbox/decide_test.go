@@ -10,8 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/internal/testkit/services"
-	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -29,7 +30,7 @@ func TestStore_Retry(t *testing.T) {
 	for _, id := range changed {
 		r, err := store.Load(t.Context(), b.Pool, id)
 		require.NoError(t, err)
-		require.Equal(t, outbox.StateWaiting, r.State)
+		require.Equal(t, outboxstore.StateWaiting, r.State)
 		require.WithinDuration(t, time.Now(), r.NextAttemptAt, 10*time.Minute)
 		require.Zero(t, r.FirstFailedAt)
 		require.Positive(t, r.Attempts, "the total of attempts is kept")
@@ -37,7 +38,7 @@ func TestStore_Retry(t *testing.T) {
 	}
 
 	_, err = store.Retry(t.Context(), b.Pool, eventID(1), "evt_1")
-	require.ErrorIs(t, err, outbox.ErrNotFound)
+	require.ErrorIs(t, err, outboxstore.ErrNotFound)
 }
 
 func TestStore_Discard(t *testing.T) {
@@ -47,7 +48,7 @@ func TestStore_Discard(t *testing.T) {
 	store := b.oneOfEach(t)
 
 	_, err := store.Discard(t.Context(), b.Pool, eventID(1), "evt_1")
-	require.ErrorIs(t, err, outbox.ErrNotFound)
+	require.ErrorIs(t, err, outboxstore.ErrNotFound)
 	require.Equal(t, "pending", b.states(t, "1"), "one invalid id prevents all changes")
 
 	changed, err := store.Discard(t.Context(), b.Pool, eventID(1), eventID(2), eventID(3), eventID(4), eventID(5), eventID(99))
@@ -64,7 +65,7 @@ func TestDecisions_ReachARunningRelay(t *testing.T) {
 	services.Slow(t)
 
 	b := setup(t)
-	store := outbox.NewStore(b.Schema)
+	store := outboxstore.New(b.Schema)
 	var broken atomic.Bool
 	broken.Store(true)
 	p := &recorder{answer: func(_ context.Context, msg *handler.Message) error {
@@ -78,7 +79,7 @@ func TestDecisions_ReachARunningRelay(t *testing.T) {
 	b.awaitStates(t, "1", "quarantined pending")
 	b.awaitStates(t, "2", "quarantined pending")
 
-	held, err := store.List(t.Context(), b.Pool, outbox.Filter{State: outbox.StateQuarantined})
+	held, err := store.List(t.Context(), b.Pool, outboxstore.Filter{State: outboxstore.StateQuarantined})
 	require.NoError(t, err)
 	require.Len(t, held, 2)
 	broken.Store(false)
@@ -115,7 +116,7 @@ func TestDecisions_Rights(t *testing.T) {
 
 	_, err := store.Status(t.Context(), operator)
 	require.NoError(t, err)
-	_, err = store.List(t.Context(), operator, outbox.Filter{})
+	_, err = store.List(t.Context(), operator, outboxstore.Filter{})
 	require.NoError(t, err)
 	_, err = store.Load(t.Context(), operator, eventID(1))
 	require.NoError(t, err)
@@ -123,7 +124,7 @@ func TestDecisions_Rights(t *testing.T) {
 	require.ErrorContains(t, err, "permission denied")
 	_, err = store.Discard(t.Context(), operator, eventID(3))
 	require.ErrorContains(t, err, "permission denied")
-	_, err = store.Purge(t.Context(), operator, 0, outbox.PurgeConfig{})
+	_, err = store.Purge(t.Context(), operator, 0, outboxpurge.Config{})
 	require.ErrorContains(t, err, "permission denied")
 
 	for _, do := range []func(context.Context) error{
@@ -131,7 +132,7 @@ func TestDecisions_Rights(t *testing.T) {
 		func(ctx context.Context) error { _, err := store.Retry(ctx, relay, eventID(3)); return err },
 		func(ctx context.Context) error { _, err := store.Discard(ctx, relay, eventID(3)); return err },
 		func(ctx context.Context) error {
-			_, err := store.Purge(ctx, relay, 0, outbox.PurgeConfig{})
+			_, err := store.Purge(ctx, relay, 0, outboxpurge.Config{})
 			return err
 		},
 	} {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -205,7 +206,7 @@ func TestRelay_ReportsMissingLeaseRows(t *testing.T) {
 			b, log := setup(t), &testkit.Log{}
 			b.exec(t, `DELETE FROM semel.relay_leases WHERE lo < $1`, missing)
 			b.write(t, order("1", 1))
-			status, err := outbox.NewStore(b.Schema).Status(t.Context(), b.Pool)
+			status, err := outboxstore.New(b.Schema).Status(t.Context(), b.Pool)
 			require.NoError(t, err)
 			require.Equal(t, 256, status.UnownedShards)
 

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -60,13 +62,13 @@ func TestRelay_ManualRows(t *testing.T) {
 	require.Nil(t, got[""].Payload)
 	require.NotEmpty(t, got["ours"].ID)
 
-	store := outbox.NewStore(b.Schema)
+	store := outboxstore.New(b.Schema)
 	for _, m := range got {
 		record, err := store.Load(t.Context(), b.Pool, m.ID)
 		require.NoError(t, err)
 		require.Equal(t, m.Headers, record.Headers)
 	}
-	deleted, err := store.Purge(t.Context(), b.Pool, 0, outbox.PurgeConfig{Archive: outbox.DirectoryArchive(t.TempDir())})
+	deleted, err := store.Purge(t.Context(), b.Pool, 0, outboxpurge.Config{Archive: outbox.DirectoryArchive(t.TempDir())})
 	require.NoError(t, err)
 	require.EqualValues(t, 8, deleted)
 }
@@ -87,10 +89,10 @@ func TestRelay_ParkedManually(t *testing.T) {
 	b.awaitPublished(t, 1)
 
 	require.Equal(t, "free", string(p.messages()[0].Key))
-	status, err := outbox.NewStore(b.Schema).Status(t.Context(), b.Pool)
+	status, err := outboxstore.New(b.Schema).Status(t.Context(), b.Pool)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, status.Total().Waiting)
-	records, err := outbox.NewStore(b.Schema).List(t.Context(), b.Pool, outbox.Filter{State: outbox.StateWaiting})
+	records, err := outboxstore.New(b.Schema).List(t.Context(), b.Pool, outboxstore.Filter{State: outboxstore.StateWaiting})
 	require.NoError(t, err)
 	require.Len(t, records, 1)
 	require.Greater(t, status.Total().Oldest, time.Duration(0))
@@ -230,7 +232,7 @@ func TestRelay_LeasesEditedManually(t *testing.T) {
 	b.exec(t, `
 		INSERT INTO semel.relays (id, name, alive_until, started_at) VALUES ('00000000-0000-7000-8000-000000000001', 'dead', 'infinity', '-infinity');
 		UPDATE semel.relay_leases SET owner = '00000000-0000-7000-8000-000000000002', expires_at = 'infinity' WHERE lo = 0`)
-	status, err := outbox.NewStore(b.Schema).Status(t.Context(), b.Pool)
+	status, err := outboxstore.New(b.Schema).Status(t.Context(), b.Pool)
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, status.UnownedShards, 256)
 	cfg := quick()

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit/services"
-	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -18,10 +18,10 @@ func TestMarkPublished_WithoutASuperuser(t *testing.T) {
 
 	b := setupSlot(t)
 	marker := b.asRole(t, schema.Relay)
-	mark := func(cfg outbox.MarkConfig, during func()) (outbox.MarkResult, error) {
-		return outbox.Store{}.MarkPublished(t.Context(), &slotWatcher{pool: marker, during: during}, b.db.Name, cfg)
+	mark := func(cfg outboxstore.MarkConfig, during func()) (outboxstore.MarkResult, error) {
+		return outboxstore.New("").MarkPublished(t.Context(), &slotWatcher{pool: marker, during: during}, b.db.Name, cfg)
 	}
-	sinceConnect := outbox.MarkConfig{SinceConnect: true}
+	sinceConnect := outboxstore.MarkConfig{SinceConnect: true}
 	_, err := marker.Exec(t.Context(), documentedStart(t, b.db.Name))
 	require.ErrorContains(t, err, "42501")
 	b.write(t, order("old", 1))
@@ -31,12 +31,12 @@ func TestMarkPublished_WithoutASuperuser(t *testing.T) {
 	_, err = mark(sinceConnect, func() {})
 	require.ErrorContains(t, err, "GRANT pg_read_all_stats")
 	b.exec(t, `GRANT pg_read_all_stats TO `+marker.Config().ConnConfig.User)
-	_, err = mark(outbox.MarkConfig{}, func() {})
+	_, err = mark(outboxstore.MarkConfig{}, func() {})
 	require.ErrorContains(t, err, "without a superuser")
 
 	result, err := mark(sinceConnect, func() { reader.Confirm(t) })
 	require.NoError(t, err)
-	require.Equal(t, outbox.MarkResult{Marked: 1, Older: 1}, result)
+	require.Equal(t, outboxstore.MarkResult{Marked: 1, Older: 1}, result)
 
 	// The slot may have been replaced between two connections.
 	b.write(t, order("2", 1))

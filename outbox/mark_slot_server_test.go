@@ -5,10 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit/pgserver"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/internal/testkit/slottest"
-	"github.com/semel-go/semel/outbox"
 )
 
 // An event is written while the outbox is being added to the publication, so
@@ -39,7 +39,7 @@ func TestMarkPublished_DuringAChangeOfThePublication(t *testing.T) {
 		b.write(t, order("unsent", 1))
 		require.NoError(t, open.Commit(t.Context()))
 
-		_, err = b.markConfirmed(t, outbox.MarkConfig{})
+		_, err = b.markConfirmed(t, outboxstore.MarkConfig{})
 
 		require.Empty(t, b.markedIDs(t), repair)
 		require.ErrorContains(t, err, "changed after the slot's start time")
@@ -47,7 +47,7 @@ func TestMarkPublished_DuringAChangeOfThePublication(t *testing.T) {
 
 	db.SetStart(t)
 	b.write(t, order("sent", 1))
-	_, err := b.markConfirmed(t, outbox.MarkConfig{})
+	_, err := b.markConfirmed(t, outboxstore.MarkConfig{})
 	require.NoError(t, err)
 	require.Equal(t, "sent", b.markedIDs(t))
 }
@@ -69,21 +69,21 @@ func TestMarkPublished_RestartCrashAndLoss(t *testing.T) {
 		require.NoError(t, server.Start(t.Context()))
 		db.Pool.Reset()
 	}
-	status := func() outbox.SlotStatus {
-		slots, err := outbox.Store{}.Slots(t.Context(), db.Pool)
+	status := func() outboxstore.SlotStatus {
+		slots, err := outboxstore.New("").Slots(t.Context(), db.Pool)
 		require.NoError(t, err)
 		return slots[0]
 	}
 
 	b.write(t, order("1", 1))
 	restartAfter(server.Stop)
-	_, err := b.markConfirmed(t, outbox.MarkConfig{})
+	_, err := b.markConfirmed(t, outboxstore.MarkConfig{})
 	require.NoError(t, err)
 	require.Equal(t, "1", b.markedIDs(t))
 
 	b.write(t, order("2", 1))
 	restartAfter(server.Crash)
-	_, err = b.markConfirmed(t, outbox.MarkConfig{})
+	_, err = b.markConfirmed(t, outboxstore.MarkConfig{})
 	require.ErrorContains(t, err, "no start time")
 
 	require.Equal(t, "reserved", status().WALStatus)
@@ -96,7 +96,7 @@ func TestMarkPublished_RestartCrashAndLoss(t *testing.T) {
 	require.Equal(t, "lost", lost.WALStatus)
 	require.Zero(t, lost.HeldBytes)
 	require.Positive(t, lost.Lag)
-	_, err = b.markConfirmed(t, outbox.MarkConfig{Trust: true})
+	_, err = b.markConfirmed(t, outboxstore.MarkConfig{Trust: true})
 	require.ErrorContains(t, err, "the slot is lost")
 	require.Equal(t, "1", b.markedIDs(t))
 }

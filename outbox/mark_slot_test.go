@@ -12,9 +12,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/internal/testkit/slottest"
-	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -45,13 +46,13 @@ func (b *slotBundle) step(t *testing.T, name string, do func(t *testing.T)) {
 
 // markBeside runs MarkPublished. It calls during once, after MarkPublished has noted
 // the events and the WAL position.
-func (b *slotBundle) markBeside(t *testing.T, cfg outbox.MarkConfig, during func()) (outbox.MarkResult, error) {
+func (b *slotBundle) markBeside(t *testing.T, cfg outboxstore.MarkConfig, during func()) (outboxstore.MarkResult, error) {
 	t.Helper()
-	return outbox.Store{}.MarkPublished(t.Context(), &slotWatcher{pool: b.Pool, during: during}, b.db.Name, cfg)
+	return outboxstore.New("").MarkPublished(t.Context(), &slotWatcher{pool: b.Pool, during: during}, b.db.Name, cfg)
 }
 
 // markConfirmed runs MarkPublished beside a reader that confirms all events.
-func (b *slotBundle) markConfirmed(t *testing.T, cfg outbox.MarkConfig) (outbox.MarkResult, error) {
+func (b *slotBundle) markConfirmed(t *testing.T, cfg outboxstore.MarkConfig) (outboxstore.MarkResult, error) {
 	t.Helper()
 	return b.markBeside(t, cfg, func() { require.NoError(t, b.db.Confirm(t.Context())) })
 }
@@ -102,13 +103,13 @@ func TestMarkPublished(t *testing.T) {
 		b.exec(t, `UPDATE semel.outbox SET quarantined_at = now() WHERE aggregateid = 'quarantined'`)
 		relay := &slotWatcher{pool: b.asRole(t, schema.Relay), during: func() { require.NoError(t, b.db.Confirm(t.Context())) }}
 
-		result, err := outbox.Store{}.MarkPublished(t.Context(), relay, b.db.Name, outbox.MarkConfig{Batch: 2})
+		result, err := outboxstore.New("").MarkPublished(t.Context(), relay, b.db.Name, outboxstore.MarkConfig{Batch: 2})
 
 		require.NoError(t, err)
-		require.Equal(t, outbox.MarkResult{Marked: 5}, result)
+		require.Equal(t, outboxstore.MarkResult{Marked: 5}, result)
 		require.Equal(t, "1 2 3 4 5", b.markedIDs(t))
 		require.Equal(t, 3, query[int](t, b.testBundle, `SELECT count(DISTINCT xmin::text) FROM semel.outbox WHERE published_at IS NOT NULL`), "batches")
-		deleted, err := outbox.Store{}.Purge(t.Context(), b.Pool, 0, outbox.PurgeConfig{})
+		deleted, err := outboxpurge.New("").Purge(t.Context(), b.Pool, 0, outboxpurge.Config{})
 		require.NoError(t, err)
 		require.EqualValues(t, 5, deleted)
 	})
@@ -122,7 +123,7 @@ func TestMarkPublished(t *testing.T) {
 		}))
 		b.write(t, order("2", 1))
 
-		_, err := b.markBeside(t, outbox.MarkConfig{}, func() {
+		_, err := b.markBeside(t, outboxstore.MarkConfig{}, func() {
 			require.NoError(t, b.db.Confirm(t.Context()))
 			require.NoError(t, open.Commit(t.Context()))
 			b.write(t, order("new", 1))
@@ -138,9 +139,9 @@ func TestMarkPublished(t *testing.T) {
 		require.NoError(t, b.db.Confirm(t.Context()))
 		b.exec(t, `SET LOCAL synchronous_commit = off; SELECT semel.outbox_write('order', '1', 'OrderPaid', '{}')`)
 
-		_, err := b.markBeside(t, outbox.MarkConfig{Wait: time.Nanosecond}, func() {})
+		_, err := b.markBeside(t, outboxstore.MarkConfig{Wait: time.Nanosecond}, func() {})
 
-		require.ErrorIs(t, err, outbox.ErrSlotBehind)
+		require.ErrorIs(t, err, outboxstore.ErrSlotBehind)
 		require.Empty(t, b.markedIDs(t))
 	})
 
@@ -149,10 +150,10 @@ func TestMarkPublished(t *testing.T) {
 		b.db.SetStart(t)
 		b.write(t, order("1", 1))
 
-		result, err := b.markConfirmed(t, outbox.MarkConfig{})
+		result, err := b.markConfirmed(t, outboxstore.MarkConfig{})
 
 		require.NoError(t, err)
-		require.Equal(t, outbox.MarkResult{Marked: 1, Older: 1}, result)
+		require.Equal(t, outboxstore.MarkResult{Marked: 1, Older: 1}, result)
 		require.Equal(t, "1", b.markedIDs(t))
 	})
 
@@ -160,7 +161,7 @@ func TestMarkPublished(t *testing.T) {
 	b.step(t, "Recreated", func(t *testing.T) {
 		b.write(t, order("1", 1))
 
-		_, err := b.markBeside(t, outbox.MarkConfig{}, func() {
+		_, err := b.markBeside(t, outboxstore.MarkConfig{}, func() {
 			b.exec(t, `SELECT pg_drop_replication_slot($1)`, b.db.Name)
 			b.db.CreateSlot(t)
 			b.db.SetStart(t)
@@ -173,19 +174,19 @@ func TestMarkPublished(t *testing.T) {
 	b.step(t, "NewSlot", func(t *testing.T) {
 		b.write(t, order("1", 1))
 		b.exec(t, `SELECT pg_drop_replication_slot($1)`, b.db.Name)
-		_, err := b.markConfirmed(t, outbox.MarkConfig{Trust: true})
+		_, err := b.markConfirmed(t, outboxstore.MarkConfig{Trust: true})
 		require.ErrorContains(t, err, "no permanent logical slot")
 		b.db.CreateSlot(t)
 
-		_, err = b.markConfirmed(t, outbox.MarkConfig{})
+		_, err = b.markConfirmed(t, outboxstore.MarkConfig{})
 		require.ErrorContains(t, err, "no start time")
-		_, err = b.markBeside(t, outbox.MarkConfig{Trust: true, Wait: time.Nanosecond}, func() {})
-		require.ErrorIs(t, err, outbox.ErrSlotBehind, "the reader may still be in its snapshot")
+		_, err = b.markBeside(t, outboxstore.MarkConfig{Trust: true, Wait: time.Nanosecond}, func() {})
+		require.ErrorIs(t, err, outboxstore.ErrSlotBehind, "the reader may still be in its snapshot")
 		require.Empty(t, b.markedIDs(t))
 
-		result, err := b.markConfirmed(t, outbox.MarkConfig{Trust: true})
+		result, err := b.markConfirmed(t, outboxstore.MarkConfig{Trust: true})
 		require.NoError(t, err)
-		require.Equal(t, outbox.MarkResult{Marked: 1}, result)
+		require.Equal(t, outboxstore.MarkResult{Marked: 1}, result)
 	})
 
 	// The creation of a slot waits for an open transaction, and the slot never sends the
@@ -205,7 +206,7 @@ func TestMarkPublished(t *testing.T) {
 		require.NoError(t, open.Commit(t.Context()))
 		creation.Wait()
 
-		_, err := b.markConfirmed(t, outbox.MarkConfig{})
+		_, err := b.markConfirmed(t, outboxstore.MarkConfig{})
 
 		require.Empty(t, b.markedIDs(t))
 		require.ErrorContains(t, err, statement)
@@ -217,7 +218,7 @@ func TestMarkPublished(t *testing.T) {
 		b.db.ConfirmAhead(t)
 		b.write(t, order("skipped", 1))
 
-		_, err := b.markBeside(t, outbox.MarkConfig{}, func() {})
+		_, err := b.markBeside(t, outboxstore.MarkConfig{}, func() {})
 
 		b.exec(t, `SELECT pg_drop_replication_slot($1)`, b.db.Name)
 		b.db.CreateSlot(t)
@@ -228,11 +229,11 @@ func TestMarkPublished(t *testing.T) {
 	b.step(t, "PublicationLackedTheTable", func(t *testing.T) {
 		b.exec(t, `ALTER PUBLICATION `+b.db.Name+` DROP TABLE semel.outbox`)
 		b.write(t, order("1", 1))
-		_, err := b.markConfirmed(t, outbox.MarkConfig{})
+		_, err := b.markConfirmed(t, outboxstore.MarkConfig{})
 		require.ErrorContains(t, err, "does not list the outbox")
 		b.exec(t, `ALTER PUBLICATION `+b.db.Name+` ADD TABLE semel.outbox`)
 
-		_, err = b.markConfirmed(t, outbox.MarkConfig{})
+		_, err = b.markConfirmed(t, outboxstore.MarkConfig{})
 
 		require.ErrorContains(t, err, "changed after the slot's start time")
 		require.Empty(t, b.markedIDs(t))
@@ -240,28 +241,28 @@ func TestMarkPublished(t *testing.T) {
 
 	b.step(t, "Refuses", func(t *testing.T) {
 		b.write(t, order("1", 1))
-		refused := func(want string, cfg outbox.MarkConfig) {
+		refused := func(want string, cfg outboxstore.MarkConfig) {
 			t.Helper()
 			_, err := b.markConfirmed(t, cfg)
 			require.ErrorContains(t, err, want)
 		}
-		refused("must not be negative", outbox.MarkConfig{Wait: -1})
-		refused(`publication "it's missing" does not exist`, outbox.MarkConfig{Publication: "it's missing"})
+		refused("must not be negative", outboxstore.MarkConfig{Wait: -1})
+		refused(`publication "it's missing" does not exist`, outboxstore.MarkConfig{Publication: "it's missing"})
 		b.exec(t, `CREATE PUBLICATION updates FOR TABLE semel.outbox WITH (publish = 'update')`)
-		refused("omits some of its inserts", outbox.MarkConfig{Publication: "updates", Trust: true})
+		refused("omits some of its inserts", outboxstore.MarkConfig{Publication: "updates", Trust: true})
 		if query[int](t, b.testBundle, `SELECT current_setting('server_version_num')::int`) >= 150000 {
 			b.exec(t, `CREATE PUBLICATION filtered FOR TABLE semel.outbox WHERE (type = 'x') WITH (publish = 'insert')`)
-			refused("omits some of its inserts", outbox.MarkConfig{Publication: "filtered", Trust: true})
+			refused("omits some of its inserts", outboxstore.MarkConfig{Publication: "filtered", Trust: true})
 		}
 
-		_, err := outbox.Store{}.MarkPublished(t.Context(), b.begin(t), b.db.Name, outbox.MarkConfig{Wait: time.Nanosecond})
+		_, err := outboxstore.New("").MarkPublished(t.Context(), b.begin(t), b.db.Name, outboxstore.MarkConfig{Wait: time.Nanosecond})
 		require.ErrorContains(t, err, "pass a pool")
 		other := setup(t)
-		_, err = outbox.NewStore(other.Schema).MarkPublished(t.Context(), other.Pool, b.db.Name, outbox.MarkConfig{})
+		_, err = outboxstore.New(other.Schema).MarkPublished(t.Context(), other.Pool, b.db.Name, outboxstore.MarkConfig{})
 		require.ErrorContains(t, err, "this database has no permanent logical slot")
 
 		b.exec(t, `INSERT INTO semel.relays (id, name, alive_until) VALUES (gen_random_uuid(), 'r', 'infinity')`)
-		refused("a relay is running", outbox.MarkConfig{})
+		refused("a relay is running", outboxstore.MarkConfig{})
 		require.Empty(t, b.markedIDs(t))
 	})
 }

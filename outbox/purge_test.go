@@ -9,8 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/internal/testkit/services"
-	"github.com/semel-go/semel/outbox"
 )
 
 // fill writes n month-old events of each state, interleaved in the same blocks.
@@ -46,13 +47,13 @@ func TestPurge(t *testing.T) {
 	services.Slow(t)
 
 	b := setup(t)
-	store := outbox.NewStore(b.Schema)
+	store := outboxstore.New(b.Schema)
 	const each = 5000
 	b.fill(t, each)
 	b.exec(t, `UPDATE semel.outbox SET published_at = clock_timestamp() - interval '6 days' WHERE aggregatetype = 'published' AND aggregateid::int > $1`, each-100)
 	steps, last := 0, 0.0
 
-	deleted, err := store.Purge(t.Context(), b.Pool, 7*24*time.Hour, outbox.PurgeConfig{Batch: 1000, Progress: func(n int64, part float64) {
+	deleted, err := store.Purge(t.Context(), b.Pool, 7*24*time.Hour, outboxpurge.Config{Batch: 1000, Progress: func(n int64, part float64) {
 		steps++
 		require.LessOrEqual(t, n, int64(1000*steps), "more than a batch in one transaction")
 		last = part
@@ -64,7 +65,7 @@ func TestPurge(t *testing.T) {
 	require.InDelta(t, 1, last, 1e-9)
 	require.GreaterOrEqual(t, steps, 10)
 
-	deleted, err = store.Purge(t.Context(), b.Pool, 7*24*time.Hour, outbox.PurgeConfig{})
+	deleted, err = store.Purge(t.Context(), b.Pool, 7*24*time.Hour, outboxpurge.Config{})
 	require.NoError(t, err)
 	require.Zero(t, deleted)
 }
@@ -84,7 +85,7 @@ func TestPurge_WhileRelaysWork(t *testing.T) {
 	total := int64(0)
 	for began := time.Now(); ; {
 		require.Less(t, time.Since(began), deadline)
-		n, err := outbox.NewStore(b.Schema).Purge(t.Context(), b.Pool, 7*24*time.Hour, outbox.PurgeConfig{Batch: 500})
+		n, err := outboxpurge.New(b.Schema).Purge(t.Context(), b.Pool, 7*24*time.Hour, outboxpurge.Config{Batch: 500})
 		require.NoError(t, err)
 		total += n
 		if len(p.messages()) >= 3*each && b.counts(t)["pending"] == 0 {
@@ -102,12 +103,12 @@ func TestPurge_Ended(t *testing.T) {
 	services.Slow(t)
 
 	b := setup(t)
-	store := outbox.NewStore(b.Schema)
+	store := outboxstore.New(b.Schema)
 	b.fill(t, 5000)
 	ctx, cancel := context.WithCancelCause(t.Context())
 	stopped := errors.New("stopped")
 
-	deleted, err := store.Purge(ctx, b.Pool, 0, outbox.PurgeConfig{Batch: 100, Progress: func(int64, float64) { cancel(stopped) }})
+	deleted, err := store.Purge(ctx, b.Pool, 0, outboxpurge.Config{Batch: 100, Progress: func(int64, float64) { cancel(stopped) }})
 
 	require.ErrorIs(t, err, stopped)
 	require.ErrorContains(t, err, "100 deleted")
@@ -115,8 +116,8 @@ func TestPurge_Ended(t *testing.T) {
 	counts := b.counts(t)
 	require.Equal(t, 2*5000-100, counts["published"]+counts["discarded"])
 
-	_, err = store.Purge(t.Context(), b.Pool, -1, outbox.PurgeConfig{})
+	_, err = store.Purge(t.Context(), b.Pool, -1, outboxpurge.Config{})
 	require.ErrorContains(t, err, "must not be negative")
-	_, err = store.Purge(t.Context(), b.Pool, 0, outbox.PurgeConfig{Batch: -1})
+	_, err = store.Purge(t.Context(), b.Pool, 0, outboxpurge.Config{Batch: -1})
 	require.ErrorContains(t, err, "must not be negative")
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/internal/postgres/purgeloop"
+	"github.com/semel-go/semel/internal/postgres/sqlfiles"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 )
 
 // KeepForever is the [RelayConfig.Retention] of a relay that purges nothing.
@@ -18,7 +20,7 @@ func (r *Relay) purge(ctx context.Context) {
 	if r.cfg.Retention < 0 {
 		return
 	}
-	store := NewStore(r.cfg.Schema)
+	store := outboxpurge.New(r.cfg.Schema)
 
 	// Every is the interval between purges, and Check the longest wait before a relay asks for the lease.
 	// A short retention shortens both.
@@ -28,10 +30,10 @@ func (r *Relay) purge(ctx context.Context) {
 	purgeloop.Loop{
 		Rhythm: rhythm,
 		TakeLease: func(ctx context.Context, every time.Duration) (bool, error) {
-			return r.takePurgeLease(ctx, store, every)
+			return r.takePurgeLease(ctx, every)
 		},
 		Purge: func(ctx context.Context, progress func(int64, float64)) (int64, error) {
-			deleted, err := store.Purge(ctx, r.pool, r.cfg.Retention, PurgeConfig{
+			deleted, err := store.Purge(ctx, r.pool, r.cfg.Retention, outboxpurge.Config{
 				Progress: progress, Archive: r.cfg.Archive, ArchiveRetention: r.cfg.ArchiveRetention,
 			})
 			if ctx.Err() == nil {
@@ -45,8 +47,9 @@ func (r *Relay) purge(ctx context.Context) {
 
 // takePurgeLease reports whether this relay may purge. It may if no relay took
 // the lease within the interval every. An interval of 0 always takes the lease.
-func (r *Relay) takePurgeLease(ctx context.Context, store Store, every time.Duration) (taken bool, err error) {
-	tag, err := r.pool.Exec(ctx, store.q.sql("purge_lease"), every)
+func (r *Relay) takePurgeLease(ctx context.Context, every time.Duration) (taken bool, err error) {
+	sql := sqlfiles.Load(queryFiles, r.cfg.Schema)
+	tag, err := r.pool.Exec(ctx, sql("purge_lease"), every)
 	if err != nil {
 		return false, fmt.Errorf("take the turn to purge the outbox: %w", err)
 	}

@@ -1,7 +1,6 @@
 package outbox
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
 	"strings"
@@ -123,18 +122,7 @@ func nullTime(t time.Time) *time.Time {
 // lockNumber returns the number of an aggregate's advisory lock: the first 8
 // bytes of its hash. The SQL function outbox_lock computes the same number.
 func lockNumber(parts ...string) int64 {
-	return int64(binary.BigEndian.Uint64(hashOf(append([]string{"semel.outbox"}, parts...)...)))
-}
-
-// hashOf returns the SHA-256 of parts. Each part follows its length, so that
-// ("ab", "c") and ("a", "bc") differ.
-func hashOf(parts ...string) []byte {
-	h := sha256.New()
-	for _, part := range parts {
-		_ = binary.Write(h, binary.BigEndian, uint32(len(part)))
-		h.Write([]byte(part))
-	}
-	return h.Sum(nil)
+	return int64(binary.BigEndian.Uint64(msgrow.HashOf(append([]string{"semel.outbox"}, parts...)...)))
 }
 
 // sqlArgs is args for database/sql. It passes the header arrays in their text

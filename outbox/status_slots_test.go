@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
-	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -18,9 +18,9 @@ func TestSlots(t *testing.T) {
 
 	b := setupSlot(t)
 	operator := b.asRole(t, schema.Operator)
-	slots := func() []outbox.SlotStatus {
+	slots := func() []outboxstore.SlotStatus {
 		t.Helper()
-		slots, err := outbox.Store{}.Slots(t.Context(), operator)
+		slots, err := outboxstore.New("").Slots(t.Context(), operator)
 		require.NoError(t, err)
 		return slots
 	}
@@ -48,13 +48,13 @@ func TestSlots(t *testing.T) {
 
 	b.db.Connect(t)
 	require.True(t, slots()[0].Active)
-	writers, err := outbox.Store{}.Slots(t.Context(), b.asRole(t, schema.Writer))
+	writers, err := outboxstore.New("").Slots(t.Context(), b.asRole(t, schema.Writer))
 	require.NoError(t, err)
 	require.Negative(t, writers[0].Lag, "this role may not read events")
 
 	elsewhere := setup(t)
 	elsewhere.exec(t, `CREATE PUBLICATION `+b.db.Name+` FOR TABLE semel.outbox WITH (publish = 'insert')`)
-	foreign, err := outbox.NewStore(elsewhere.Schema).Slots(t.Context(), elsewhere.Pool)
+	foreign, err := outboxstore.New(elsewhere.Schema).Slots(t.Context(), elsewhere.Pool)
 	elsewhere.exec(t, `DROP PUBLICATION `+b.db.Name)
 	require.NoError(t, err)
 	for _, slot := range foreign {

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -18,7 +20,7 @@ func eventID(n int) string { return fmt.Sprintf("0193c000-0000-7000-8000-%012d",
 
 // oneOfEach writes, in this order, an event in each state, of orders 1 to 5,
 // and one that is pending and of another type.
-func (b *testBundle) oneOfEach(t *testing.T) outbox.Store {
+func (b *testBundle) oneOfEach(t *testing.T) outboxstore.Store {
 	t.Helper()
 	for n := range 5 {
 		e := order(fmt.Sprint(n+1), 1)
@@ -32,14 +34,14 @@ func (b *testBundle) oneOfEach(t *testing.T) outbox.Store {
 		first_failed_at = clock_timestamp(), last_error = 'never' WHERE id = $1`, eventID(3))
 	b.exec(t, `UPDATE semel.outbox SET published_at = clock_timestamp() WHERE id = $1`, eventID(4))
 	b.exec(t, `UPDATE semel.outbox SET discarded_at = clock_timestamp(), quarantined_at = clock_timestamp() WHERE id = $1`, eventID(5))
-	return outbox.NewStore(b.Schema)
+	return outboxstore.New(b.Schema)
 }
 
 func TestStore_Status(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	empty, err := outbox.NewStore(b.Schema).Status(t.Context(), b.Pool)
+	empty, err := outboxstore.New(b.Schema).Status(t.Context(), b.Pool)
 	require.NoError(t, err)
 	require.Empty(t, empty.Kinds)
 	require.Equal(t, 256, empty.UnownedShards)
@@ -55,17 +57,17 @@ func TestStore_Status(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, st.Kinds, 2)
 	invoice, orders := st.Kinds[0], st.Kinds[1]
-	require.Equal(t, outbox.KindStatus{AggregateType: "invoice", Pending: 1, Oldest: invoice.Oldest}, invoice)
-	require.Equal(t, outbox.KindStatus{AggregateType: "order", Pending: 1, Waiting: 1, Quarantined: 1, Oldest: orders.Oldest}, orders)
+	require.Equal(t, outboxstore.KindStatus{AggregateType: "invoice", Pending: 1, Oldest: invoice.Oldest}, invoice)
+	require.Equal(t, outboxstore.KindStatus{AggregateType: "order", Pending: 1, Waiting: 1, Quarantined: 1, Oldest: orders.Oldest}, orders)
 	require.Less(t, invoice.Oldest, time.Hour)
 	require.Positive(t, invoice.Oldest)
 	require.InDelta(t, time.Hour, orders.Oldest, float64(10*time.Minute), "neither the one in quarantine nor the published one counts")
-	require.Equal(t, outbox.KindStatus{Pending: 2, Waiting: 1, Quarantined: 1, Oldest: orders.Oldest}, st.Total())
+	require.Equal(t, outboxstore.KindStatus{Pending: 2, Waiting: 1, Quarantined: 1, Oldest: orders.Oldest}, st.Total())
 	require.Equal(t, int64(6), st.Rows)
 	require.Positive(t, st.Bytes)
 	require.False(t, st.AtLeast)
 
-	few, err := store.WithMaxCounted(1).Status(t.Context(), b.Pool)
+	few, err := store.Status(control.WithCountLimit(t.Context(), 1), b.Pool)
 	require.NoError(t, err)
 	require.True(t, few.AtLeast)
 	require.Equal(t, []int64{1, 1}, []int64{few.Total().Pending, few.Total().Waiting + few.Total().Quarantined})
@@ -77,12 +79,12 @@ func TestStore_Status_Relays(t *testing.T) {
 	services.Slow(t)
 
 	b := setup(t)
-	store := outbox.NewStore(b.Schema)
+	store := outboxstore.New(b.Schema)
 	one, two := quick(), quick()
 	one.Name, two.Name = "one", "two"
 	b.relay(t, &recorder{}, one)
 	second := b.relay(t, &recorder{}, two)
-	status := func() *outbox.Status {
+	status := func() *outboxstore.Status {
 		st, err := store.Status(t.Context(), b.Pool)
 		require.NoError(t, err)
 		return st
@@ -117,21 +119,21 @@ func TestStore_List(t *testing.T) {
 
 	tests := []struct {
 		name   string
-		filter outbox.Filter
+		filter outboxstore.Filter
 		want   []int
 	}{
 		{name: "All", want: []int{6, 5, 4, 3, 2, 1}},
-		{name: "Pending", filter: outbox.Filter{State: outbox.StatePending}, want: []int{1, 6}},
-		{name: "PendingOfAType", filter: outbox.Filter{State: outbox.StatePending, AggregateType: "invoice"}, want: []int{6}},
-		{name: "Waiting", filter: outbox.Filter{State: outbox.StateWaiting}, want: []int{2}},
-		{name: "Quarantined", filter: outbox.Filter{State: outbox.StateQuarantined}, want: []int{3}},
-		{name: "Published", filter: outbox.Filter{State: outbox.StatePublished}, want: []int{4}},
-		{name: "Discarded", filter: outbox.Filter{State: outbox.StateDiscarded}, want: []int{5}},
-		{name: "OfAnAggregate", filter: outbox.Filter{AggregateType: "order", AggregateID: "1"}, want: []int{1}},
-		{name: "NoMatch", filter: outbox.Filter{State: outbox.StateWaiting, AggregateID: "1"}, want: nil},
-		{name: "Older", filter: outbox.Filter{Older: 10 * time.Minute}, want: []int{3, 1}},
-		{name: "OlderPending", filter: outbox.Filter{State: outbox.StatePending, Older: 10 * time.Minute}, want: []int{1}},
-		{name: "Limit", filter: outbox.Filter{Limit: 2}, want: []int{6, 5}},
+		{name: "Pending", filter: outboxstore.Filter{State: outboxstore.StatePending}, want: []int{1, 6}},
+		{name: "PendingOfAType", filter: outboxstore.Filter{State: outboxstore.StatePending, AggregateType: "invoice"}, want: []int{6}},
+		{name: "Waiting", filter: outboxstore.Filter{State: outboxstore.StateWaiting}, want: []int{2}},
+		{name: "Quarantined", filter: outboxstore.Filter{State: outboxstore.StateQuarantined}, want: []int{3}},
+		{name: "Published", filter: outboxstore.Filter{State: outboxstore.StatePublished}, want: []int{4}},
+		{name: "Discarded", filter: outboxstore.Filter{State: outboxstore.StateDiscarded}, want: []int{5}},
+		{name: "OfAnAggregate", filter: outboxstore.Filter{AggregateType: "order", AggregateID: "1"}, want: []int{1}},
+		{name: "NoMatch", filter: outboxstore.Filter{State: outboxstore.StateWaiting, AggregateID: "1"}, want: nil},
+		{name: "Older", filter: outboxstore.Filter{Older: 10 * time.Minute}, want: []int{3, 1}},
+		{name: "OlderPending", filter: outboxstore.Filter{State: outboxstore.StatePending, Older: 10 * time.Minute}, want: []int{1}},
+		{name: "Limit", filter: outboxstore.Filter{Limit: 2}, want: []int{6, 5}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -151,7 +153,7 @@ func TestStore_List(t *testing.T) {
 		})
 	}
 
-	for _, f := range []outbox.Filter{{Limit: -1}, {Older: -1}, {State: "lost"}} {
+	for _, f := range []outboxstore.Filter{{Limit: -1}, {Older: -1}, {State: "lost"}} {
 		_, err := store.List(t.Context(), b.Pool, f)
 		require.ErrorContains(t, err, "list events: ")
 	}
@@ -173,21 +175,21 @@ func TestStore_Load(t *testing.T) {
 	r, err := store.Load(t.Context(), b.Pool, eventID(7))
 	require.NoError(t, err)
 	require.Equal(t, written, r.Event)
-	require.Equal(t, outbox.StatePending, r.State)
+	require.Equal(t, outboxstore.StatePending, r.State)
 	require.WithinDuration(t, time.Now(), r.CreatedAt, 10*time.Minute)
 	require.Equal(t, query[int](t, b, `SELECT shard::int FROM semel.outbox WHERE id = $1`, eventID(7)), r.Shard)
 	require.Equal(t, query[int64](t, b, `SELECT seq FROM semel.outbox WHERE id = $1`, eventID(7)), r.Seq)
 
 	r, err = store.Load(t.Context(), b.Pool, eventID(3))
 	require.NoError(t, err)
-	require.Equal(t, []any{outbox.StateQuarantined, 3, "never"}, []any{r.State, r.Attempts, r.LastError})
+	require.Equal(t, []any{outboxstore.StateQuarantined, 3, "never"}, []any{r.State, r.Attempts, r.LastError})
 	require.NotZero(t, r.QuarantinedAt)
 	require.NotZero(t, r.FirstFailedAt)
 	require.Zero(t, r.OccurredAt)
 
 	for _, id := range []string{eventID(99), "evt_1", ""} {
 		_, err = store.Load(t.Context(), b.Pool, id)
-		require.ErrorIs(t, err, outbox.ErrNotFound)
+		require.ErrorIs(t, err, outboxstore.ErrNotFound)
 	}
 }
 
@@ -196,7 +198,7 @@ func TestStore_DefaultSchema(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	_, err := outbox.Store{}.Load(t.Context(), b.Pool, eventID(1))
+	_, err := outboxstore.New("").Load(t.Context(), b.Pool, eventID(1))
 	require.Error(t, err)
 	if !query[bool](t, b, `SELECT to_regclass('semel.outbox') IS NOT NULL`) {
 		require.ErrorContains(t, err, `relation "semel.outbox" does not exist`)

@@ -15,9 +15,9 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
-	"github.com/semel-go/semel/outbox"
 )
 
 // errOver means that a limit is exceeded. The details are already printed.
@@ -47,7 +47,7 @@ func check(c *invocation) runFunc {
 		return c.withSchema(ctx, func(conn *pgx.Conn) error {
 			if publisher.slot != "" { // Debezium publishes the events; see publisherFlags
 				_, err := markPublished(ctx, c, conn, publisher)
-				if errors.Is(err, outbox.ErrSlotBehind) {
+				if errors.Is(err, outboxstore.ErrSlotBehind) {
 					fmt.Fprintln(c.stderr, display.Escape(err.Error())) // go on: the unmarked events are judged by their age
 				} else if err != nil {
 					return err
@@ -56,9 +56,9 @@ func check(c *invocation) runFunc {
 			if !hasLimit {
 				return checkConcerns(ctx, c, *asJSON)
 			}
-			var events outbox.KindStatus
+			var events outboxstore.KindStatus
 			if asked["max-pending-age"] || asked["max-quarantined"] {
-				st, err := outbox.NewStore(c.schema).Status(ctx, conn)
+				st, err := outboxstore.New(c.schema).Status(ctx, conn)
 				if err != nil {
 					return err
 				}

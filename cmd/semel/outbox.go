@@ -14,7 +14,7 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
-	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 )
 
 // The outbox is the table of outgoing messages, the events. The events of one aggregate, the entity that they
@@ -34,15 +34,15 @@ func outboxCommands() []command {
 }
 
 // withOutbox checks the schema and then runs do.
-func withOutbox(ctx context.Context, c *invocation, do func(conn *pgx.Conn, store outbox.Store) error) error {
+func withOutbox(ctx context.Context, c *invocation, do func(conn *pgx.Conn, store outboxstore.Store) error) error {
 	return c.withSchema(ctx, func(conn *pgx.Conn) error {
-		return do(conn, outbox.NewStore(c.schema))
+		return do(conn, outboxstore.New(c.schema))
 	})
 }
 
 // declareEventFilter adds the flags that choose events.
-func declareEventFilter(c *invocation) (f *outbox.Filter, quarantined *bool) {
-	f = &outbox.Filter{}
+func declareEventFilter(c *invocation) (f *outboxstore.Filter, quarantined *bool) {
+	f = &outboxstore.Filter{}
 	c.flags.StringVar(&f.AggregateType, "type", "", "filter by aggregate `type`")
 	c.flags.StringVar(&f.AggregateID, "id", "", "filter by aggregate `id`")
 	c.flags.Var((*age)(&f.Older), "older", "only events older than this `age`: 10m, 36h, 14d")
@@ -53,8 +53,8 @@ func declareEventFilter(c *invocation) (f *outbox.Filter, quarantined *bool) {
 func outboxList(c *invocation) runFunc {
 	c.needsDatabase()
 	states := []string{
-		string(outbox.StatePending), string(outbox.StateWaiting), string(outbox.StateQuarantined),
-		string(outbox.StatePublished), string(outbox.StateDiscarded), allStates,
+		string(outboxstore.StatePending), string(outboxstore.StateWaiting), string(outboxstore.StateQuarantined),
+		string(outboxstore.StatePublished), string(outboxstore.StateDiscarded), allStates,
 	}
 	f, quarantined := declareEventFilter(c)
 	state := c.flags.String("state", allStates, "filter by `state`: "+strings.Join(states, ", "))
@@ -68,14 +68,14 @@ func outboxList(c *invocation) runFunc {
 			return c.usage("-state %q: must be one of %s", *state, strings.Join(states, ", "))
 		}
 		switch {
-		case *quarantined && *state != allStates && *state != string(outbox.StateQuarantined):
+		case *quarantined && *state != allStates && *state != string(outboxstore.StateQuarantined):
 			return c.usage("-quarantined and -state %s are mutually exclusive", *state)
 		case *quarantined:
-			f.State = outbox.StateQuarantined
+			f.State = outboxstore.StateQuarantined
 		case *state != allStates:
-			f.State = outbox.State(*state)
+			f.State = outboxstore.State(*state)
 		}
-		return withOutbox(ctx, c, func(conn *pgx.Conn, store outbox.Store) error {
+		return withOutbox(ctx, c, func(conn *pgx.Conn, store outboxstore.Store) error {
 			records, err := store.List(ctx, conn, *f)
 			if err != nil {
 				return err
@@ -98,7 +98,7 @@ func outboxList(c *invocation) runFunc {
 	}
 }
 
-func printEvents(w io.Writer, records []outbox.Record) error {
+func printEvents(w io.Writer, records []outboxstore.Record) error {
 	t := output.NewTable(w, "ID", "STATE", "AGGREGATE", "TYPE", "WRITTEN", "ATTEMPTS", "ERROR")
 	for i := range records {
 		r := &records[i]
@@ -118,7 +118,7 @@ func outboxShow(c *invocation) runFunc {
 		if err := checkEventIDs(c, c.args); err != nil {
 			return err
 		}
-		return withOutbox(ctx, c, func(conn *pgx.Conn, store outbox.Store) error {
+		return withOutbox(ctx, c, func(conn *pgx.Conn, store outboxstore.Store) error {
 			r, err := store.Load(ctx, conn, c.args[0])
 			if err != nil {
 				return err
@@ -144,7 +144,7 @@ func checkEventIDs(c *invocation, ids []string) error {
 	return nil
 }
 
-func printEvent(w io.Writer, r *outbox.Record) {
+func printEvent(w io.Writer, r *outboxstore.Record) {
 	field := output.Fields(w)
 	field("event", r.ID)
 	field("state", string(r.State))
@@ -178,7 +178,7 @@ func printEvent(w io.Writer, r *outbox.Record) {
 	content{r.Headers, r.Payload, r.Encoded, r.KeyID}.print(w)
 }
 
-func eventTimes(r *outbox.Record) []namedTime {
+func eventTimes(r *outboxstore.Record) []namedTime {
 	return []namedTime{
 		{"published", "published_at", r.PublishedAt},
 		{"discarded", "discarded_at", r.DiscardedAt},
@@ -188,7 +188,7 @@ func eventTimes(r *outbox.Record) []namedTime {
 	}
 }
 
-func eventObjects(records []outbox.Record) []output.Object {
+func eventObjects(records []outboxstore.Record) []output.Object {
 	objects := make([]output.Object, 0, len(records))
 	for i := range records {
 		objects = append(objects, eventObject(&records[i]))
@@ -198,7 +198,7 @@ func eventObjects(records []outbox.Record) []output.Object {
 
 // eventObject returns the JSON form of an event without payload and headers.
 // The keys match the column names, except aggregate_type and aggregate_id.
-func eventObject(r *outbox.Record) output.Object {
+func eventObject(r *outboxstore.Record) output.Object {
 	out := output.Object{
 		"id": r.ID, "seq": r.Seq, "shard": r.Shard, "state": r.State, "attempts": r.Attempts,
 		"aggregate_type": r.AggregateType, "aggregate_id": r.AggregateID, "type": r.Type,
@@ -220,7 +220,7 @@ func eventObject(r *outbox.Record) output.Object {
 }
 
 // wholeEvent is eventObject with payload and headers.
-func wholeEvent(r *outbox.Record) output.Object {
+func wholeEvent(r *outboxstore.Record) output.Object {
 	out := eventObject(r)
 	content{r.Headers, r.Payload, r.Encoded, r.KeyID}.put(out)
 	return out

@@ -7,8 +7,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
-	"github.com/semel-go/semel/outbox"
 )
 
 // eventAction is a method of [actions.Store] that changes one event.
@@ -52,11 +52,11 @@ func decideEvents(c *invocation, p proposal[string], action eventAction) runFunc
 		if err != nil {
 			return err
 		}
-		f.State = outbox.StateQuarantined // f is used only without ids, and then -quarantined is set
+		f.State = outboxstore.StateQuarantined // f is used only without ids, and then -quarantined is set
 		if *quarantined {
 			p.unchanged = "it was changed concurrently"
 		}
-		return withOutbox(ctx, c, func(conn *pgx.Conn, store outbox.Store) error {
+		return withOutbox(ctx, c, func(conn *pgx.Conn, store outboxstore.Store) error {
 			records, err := chosenEvents(ctx, conn, store, ids, *f)
 			if err != nil {
 				return err
@@ -75,7 +75,7 @@ func decideEvents(c *invocation, p proposal[string], action eventAction) runFunc
 			p.apply = func(id string) error { return action(actions.NewStore(c.schema), ctx, conn, id, name, seen[id]) }
 			p.state = func(id string) (string, error) {
 				r, err := store.Load(ctx, conn, id)
-				if errors.Is(err, outbox.ErrNotFound) {
+				if errors.Is(err, outboxstore.ErrNotFound) {
 					return gone, nil
 				}
 				if err != nil {
@@ -90,11 +90,11 @@ func decideEvents(c *invocation, p proposal[string], action eventAction) runFunc
 
 // chosenEvents returns the events with these ids or, without ids, those that
 // match f.
-func chosenEvents(ctx context.Context, conn *pgx.Conn, store outbox.Store, ids []string, f outbox.Filter) ([]outbox.Record, error) {
+func chosenEvents(ctx context.Context, conn *pgx.Conn, store outboxstore.Store, ids []string, f outboxstore.Filter) ([]outboxstore.Record, error) {
 	if len(ids) == 0 {
 		return store.List(ctx, conn, f)
 	}
-	var records []outbox.Record
+	var records []outboxstore.Record
 	for _, id := range ids {
 		r, err := store.Load(ctx, conn, id)
 		if err != nil {

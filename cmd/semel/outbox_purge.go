@@ -12,6 +12,8 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -26,7 +28,7 @@ func outboxPurge(c *invocation) runFunc {
 			return err
 		}
 		publisher.cfg.Batch = p.batch
-		cfg := outbox.PurgeConfig{Batch: p.batch, Archive: archive.store(), ArchiveRetention: time.Duration(archive.retain)}
+		cfg := outboxpurge.Config{Batch: p.batch, Archive: archive.store(), ArchiveRetention: time.Duration(archive.retain)}
 		will := "delete events that were published or discarded more than %s ago\n"
 		label := "events deleted"
 		if cfg.Archive != nil {
@@ -37,7 +39,7 @@ func outboxPurge(c *invocation) runFunc {
 		if publisher.slot != "" {
 			will = fmt.Sprintf("wait for slot %q, and mark the events that it has confirmed as published\n", publisher.slot) + will
 		}
-		return withOutbox(ctx, c, func(conn *pgx.Conn, store outbox.Store) error {
+		return withOutbox(ctx, c, func(conn *pgx.Conn, store outboxstore.Store) error {
 			return p.run(c, will, func(line *output.Progress) (tallies []tally, err error) {
 				if publisher.slot != "" {
 					marked, err := markPublished(ctx, c, conn, publisher)
@@ -89,7 +91,7 @@ type publisherFlags struct {
 	slot string
 
 	wait age
-	cfg  outbox.MarkConfig
+	cfg  outboxstore.MarkConfig
 }
 
 func declarePublisher(c *invocation) *publisherFlags {
@@ -127,7 +129,7 @@ func checkPublisher(c *invocation, f *publisherFlags) (err error) {
 // they are older than the slot's start time, the time since which the slot is known to exist. Debezium may
 // never have received those.
 func markPublished(ctx context.Context, c *invocation, conn *pgx.Conn, f *publisherFlags) (marked int64, err error) {
-	result, err := outbox.NewStore(c.schema).MarkPublished(ctx, conn, f.slot, f.cfg)
+	result, err := outboxstore.New(c.schema).MarkPublished(ctx, conn, f.slot, f.cfg)
 	if result.Older > 0 {
 		fmt.Fprintf(c.stderr, "not marked: %s from before the slot's start time; see -trust-slot, or docs/guides/debezium.md to publish them in order\n", display.Count(result.Older, "event"))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
 	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -69,7 +70,7 @@ func readArchived(ctx context.Context, names []string, line *output.Progress) ([
 		if err != nil {
 			return nil, fmt.Errorf("read an archive: %w", err)
 		}
-		archived, err := outbox.ReadArchived(ctx, outbox.DirectoryArchive(filepath.Dir(real)), filepath.Base(real))
+		archived, err := outboxstore.ReadArchived(ctx, outbox.DirectoryArchive(filepath.Dir(real)), filepath.Base(real))
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", name, err)
 		}
@@ -80,7 +81,7 @@ func readArchived(ctx context.Context, names []string, line *output.Progress) ([
 }
 
 func listArchived(w io.Writer, files []actions.ArchiveFile, asJSON bool) error {
-	var records []outbox.Record
+	var records []outboxstore.Record
 	for _, f := range files {
 		records = append(records, f.Archived.Records()...)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
 	"github.com/semel-go/semel/internal/display"
-	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 )
 
 // semel outbox status shows the unpublished events, the relays with their shards, and PostgreSQL's replication
@@ -25,7 +25,7 @@ func outboxStatus(c *invocation) runFunc {
 	c.needsDatabase()
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
-		return withOutbox(ctx, c, func(conn *pgx.Conn, store outbox.Store) error {
+		return withOutbox(ctx, c, func(conn *pgx.Conn, store outboxstore.Store) error {
 			st, err := store.Status(ctx, conn)
 			if err != nil {
 				return err
@@ -52,7 +52,7 @@ func outboxStatus(c *invocation) runFunc {
 }
 
 // printKinds prints the unpublished events by aggregate type.
-func printKinds(w io.Writer, st *outbox.Status) error {
+func printKinds(w io.Writer, st *outboxstore.Status) error {
 	if len(st.Kinds) == 0 {
 		fmt.Fprintln(w, "no unpublished events")
 	} else {
@@ -74,7 +74,7 @@ func printKinds(w io.Writer, st *outbox.Status) error {
 	return nil
 }
 
-func printOutboxStatus(w io.Writer, st *outbox.Status, slots []outbox.SlotStatus) error {
+func printOutboxStatus(w io.Writer, st *outboxstore.Status, slots []outboxstore.SlotStatus) error {
 	if err := printKinds(w, st); err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func printOutboxStatus(w io.Writer, st *outbox.Status, slots []outbox.SlotStatus
 	return nil
 }
 
-func statusObject(st *outbox.Status) output.Object {
+func statusObject(st *outboxstore.Status) output.Object {
 	kinds := make([]output.Object, 0, len(st.Kinds))
 	for _, k := range st.Kinds {
 		o := output.Object{"aggregate_type": k.AggregateType, "pending": k.Pending, "waiting": k.Waiting, "quarantined": k.Quarantined, "oldest_seconds": nil}
@@ -130,7 +130,7 @@ func statusObject(st *outbox.Status) output.Object {
 	return out
 }
 
-func printSlots(w io.Writer, slots []outbox.SlotStatus) error {
+func printSlots(w io.Writer, slots []outboxstore.SlotStatus) error {
 	if len(slots) == 0 {
 		return nil
 	}
@@ -151,9 +151,9 @@ func printSlots(w io.Writer, slots []outbox.SlotStatus) error {
 
 // mayPublish reports whether the slot could be that of Debezium. PostgreSQL does not record which tool reads
 // a slot, so this only excludes temporary slots, and lost ones, which can never be read again.
-func mayPublish(s outbox.SlotStatus) bool { return !s.Temporary && s.WALStatus != "lost" }
+func mayPublish(s outboxstore.SlotStatus) bool { return !s.Temporary && s.WALStatus != "lost" }
 
-func slotState(s outbox.SlotStatus) string {
+func slotState(s outboxstore.SlotStatus) string {
 	switch {
 	case s.WALStatus == "lost":
 		return "lost"
@@ -163,7 +163,7 @@ func slotState(s outbox.SlotStatus) string {
 	return "inactive"
 }
 
-func slotObjects(slots []outbox.SlotStatus) []output.Object {
+func slotObjects(slots []outboxstore.SlotStatus) []output.Object {
 	objects := make([]output.Object, 0, len(slots))
 	for _, s := range slots {
 		o := output.Object{

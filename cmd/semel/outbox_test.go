@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -149,7 +150,7 @@ func TestOutbox(t *testing.T) {
 // state returns the state of the n-th event.
 func state(t *testing.T, db *pgtest.DB, n int) string {
 	t.Helper()
-	r, err := outbox.NewStore(db.Schema).Load(t.Context(), db.Pool, eventID(n))
+	r, err := outboxstore.New(db.Schema).Load(t.Context(), db.Pool, eventID(n))
 	require.NoError(t, err)
 	return string(r.State)
 }

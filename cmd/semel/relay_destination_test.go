@@ -13,6 +13,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -118,9 +119,9 @@ func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 			}))
 
 			relay := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, tt.flags(t, name)...)
-			var total outbox.KindStatus
+			var total outboxstore.KindStatus
 			testkit.Await(t, "no pending event", func() bool {
-				status, err := outbox.NewStore(db.Schema).Status(t.Context(), db.Pool)
+				status, err := outboxstore.New(db.Schema).Status(t.Context(), db.Pool)
 				require.NoError(t, err)
 				total = status.Total()
 				return total.Pending+total.Waiting == 0

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
@@ -81,7 +82,7 @@ func (p *relayProcess) requireEnded(t *testing.T) {
 // waiting returns the number of unpublished events.
 func waiting(t *testing.T, db *pgtest.DB) int64 {
 	t.Helper()
-	st, err := outbox.NewStore(db.Schema).Status(t.Context(), db.Pool)
+	st, err := outboxstore.New(db.Schema).Status(t.Context(), db.Pool)
 	require.NoError(t, err)
 	total := st.Total()
 	return total.Pending + total.Waiting + total.Quarantined
@@ -230,7 +231,7 @@ func TestRelay_RabbitMQ_Unroutable(t *testing.T) {
 	p := startRelay(t, db, []string{"AMQP_URL=" + url, "KAFKA_BROKERS=127.0.0.1:1"}, "-exchange", "amq.direct")
 
 	testkit.Await(t, "one failed event", func() bool {
-		st, err := outbox.NewStore(db.Schema).Status(t.Context(), db.Pool)
+		st, err := outboxstore.New(db.Schema).Status(t.Context(), db.Pool)
 		require.NoError(t, err)
 		return st.Total().Waiting+st.Total().Quarantined == 1
 	})
@@ -316,9 +317,9 @@ func TestRelay_BrokerUnavailable(t *testing.T) {
 			p.stop(t, syscall.SIGTERM)
 
 			require.NotContains(t, p.stderr.String(), "hunter2")
-			records, err := outbox.NewStore(db.Schema).List(t.Context(), db.Pool, outbox.Filter{})
+			records, err := outboxstore.New(db.Schema).List(t.Context(), db.Pool, outboxstore.Filter{})
 			require.NoError(t, err)
-			require.Equal(t, []any{1, outbox.StatePending, 0}, []any{len(records), records[0].State, records[0].Attempts})
+			require.Equal(t, []any{1, outboxstore.StatePending, 0}, []any{len(records), records[0].State, records[0].Attempts})
 		})
 	}
 }

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 )
 
 // snapshot is the progress at one instant.
 type snapshot struct {
 	at    time.Time
 	stats childStats
-	left  outbox.KindStatus // unpublished events
+	left  outboxstore.KindStatus // unpublished events
 }
 
 // unpublished counts events that are not marked as published.
@@ -23,7 +23,7 @@ func (s snapshot) sent() int64 { return max(0, s.stats.Postings*eventsPerPosting
 
 func (r *run) snapshot(ctx context.Context) (snapshot, error) {
 	s := snapshot{at: time.Now(), stats: r.collector.sum()} // read first, so that status includes all counted postings
-	status, err := outbox.NewStore(r.Schema).Status(ctx, r.Pool)
+	status, err := outboxstore.New(r.Schema).Status(ctx, r.Pool)
 	if err != nil {
 		return s, err
 	}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/examples/internal/example"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -50,7 +51,7 @@ func write(ctx context.Context, c writerConfig) error {
 // of the measurement.
 func (c writerConfig) awaitRelays(ctx context.Context, pool *pgxpool.Pool) error {
 	for {
-		status, err := outbox.NewStore(c.Schema).Status(ctx, pool)
+		status, err := outboxstore.New(c.Schema).Status(ctx, pool)
 		if err != nil {
 			return err
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/semel-go/semel/examples/internal/example"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/internal/testkit/slottest"
@@ -170,7 +171,7 @@ func (d *debezium) takeOver(t *testing.T) (kill func()) {
 		done := make(chan error, 1)
 		go func() { done <- relay.Run(ctx) }()
 		d.await(t, "the publication of the pending events", func() bool {
-			status, err := outbox.NewStore(d.Schema).Status(t.Context(), d.Pool)
+			status, err := outboxstore.New(d.Schema).Status(t.Context(), d.Pool)
 			return err == nil && len(status.Kinds) == 0
 		})
 		stop()

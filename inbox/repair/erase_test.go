@@ -16,6 +16,8 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/repair"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
@@ -178,11 +180,11 @@ func TestErase_DuringAnArchiveBatch(t *testing.T) {
 	defer pool.Close()
 	archive := outbox.DirectoryArchive(t.TempDir())
 
-	deleted, err := outbox.NewStore(b.Schema).Purge(t.Context(), pool, time.Hour, outbox.PurgeConfig{Archive: archive})
+	deleted, err := outboxpurge.New(b.Schema).Purge(t.Context(), pool, time.Hour, outboxpurge.Config{Archive: archive})
 
 	require.NoError(t, err)
 	require.EqualValues(t, 1, deleted)
-	object := must(outbox.ReadArchived(t.Context(), archive, b.text(t, `SELECT object FROM archive_batches`)))
+	object := must(outboxstore.ReadArchived(t.Context(), archive, b.text(t, `SELECT object FROM archive_batches`)))
 	require.Equal(t, []byte{}, object.Records()[0].Payload, "empty, and no tombstone")
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/commitlog"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -189,7 +190,7 @@ func TestEngine_FailedEvent(t *testing.T) {
 	b.requireFollows(t, relay)
 	b.awaitConfirmed(t)
 
-	_, err := outbox.NewStore("").Retry(t.Context(), b.pool, failed)
+	_, err := outboxstore.New("").Retry(t.Context(), b.pool, failed)
 	require.NoError(t, err)
 	b.await(t, `SELECT published_at IS NOT NULL FROM semel.outbox WHERE id = $1`, failed)
 	b.publish(t, "bad")

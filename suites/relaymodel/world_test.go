@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
-	"github.com/semel-go/semel/outbox"
 )
 
 // world plays one history. Only the test's goroutine uses it.
@@ -139,7 +139,7 @@ func (w *world) awaitLog() {
 func (w *world) tendBacklog() (left int) {
 	for _, r := range w.checkTable() {
 		if r.Quarantined {
-			_, err := outbox.Store{}.Retry(w.t.Context(), w.pool, r.ID)
+			_, err := outboxstore.New("").Retry(w.t.Context(), w.pool, r.ID)
 			require.NoError(w.t, err)
 		}
 		if !r.Withheld {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -81,7 +82,7 @@ func TestRelay_KafkaQuota(t *testing.T) {
 	// A new quota takes effect after a while, and a slow start adds to the allowance.
 	// So the backlog grows until the quota has made an attempt time out.
 	testkit.Await(t, "all published despite the quota, or too many copies", func() bool {
-		done := b.events(t)[outbox.StatePublished] == backlog
+		done := b.events(t)[outboxstore.StatePublished] == backlog
 		if done && relay.Stats().Outages == 0 {
 			b.writeBacklog(t, "order", 4*batch)
 			backlog, done = backlog+4*batch, false
@@ -89,7 +90,7 @@ func TestRelay_KafkaQuota(t *testing.T) {
 		return done || recordsIn(t, topic.Admin, topic.Name) > backlog
 	})
 	require.Equal(t, backlog, recordsIn(t, topic.Admin, topic.Name), "each event is written once")
-	require.Equal(t, backlog, b.events(t)[outbox.StatePublished])
+	require.Equal(t, backlog, b.events(t)[outboxstore.StatePublished])
 }
 
 // A relay started before its Write ACL was granted, and Kafka refused its producer id.
@@ -133,9 +134,9 @@ func TestRelay_KafkaACLGrantedLater(t *testing.T) {
 
 			testkit.Await(t, "all published, or one quarantined", func() bool {
 				events := b.events(t)
-				return events[outbox.StatePublished] == backlog || events[outbox.StateQuarantined] > 0
+				return events[outboxstore.StatePublished] == backlog || events[outboxstore.StateQuarantined] > 0
 			})
-			require.Equal(t, map[outbox.State]int{outbox.StatePublished: backlog}, b.events(t))
+			require.Equal(t, map[outboxstore.State]int{outboxstore.StatePublished: backlog}, b.events(t))
 			require.Equal(t, backlog, recordsIn(t, admin, topic))
 		})
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/brokertest"
 	"github.com/semel-go/semel/outbox"
@@ -100,12 +101,12 @@ func (b *testBundle) relayWith(t *testing.T, publisher handler.Publisher, cfg ou
 }
 
 // events returns how many events are in each state.
-func (b *testBundle) events(t *testing.T) map[outbox.State]int {
+func (b *testBundle) events(t *testing.T) map[outboxstore.State]int {
 	t.Helper()
 	rows, err := b.Pool.Query(t.Context(), `SELECT state, count(*) FROM events GROUP BY state`)
 	require.NoError(t, err)
-	counts := map[outbox.State]int{}
-	var state outbox.State
+	counts := map[outboxstore.State]int{}
+	var state outboxstore.State
 	var n int
 	_, err = pgx.ForEachRow(rows, []any{&state, &n}, func() error {
 		counts[state] = n
@@ -116,12 +117,12 @@ func (b *testBundle) events(t *testing.T) map[outbox.State]int {
 }
 
 // awaitHeld waits until an event is waiting, or in quarantine, for this reason.
-func (b *testBundle) awaitHeld(t *testing.T, state outbox.State, reason string) {
+func (b *testBundle) awaitHeld(t *testing.T, state outboxstore.State, reason string) {
 	t.Helper()
 	testkit.Await(t, "an event "+string(state)+": "+reason, func() bool {
-		records, err := outbox.NewStore(b.Schema).List(t.Context(), b.Pool, outbox.Filter{State: state})
+		records, err := outboxstore.New(b.Schema).List(t.Context(), b.Pool, outboxstore.Filter{State: state})
 		require.NoError(t, err)
-		return slices.ContainsFunc(records, func(r outbox.Record) bool { return strings.Contains(r.LastError, reason) })
+		return slices.ContainsFunc(records, func(r outboxstore.Record) bool { return strings.Contains(r.LastError, reason) })
 	})
 }
 

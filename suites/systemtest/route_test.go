@@ -18,6 +18,7 @@ import (
 
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -45,17 +46,17 @@ func TestRoute_DeadLetterTopicMissing(t *testing.T) {
 	send(t, topic, sent...)
 
 	r.awaitSettled(t, len(sent))
-	b.awaitHeld(t, outbox.StateWaiting, "UNKNOWN_TOPIC_OR_PARTITION")
+	b.awaitHeld(t, outboxstore.StateWaiting, "UNKNOWN_TOPIC_OR_PARTITION")
 	r.finish(t)
 	require.Zero(t, topic.left(t), "the source continued")
 	b.requireOneEffectEach(t, good)
 	require.Len(t, b.letters(t), len(dead))
 	events := b.events(t)
-	require.Zero(t, events[outbox.StatePublished])
-	require.Equal(t, len(dead), events[outbox.StateWaiting]+events[outbox.StatePending])
+	require.Zero(t, events[outboxstore.StatePublished])
+	require.Equal(t, len(dead), events[outboxstore.StateWaiting]+events[outboxstore.StatePending])
 
 	topic.createDeadTopic(t, 3)
-	testkit.Await(t, "all published", func() bool { return b.events(t)[outbox.StatePublished] == len(dead) })
+	testkit.Await(t, "all published", func() bool { return b.events(t)[outboxstore.StatePublished] == len(dead) })
 	requirePublishedLetters(t, topic.reader(t), topic.Admin, topic.deadTopic(), sent, dead)
 }
 
@@ -75,7 +76,7 @@ func TestRoute_DeadLetterTopicHasFewerPartitions(t *testing.T) {
 	send(t, topic, sent...)
 
 	r.awaitSettled(t, len(sent))
-	testkit.Await(t, "all published", func() bool { return b.events(t)[outbox.StatePublished] == len(dead) })
+	testkit.Await(t, "all published", func() bool { return b.events(t)[outboxstore.StatePublished] == len(dead) })
 	r.finish(t)
 
 	require.Zero(t, relay.Stats().Kinds[topic.deadTopic()].Quarantined)
@@ -123,13 +124,13 @@ func TestRoute_DeadLetterTopicDenied(t *testing.T) {
 	require.NoError(t, errors.Join(kafka.NewPublisher(client).Publish(t.Context(), sent)...))
 
 	r.awaitSettled(t, len(sent))
-	b.awaitHeld(t, outbox.StateWaiting, "TOPIC_AUTHORIZATION_FAILED")
+	b.awaitHeld(t, outboxstore.StateWaiting, "TOPIC_AUTHORIZATION_FAILED")
 	b.requireOneEffectEach(t, good)
 	require.Len(t, b.letters(t), len(poisoned))
-	require.Zero(t, b.events(t)[outbox.StatePublished])
+	require.Zero(t, b.events(t)[outboxstore.StatePublished])
 
 	grant(kadm.NewACLs().Topics(dead).Operations(kadm.OpWrite))
-	testkit.Await(t, "all published", func() bool { return b.events(t)[outbox.StatePublished] == len(poisoned) })
+	testkit.Await(t, "all published", func() bool { return b.events(t)[outboxstore.StatePublished] == len(poisoned) })
 	r.finish(t)
 	requirePublishedLetters(t, client, admin, dead, sent, poisoned)
 }
@@ -174,7 +175,7 @@ func TestRoute_SourceWaitsForLetterAndEvent(t *testing.T) {
 	next := b.start(t, unlessPoisoned, cfg)
 	testkit.Await(t, "nothing left", func() bool { return topic.left(t) == 0 })
 	next.finish(t)
-	testkit.Await(t, "the event published", func() bool { return b.events(t)[outbox.StatePublished] == 1 })
+	testkit.Await(t, "the event published", func() bool { return b.events(t)[outboxstore.StatePublished] == 1 })
 	require.Len(t, b.letters(t), 1)
 	b.requireOneEffectEach(t, slices.Delete(ids(sent), poisoned, poisoned+1))
 	requirePublishedLetters(t, topic.reader(t), topic.Admin, topic.deadTopic(), sent, []string{sent[poisoned].ID})
@@ -201,18 +202,18 @@ func TestRoute_DeadLetterExchangeMissing(t *testing.T) {
 	send(t, q, sent...)
 
 	r.awaitSettled(t, len(sent))
-	b.awaitHeld(t, outbox.StateWaiting, dead)
+	b.awaitHeld(t, outboxstore.StateWaiting, dead)
 	r.finish(t)
 	require.Zero(t, q.left(t), "the source continued")
 	b.requireOneEffectEach(t, good)
 	require.Len(t, b.letters(t), len(poisoned))
-	require.Zero(t, b.events(t)[outbox.StatePublished])
+	require.Zero(t, b.events(t)[outboxstore.StatePublished])
 
 	require.NoError(t, q.Channel.ExchangeDeclare(dead, amqp.ExchangeFanout, false, true, false, false, nil)) // deleted with its queue
 	_, err := q.Channel.QueueDeclare(dead, false, false, true, false, nil)
 	require.NoError(t, err)
 	require.NoError(t, q.Channel.QueueBind(dead, "", dead, false, nil))
-	testkit.Await(t, "all published", func() bool { return b.events(t)[outbox.StatePublished] == len(poisoned) })
+	testkit.Await(t, "all published", func() bool { return b.events(t)[outboxstore.StatePublished] == len(poisoned) })
 	published := map[string]bool{}
 	for {
 		d, ok, err := q.Channel.Get(dead, true)

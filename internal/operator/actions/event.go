@@ -6,9 +6,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
-	"github.com/semel-go/semel/outbox"
 )
 
 // RetryEvent makes a waiting or quarantined event due at once. It returns [ErrUnchanged] for any
@@ -24,8 +24,8 @@ func (s Store) DiscardEvent(ctx context.Context, db inboxstore.DB, id, by string
 	return s.decideEvent(ctx, db, &audit.Decision{Action: audit.DiscardEvent, By: by, EventID: id}, seen, s.outbox.Discard)
 }
 
-// eventUpdate is [outbox.Store.Retry] or [outbox.Store.Discard].
-type eventUpdate func(ctx context.Context, q outbox.Querier, ids ...string) (changed []string, err error)
+// eventUpdate is [outboxstore.Store.Retry] or [outboxstore.Store.Discard].
+type eventUpdate func(ctx context.Context, q outboxstore.Querier, ids ...string) (changed []string, err error)
 
 // decideEvent applies update to the event that d names, and records d in the same transaction.
 func (s Store) decideEvent(ctx context.Context, db inboxstore.DB, d *audit.Decision, seen *Seen, update eventUpdate) error {
@@ -47,7 +47,7 @@ func (s Store) decideEvent(ctx context.Context, db inboxstore.DB, d *audit.Decis
 // ArchiveFile is a verified file of the archive, which keeps events after they are purged from the outbox.
 type ArchiveFile struct {
 	Name     string
-	Archived *outbox.Archived
+	Archived *outboxstore.Archived
 
 	// [Store.RestoreEvents] sets these counts. It skips the events that the outbox already has.
 	Restored, Skipped int

@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/buckets"
@@ -17,7 +18,6 @@ import (
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
-	"github.com/semel-go/semel/outbox"
 )
 
 // ErrUnchanged is returned by an action that does not apply to the current state of its object,
@@ -35,7 +35,7 @@ type Store struct {
 	inbox     inboxstore.Store
 	jobs      dlqjobs.Store
 	calls     callstore.Store
-	outbox    outbox.Store
+	outbox    outboxstore.Store
 	losses    lostcommits.Store
 	ranges    buckets.Store
 	decisions audit.Store
@@ -51,7 +51,7 @@ func NewStore(schemaName string) Store {
 		inbox:     inboxstore.New(schemaName),
 		jobs:      dlqjobs.New(schemaName),
 		calls:     callstore.New(schemaName),
-		outbox:    outbox.NewStore(schemaName),
+		outbox:    outboxstore.New(schemaName),
 		losses:    lostcommits.NewStore(schemaName),
 		ranges:    buckets.NewStore(schemaName),
 		decisions: audit.NewStore(schemaName),

@@ -10,9 +10,9 @@ import (
 
 	"github.com/semel-go/semel/internal/commitlog"
 	"github.com/semel-go/semel/internal/display"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
-	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -21,7 +21,7 @@ const slotCheck = "slot"
 // Slots checks the logical replication slots that may read the outbox, or may have
 // read it. It returns no finding without a slot, because most outboxes have none.
 func Slots(ctx context.Context, db DB, schemaName string) []Finding {
-	slots, err := outbox.NewStore(schemaName).Slots(ctx, db)
+	slots, err := outboxstore.New(schemaName).Slots(ctx, db)
 	if err != nil {
 		return []Finding{QueryFailed(slotCheck, "", err)}
 	}
@@ -59,8 +59,8 @@ func dropSlot(name string) string { return fmt.Sprintf("SELECT pg_drop_replicati
 
 // Slot reports the worst condition of one slot. The server cannot report its free
 // disk space, so max_wal_size stands for the space that was planned for WAL.
-// [outbox.SlotStatus] explains the values of WALStatus.
-func Slot(s outbox.SlotStatus) Finding {
+// [outboxstore.SlotStatus] explains the values of WALStatus.
+func Slot(s outboxstore.SlotStatus) Finding {
 	const (
 		fills   = "the server keeps all WAL for the slot, and stops when its disk is full"
 		expires = "at max_slot_wal_keep_size the slot is lost, and its reader misses events"
@@ -96,7 +96,7 @@ func Slot(s outbox.SlotStatus) Finding {
 	return f
 }
 
-func describeSlot(s outbox.SlotStatus) string {
+func describeSlot(s outboxstore.SlotStatus) string {
 	if s.WALStatus == "lost" {
 		return "it is lost: the server has invalidated it"
 	}

@@ -7,14 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/operator/doctor"
-	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 )
 
 func TestSlot(t *testing.T) {
 	t.Parallel()
 
 	const GB = 1 << 30
-	type slot = outbox.SlotStatus
+	type slot = outboxstore.SlotStatus
 	tests := []struct {
 		name  string
 		slot  slot

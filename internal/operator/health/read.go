@@ -15,6 +15,7 @@ import (
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/operator/history"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
@@ -22,7 +23,6 @@ import (
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
-	"github.com/semel-go/semel/outbox"
 )
 
 //go:embed queries/*.sql
@@ -54,7 +54,7 @@ type Store struct {
 	sql     sqlfiles.Set
 	letters dlqstore.Store
 	inbox   inboxstore.Store
-	outbox  outbox.Store
+	outbox  outboxstore.Store
 	blocked blockedkeys.Finder
 	losses  lostcommits.Store
 	pauses  consumerpause.Store
@@ -68,7 +68,7 @@ func NewStore(schemaName string) Store {
 		sql:     sqlfiles.Load(queryFiles, schemaName),
 		letters: dlqstore.New(schemaName),
 		inbox:   inboxstore.New(schemaName),
-		outbox:  outbox.NewStore(schemaName),
+		outbox:  outboxstore.New(schemaName),
 		blocked: blockedkeys.NewFinder(schemaName),
 		losses:  lostcommits.NewStore(schemaName),
 		pauses:  consumerpause.NewStore(schemaName),

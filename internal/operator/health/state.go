@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/internal/operator/history"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
 	"github.com/semel-go/semel/internal/tables/consumerpause"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/internal/tables/lostcommits"
-	"github.com/semel-go/semel/outbox"
 )
 
 // State describes an installation at one moment.
@@ -228,7 +228,7 @@ type Failures struct {
 // Outbox is the state of the unpublished events and their relays.
 type Outbox struct {
 	// Status has the events by aggregate type, and the relays by name. It is nil if [PartEvents] is unread.
-	Status *outbox.Status
+	Status *outboxstore.Status
 
 	// Relays counts the live relays.
 	Relays int

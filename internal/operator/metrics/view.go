@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/internal/operator/health"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
-	"github.com/semel-go/semel/outbox"
 )
 
 // view adds the series for one state of the installation to a [Snapshot]. [Backlog] makes a view for each
@@ -103,8 +103,8 @@ func (v view) addMessages() {
 
 func (v view) addEvents() {
 	o := &v.state.Outbox
-	for state, events := range map[outbox.State]health.Events{
-		outbox.StatePending: o.Pending, outbox.StateWaiting: o.Failing, outbox.StateQuarantined: o.Quarantined,
+	for state, events := range map[outboxstore.State]health.Events{
+		outboxstore.StatePending: o.Pending, outboxstore.StateWaiting: o.Failing, outboxstore.StateQuarantined: o.Quarantined,
 	} {
 		if events.Count.AtLeast && events.Count.N == 0 { // as in addCount
 			continue

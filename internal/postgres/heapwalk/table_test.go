@@ -10,8 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/postgres/heapwalk"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
@@ -33,7 +35,7 @@ func TestTables_NotPlain(t *testing.T) {
 			t.Parallel()
 
 			ctx, db := t.Context(), pgtest.New(t)
-			events, letters, records := outbox.NewStore(db.Schema), dlqstore.New(db.Schema), dedup.NewStore(db.Schema)
+			events, letters, records := outboxstore.New(db.Schema), dlqstore.New(db.Schema), dedup.NewStore(db.Schema)
 			var changed string
 			change := func(table, column string) {
 				changed = table
@@ -46,9 +48,9 @@ func TestTables_NotPlain(t *testing.T) {
 			}
 
 			change("outbox", "id")
-			refused(events.Purge(ctx, db.Pool, time.Hour, outbox.PurgeConfig{}))
+			refused(events.Purge(ctx, db.Pool, time.Hour, outboxpurge.Config{}))
 			if name != "View" { // an archive already refuses the columns of a view
-				refused(events.Purge(ctx, db.Pool, time.Hour, outbox.PurgeConfig{Archive: struct{ outbox.ArchiveStore }{}}))
+				refused(events.Purge(ctx, db.Pool, time.Hour, outboxpurge.Config{Archive: struct{ outbox.ArchiveStore }{}}))
 			}
 			change("dead_letters", "id")
 			refused(letters.Purge(ctx, db.Pool, dlqstore.PurgeConfig{MaxAge: time.Hour}))

@@ -1,5 +1,5 @@
 // Command archiver is the purge process that a chaos campaign kills. It calls
-// outbox.Store.Purge in a loop. A wrapped archive and a query tracer provide
+// outboxstore.Store.Purge in a loop. A wrapped archive and a query tracer provide
 // the crash points.
 package main
 
@@ -9,6 +9,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/suites/chaos/wire"
 )
@@ -28,9 +30,9 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 	}
 	defer pool.Close()
 
-	store, archive := outbox.NewStore(setup.Schema), &archive{outbox.DirectoryArchive(setup.Archive), trap}
+	store, archive := outboxstore.New(setup.Schema), &archive{outbox.DirectoryArchive(setup.Archive), trap}
 	for ctx.Err() == nil {
-		deleted, err := store.Purge(ctx, pool, time.Hour, outbox.PurgeConfig{Batch: wire.ArchiveBatch, Archive: archive})
+		deleted, err := store.Purge(ctx, pool, time.Hour, outboxpurge.Config{Batch: wire.ArchiveBatch, Archive: archive})
 		if err != nil && ctx.Err() == nil { // SIGTERM may interrupt a purge
 			return err
 		}

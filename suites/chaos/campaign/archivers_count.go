@@ -16,6 +16,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/archive"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
 )
@@ -144,7 +146,7 @@ func (b *archiveAudit) readBack(sent int) error {
 		if b.read[name] {
 			return nil
 		}
-		a, err := outbox.ReadArchived(context.Background(), outbox.DirectoryArchive(b.dir), name)
+		a, err := outboxstore.ReadArchived(context.Background(), outbox.DirectoryArchive(b.dir), name)
 		if errors.Is(err, outbox.ErrNotArchived) {
 			return nil
 		}
@@ -186,8 +188,8 @@ func (b *archiveAudit) corrupt(objects int) error {
 		if err := errors.Join(os.Remove(path), os.WriteFile(path, data, 0o600)); err != nil {
 			return err
 		}
-		var damage *outbox.ArchiveError
-		if _, err := outbox.ReadArchived(context.Background(), outbox.DirectoryArchive(b.dir), name); !errors.As(err, &damage) || damage.Line == 0 {
+		var damage *archive.Error
+		if _, err := outboxstore.ReadArchived(context.Background(), outbox.DirectoryArchive(b.dir), name); !errors.As(err, &damage) || damage.Line == 0 {
 			return fmt.Errorf("read corrupted object %s: want an ArchiveError with a line, got: %w", name, err)
 		}
 		return nil

@@ -14,10 +14,10 @@ import (
 	"github.com/semel-go/semel/dlq"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
 	"github.com/semel-go/semel/internal/operator/history"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
-	"github.com/semel-go/semel/outbox"
 )
 
 // list prints one line for each field, so that a later version may add fields.
@@ -68,7 +68,7 @@ func listWaiting(ctx context.Context, pool *pgxpool.Pool) {
 		show(fmt.Sprint("message ", m.Seq), record)
 	}
 
-	written := get(events.List(ctx, pool, outbox.Filter{}))
+	written := get(events.List(ctx, pool, outboxstore.Filter{}))
 	show("events", len(written))
 	for _, e := range written {
 		show(fmt.Sprint("event ", e.Seq), get(events.Load(ctx, pool, e.ID)))

@@ -29,6 +29,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/outbox"
@@ -45,7 +46,7 @@ const (
 var (
 	letters = dlqstore.New("").WithCodec(reversed{})
 	repairs = dlqjobs.New("").WithCodec(reversed{})
-	events  = outbox.NewStore("").WithCodec(reversed{})
+	events  = outboxstore.New("").WithCodec(reversed{})
 	stored  = inboxstore.New("").WithCodec(reversed{})
 )
 

@@ -14,6 +14,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/callstore"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
@@ -71,8 +72,8 @@ func seedOutbox(ctx context.Context, pool *pgxpool.Pool) {
 	await(ctx, pool, `SELECT count(*) = 0 FROM semel.outbox WHERE published_at IS NULL AND quarantined_at IS NULL`)
 	stop()
 
-	discarded := get(events.List(ctx, pool, outbox.Filter{AggregateID: "discarded"}))[0].ID
-	retried := get(events.List(ctx, pool, outbox.Filter{AggregateID: "retried"}))[0].ID
+	discarded := get(events.List(ctx, pool, outboxstore.Filter{AggregateID: "discarded"}))[0].ID
+	retried := get(events.List(ctx, pool, outboxstore.Filter{AggregateID: "retried"}))[0].ID
 	get(events.Discard(ctx, pool, discarded))
 	get(events.Retry(ctx, pool, retried))
 	must(audit.Store{}.Record(ctx, pool,

@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
-	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/internal/operator/outboxstore"
 )
 
 func verify(ctx context.Context, pool *pgxpool.Pool) {
@@ -136,7 +136,7 @@ func verifyEffects(ctx context.Context, pool *pgxpool.Pool) {
 
 // verifyEvents checks that a relay publishes exactly the events that were neither published nor discarded.
 func verifyEvents(ctx context.Context, pool *pgxpool.Pool) {
-	quarantined := get(events.List(ctx, pool, outbox.Filter{State: outbox.StateQuarantined}))
+	quarantined := get(events.List(ctx, pool, outboxstore.Filter{State: outboxstore.StateQuarantined}))
 	check(len(quarantined) == 1, "%d events are quarantined, want 1", len(quarantined))
 	get(events.Retry(ctx, pool, quarantined[0].ID))
 

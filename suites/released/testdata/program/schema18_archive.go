@@ -8,6 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/internal/tables/outboxpurge"
 	"github.com/semel-go/semel/outbox"
 )
 
@@ -31,19 +33,19 @@ func (a tableArchive) Read(ctx context.Context, name string) (data []byte, err e
 func seedArchive(ctx context.Context, pool *pgxpool.Pool) {
 	get(pool.Exec(ctx, `CREATE TABLE objects (name text PRIMARY KEY, data bytea NOT NULL)`))
 	get(pool.Exec(ctx, `UPDATE semel.outbox SET published_at = published_at - interval '40 days' WHERE aggregateid = 'archived'`))
-	deleted := get(events.Purge(ctx, pool, 30*24*time.Hour, outbox.PurgeConfig{Archive: tableArchive{pool}}))
+	deleted := get(events.Purge(ctx, pool, 30*24*time.Hour, outboxpurge.Config{Archive: tableArchive{pool}}))
 	check(deleted == 1, "%d events are archived, want 1", deleted)
 }
 
 func verifyArchive(ctx context.Context, pool *pgxpool.Pool) {
 	var object string
 	must(pool.QueryRow(ctx, `SELECT object FROM semel.archive_batches`).Scan(&object))
-	archived := get(outbox.ReadArchived(ctx, tableArchive{pool}, object))
+	archived := get(outboxstore.ReadArchived(ctx, tableArchive{pool}, object))
 	must(pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 		_, _, err := events.Restore(ctx, tx, archived)
 		return err
 	}))
-	restored := get(events.List(ctx, pool, outbox.Filter{AggregateID: "archived", State: outbox.StatePublished}))
+	restored := get(events.List(ctx, pool, outboxstore.Filter{AggregateID: "archived", State: outboxstore.StatePublished}))
 	check(len(restored) == 1, "%d events are restored, want 1", len(restored))
 	payload := get(events.Load(ctx, pool, restored[0].ID)).Payload
 	check(string(payload) == good, "the restored event has the payload %s", payload)

@@ -1,4 +1,4 @@
-package outbox
+package outboxstore
 
 import (
 	"context"
@@ -67,7 +67,7 @@ func (m *slotMarking) inspect(ctx context.Context) (s slotState, err error) {
 		&s.found, &s.lost, &s.confirmed, pgscan.Time(&s.start),
 		&s.publication, &s.relayRuns, pgscan.Time(&s.now), &s.position,
 	}
-	err = pgscan.Into(ctx, m.db, targets, m.q.sql("mark_slot_state"), m.q.schema, m.slot, m.cfg.Publication, m.cfg.SinceConnect)
+	err = pgscan.Into(ctx, m.db, targets, m.store.sql("mark_slot_state"), m.store.schema, m.slot, m.cfg.Publication, m.cfg.SinceConnect)
 	switch {
 	case err != nil:
 		return s, err

@@ -1,4 +1,4 @@
-package outbox
+package outboxstore
 
 import (
 	"context"
@@ -58,8 +58,6 @@ func (s Store) Slots(ctx context.Context, q Querier) ([]SlotStatus, error) {
 }
 
 func (s Store) slots(ctx context.Context, q Querier) ([]SlotStatus, error) {
-	queries := s.queries()
-
 	// horizons holds the catalog_xmin of each slot. Transactions below that id ended before the slot's
 	// confirmed position, so their events do not count for its Lag.
 	var horizons []*string
@@ -71,12 +69,12 @@ func (s Store) slots(ctx context.Context, q Querier) ([]SlotStatus, error) {
 		horizons = append(horizons, xmin)
 		return slot, err
 	}
-	slots, err := pgscan.All(ctx, q, decode, queries.sql("slots"), queries.schema, commitlog.Publication(queries.schema))
+	slots, err := pgscan.All(ctx, q, decode, s.sql("slots"), s.schema, commitlog.Publication(s.schema))
 	if err != nil || !readable {
 		return slots, err
 	}
 	for i := range slots {
-		seconds, err := pgscan.One(ctx, q, pgx.RowTo[float64], queries.sql("slots_lag"), horizons[i], queries.maxCounted)
+		seconds, err := pgscan.One(ctx, q, pgx.RowTo[float64], s.sql("slots_lag"), horizons[i], maxCounted)
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-package outbox
+package outboxstore
 
 import (
 	"context"
@@ -85,7 +85,7 @@ func (s Store) Status(ctx context.Context, q Querier) (*Status, error) {
 // Count returns the exact number of events, including published and discarded ones.
 // It reads the whole table; [Status.Rows] is a cheap estimate.
 func (s Store) Count(ctx context.Context, q Querier) (n int64, err error) {
-	n, err = pgscan.One(ctx, q, pgx.RowTo[int64], s.queries().sql("count"))
+	n, err = pgscan.One(ctx, q, pgx.RowTo[int64], s.sql("count"))
 	if err != nil {
 		return 0, fmt.Errorf("count the events of the outbox: %w", err)
 	}
@@ -93,7 +93,6 @@ func (s Store) Count(ctx context.Context, q Querier) (n int64, err error) {
 }
 
 func (s Store) status(ctx context.Context, q Querier) (*Status, error) {
-	queries := s.queries()
 	var st Status
 	var k KindStatus
 	var seconds float64
@@ -104,23 +103,23 @@ func (s Store) status(ctx context.Context, q Querier) (*Status, error) {
 	targets := []any{&k.AggregateType, &k.Pending, &k.Waiting, &k.Quarantined, &seconds}
 
 	// Semel's own callers can set a lower limit in ctx.
-	limit := control.CountLimit(ctx, int64(queries.maxCounted))
-	err := pgscan.Each(ctx, q, targets, addKind, queries.sql("kinds"), limit)
+	limit := control.CountLimit(ctx, maxCounted)
+	err := pgscan.Each(ctx, q, targets, addKind, s.sql("kinds"), limit)
 	if err != nil {
 		return nil, err
 	}
 	total := st.Total()
 	st.AtLeast = total.Pending >= limit || total.Waiting+total.Quarantined >= limit
 
-	st.Relays, err = pgscan.All(ctx, q, decodeRelayStatus, queries.sql("relays"))
+	st.Relays, err = pgscan.All(ctx, q, decodeRelayStatus, s.sql("relays"))
 	if err != nil {
 		return nil, err
 	}
-	st.UnownedShards, err = pgscan.One(ctx, q, pgx.RowTo[int], queries.sql("unowned"))
+	st.UnownedShards, err = pgscan.One(ctx, q, pgx.RowTo[int], s.sql("unowned"))
 	if err != nil {
 		return nil, err
 	}
-	if err := pgscan.Into(ctx, q, []any{&st.Rows, &st.Bytes}, queries.sql("size"), queries.schema); err != nil {
+	if err := pgscan.Into(ctx, q, []any{&st.Rows, &st.Bytes}, s.sql("size"), s.schema); err != nil {
 		return nil, err
 	}
 	return &st, nil

@@ -1,4 +1,4 @@
-package outbox
+package outboxstore
 
 import (
 	"time"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/outbox"
 )
 
 // State is the publishing state of an event.
@@ -38,7 +39,7 @@ const (
 // Record is a stored event with its publishing state.
 type Record struct {
 	// Event is the event as written. [Store.List] omits Payload and Headers.
-	Event
+	outbox.Event
 
 	// Encoded reports that Payload is still encoded because the store has no
 	// codec, see [Store.WithCodec]. KeyID names the key of a payload that is

@@ -1,4 +1,4 @@
-package outbox
+package outboxstore
 
 import (
 	"cmp"
@@ -55,12 +55,12 @@ func (s Store) List(ctx context.Context, q Querier, f Filter) ([]Record, error) 
 		return nil, fmt.Errorf("list events: unknown state %q, want one of %q", f.State, states)
 	}
 	args := []any{f.AggregateType, f.AggregateID, f.Older, limit}
-	sql := s.queries().sql("list")
+	sql := s.sql("list")
 	switch f.State {
 	case StatePending:
-		sql = s.queries().sql("list_pending")
+		sql = s.sql("list_pending")
 	case StateWaiting, StateQuarantined:
-		sql = s.queries().sql("list_held")
+		sql = s.sql("list_held")
 		args = append(args, f.State == StateQuarantined)
 	default:
 		args = append(args, string(f.State))
@@ -89,7 +89,7 @@ func (s Store) Load(ctx context.Context, q Querier, id string) (*Record, error) 
 }
 
 func (s Store) load(ctx context.Context, q Querier, id uuid.UUID) (*Record, error) {
-	r, err := pgscan.One(ctx, q, decodeRecord, s.queries().sql("load_record"), id)
+	r, err := pgscan.One(ctx, q, decodeRecord, s.sql("load_record"), id)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, ErrNotFound

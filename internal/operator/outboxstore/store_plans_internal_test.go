@@ -1,12 +1,14 @@
-package outbox
+package outboxstore
 
 import (
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/schema"
 )
 
 // Operator queries must not scan published rows. A purge reads only the blocks
@@ -28,7 +30,9 @@ func TestPlans_OfTheStore(t *testing.T) {
 		require.NoError(t, err)
 	}
 
-	q := newStoreQueries(db.Schema)
+	purge, err := os.ReadFile("../../tables/outboxpurge/queries/purge.sql")
+	require.NoError(t, err)
+	q := New(db.Schema)
 	const id = `'ffffffff-0000-0000-0000-000000000001'`
 	tests := []struct{ name, sql, args, want string }{
 		{"Kinds", q.sql("kinds"), `1000000`, "outbox_ready_idx"},
@@ -38,10 +42,10 @@ func TestPlans_OfTheStore(t *testing.T) {
 		{"LoadRecord", q.sql("load_record"), id, "outbox_pkey"},
 		{"Retry", q.sql("retry"), id, "Index Scan using outbox_"}, // by id, or among the few that are held
 		{"Discard", q.sql("discard"), id, "outbox_pkey"},
-		{"Purge", q.sql("purge"), `'(128,0)', '(256,0)', '2026-01-01', 10000`, "Tid Range Scan on outbox"},
-		{"ArchiveFind", q.archive.SQL("archive_find"), `'(128,0)', '(256,0)', '2026-01-01', 10000`, "Tid Range Scan on outbox"},
-		{"ArchiveLoad", q.archive.SQL("archive_load"), `ARRAY[` + id + `::uuid], 'infinity'`, "outbox_pkey"},
-		{"ArchiveDelete", q.archive.SQL("archive_delete"), `ARRAY[` + id + `::uuid], '{(0,1)}', '{1}'`, "Tid Scan on outbox"},
+		{"Purge", schema.Qualify(string(purge), db.Schema), `'(128,0)', '(256,0)', '2026-01-01', 10000`, "Tid Range Scan on outbox"},
+		{"ArchiveFind", q.Archive.SQL("archive_find"), `'(128,0)', '(256,0)', '2026-01-01', 10000`, "Tid Range Scan on outbox"},
+		{"ArchiveLoad", q.Archive.SQL("archive_load"), `ARRAY[` + id + `::uuid], 'infinity'`, "outbox_pkey"},
+		{"ArchiveDelete", q.Archive.SQL("archive_delete"), `ARRAY[` + id + `::uuid], '{(0,1)}', '{1}'`, "Tid Scan on outbox"},
 	}
 	for _, tt := range tests {
 		for _, mode := range []string{"force_custom_plan", "force_generic_plan"} {

@@ -1,4 +1,4 @@
-package outbox
+package outboxstore
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 // [Continue], later events of the aggregate are already published, so consumers
 // receive the retried event after them.
 func (s Store) Retry(ctx context.Context, q Querier, ids ...string) (changed []string, err error) {
-	return updateEach(ctx, q, "retry", s.queries().sql("retry"), ids)
+	return updateEach(ctx, q, "retry", s.sql("retry"), ids)
 }
 
 // Discard marks pending, waiting or quarantined events so that they are never
@@ -29,7 +29,7 @@ func (s Store) Retry(ctx context.Context, q Querier, ids ...string) (changed []s
 // It returns the ids that it changed, in the order given. The other events may
 // already be published or discarded; [Store.Load] shows their state.
 func (s Store) Discard(ctx context.Context, q Querier, ids ...string) (changed []string, err error) {
-	return updateEach(ctx, q, "discard", s.queries().sql("discard"), ids)
+	return updateEach(ctx, q, "discard", s.sql("discard"), ids)
 }
 
 // updateEach runs a statement for one event at a time. Locking several rows

@@ -1,4 +1,4 @@
-package outbox
+package outboxstore
 
 import (
 	"context"
@@ -11,31 +11,9 @@ import (
 	"github.com/semel-go/semel/internal/commitlog"
 	"github.com/semel-go/semel/internal/msgrow"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
-	"github.com/semel-go/semel/outbox/internal/archive"
+	"github.com/semel-go/semel/internal/tables/archive"
+	"github.com/semel-go/semel/outbox"
 )
-
-// ArchiveError is returned when an object, which is a file of an [ArchiveStore], or its [Manifest]
-// differs from the data that was archived.
-type ArchiveError struct {
-	Object string
-	Line   int // starts at 1; 0 refers to the whole object
-	Err    error
-}
-
-// Error implements [error].
-func (e *ArchiveError) Error() string { return (*archive.Error)(e).Error() }
-
-// Unwrap returns the underlying error.
-func (e *ArchiveError) Unwrap() error { return e.Err }
-
-// archiveError converts an [archive.Error] to the public type. It returns other
-// errors unchanged.
-func archiveError(err error) error {
-	if e, ok := err.(*archive.Error); ok { //nolint:errorlint // package archive never wraps this type
-		return (*ArchiveError)(e)
-	}
-	return err
-}
 
 // Manifest describes an archive object. It is stored next to the object as one
 // line of JSON.
@@ -66,11 +44,11 @@ type Archived struct {
 }
 
 // ReadArchived reads and verifies an object and its manifest. If any byte has
-// changed, it returns an [ArchiveError].
-func ReadArchived(ctx context.Context, store ArchiveStore, object string) (*Archived, error) {
+// changed, it returns an [archive.Error].
+func ReadArchived(ctx context.Context, store outbox.ArchiveStore, object string) (*Archived, error) {
 	m, lines, err := archive.Read(ctx, store, object)
 	if err != nil {
-		return nil, archiveError(err)
+		return nil, err
 	}
 	return &Archived{Manifest: Manifest(*m), lines: lines}, nil
 }
@@ -104,7 +82,7 @@ func recordOf(r *archive.Row) Record {
 		state = StatePublished
 	}
 	return Record{
-		Event: Event{
+		Event: outbox.Event{
 			ID:            r.ID.String(),
 			AggregateType: r.AggregateType,
 			AggregateID:   r.AggregateID,
@@ -121,7 +99,7 @@ func recordOf(r *archive.Row) Record {
 		Encoded:       stored.Encoded,
 		KeyID:         stored.KeyID,
 		Seq:           r.Seq,
-		Shard:         int(hashOf(r.AggregateType, r.AggregateID)[0]), // as the database computes it
+		Shard:         int(msgrow.HashOf(r.AggregateType, r.AggregateID)[0]), // as the database computes it
 		State:         state,
 		CreatedAt:     archive.Finite(r.CreatedAt),
 		PublishedAt:   archive.Finite(r.PublishedAt),
@@ -145,7 +123,7 @@ func orZero[T any](p *T) (v T) {
 // Restore inserts the events of an object into the outbox, so that operators
 // can look them up. They keep their state and times, and no relay publishes
 // them again. Identical existing events are skipped. If an existing event
-// differs, the error wraps [ErrRestoreConflict] and the caller must roll back
+// differs, the error wraps [archive.ErrRestoreConflict] and the caller must roll back
 // tx.
 //
 // Debezium would publish every restored event, including discarded ones. So Restore
@@ -164,7 +142,7 @@ func (s Store) Restore(ctx context.Context, tx pgx.Tx, a *Archived) (restored, s
 	if err := s.checkUnread(ctx, tx); err != nil {
 		return 0, 0, fmt.Errorf("restore the events of object %q: %w", a.Manifest.Object, err)
 	}
-	return s.queries().archive.Restore(ctx, tx, a.Manifest.Object, a.lines)
+	return s.Archive.Restore(ctx, tx, a.Manifest.Object, a.lines)
 }
 
 // checkUnread returns an error if a program such as Debezium may read the outbox from a replication slot,
@@ -181,8 +159,7 @@ func (s Store) checkUnread(ctx context.Context, tx pgx.Tx) error {
 	}
 
 	// exposed is true if no relay runs, or if another program's publication lists the outbox by name.
-	q := s.queries()
-	exposed, err := pgscan.One(ctx, tx, pgx.RowTo[bool], q.sql("restore_exposed"), q.schema, commitlog.Publication(q.schema))
+	exposed, err := pgscan.One(ctx, tx, pgx.RowTo[bool], s.sql("restore_exposed"), s.schema, commitlog.Publication(s.schema))
 	if err != nil || !exposed {
 		return err
 	}

@@ -1,4 +1,4 @@
-package outbox
+package outboxstore
 
 import (
 	"cmp"
@@ -14,7 +14,10 @@ import (
 )
 
 // defaultMarkWait covers two offset commits of a Kafka Connect worker with default settings.
-const defaultMarkWait = 3 * time.Minute
+const (
+	defaultMarkWait  = 3 * time.Minute
+	defaultMarkBatch = 10_000
+)
 
 // ErrSlotBehind is returned by [Store.MarkPublished] when the slot does not
 // confirm the events within [MarkConfig.Wait].
@@ -52,7 +55,7 @@ type MarkResult struct {
 	Marked int64
 
 	// Older counts up to a million events that stay pending, because they were
-	// written before the slot's start time. A [Relay] can publish them. To keep their
+	// written before the slot's start time. A [outbox.Relay] can publish them. To keep their
 	// order, it must do so before the reader starts.
 	Older int64
 }
@@ -102,8 +105,8 @@ type MarkResult struct {
 func (s Store) MarkPublished(ctx context.Context, db Querier, slot string, cfg MarkConfig) (MarkResult, error) {
 	cfg.Publication = cmp.Or(cfg.Publication, slot)
 	cfg.Wait = cmp.Or(cfg.Wait, defaultMarkWait)
-	cfg.Batch = cmp.Or(cfg.Batch, defaultPurgeBatch)
-	m := slotMarking{q: s.queries(), db: db, slot: slot, cfg: cfg}
+	cfg.Batch = cmp.Or(cfg.Batch, defaultMarkBatch)
+	m := slotMarking{store: s, db: db, slot: slot, cfg: cfg}
 	if err := m.run(ctx); err != nil {
 		return m.result, fmt.Errorf("mark the events that slot %q has published: %w", slot, err)
 	}
@@ -112,7 +115,7 @@ func (s Store) MarkPublished(ctx context.Context, db Querier, slot string, cfg M
 
 // slotMarking is one call of MarkPublished.
 type slotMarking struct {
-	q      *storeQueries
+	store  Store
 	db     Querier
 	slot   string
 	cfg    MarkConfig
@@ -141,7 +144,7 @@ func (m *slotMarking) run(ctx context.Context) error {
 		since = pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
 		changes = ""
 	}
-	m.result.Older, err = pgscan.One(ctx, m.db, pgx.RowTo[int64], m.q.sql("mark_slot_older"), since, m.q.maxCounted)
+	m.result.Older, err = pgscan.One(ctx, m.db, pgx.RowTo[int64], m.store.sql("mark_slot_older"), since, maxCounted)
 	if err != nil {
 		return err
 	}
@@ -159,7 +162,7 @@ func (m *slotMarking) run(ctx context.Context) error {
 // ids of the transactions that last changed the publication, separated by commas. If an event is older than
 // one of those, the slot may never send it, so pending returns an error. An empty changes turns that check off.
 func (m *slotMarking) pending(ctx context.Context, since, until pgtype.Timestamptz, changes string) (runs []seqRun, err error) {
-	rows, err := m.db.Query(ctx, m.q.sql("mark_slot_runs"), since, until, changes)
+	rows, err := m.db.Query(ctx, m.store.sql("mark_slot_runs"), since, until, changes)
 	if err != nil {
 		return nil, err
 	}
@@ -187,7 +190,7 @@ func (m *slotMarking) mark(ctx context.Context, runs []seqRun, since, until pgty
 			if !isFull && !isLast {
 				continue
 			}
-			marked, err := pgscan.One(ctx, m.db, pgx.RowTo[int64], m.q.sql("mark_slot"), seqs, since, until)
+			marked, err := pgscan.One(ctx, m.db, pgx.RowTo[int64], m.store.sql("mark_slot"), seqs, since, until)
 			if err != nil {
 				return err
 			}
