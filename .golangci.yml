@@ -90,7 +90,7 @@ linters:
             - "**/internal/tables/**.go"
             - "!$test"
           allow:
-            - github.com/semel-go/semel/audit
+            - github.com/semel-go/semel/breaker$
             - github.com/semel-go/semel/dedup$
             - github.com/semel-go/semel/dlq
             - github.com/semel-go/semel/handler$
@@ -115,7 +115,6 @@ linters:
           list-mode: lax
           files:
             - "**/dedup/*.go"
-            - "**/audit/*.go"
             - "**/dlq/*.go"
             - "**/outbox/*.go"
             - "**/outbox/internal/**.go"
@@ -191,7 +190,6 @@ linters:
           allow:
             - github.com/semel-go/semel/inbox/internal
             - github.com/semel-go/semel/internal
-            - github.com/semel-go/semel/audit
             - github.com/semel-go/semel/breaker
             - github.com/semel-go/semel/dedup
             - github.com/semel-go/semel/dlq
@@ -257,12 +255,12 @@ linters:
             - "**/schema/*.go"
             - "**/breaker/*.go"
             - "**/dedup/*.go"
-            - "**/audit/*.go"
             - "**/dlq/*.go"
             - "**/outbox/*.go"
             - "**/outbox/internal/**.go"
             - "**/outbox/replication/*.go"
-            - "**/story/*.go"
+            - "**/internal/tables/**.go"
+            - "**/internal/operator/history/*.go"
             - "**/internal/operator/health/*.go"
             - "**/inbox/*.go"
             - "**/inbox/internal/*/*.go"

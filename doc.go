@@ -126,10 +126,8 @@
 //   - cmd/semel, console: the command-line tool and the web page.
 //   - [schema]: migrations and database privileges.
 //   - telemetry/prometheus, telemetry/otel: metrics and traces, in separate modules.
-//   - dlq: stores, lists and groups dead letters.
-//   - inbox/repair: jobs on many dead letters, and edits of a payload.
-//   - story: tells what happened to a message, and reads the recorded activity.
-//   - audit: the record of operators' decisions.
+//   - dlq: lists and loads dead letters.
+//   - inbox/repair: replays or discards a dead letter, and erases a person's data.
 //
 // A Service changes no guarantee of its parts. They also work without it, and without
 // each other; [inbox.New] lists your program's duties in that case.

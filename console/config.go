@@ -45,7 +45,7 @@ type Config struct {
 type Access struct {
 	// Name is recorded with each decision and each look at a payload. Payloads
 	// and Decide have no effect unless it is a non-empty name that
-	// [dlq.CheckOwner] accepts.
+	// semel dlq assign accepts as an owner.
 	Name string
 
 	// View allows all pages. They show ids, keys and error texts, but no

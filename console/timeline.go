@@ -59,7 +59,7 @@ func callShape(state string) string {
 }
 
 // Call returns the call of a row of the kind [history.Called]. It finds the call by the row's Detail, which has
-// the call's step and state. Package story makes each such row from one of these calls, so there is always a
+// the call's step and state. Package history makes each such row from one of these calls, so there is always a
 // match.
 func (m *moment) Call() history.Call {
 	calls := m.Message.Calls

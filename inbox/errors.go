@@ -15,7 +15,7 @@ import (
 var (
 	// ErrOutage is wrapped by the error of [Inbox.Process] and [Inbox.Replay] while the
 	// database, the codec or a dependency ([DependencyError]) is unavailable. Process also
-	// returns it after [Store.Pause]. No attempt is spent. Do not acknowledge the message;
+	// returns it after "semel consumer pause". No attempt is spent. Do not acknowledge the message;
 	// retry later.
 	ErrOutage = result.ErrOutage
 

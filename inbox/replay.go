@@ -74,7 +74,7 @@ func (in *Inbox) beginReplay(ctx context.Context, id int64) (*inflight, error) {
 		return nil, err
 	}
 
-	// An operator may have edited the payload since the first read (package repair). No edit can follow now,
+	// An operator may have edited the payload since the first read (package dlqjobs). No edit can follow now,
 	// because the letter is no longer open.
 	letter, err = in.queue.LoadLetter(ctx, id)
 	if err != nil {

@@ -34,7 +34,7 @@ type Stats struct {
 	Paused  bool
 
 	// PausedBy lists the causes of the current pauses in order: database, dependency (a
-	// gate), lost_commits, operator (see [Store.Pause]), stalled and too_old.
+	// gate), lost_commits, operator (see "semel consumer pause"), stalled and too_old.
 	PausedBy []string
 
 	// Losses lists the lost commits that wait for semel recover, or that are being read again.

@@ -13,7 +13,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 releases=(14.18.0 15.13.0 16.9.0 17.5.0 18.3.0 19.0.0)
-packages=(./schema ./dedup ./dlq ./outbox/... ./handler/sqltx ./inbox/... ./story ./audit ./internal/tables/activity ./internal/operator/metrics)
+packages=(./schema ./dedup ./dlq ./outbox/... ./handler/sqltx ./inbox/... ./internal/operator/history ./internal/operator/dlqjobs ./internal/operator/outboxstore ./internal/tables/... ./internal/operator/metrics)
 
 # These tests of inbox and outbox vary timing and failures in the engines. Other
 # tests send the same statements, so "sql" skips them, and the model of the inbox too.

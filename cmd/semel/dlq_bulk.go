@@ -18,7 +18,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 )
 
-// This file replays or discards the dead letters that flags select, such as -group. A job of package repair
+// This file replays or discards the dead letters that flags select, such as -group. A job of package dlqjobs
 // does that work. Letters that are named by their ids need no job; see dlq_decide.go.
 
 // bulkExamined is the maximum number of rows that a preview in text reads. A preview in JSON lists all ids.

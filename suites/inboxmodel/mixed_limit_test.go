@@ -104,4 +104,4 @@ func (c *consumer) passLimit(ctx context.Context, msg *handler.Message) error {
 }
 
 // isHeld reports whether err is a wait, and so no excuse for a changed order.
-func isHeld(err error) bool { return requests.IsRefusal(err) || errors.Is(err, requests.ErrHeld) }
+func isHeld(err error) bool { return requests.IsRateLimited(err) || errors.Is(err, requests.ErrHeld) }

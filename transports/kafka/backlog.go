@@ -24,7 +24,7 @@ const (
 // pause. Outside of Run it returns no partitions. It returns a [handler.BrokerDown] while the source
 // cannot read some of its records, as when a topic is missing or one broker cannot be reached.
 //
-// The inbox records the result; see package story.
+// The inbox records the result for the console and semel status.
 func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	s.mu.Lock()
 	m := s.member

@@ -60,7 +60,7 @@ type counter struct {
 // broker has refused the request, it asks again only on a new connection. It returns a
 // [handler.BrokerDown] while the source cannot connect, or its quorum queue has no leader.
 //
-// The inbox records the result; see package story.
+// The inbox records the result for the console and semel status.
 func (s *Source) Backlog(ctx context.Context) (map[string]int64, error) {
 	if stats := s.status.snapshot(); stats.State == Connecting && stats.LastError != nil {
 		return nil, handler.BrokerDown(fmt.Errorf("queue %q is not connected: %w", s.config.Queue, stats.LastError))

@@ -1,4 +1,4 @@
--- Counts the letters that dlq/queries/purge.sql would delete, closed more than
+-- Counts the letters that internal/tables/dlqstore/queries/purge.sql would delete, closed more than
 -- $1 ago, and those that it would redact, closed more than $2 ago (0: none).
 -- With $3, an open letter counts as closed at its last failure. $4 is the name
 -- of a consumer (empty: all).

@@ -68,7 +68,7 @@ func (r *receiptReader) Exec() (pgconn.CommandTag, error) {
 		return pgconn.CommandTag{}, err
 	}
 	if rows.Next() {
-		// The first two columns are only results of set_config, see dedup/queries/claim_timed.sql.
+		// The first two columns are only results of set_config, see internal/tables/dedupstore/queries/claim_timed.sql.
 		targets := p.server.Targets(append(r.targets[:0], nil, nil, &p.xid, &p.stamp)...)
 		if len(rows.RawValues()) > len(targets) { // the claim has the further column of line.go
 			targets = append(targets, &p.checks.line)

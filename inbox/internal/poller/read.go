@@ -86,7 +86,7 @@ func (q *Queue) postponeUnreadable(ctx context.Context, row *stored.Row, cause e
 	}
 	if needsOperator(cause) {
 		delay.For = unreadableDelay
-		if row.LetterID != 0 { // a job of package repair recognises a failing replay by its attempts
+		if row.LetterID != 0 { // a job of package dlqjobs recognises a failing replay by its attempts
 			delay.Attempts = max(delay.Attempts, 1)
 		}
 		q.Logger.ErrorContext(ctx, "stored message cannot be read: postponed", slog.Int64("seq", row.Seq), slog.Any("error", cause))

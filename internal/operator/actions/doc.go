@@ -7,21 +7,21 @@
 //
 // # Dead letters
 //
-//   - Replay, discard or reopen one: [inbox.Store.Replay], [inbox.Store.Discard] and
-//     [inbox.Store.Reopen]. A trigger of the table records them. To refuse a letter that has changed
+//   - Replay, discard or reopen one: [inboxstore.Store.Replay], [inboxstore.Store.Discard] and
+//     [inboxstore.Store.Reopen]. A trigger of the table records them. To refuse a letter that has changed
 //     since the operator saw it, pass them the database that [Store.AsSeen] returns.
 //   - Discard one with a note: [Store.Discard].
-//   - Edit one: [github.com/semel-go/semel/inbox/repair.Store.Edit].
+//   - Edit one: [dlqjobs.Store.Edit].
 //   - Assign one: [Store.Assign].
 //   - Replay, discard or assign many, as a job: Start, Drive and Stop of
-//     [github.com/semel-go/semel/inbox/repair.Store]. The audit gets a row for each letter.
+//     [dlqjobs.Store]. The audit gets a row for each letter.
 //   - Continue a job: [Store.ResumeJob].
 //
 // # Stored messages
 //
 //   - Run one now: [Store.RunNow].
 //   - Run a group now: [github.com/semel-go/semel/internal/operator/retrying.Store.RunNow].
-//   - Remove: [inbox.Store.Remove]. The audit shows the discard of a dead letter.
+//   - Remove: [inboxstore.Store.Remove]. The audit shows the discard of a dead letter.
 //   - Run or remove a timer as a page has shown it: [Store.RunTimer] and [Store.RemoveTimer].
 //
 // # Calls and events
@@ -50,9 +50,9 @@
 //
 // Only the command offers these changes, and the audit does not record them.
 //
-//   - Purge: [dlq.Store.Purge], [dedup.Store.Purge], [dedup.Store.PurgeCalls], [outbox.Store.Purge]
+//   - Purge: [dlqstore.Store.Purge], [dedup.Store.Purge], [dedup.Store.PurgeCalls], outboxpurge.Store.Purge
 //     and [audit.Store.Purge].
-//   - Mark the events that Debezium has published: [outbox.Store.MarkPublished].
+//   - Mark the events that Debezium has published: [outboxstore.Store.MarkPublished].
 //   - Restore archived events: [Store.RestoreEvents].
 //   - Import handled ids: [github.com/semel-go/semel/internal/operator/idimport.Run].
 //   - Migrate: [github.com/semel-go/semel/schema.Up] and [github.com/semel-go/semel/schema.Down].

@@ -64,9 +64,9 @@ func (tx letterTx) QueueGuard(b *pgx.Batch) *pgx.QueuedQuery {
 	return b.Queue(tx.lock, tx.seen.ID, string(tx.seen.State), tx.seen.Attempts)
 }
 
-// ResumeJob is [repair.Store.Resume] for a job that a view has shown. It returns [ErrUnchanged] if the job
+// ResumeJob is [dlqjobs.Store.Resume] for a job that a view has shown. It returns [ErrUnchanged] if the job
 // was stopped since. If the job is running, the operator takes it over. The caller then calls
-// [repair.Store.Drive].
+// [dlqjobs.Store.Drive].
 func (s Store) ResumeJob(ctx context.Context, db inboxstore.DB, seen *dlqjobs.Job, by string) error {
 	return pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, s.sql("lock_job"), seen.ID)

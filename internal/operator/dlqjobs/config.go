@@ -13,7 +13,7 @@ import (
 // Action is the decision of a job. The texts are stored.
 type Action string
 
-// The actions. Each has the effect of [inbox.Store.Replay], [inbox.Store.Discard]
+// The actions. Each has the effect of [inboxstore.Store.Replay], [inboxstore.Store.Discard]
 // or [dlq.Store.Assign] on every letter that is still open.
 const (
 	Replay  Action = "replay"

@@ -216,7 +216,7 @@ func (r *reading) readActivity(ctx context.Context) error {
 		return fmt.Errorf("find the processes of consumers: %w", err)
 	}
 	since := r.state.At.Add(-lookBack)
-	outages, err := r.stories.Pauses(ctx, r.db, since) // package story calls an outage a pause
+	outages, err := r.stories.Pauses(ctx, r.db, since) // package history calls an outage a pause
 	if err != nil {
 		return err
 	}

@@ -110,7 +110,7 @@ func (r *reading) countEvents(ctx context.Context) error {
 }
 
 // readOutboxStatus adds the relays, and replaces the counts of countEvents with the totals of
-// [outbox.Store.Status]. Status counts up to r.limit, whereas countEvents stops at maxExamined, which is
+// [outboxstore.Store.Status]. Status counts up to r.limit, whereas countEvents stops at maxExamined, which is
 // lower by default. Operators see the totals beside Status's counts for each aggregate type, so both must come
 // from the same read.
 func (r *reading) readOutboxStatus(ctx context.Context) error {

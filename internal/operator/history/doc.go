@@ -4,7 +4,7 @@
 // The other methods of [Store] read the recorded activity of consumers and relays. No
 // method returns a payload or a header, but errors and keys are the application's text.
 //
-//	s, err := story.NewStore("").Find(ctx, pool, "order-4711")
+//	s, err := history.NewStore("").Find(ctx, pool, "order-4711")
 //	if err != nil {
 //		return err
 //	}

@@ -16,7 +16,7 @@ const (
 	// maxMinutes is the number of minutes whose counts stay in memory while writes fail.
 	maxMinutes = 24 * 60
 
-	// maxNameBytes is one more than the longest name that package story searches for, so a truncated name
+	// maxNameBytes is one more than the longest name that package history searches for, so a truncated name
 	// never matches a search.
 	maxNameBytes = 1025
 

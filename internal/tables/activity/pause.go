@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The causes of a pause, as package story documents them.
+// The causes of a pause, as package history documents them.
 const (
 	Database    = "database"
 	Gate        = "gate"

@@ -53,7 +53,7 @@ const Erase Action = "erase"
 // moveOutbox begins, cancels or finishes the move of an outbox to another destination.
 const moveOutbox Action = "move_outbox"
 
-// The actions on a job of package inbox/repair. The job's own changes are recorded for each dead letter.
+// The actions on a job of package dlqjobs. The job's own changes are recorded for each dead letter.
 const (
 	StopJob     Action = "stop_job"
 	ContinueJob Action = "continue_job"

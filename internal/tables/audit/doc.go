@@ -5,7 +5,7 @@
 // # Recorded decisions
 //
 // The database records each replay, discard and reopening of a dead letter, in the
-// same transaction. Package inbox/repair records edits, each letter that a job assigns to an owner,
+// same transaction. Package dlqjobs records edits, each letter that a job assigns to an owner,
 // and who stops or continues a job.
 // Package inbox records each pause and resume of a consumer.
 //

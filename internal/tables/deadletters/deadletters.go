@@ -1,5 +1,5 @@
 // Package deadletters applies an operator's decisions on dead letters: replay, reopen,
-// discard and remove. Package inbox passes one letter, and package repair passes many.
+// discard and remove. Package inbox passes one letter, and package dlqjobs passes many.
 //
 // # Lock order
 //

@@ -19,7 +19,7 @@ import (
 
 // One bug can make thousands of dead letters, so operators see them in groups. The counts come from the
 // index: tables that triggers derive from the letters. A death is a failure that makes or reopens a
-// letter. A job is an operator's replay or discard of many letters: see package inbox/repair.
+// letter. A job is an operator's replay or discard of many letters: see package dlqjobs.
 
 const (
 	// fewDeaths is the number of deaths below which a rate is measured over at least a minute.

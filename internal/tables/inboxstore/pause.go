@@ -18,7 +18,7 @@ import (
 // # During a pause
 //
 //   - The order of each key is kept. Retries and replays wait in the inbox, and no prepare function
-//     starts. If a job first replays a few letters as a test (repair.Config.Try), they wait too, and
+//     starts. If a job first replays a few letters as a test (dlqjobs.Config.Try), they wait too, and
 //     the job does not time out meanwhile.
 //   - inbox.Inbox.Process and inbox.Inbox.ProcessBatch return inbox.ErrOutage. But if a webhook's Accept passes
 //     its context to Process, the message is stored. For 6 hours after the resume, that call still

@@ -30,9 +30,9 @@ func plants() map[string]Plant {
 		"no-lanes":         {{"inbox/inflight.go", "msg.Key) | 1", "msg.Key) & 0"}},
 		"settle-unhandled": {{"inbox/engine.go", "m.delivery.Returned(err)", "m.delivery.Settled()"}},
 		"not-lowest-seq": {
-			{"inbox/internal/stored/queries/take.sql", "AND i.ready_at <= now()", "AND (i.ready_at <= now() OR i.ready_at IS NULL AND i.parked_at IS NULL)"},
-			{"inbox/internal/stored/queries/take.sql", "i.ready_at >= $6::timestamptz", "$6::timestamptz IS NOT NULL"},
-			{"inbox/internal/stored/queries/take.sql", "t.seq, t.message_id", "0::bigint, t.message_id"}, // hides the predecessors
+			{"internal/tables/stored/queries/take.sql", "AND i.ready_at <= now()", "AND (i.ready_at <= now() OR i.ready_at IS NULL AND i.parked_at IS NULL)"},
+			{"internal/tables/stored/queries/take.sql", "i.ready_at >= $6::timestamptz", "$6::timestamptz IS NOT NULL"},
+			{"internal/tables/stored/queries/take.sql", "t.seq, t.message_id", "0::bigint, t.message_id"}, // hides the predecessors
 		},
 		"overtake-inbox":       {{"inbox/internal/attempt/claim.go", "return stored.UnstoredSeq", "return -stored.UnstoredSeq"}},
 		"replay-without-claim": {{"inbox/internal/attempt/claim.go", "i >= 0 {", "i >= 0 && tx.parts[i].Replay == nil {"}},
@@ -58,12 +58,12 @@ func plants() map[string]Plant {
 
 		"batch-with-changed-plan": {{"inbox/batch.go", " && m.in.batcher.accepts(&m.Item, m.isSuspect())", " && m.Plan.Claim == nil"}},
 		"same-body-is-a-copy":     {{"inbox/internal/attempt/surrogate.go", `Position != ""`, `Position != "-"`}},
-		"release-shuffles":        {{"inbox/internal/stored/queries/release.sql", "attempts = 0", "false"}},
+		"release-shuffles":        {{"internal/tables/stored/queries/release.sql", "attempts = 0", "false"}},
 		"shadow-under-random-id":  {{"inbox/internal/identity/shadow.go", "errors.Is(cause, result.ErrAmbiguousID)", "false"}},
 		"missing-pause-resumes":   {{"inbox/internal/pause/pause.go", "if state.HasLost(w.known) {", "if false {"}},
 		"blind-while-paused":      {{"inbox/internal/losses/resend.go", "if w.samples.IsEmpty() {", "if w.samples.IsEmpty() || w.cfg.Monitor.Blocked() {"}},
 		"purge-forgets-mismatch": {
-			{"inbox/internal/stored/queries/keep_reused.sql", "= clock_timestamp()", "= processed_at"},
+			{"internal/tables/stored/queries/keep_reused.sql", "= clock_timestamp()", "= processed_at"},
 			{"internal/postgres/heapwalk/purgeable.sql", "SELECT m.processed_at >= :cutoff", "SELECT false"},
 		},
 
@@ -126,7 +126,7 @@ func plants() map[string]Plant {
 			return f.following &&`}},
 		"log-before-visible":  {{"outbox/internal/relay/announced.go", "return seen.includes(a.xid)", "return seen.includes(a.xid) || true"}},
 		"log-ignores-writers": {{"outbox/internal/relay/follow.go", " && len(f.awaited) == 0", ""}},
-		"delete-before-verify": {{"outbox/internal/archive/purge.go", "stored, err := a.writeAndVerify(ctx, b, c)", `
+		"delete-before-verify": {{"internal/tables/archive/purge.go", "stored, err := a.writeAndVerify(ctx, b, c)", `
 			all := map[[16]byte][32]byte{}
 			for _, r := range c.rows {
 				all[r.id] = r.hash

@@ -24,7 +24,7 @@ type member struct {
 	// run too, so that the run after a failover knows that heartbeats were late.
 	term *lease.Term
 
-	// activity records the relay's starts, its outages and the backlog for package story.
+	// activity records the relay's starts, its outages and the backlog for package history.
 	activity *activity.Recorder
 }
 

@@ -1,5 +1,5 @@
 -- The state of the stored message i. A message whose lease has expired is ready again.
--- inbox/queries/status.sql counts the same states as ranges of an index.
+-- internal/tables/inboxstore/queries/status.sql counts the same states as ranges of an index.
 CASE
     WHEN i.parked_at IS NOT NULL THEN 'parked'
     WHEN i.ready_at IS NULL THEN 'behind'

@@ -68,7 +68,7 @@ func letterOfPerson(ctx context.Context, pool *pgxpool.Pool) int64 {
 }
 
 func erase(ctx context.Context, pool *pgxpool.Pool) repair.Erased {
-	erased := get(repairs.Erase(ctx, pool, repair.Erasure{Keys: []string{person}, Texts: []string{email}, By: "cleo", Apply: true}))
+	erased := get(repair.Store{}.WithCodec(reversed{}).Erase(ctx, pool, repair.Erasure{Keys: []string{person}, Texts: []string{email}, By: "cleo", Apply: true}))
 	check(erased.Complete, "the erasure is incomplete: %+v", erased)
 	return erased
 }

@@ -40,7 +40,7 @@ func verifyCallKeys(ctx context.Context, pool *pgxpool.Pool) {
 		repair.KeepDoubtful:   {blanked: 1},
 		repair.EraseDoubtful:  {blanked: 2},
 	} {
-		preview := get(repairs.Erase(ctx, pool, repair.Erasure{Keys: []string{cardholder}, Only: []string{"cards"}, Doubtful: policy}))
+		preview := get(repair.Store{}.WithCodec(reversed{}).Erase(ctx, pool, repair.Erasure{Keys: []string{cardholder}, Only: []string{"cards"}, Doubtful: policy}))
 		found := counts{countCalls(preview.Blanked), countCalls(preview.Doubtful)}
 		check(found == want, "an erasure with policy %d finds the calls %+v, want %+v; matches: %+v", policy, found, want, preview.Matches)
 	}
