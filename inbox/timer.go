@@ -18,7 +18,6 @@ import (
 	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/msgrow"
-	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/tables/stored"
 )
 
@@ -152,7 +151,7 @@ type Timer struct {
 // remove -all leaves them alone, unless it has -timers.
 type Timers struct {
 	consumer string
-	sql      sqlfiles.Set
+	tables   *tables
 	codec    handler.Codec
 
 	// namesNoSchema is set if NewTimers got an empty schema name.
@@ -164,7 +163,7 @@ type Timers struct {
 // An empty schema name means the default schema. The timers then refuse the context of a handler whose
 // consumer or API has another schema.
 func NewTimers(schemaName, consumer string) Timers {
-	return Timers{consumer: consumer, sql: sqlfiles.Load(queries, schemaName), namesNoSchema: schemaName == ""}
+	return Timers{consumer: consumer, tables: newTables(schemaName), namesNoSchema: schemaName == ""}
 }
 
 // WithCodec returns timers that encode payloads with codec. The consumer needs it too, see
@@ -183,7 +182,7 @@ func (ts Timers) WithCodec(codec handler.Codec) Timers {
 func (ts Timers) Set(ctx context.Context, tx pgx.Tx, t Timer) error {
 	args, err := ts.setArgs(ctx, &t)
 	if err == nil {
-		err = scanSet(tx.QueryRow(ctx, ts.sql("set_timer"), args...))
+		err = scanSet(tx.QueryRow(ctx, ts.tables.sql("set_timer"), args...))
 	}
 	return ts.wrap("set", t.address(), err)
 }
@@ -192,7 +191,7 @@ func (ts Timers) Set(ctx context.Context, tx pgx.Tx, t Timer) error {
 func (ts Timers) SetSQL(ctx context.Context, tx *sql.Tx, t Timer) error {
 	args, err := ts.setArgs(ctx, &t)
 	if err == nil {
-		err = scanSet(tx.QueryRowContext(ctx, ts.sql("set_timer"), args...))
+		err = scanSet(tx.QueryRowContext(ctx, ts.tables.sql("set_timer"), args...))
 	}
 	return ts.wrap("set", t.address(), err)
 }
@@ -211,7 +210,7 @@ func (ts Timers) QueueSet(ctx context.Context, b *pgx.Batch, t Timer, tooLate fu
 	if err != nil {
 		return ts.wrap("set", t.address(), err)
 	}
-	b.Queue(ts.sql("set_timer"), args...).QueryRow(func(row pgx.Row) error {
+	b.Queue(ts.tables.sql("set_timer"), args...).QueryRow(func(row pgx.Row) error {
 		switch err := scanSet(row); {
 		case !errors.Is(err, ErrTimerDue), tooLate == nil && t.Name != "":
 			return ts.wrap("set", t.address(), err)
@@ -228,7 +227,7 @@ func (ts Timers) QueueSet(ctx context.Context, b *pgx.Batch, t Timer, tooLate fu
 func (ts Timers) Cancel(ctx context.Context, tx pgx.Tx, id string) (cancelled bool, err error) {
 	args, err := ts.cancelArgs(id)
 	if err = cmp.Or(err, ts.checkSchema(ctx)); err == nil {
-		err = tx.QueryRow(ctx, ts.sql("cancel_timer"), args...).Scan(&cancelled)
+		err = tx.QueryRow(ctx, ts.tables.sql("cancel_timer"), args...).Scan(&cancelled)
 	}
 	return cancelled, ts.wrap("cancel", id, err)
 }
@@ -237,7 +236,7 @@ func (ts Timers) Cancel(ctx context.Context, tx pgx.Tx, id string) (cancelled bo
 func (ts Timers) CancelSQL(ctx context.Context, tx *sql.Tx, id string) (cancelled bool, err error) {
 	args, err := ts.cancelArgs(id)
 	if err = cmp.Or(err, ts.checkSchema(ctx)); err == nil {
-		err = tx.QueryRowContext(ctx, ts.sql("cancel_timer"), args...).Scan(&cancelled)
+		err = tx.QueryRowContext(ctx, ts.tables.sql("cancel_timer"), args...).Scan(&cancelled)
 	}
 	return cancelled, ts.wrap("cancel", id, err)
 }
@@ -253,7 +252,7 @@ func (ts Timers) QueueCancel(b *pgx.Batch, id string, tooLate func() error) erro
 	if err != nil {
 		return ts.wrap("cancel", id, err)
 	}
-	b.Queue(ts.sql("cancel_timer"), args...).QueryRow(func(row pgx.Row) error {
+	b.Queue(ts.tables.sql("cancel_timer"), args...).QueryRow(func(row pgx.Row) error {
 		var cancelled bool
 		if err := row.Scan(&cancelled); err != nil || cancelled || tooLate == nil {
 			return ts.wrap("cancel", id, err)
