@@ -14,7 +14,7 @@ import (
 
 // Some faults leave no stored message or dead letter, such as an endpoint that refuses every webhook. So
 // processes record these conditions, and also their successes. A streak is a run of occurrences of one
-// condition. This file decides which streaks are concerns, with the thresholds in judge.go.
+// condition. This file decides which streaks are concerns, with the limits in thresholds.go.
 
 // Alarm is the latest streak of one condition, over all processes of a consumer. Package
 // activity records it, and most streaks are harmless.

@@ -8,7 +8,7 @@
 //	}
 //
 // [Store.Read] only reads. [Judge] and [Summarize] are pure functions, and all thresholds stand
-// in judge.go. A part that cannot be read becomes a concern of the kind [Unreadable].
+// in thresholds.go. A part that cannot be read becomes a concern of the kind [Unreadable].
 //
 // # When a concern needs a person
 //
