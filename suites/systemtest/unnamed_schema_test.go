@@ -42,6 +42,12 @@ func schemaParts(t *testing.T, pool *pgxpool.Pool) map[string]schemaPart {
 				return outbox.NewWriter(s).Write(ctx, tx, event)
 			}
 		}},
+		"EventWithAnIgnoredError": {"outbox", writer, func(s string) handler.Func {
+			return func(ctx context.Context, tx pgx.Tx, _ *handler.Message) error {
+				_ = outbox.NewWriter(s).Write(ctx, tx, event)
+				return nil
+			}
+		}},
 		"QueuedEvent": {"outbox", writer, func(s string) handler.Func {
 			return handler.Queued(func(ctx context.Context, b *pgx.Batch, _ *handler.Message) error {
 				return outbox.NewWriter(s).Queue(ctx, b, event)
@@ -94,7 +100,7 @@ type anyCharge struct{}
 func (anyCharge) Validate() error { return nil }
 
 // A consumer has the schema "billing", and the default schema is another service's. A part that names
-// no schema writes nothing there, alone or in a batch. Naming either schema works.
+// no schema writes nothing there, alone or in a batch, and its message fails. Naming either schema works.
 func TestUnnamedSchema_RefusedInAnotherSchema(t *testing.T) {
 	t.Parallel()
 
@@ -129,6 +135,7 @@ func TestUnnamedSchema_RefusedInAnotherSchema(t *testing.T) {
 }
 
 // An API has the schema "billing", and its handler writes and cancels without naming a schema.
+// It ignores both errors, but the request fails.
 func TestUnnamedSchema_RefusedInAnAPI(t *testing.T) {
 	t.Parallel()
 
@@ -138,14 +145,16 @@ func TestUnnamedSchema_RefusedInAnAPI(t *testing.T) {
 	var ofWrite, ofCancel error
 	request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)
 	request.Header.Set("Idempotency-Key", rand.Text())
+	response := httptest.NewRecorder()
 
 	keys.Handler(func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error {
 		ofWrite = outbox.Write(r.Context(), tx, outbox.Event{AggregateType: "order", AggregateID: "1", Type: "Paid"})
 		_, ofCancel = inbox.NewTimers("", "expiry").Cancel(r.Context(), tx, "expire:1")
 		w.WriteHeader(http.StatusCreated)
 		return nil
-	}).ServeHTTP(httptest.NewRecorder(), request)
+	}).ServeHTTP(response, request)
 
+	require.Equal(t, http.StatusInternalServerError, response.Code)
 	require.ErrorContains(t, ofWrite, `outbox.NewWriter("billing")`)
 	require.ErrorContains(t, ofCancel, `inbox.NewTimers("billing"`)
 	require.Equal(t, [2]int{0, 0}, rowsOfBoth(t, pool, "outbox"))
