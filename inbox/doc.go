@@ -99,7 +99,7 @@
 //     most 255 bytes is hashed, and the id replaces a missing key.
 //     [dlq.HeaderOriginalKey] then has the original.
 //   - An unusable type becomes dead-letter; see [dlq.HeaderOriginalType].
-//   - It omits a payload above [outbox.MaxPayload], headers with unusable names, and
+//   - It omits a payload near or above [outbox.MaxPayload], headers with unusable names, and
 //     invalid or oversized trace context. It also omits the largest headers beyond
 //     112 KiB in total, and content that the database rejects. [dlq.HeaderAltered]
 //     lists the omissions; the dead letter keeps that content.

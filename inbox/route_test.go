@@ -355,7 +355,11 @@ func TestRoute_InvalidEventFields(t *testing.T) {
 		},
 		{
 			name: "Payload", change: func(m *handler.Message) { m.Payload = make([]byte, outbox.MaxPayload+1) }, id: "evt_1",
-			headers: map[string]string{dlq.HeaderAltered: "payload of 16777217 bytes left out: an event holds at most 16777216"},
+			headers: map[string]string{dlq.HeaderAltered: "payload of 16777217 bytes left out: an event holds at most 16777216 with its headers"},
+		},
+		{
+			name: "PayloadWithoutRoomForHeaders", change: func(m *handler.Message) { m.Payload = make([]byte, outbox.MaxPayload) }, id: "evt_1",
+			headers: map[string]string{dlq.HeaderAltered: "payload of 16777216 bytes left out: an event holds at most 16777216 with its headers"},
 		},
 	}
 	for _, tt := range tests {
@@ -384,7 +388,7 @@ func TestRoute_InvalidEventFields(t *testing.T) {
 			for header, want := range tt.headers {
 				require.Equal(t, want, headerOf(events[0], header), header)
 			}
-			if len(msg.Payload) > outbox.MaxPayload {
+			if len(msg.Payload) >= outbox.MaxPayload {
 				require.Equal(t, []byte{}, events[0].Payload, "no tombstone")
 			} else {
 				require.Equal(t, msg.Payload, events[0].Payload)

@@ -42,7 +42,7 @@
 // A repeated id violates the primary key. These arguments are refused with SQLSTATE 22023:
 //
 //   - an empty type or id
-//   - a name above 255 bytes, or a payload above 16 MB
+//   - a name above 255 bytes, or more than 16 MB of payload and headers
 //   - nested headers
 //   - the headers message-id, message-type, message-key and message-version
 //

@@ -27,6 +27,9 @@ import (
 // typeOfDead is the type of the event of a message that has no usable one.
 const typeOfDead = "dead-letter"
 
+// maxRoutedPayload leaves room for the message's headers and for Semel's, which count towards the event's size.
+const maxRoutedPayload = outbox.MaxPayload - 2*maxRoutedHeaders
+
 // Route is the destination of the events of dead letters. It is safe for concurrent use.
 type Route struct {
 	// Name is the aggregate type of the events. If it is empty, no event is written.
@@ -81,8 +84,8 @@ func letterEvent(route string, letter *dlq.Letter, refused error) outbox.Event {
 	case refused != nil:
 		changed("payload of %d bytes and %d headers left out, because the database refused them in the outbox: %s", size, len(msg.Headers), refused)
 		msg.Payload, msg.Headers = []byte{}, nil
-	case size > outbox.MaxPayload:
-		changed("payload of %d bytes left out: an event holds at most %d", size, outbox.MaxPayload)
+	case size > maxRoutedPayload:
+		changed("payload of %d bytes left out: an event holds at most %d with its headers", size, outbox.MaxPayload)
 		msg.Payload = []byte{} // not nil, which is a tombstone
 	}
 	kept, unusable := sendable(msg.Headers)
