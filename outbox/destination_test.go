@@ -33,9 +33,9 @@ func toTopic(topic, address string) describedRecorder {
 		Name: relayhint.Destination{System: relayhint.Kafka, Addresses: []string{address}, Target: topic},
 		Place: func(msg *handler.Message) string {
 			if topic == "" {
-				return outbox.AggregateType(msg)
+				return fmt.Sprintf("topic %q", outbox.AggregateType(msg))
 			}
-			return topic
+			return fmt.Sprintf("topic %q", topic)
 		},
 	})}
 }

@@ -2,6 +2,8 @@ package outbox_test
 
 import (
 	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -89,4 +91,34 @@ func TestLetters_ManyTypes(t *testing.T) {
 	b.write(t, deadLetter("1"), amongOrders, amongInvoices)
 
 	require.ElementsMatch(t, []string{"order", "invoice"}, b.awaitSettled(t))
+}
+
+// The relay has one topic and finds no ordinary event, because another outbox writes them or they are deleted.
+// It publishes the letters, and warns once. It is silent if the topic has the name of the route.
+func TestLetters_WithoutOrdinaryEvents(t *testing.T) {
+	t.Parallel()
+
+	tests := []struct {
+		name, topic string
+		warnings    int
+	}{
+		{name: "OneTopic", topic: "all", warnings: 1},
+		{name: "TopicOfTheRoute", topic: "shipping.dead"},
+		{name: "TopicByType"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			b.write(t, deadLetter("1"), deadLetter("2"))
+			var log testkit.Log
+			cfg := quick()
+			cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+			b.relay(t, toTopic(tt.topic, "a"), cfg)
+
+			require.Empty(t, b.awaitSettled(t))
+			require.Equal(t, tt.warnings, strings.Count(log.String(), "relay is publishing dead letters without their route"))
+		})
+	}
 }

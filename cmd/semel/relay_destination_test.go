@@ -61,7 +61,8 @@ func TestRelay_TwoDestinations(t *testing.T) {
 }
 
 // An outbox has two events of dead letters. They are quarantined if its ordinary event goes to the same place,
-// where consumers would take them for new events. The ordinary event is always published.
+// where consumers would take them for new events. The ordinary event is always published. If the relay
+// cannot tell who reads a place that ignores the route, it warns.
 func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -86,13 +87,15 @@ func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 		route       string // the suffix of DeadLetterRoute
 		ordinary    string // the suffix of the ordinary event's type; empty: the outbox has only letters
 		quarantined int64
+		warns       bool
 	}{
 		{name: "OneTopic", flags: toKafka("-topic", "all"), route: ".dead", ordinary: ".sent", quarantined: 2},
-		{name: "OneTopicOnlyForLetters", flags: toKafka("-topic", "all"), route: ".dead"},
+		{name: "OneTopicOnlyForLetters", flags: toKafka("-topic", "all"), route: ".dead", warns: true},
 		{name: "TopicByType", flags: toKafka(), route: ".dead", ordinary: ".paid"},
 		{name: "RouteIsAnAggregateType", flags: toKafka(), ordinary: ".paid", quarantined: 2},
 		{name: "OneExchange", flags: toRabbitMQ("-exchange", "NAME"), route: ".dead", ordinary: ".paid", quarantined: 2},
-		{name: "OtherRoutingKey", flags: toRabbitMQ("-exchange", "NAME"), route: ".dead", ordinary: ".sent"},
+		{name: "OtherRoutingKey", flags: toRabbitMQ("-exchange", "NAME"), route: ".dead", ordinary: ".sent", warns: true},
+		{name: "RoutingKeyByID", flags: toRabbitMQ("-exchange", "NAME", "-routing-key", "aggregate-id"), route: ".dead", ordinary: ".sent", quarantined: 2},
 		{name: "RoutingKeyByType", flags: toRabbitMQ("-exchange", "NAME", "-routing-key", "aggregate-type"), route: ".dead", ordinary: ".paid"},
 		{name: "DefaultExchange", flags: toRabbitMQ(), route: ".dead", ordinary: ".paid", quarantined: 2},
 		{name: "ExchangeByType", flags: toRabbitMQ("-exchange-by-type"), route: ".dead", ordinary: ".paid"},
@@ -130,6 +133,7 @@ func TestRelay_DeadLettersAmongEvents(t *testing.T) {
 
 			require.Equal(t, tt.quarantined, total.Quarantined)
 			require.Equal(t, int(tt.quarantined), strings.Count(mustRun(t, db, "outbox", "list", "-quarantined", "-json"), "unset DeadLetterRoute"))
+			require.Equal(t, tt.warns, strings.Contains(relay.stderr.String(), "relay is publishing dead letters without their route"))
 		})
 	}
 }

@@ -115,7 +115,11 @@ func describe(config PublisherConfig, exchange string) described {
 	return relayhint.Describe(relayhint.KnownDestination{
 		Name: relayhint.Destination{System: relayhint.RabbitMQ, Addresses: addresses, Target: exchange},
 		Place: func(msg *handler.Message) string {
-			return fmt.Sprintf("exchange %q with routing key %q", config.ExchangeOf(msg), config.RoutingKey(msg))
+			place := fmt.Sprintf("exchange %q", config.ExchangeOf(msg))
+			if key := config.RoutingKey(msg); key != string(msg.Key) { // an aggregate's id cannot separate letters from events
+				place += fmt.Sprintf(" with routing key %q", key)
+			}
+			return place
 		},
 	})
 }

@@ -3,6 +3,9 @@ package relay
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -34,7 +37,9 @@ const (
 type letterCheck struct {
 	*env
 	placeOf  func(*handler.Message) string // placeOf is nil if the publisher does not describe its destination.
+	isFixed  bool                          // isFixed is set unless a function of the user chooses the target.
 	sampling singleflight.Group
+	warning  sync.Once
 
 	mu      sync.Mutex         // mu guards the fields below.
 	sorts   map[eventSort]bool // sorts has the sorts that were observed recently.
@@ -48,7 +53,7 @@ type eventSort struct{ kind, eventType string }
 func newLetterCheck(env *env, destination *relayhint.KnownDestination) *letterCheck {
 	c := &letterCheck{env: env, sorts: map[eventSort]bool{}, places: map[string]bool{}}
 	if destination != nil {
-		c.placeOf = destination.Place
+		c.placeOf, c.isFixed = destination.Place, destination.Name.Target != ""
 	}
 	return c
 }
@@ -74,7 +79,23 @@ func (c *letterCheck) admit(ctx context.Context, e *event) error {
 		return handler.Permanent(fmt.Errorf("this dead letter would go to %s, where consumers of this outbox's ordinary events would take it for a new event: "+
 			"route the events by their aggregate type and retry it, or unset DeadLetterRoute and discard it", place))
 	}
+	if c.ignoresRoute(e, place) {
+		c.warning.Do(func() {
+			c.log.WarnContext(ctx, "relay is publishing dead letters without their route: check that no consumer of ordinary events reads this destination",
+				slog.String("aggregate_type", e.aggregate.Kind), slog.String("destination", place))
+		})
+	}
 	return nil
+}
+
+// ignoresRoute reports whether a letter goes to a fixed target or is routed by its type. Ordinary events may
+// go there although the relay knows of none: they may come from another outbox, or reach the same queue
+// through a wildcard. But the place may also have only letters, so this is no reason for a quarantine.
+func (c *letterCheck) ignoresRoute(letter *event, place string) bool {
+	if strings.Contains(place, letter.aggregate.Kind) {
+		return false
+	}
+	return c.isFixed || strings.Contains(place, strconv.Quote(letter.msg.Type))
 }
 
 func (c *letterCheck) isOrdinary(place string) bool {
