@@ -5,30 +5,31 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/semel-go/semel/internal/operator/outboxstore"
+	"github.com/semel-go/semel/schema"
 )
+
+// unpublishedSQL runs several times a second. Each half of its condition matches an index, so unlike the
+// view events it reads no published event.
+const unpublishedSQL = `SELECT count(*), coalesce(clock_timestamp() - min(created_at), '0') FROM semel.outbox
+WHERE published_at IS NULL AND discarded_at IS NULL AND next_attempt_at IS NULL AND quarantined_at IS NULL
+   OR published_at IS NULL AND discarded_at IS NULL AND (next_attempt_at IS NOT NULL OR quarantined_at IS NOT NULL)`
 
 // snapshot is the progress at one instant.
 type snapshot struct {
 	at    time.Time
 	stats childStats
-	left  outboxstore.KindStatus // unpublished events
+
+	unpublished int64         // the events that are not marked as published
+	oldest      time.Duration // the age of the oldest of them
 }
 
-// unpublished counts events that are not marked as published.
-func (s snapshot) unpublished() int64 { return s.left.Pending + s.left.Waiting + s.left.Quarantined }
-
 // sent counts events that are marked as published.
-func (s snapshot) sent() int64 { return max(0, s.stats.Postings*eventsPerPosting-s.unpublished()) }
+func (s snapshot) sent() int64 { return max(0, s.stats.Postings*eventsPerPosting-s.unpublished) }
 
 func (r *run) snapshot(ctx context.Context) (snapshot, error) {
-	s := snapshot{at: time.Now(), stats: r.collector.sum()} // read first, so that status includes all counted postings
-	status, err := outboxstore.New(r.Schema).Status(ctx, r.Pool)
-	if err != nil {
-		return s, err
-	}
-	s.left = status.Total()
-	return s, nil
+	s := snapshot{at: time.Now(), stats: r.collector.sum()} // read first, so that the count includes all counted postings
+	err := r.Pool.QueryRow(ctx, schema.Qualify(unpublishedSQL, r.Schema)).Scan(&s.unpublished, &s.oldest)
+	return s, err
 }
 
 // progress returns the status line. It is called several times a second; the
@@ -50,12 +51,12 @@ func (r *run) progress(ctx context.Context) (string, error) {
 	before := r.snapshots[0]
 	seconds := now.at.Sub(before.at).Seconds()
 	return fmt.Sprintf("init %5d  send_success %7d  send_fail %d  lag %4d ms  rate %5.0f/s  (%.0f transactions/s; %d postings wait to be booked)",
-		now.unpublished(), now.sent(), now.stats.Failed, now.left.Oldest.Milliseconds(), float64(now.sent()-before.sent())/seconds,
+		now.unpublished, now.sent(), now.stats.Failed, now.oldest.Milliseconds(), float64(now.sent()-before.sent())/seconds,
 		float64(now.stats.Transactions-before.stats.Transactions)/seconds, now.stats.Waiting), nil
 }
 
 // published reports whether all events are published.
 func (r *run) published(ctx context.Context) (bool, error) {
 	s, err := r.snapshot(ctx)
-	return s.unpublished() == 0, err
+	return s.unpublished == 0, err
 }

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/semel-go/semel/examples/internal/example"
-	"github.com/semel-go/semel/internal/operator/outboxstore"
 	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/schema"
 )
 
 // connections is the number of concurrent booking transactions.
@@ -47,21 +47,19 @@ func write(ctx context.Context, c writerConfig) error {
 	return g.Wait()
 }
 
+// sharedSQL reports whether $1 relays own all 256 shards.
+const sharedSQL = `SELECT count(DISTINCT owner) = $1 AND coalesce(sum(hi - lo + 1), 0) = 256
+FROM semel.relay_leases WHERE owner IS NOT NULL AND expires_at > clock_timestamp()`
+
 // awaitRelays waits until the relays share all shards. This keeps startup out
 // of the measurement.
 func (c writerConfig) awaitRelays(ctx context.Context, pool *pgxpool.Pool) error {
 	for {
-		status, err := outboxstore.New(c.Schema).Status(ctx, pool)
-		if err != nil {
+		var ready bool
+		if err := pool.QueryRow(ctx, schema.Qualify(sharedSQL, c.Schema), c.Relays).Scan(&ready); err != nil {
 			return err
 		}
-		sharing := 0
-		for _, r := range status.Relays {
-			if r.Shards > 0 {
-				sharing++
-			}
-		}
-		if sharing == c.Relays && status.UnownedShards == 0 {
+		if ready {
 			return nil
 		}
 		if err := example.Wait(ctx, 20*time.Millisecond); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/examples/manual"
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/tables/inboxstore"
+	"github.com/semel-go/semel/inbox/repair"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 )
@@ -86,7 +86,7 @@ func TestSubscriptionEvents_WayOut(t *testing.T) {
 	stop()
 	require.Equal(t, 2, b.InboxRows(t), "the creation waits")
 
-	require.NoError(t, inboxstore.New(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
+	require.NoError(t, repair.NewStore(b.Schema).Replay(t.Context(), b.Pool, b.Letters(t)[0].ID, "ann"))
 	inboxkit.Works(t, corrected)
 
 	testkit.AwaitWithin(t, "an empty inbox", inboxkit.Deadline, func() bool { return b.InboxRows(t) == 0 })

@@ -46,7 +46,7 @@ func Install(db *gorm.DB) (*Plugin, error) {
 	if isInstalled(db) {
 		return p, nil
 	}
-	check, callbacks := func(db *gorm.DB) { p.check(db) }, db.Callback()
+	check, callbacks := func(db *gorm.DB) { _ = p.check(db) }, db.Callback() // check adds its error to db
 	err = errors.Join(
 		callbacks.Create().Before("*").Register(pluginName, check),
 		callbacks.Query().Before("*").Register(pluginName, check),
