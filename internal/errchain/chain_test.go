@@ -27,10 +27,10 @@ func TestTexts(t *testing.T) {
 		{name: "Wrapped", err: fmt.Errorf("outer: %w", inner), want: []string{"outer: inner", "inner"}},
 		{name: "RepeatedText", err: handler.Permanent(handler.Unavailable(inner)), want: []string{"inner"}},
 		{name: "Joined", err: errors.Join(inner, fmt.Errorf("b: %w", errors.New("c"))), want: []string{"inner\nb: c", "inner", "b: c", "c"}},
-		{name: "Panics", err: &panicError{}, want: []string{"the text of an error of type *dlq_test.panicError cannot be read: it panics"}},
+		{name: "Panics", err: &panicError{}, want: []string{"the text of an error of type *errchain_test.panicError cannot be read: it panics"}},
 		{name: "UnwrapPanics", err: errors.Join((*typedNil)(nil), inner), want: []string{
 			"the text of an error of type *errors.joinError cannot be read: it panics",
-			"the text of an error of type *dlq_test.typedNil cannot be read: it panics",
+			"the text of an error of type *errchain_test.typedNil cannot be read: it panics",
 			"inner",
 		}},
 		{name: "Cycle", err: &loopError{}, want: []string{"loop"}},
