@@ -91,8 +91,8 @@ type Letter struct {
 	// "".
 	DecidedBy string
 
-	// Count is the number of copies received. If the
-	// response to a commit is lost, that copy is counted twice.
+	// Count is the number of copies received. If the response to a commit is lost, that
+	// copy is counted twice.
 	Count int64
 
 	// Attempts is the number of failed attempts of all copies and replays. If the

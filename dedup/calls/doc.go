@@ -160,8 +160,8 @@
 // The ledger sees only HTTP requests with the function's context. Give any other effect its own step.
 //
 // The ledger marks a call as started before your function runs, and learns which limit applies only
-// from the first request. If that request is held back, the call stays Started until the ledger's next
-// SQL statement has changed the state. If a later request is held back, the call stays Started while
+// from the first request. If that request is held back, the call stays started until the ledger's next
+// SQL statement has changed the state. If a later request is held back, the call stays started while
 // that request sleeps. So fetch access tokens before the call, not as its first request. A crash at
 // those times leaves the outcome unknown.
 //

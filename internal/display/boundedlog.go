@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// maxLoggedBytes is the longest value in a log line. It equals dlq.MaxErrorBytes, so the log has as much of an
+// maxLoggedBytes is the longest value in a log line. It equals errchain.MaxErrorBytes, so the log has as much of an
 // error as a dead letter.
 const maxLoggedBytes = 8 << 10
 

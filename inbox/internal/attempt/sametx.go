@@ -32,7 +32,7 @@ type receipt struct {
 	stamp int64
 }
 
-// receiptReader wraps the results of a transaction's first round trip. [dedup.ReadClaim] reads only the row
+// receiptReader wraps the results of a transaction's first round trip. [dedupstore.ReadClaim] reads only the row
 // count of a claim. The wrapper also scans the claim's columns: the receipt, and facts about the database
 // server. It stores them in the claim's [part], which is the state of one message in the transaction.
 type receiptReader struct {

@@ -251,7 +251,7 @@ func letters() table {
 		name: "dead_letters", primaryKey: []string{"id bigint"}, owner: consumerName, example: "t.id",
 		columns: slices.Concat(content("NULL"), envelope(), labels("message_type", "owner", "decided_by")),
 		// A mismatch reuses the id of a message that may be another person's. Its own rows are under
-		// attempt.MismatchID, which the ELSE branch computes in SQL.
+		// deadletters.MismatchID, which the ELSE branch computes in SQL.
 		message: `CASE WHEN t.reason <> 'mismatch' THEN t.message_id ELSE (
 			SELECT encode(set_byte(set_byte(h, 6, (get_byte(h, 6) & 15) | 128), 8, (get_byte(h, 8) & 63) | 128), 'hex')::uuid
 			FROM substring(sha256(int4send(16) || uuid_send(t.message_id) || int4send(8) || int8send(t.fingerprint)) FOR 16) AS h) END`,

@@ -14,7 +14,7 @@ import (
 type Action string
 
 // The actions. Each has the effect of [inboxstore.Store.Replay], [inboxstore.Store.Discard]
-// or [dlq.Store.Assign] on every letter that is still open.
+// or [dlqstore.Store.Assign] on every letter that is still open.
 const (
 	Replay  Action = "replay"
 	Discard Action = "discard"

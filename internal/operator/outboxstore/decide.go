@@ -15,7 +15,7 @@ import (
 //
 // It returns the ids that it changed, in the order given. The other events were
 // neither waiting nor quarantined; [Store.Load] shows their state. Under
-// [Continue], later events of the aggregate are already published, so consumers
+// [outbox.Continue], later events of the aggregate are already published, so consumers
 // receive the retried event after them.
 func (s Store) Retry(ctx context.Context, q Querier, ids ...string) (changed []string, err error) {
 	return updateEach(ctx, q, "retry", s.sql("retry"), ids)

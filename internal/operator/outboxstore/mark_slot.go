@@ -55,14 +55,14 @@ type MarkResult struct {
 	Marked int64
 
 	// Older counts up to a million events that stay pending, because they were
-	// written before the slot's start time. A [outbox.Relay] can publish them. To keep their
+	// written before the slot's start time. An [outbox.Relay] can publish them. To keep their
 	// order, it must do so before the reader starts.
 	Older int64
 }
 
 // MarkPublished marks the events that another program, such as Debezium, has
 // published from a logical replication slot. Afterwards [Store.Status] and
-// [Store.Purge] treat them like events that a relay published.
+// [outboxpurge.Store.Purge] treat them like events that a relay published.
 //
 // It notes the committed pending events, and then the position of the WAL. It
 // marks them after the slot has confirmed a later position. On an idle database

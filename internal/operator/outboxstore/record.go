@@ -25,7 +25,7 @@ const (
 	StateWaiting State = "waiting"
 
 	// StateQuarantined: the relay has stopped retrying. Unless the policy is
-	// [Continue], the event blocks its aggregate until an operator retries or
+	// [outbox.Continue], the event blocks its aggregate until an operator retries or
 	// discards it.
 	StateQuarantined State = "quarantined"
 

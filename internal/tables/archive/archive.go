@@ -56,7 +56,7 @@ func New(schemaName string) Table {
 // SQL returns a statement, for the tests of its plan.
 func (s Table) SQL(name string) string { return s.sql(name) }
 
-// Purge has the parameters of one purge. outbox.Store.Purge fills them in.
+// Purge has the parameters of one purge. outboxpurge.Store.Purge fills them in.
 type Purge struct {
 	To        Store
 	Retention time.Duration      // Retention is how long the archive must keep an object.

@@ -46,7 +46,7 @@ const (
 )
 
 // Manifest describes an object, which is a file of archived events. It is stored next to the object as
-// one line of JSON. outbox.Manifest is converted from this type, so both need the same fields.
+// one line of JSON.
 type Manifest struct {
 	Format int    `json:"format"`
 	Object string `json:"object"`

@@ -7,7 +7,8 @@ import (
 	"github.com/semel-go/semel/internal/msgrow"
 )
 
-// ErrorBody is the beginning of the body of a provider's last error, which often gives its reason. Package calls describes it.
+// ErrorBody is the beginning of the body of a provider's last error, which often gives its reason.
+// Package calls describes it.
 type ErrorBody struct {
 	// At is when the provider sent the body. It is zero if there is none.
 	At time.Time

@@ -14,7 +14,7 @@ import (
 //go:embed queries
 var queries embed.FS
 
-// Store adds those statements to the public store of a schema. It is safe for concurrent use.
+// Store adds the engine's statements to the public store of a schema. It is safe for concurrent use.
 type Store struct {
 	dedup.Store
 

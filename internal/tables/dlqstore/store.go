@@ -32,7 +32,7 @@ import (
 //go:embed queries
 var queries embed.FS
 
-// Store adds those statements to the public store of a schema. It is safe for concurrent use.
+// Store adds the writes, the groups and the purge to the public store of a schema. It is safe for concurrent use.
 type Store struct {
 	dlq.Store
 

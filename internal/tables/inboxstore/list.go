@@ -135,7 +135,7 @@ const (
 // Load returns a stored message with its payload, its dead letter and its
 // predecessors. The error wraps [ErrNotFound] when the inbox does not have it,
 // and [handler.ErrCodec] when the store has a codec that cannot decode the
-// payload. The id may also be a inbox.Timer.Name.
+// payload. The id may also be an inbox.Timer.Name.
 func (s Store) Load(ctx context.Context, q Querier, consumer, id string) (*Whole, error) {
 	w, err := s.load(ctx, q, searchFor(consumer, id))
 	if errors.Is(err, ErrNotFound) {

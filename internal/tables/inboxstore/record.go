@@ -36,7 +36,7 @@ const (
 	// discarded.
 	StateParked State = "parked"
 
-	// StateScheduled: it is a inbox.Timer that is not due yet.
+	// StateScheduled: it is an inbox.Timer that is not due yet.
 	StateScheduled State = "scheduled"
 )
 
