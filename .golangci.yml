@@ -364,10 +364,6 @@ linters:
     rules:
       - path: _test\.go
         linters: [containedctx] # test tables may hold contexts
-      # Semel's own code uses the names that it exports only for itself. Examples must not.
-      - path-except: (^|/)(examples/|example(_\w+)?_test\.go$)
-        linters: [staticcheck]
-        text: "SA1019: .* is deprecated: Not for applications"
 
 formatters:
   enable:
