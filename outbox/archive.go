@@ -38,8 +38,22 @@ var (
 // 32 MB, ordered by seq. Each line is one event: its columns that are not NULL, and a checksum.
 // Bytes appear as {"text": "..."} or {"base64": "..."}.
 //
-// Beside each finished object is a .manifest.json; see [Manifest]. An object without one is
-// unfinished. In a directory, you may delete the .draft- files that a crash has left.
+// Beside each finished object is its manifest, whose name ends in .manifest.json instead of .jsonl.gz.
+// An object without one is unfinished. In a directory, you may delete the .draft- files that a crash
+// has left.
+//
+// A manifest is one line of JSON with these fields:
+//
+//   - format, object, events: the version of the format, the object's name and its number of events.
+//   - sha256, object_sha256: the hashes of the uncompressed lines and of the compressed object.
+//   - first_seq, last_seq: the seq of the first and the last event.
+//   - first_at, last_at: the earliest and the latest time of publication or discard.
+//   - archived_at, retain_until: when the object was archived, and until when it must be kept.
+//
+// # Restoring
+//
+// The command "semel outbox restore" reads local files. To restore from another store, first copy
+// each object and its manifest into one folder, and keep their file names.
 type ArchiveStore interface {
 	// Create writes a new object and returns when it is durable. Writing the
 	// same bytes under the same name must succeed, because a purge repeats the

@@ -21,7 +21,8 @@ import (
 //
 // The test fails with t.Fatalf if there is no such timer, as after a cancel. It also fails if the first
 // attempt fails, or if a failed message blocks the timer's key. Of the options only [Config] applies,
-// without its retry schedule. If the test runs a worker of its own, call [inboxstore.Store.RunNow] instead.
+// without its retry schedule. If the test runs a worker of its own, move the timer to
+// the present with [inbox.Timers.Set] instead.
 func Fire(t testing.TB, db *DB, consumer, id string, h handler.Func, options ...Option) {
 	t.Helper()
 	var s settings

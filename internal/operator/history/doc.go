@@ -57,10 +57,6 @@
 //
 // # Large outboxes
 //
-// Find always sees an event by its id, and by the message that wrote it. By aggregate id
-// and correlation id it searches only the 10,000 highest event ids and the first waiting
-// events. These two indexes remove that limit, but they slow writers and relays:
-//
-//	CREATE INDEX CONCURRENTLY outbox_aggregateid_idx ON semel.outbox (aggregateid, seq);
-//	CREATE INDEX CONCURRENTLY outbox_correlation_id_idx ON semel.outbox (correlation_id, seq);
+// Without two optional indexes, Find searches only some events by aggregate id and correlation id:
+// see "Searching a large outbox" in docs/reference/edge-cases.md.
 package history

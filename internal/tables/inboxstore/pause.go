@@ -1,8 +1,6 @@
 package inboxstore
 
-import (
-	"context"
-)
+import "context"
 
 // Pause pauses a consumer in all its processes until [Store.Resume], even across restarts.
 // By names the operator, and reason has at most 1,000 characters. Both may be empty. They
@@ -15,23 +13,7 @@ import (
 // If the consumer is paused already, changed is false, and the first pause keeps its
 // operator and reason. The error wraps [consumerpause.ErrNoConsumer] for an unknown name.
 //
-// # During a pause
-//
-//   - The order of each key is kept. Retries and replays wait in the inbox, and no prepare function
-//     starts. If a job first replays a few letters as a test (dlqjobs.Config.Try), they wait too, and
-//     the job does not time out meanwhile.
-//   - inbox.Inbox.Process and inbox.Inbox.ProcessBatch return inbox.ErrOutage. But if a webhook's Accept passes
-//     its context to Process, the message is stored. For 6 hours after the resume, that call still
-//     stores a message whose key has stored messages, so that it does not overtake them.
-//   - The process stays ready, and its shutdown waits for no held message.
-//   - inbox.Stats.PausedBy and the metric semel_consumer_paused have the cause operator.
-//   - inbox.Retry.MaxAge keeps counting. If it passes, the message runs once more, and dies if that
-//     attempt fails.
-//   - The consumer purges no records until 6 hours after the resume.
-//
-// A process with Run or Work reads the pause at its start, and then every second or two. If a read
-// fails, the last known state stays. A process with only Process reads it during a call, at most
-// every 3 s.
+// The runbook and "An operator's pause" in docs/reference/edge-cases.md describe the consumer meanwhile.
 func (s Store) Pause(ctx context.Context, db DB, consumer, by, reason string) (changed bool, err error) {
 	_, changed, err = s.pauses.Pause(ctx, db, consumer, by, reason)
 	return changed, err
