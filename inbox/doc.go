@@ -53,7 +53,7 @@
 // A failed message is retried in memory a few times, after delays with full jitter
 // that block only its key. Then it is stored in the inbox and acknowledged.
 // [Inbox.Run] or [Inbox.Work] makes the further attempts of [Config.Retry]. After the
-// last one it becomes a dead letter, which [Inbox.Replay] or "semel dlq replay" can replay.
+// last one it becomes a dead letter, which "semel dlq replay" or package inbox/repair can replay.
 // Serialization failures and deadlocks are repeated without spending an attempt. After
 // a COMMIT without an answer the message runs again, and its claim finds the result.
 //

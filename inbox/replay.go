@@ -15,9 +15,9 @@ import (
 	"github.com/semel-go/semel/internal/tables/stored"
 )
 
-// Replay handles a dead letter of this consumer again, with a new budget of attempts.
-// Success resolves the letter in the handler's transaction. A new failure updates it and
-// leaves it open.
+// Replay is for a program that has the handler and needs the outcome. Other tools use package inbox/repair.
+// Replay handles a dead letter of this consumer again, with a new budget of attempts. Success resolves the
+// letter in the handler's transaction. A new failure updates it and leaves it open.
 //
 // The message passes through the inbox, so a replay survives a crash and a parked message
 // keeps its place. The outcome is Stored if its [Config.QuickAttempts] fail, its key has earlier

@@ -51,8 +51,7 @@
 //   - If you need the answer now, make a call with a timeout.
 //   - If losing an event is acceptable, publish after the commit.
 //   - If you need an event store, use your own tables, because the outbox is purged.
-//   - If the only consumer shares the database, store the message in its inbox with
-//     inbox.Inbox.StoreTx.
+//   - If the only consumer shares the database, give it the job with inbox.Timers.
 //   - To replicate whole tables, use change data capture.
 //   - If the change is in another database, there is no atomic way. The outbox must be in the
 //     database of the change.
