@@ -8,27 +8,34 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// unpublishedSQL runs several times a second. Each half of its condition matches an index, so unlike the
-// view events it reads no published event.
-const unpublishedSQL = `SELECT count(*), coalesce(clock_timestamp() - min(created_at), '0') FROM semel.outbox
-WHERE published_at IS NULL AND discarded_at IS NULL AND next_attempt_at IS NULL AND quarantined_at IS NULL
-   OR published_at IS NULL AND discarded_at IS NULL AND (next_attempt_at IS NOT NULL OR quarantined_at IS NOT NULL)`
+// backlogSQL counts the unpublished events, and returns the age of the oldest. It reads the table, because
+// only these conditions fit its two partial indexes. The view events would scan all published events too.
+const backlogSQL = `
+	SELECT count(*), greatest(clock_timestamp() - min(created_at), '0')
+	FROM (
+		SELECT created_at FROM semel.outbox
+		WHERE published_at IS NULL AND discarded_at IS NULL AND next_attempt_at IS NULL AND quarantined_at IS NULL
+		UNION ALL
+		SELECT created_at FROM semel.outbox
+		WHERE published_at IS NULL AND discarded_at IS NULL AND (next_attempt_at IS NOT NULL OR quarantined_at IS NOT NULL)
+	) AS unpublished`
 
 // snapshot is the progress at one instant.
 type snapshot struct {
 	at    time.Time
 	stats childStats
 
-	unpublished int64         // the events that are not marked as published
-	oldest      time.Duration // the age of the oldest of them
+	// unpublished counts events that are not marked as published. lag is the age of the oldest.
+	unpublished int64
+	lag         time.Duration
 }
 
 // sent counts events that are marked as published.
 func (s snapshot) sent() int64 { return max(0, s.stats.Postings*eventsPerPosting-s.unpublished) }
 
 func (r *run) snapshot(ctx context.Context) (snapshot, error) {
-	s := snapshot{at: time.Now(), stats: r.collector.sum()} // read first, so that the count includes all counted postings
-	err := r.Pool.QueryRow(ctx, schema.Qualify(unpublishedSQL, r.Schema)).Scan(&s.unpublished, &s.oldest)
+	s := snapshot{at: time.Now(), stats: r.collector.sum()} // read first, so that the backlog includes all counted postings
+	err := r.Pool.QueryRow(ctx, schema.Qualify(backlogSQL, r.Schema)).Scan(&s.unpublished, &s.lag)
 	return s, err
 }
 
@@ -51,7 +58,7 @@ func (r *run) progress(ctx context.Context) (string, error) {
 	before := r.snapshots[0]
 	seconds := now.at.Sub(before.at).Seconds()
 	return fmt.Sprintf("init %5d  send_success %7d  send_fail %d  lag %4d ms  rate %5.0f/s  (%.0f transactions/s; %d postings wait to be booked)",
-		now.unpublished, now.sent(), now.stats.Failed, now.oldest.Milliseconds(), float64(now.sent()-before.sent())/seconds,
+		now.unpublished, now.sent(), now.stats.Failed, now.lag.Milliseconds(), float64(now.sent()-before.sent())/seconds,
 		float64(now.stats.Transactions-before.stats.Transactions)/seconds, now.stats.Waiting), nil
 }
 

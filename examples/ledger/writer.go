@@ -47,19 +47,21 @@ func write(ctx context.Context, c writerConfig) error {
 	return g.Wait()
 }
 
-// sharedSQL reports whether $1 relays own all 256 shards.
-const sharedSQL = `SELECT count(DISTINCT owner) = $1 AND coalesce(sum(hi - lo + 1), 0) = 256
-FROM semel.relay_leases WHERE owner IS NOT NULL AND expires_at > clock_timestamp()`
+// leasesSQL counts the live relays that own shards, and those of the 256 shards that have no such owner.
+const leasesSQL = `
+	SELECT count(DISTINCT l.owner), 256 - coalesce(sum(l.hi - l.lo + 1), 0)
+	FROM semel.relay_leases AS l JOIN semel.relays AS r ON r.id = l.owner
+	WHERE l.expires_at > clock_timestamp() AND r.alive_until > clock_timestamp()`
 
 // awaitRelays waits until the relays share all shards. This keeps startup out
 // of the measurement.
 func (c writerConfig) awaitRelays(ctx context.Context, pool *pgxpool.Pool) error {
 	for {
-		var ready bool
-		if err := pool.QueryRow(ctx, schema.Qualify(sharedSQL, c.Schema), c.Relays).Scan(&ready); err != nil {
+		var owners, unowned int
+		if err := pool.QueryRow(ctx, schema.Qualify(leasesSQL, c.Schema)).Scan(&owners, &unowned); err != nil {
 			return err
 		}
-		if ready {
+		if owners == c.Relays && unowned == 0 {
 			return nil
 		}
 		if err := example.Wait(ctx, 20*time.Millisecond); err != nil {
