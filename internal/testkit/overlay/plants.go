@@ -5,7 +5,7 @@ package overlay
 func plants() map[string]Plant {
 	return map[string]Plant{
 		"no-claim": {
-			{"dedup/store.go", "claimed[i] = tag.RowsAffected() == 1", "claimed[i] = tag.RowsAffected() >= 0"},
+			{"internal/tables/dedupstore/claim.go", "claimed[i] = tag.RowsAffected() == 1", "claimed[i] = tag.RowsAffected() >= 0"},
 			{"dedup/claim.go", "return tag.RowsAffected() == 1, err", "return tag.RowsAffected() >= 0, err"},
 			{"inbox/internal/attempt/sametx.go", "if xid != p.xid {", "if false {"}, // the real check would refuse the COMMIT
 			// A copy's claim returns no row, and so no server. The real check would return it to Kafka for ever.
