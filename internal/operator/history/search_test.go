@@ -58,7 +58,7 @@ func TestFind_WebhookWithoutItsPrefix(t *testing.T) {
 	b := setup(t)
 	hooks := b.inbox(t, "hooks", succeed, inbox.Config{})
 	var want []string
-	files, err := filepath.Glob("../transports/webhook/*.go")
+	files, err := filepath.Glob("../../../transports/webhook/*.go")
 	require.NoError(t, err)
 	presetName := regexp.MustCompile(`(?:\t|Provider{)[nN]ame: "([a-z-]+)", (?:Secrets|[sS]ignature|Live|ContentTypes)`)
 	for _, file := range slices.DeleteFunc(files, func(file string) bool { return strings.HasSuffix(file, "_test.go") }) {

@@ -140,7 +140,8 @@ func repanic(f func()) {
 func TestErrorCause(t *testing.T) {
 	t.Parallel()
 
-	const in, outOfRange = "panic in github.com/semel-go/semel/dlq_test.", ": handler panicked: runtime error: index out of range [*] with length *"
+	const in = "panic in github.com/semel-go/semel/internal/tables/dlqstore_test."
+	const outOfRange = ": handler panicked: runtime error: index out of range [*] with length *"
 	var none *parcel
 	weigh := chainOf(func() { new(parcel).weigh(1) })
 	tests := []struct {
