@@ -94,9 +94,9 @@ func TestFind_UsesIndexes(t *testing.T) {
 	require.Contains(t, cuts(old)[0], "Only recent and waiting events")
 	require.Len(t, b.find(t, "evt_9001").Events, 1)
 
-	doc, err := os.ReadFile("doc.go")
+	doc, err := os.ReadFile("../../../docs/reference/edge-cases.md")
 	require.NoError(t, err)
-	optional := slices.DeleteFunc(strings.Split(strings.ReplaceAll(string(doc), "//\t", ""), "\n"), func(line string) bool { return !strings.HasPrefix(line, "CREATE INDEX") })
+	optional := slices.DeleteFunc(strings.Split(string(doc), "\n"), func(line string) bool { return !strings.HasPrefix(line, "CREATE INDEX") })
 	require.Len(t, optional, 2)
 	for _, statement := range optional { // CONCURRENTLY would wait for other tests
 		b.exec(t, schema.Qualify(strings.Replace(statement, "CONCURRENTLY", "", 1), b.Schema))
