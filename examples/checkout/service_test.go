@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -22,9 +23,9 @@ import (
 
 	"github.com/semel-go/semel/dedup"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/inbox/inboxtest"
 	"github.com/semel-go/semel/inbox/inboxtest/embedded"
-	"github.com/semel-go/semel/internal/tables/inboxstore"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -142,14 +143,14 @@ func newShop(t *testing.T) *testShop {
 	return s
 }
 
-// pause pauses a consumer before its first start.
+// pause pauses a consumer before its first start. It writes the columns that "semel consumer pause" writes.
 func (s *testShop) pause(t *testing.T, consumer string) (resume func()) {
 	t.Helper()
 	require.NoError(t, dedup.Register(t.Context(), s.pool, consumer))
-	_, err := inboxstore.New("").Pause(t.Context(), s.pool, consumer, "ann", "maintenance")
+	_, err := s.pool.Exec(t.Context(), `UPDATE semel.consumers SET paused_at = now() WHERE name = $1`, consumer)
 	require.NoError(t, err)
 	return func() {
-		_, err := inboxstore.New("").Resume(t.Context(), s.pool, consumer, "ann")
+		_, err := s.pool.Exec(t.Context(), `UPDATE semel.consumers SET paused_at = NULL, resumed_at = now() WHERE name = $1`, consumer)
 		require.NoError(t, err)
 	}
 }
@@ -221,8 +222,15 @@ func (s *testShop) postWebhook(t *testing.T, id, orderID string) (status int) {
 // expire makes the timers of these orders due now.
 func (s *testShop) expire(t *testing.T, orderIDs ...string) {
 	t.Helper()
-	_, err := inboxstore.New("").RunNow(t.Context(), s.pool, "expiry", orderIDs...)
-	require.NoError(t, err)
+	for _, id := range orderIDs {
+		require.NoError(t, pgx.BeginFunc(t.Context(), s.pool, func(tx pgx.Tx) error {
+			// A cancelled timer must stay cancelled, so only one that is still scheduled is set again.
+			if scheduled, err := expiry.Cancel(t.Context(), tx, id); err != nil || !scheduled {
+				return err
+			}
+			return expiry.Set(t.Context(), tx, inbox.Timer{ID: id, Payload: []byte(id)})
+		}))
+	}
 }
 
 func (s *testShop) awaitCharge(t *testing.T, orderID string) {
