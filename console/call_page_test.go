@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/console"
+	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/testkit/codectest"
 	"github.com/semel-go/semel/internal/testkit/consoletest"
 	"github.com/semel-go/semel/internal/testkit/services"
@@ -40,6 +41,27 @@ func TestCallPage_ResponseAfterwards(t *testing.T) {
 	b.Await(t, 1, `SELECT count(*) FROM effects`)
 	require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM calls WHERE result = 'R-1' AND attempts = 1`))
 	require.NotContains(t, done.html, "R-1", "a response is as private as a payload")
+}
+
+// A replayed mismatch and the first message with its id each have a call of the same step. The decision on the
+// mismatch's call appears on that call's page, and not on the other's.
+func TestCallPage_DecisionOnTheCallOfAMismatch(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.reuseID(t)
+	var first string
+	require.NoError(t, b.Pool.QueryRow(t.Context(), `SELECT format('call?consumer=%s&message=%s&step=%s', consumer_id, message_id, step) FROM calls`).Scan(&first))
+	b.Fixed.Store(false)
+	b.replayAs(t, handler.Dead)
+	b.Exec(t, `UPDATE calls SET deadline = now()`)
+	ann, stale := b.visit(t, "ann"), b.visit(t, "ben").call("evt-1")
+
+	decided := ann.call("evt-1").press("Decide", "found", "not-done")
+
+	ann.get(first).says(http.StatusOK, "is done").omits("decided on the call")
+	decided.says(http.StatusOK, "ann decided on the call", "the provider did not carry it out")
+	stale.press("Decide", "found", "retry").says(http.StatusConflict, "ann decided first")
 }
 
 // The pages of a call and an event show no stored content to any role, and only a role that may decide can act.

@@ -95,7 +95,7 @@ type Decision struct {
 	ConsumerID int32
 	MessageID  [16]byte
 
-	// LetterID names a dead letter. [Store.Record] then fills in its message.
+	// LetterID names a dead letter. [Store.Record] then fills in its message, unless a [ResolveCall] names one.
 	LetterID int64
 
 	// EventID is the UUID of an event.

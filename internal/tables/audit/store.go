@@ -65,7 +65,10 @@ func (s Store) record(ctx context.Context, q Querier, d *Decision) error {
 		return err
 	}
 	consumer, message := pgtype.Int4{Int32: d.ConsumerID, Valid: d.ConsumerID != 0}, messageValue(d.MessageID)
-	if d.LetterID != 0 { // take consumer and message from the letter; they stay as given if it is gone
+
+	// Take consumer and message from the letter; they stay as given if it is gone. A call keeps its own message,
+	// because the letter of a mismatch names the first message, which may have a call of the same step.
+	if d.LetterID != 0 && (d.Action != ResolveCall || !message.Valid) {
 		if err := pgscan.Into(ctx, q, []any{&consumer, &message}, s.sql("letter"), d.LetterID); err != nil {
 			return err
 		}
