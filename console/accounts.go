@@ -52,6 +52,7 @@ type accountList struct {
 	*frame
 	listFilter
 	Accounts []health.Account
+	Pages    pager
 
 	// Total counts the matching accounts of all pages, and Down those of them whose breaker is open.
 	// AtLeast is set if not all lines were read, so that both counts are lower bounds.
@@ -66,7 +67,7 @@ func (f *frame) accounts(filter listFilter, limit int) *accountList {
 		if !filter.includes(a.Consumer) || !strings.Contains(strings.ToLower(a.Breaker), text) {
 			continue
 		}
-		if v.Total >= filter.Skip && len(v.Accounts) < limit {
+		if v.Total >= filter.Skip && len(v.Accounts) <= limit {
 			v.Accounts = append(v.Accounts, a)
 		}
 		v.Total++
@@ -75,9 +76,7 @@ func (f *frame) accounts(filter listFilter, limit int) *accountList {
 		}
 	}
 	v.AtLeast = slices.ContainsFunc(f.Snapshot.Consumers, func(c *consumer) bool { return filter.includes(c.Name) && c.Lines.HasMore })
-	if v.Total > filter.Skip+limit {
-		v.Next = filter.after("accounts", limit)
-	}
+	v.Accounts, v.Pages = pageOf(v.Accounts, "accounts", filter, limit)
 	return v
 }
 

@@ -37,7 +37,8 @@ func TestAccounts_FindAndOpen(t *testing.T) {
 	ann := b.visit(t, "ann")
 
 	list := ann.get("").follow("59 more").says(http.StatusOK, "wait for 62 accounts")
-	list.follow("More of the 62").says(http.StatusOK, "acct_159")
+	list.omits("Previous accounts").follow("More of the 62").says(http.StatusOK, "acct_159").follow("Previous accounts").says(http.StatusOK, "acct_100")
+	ann.get("accounts?skip=100").follow("Previous accounts").says(http.StatusOK, "acct_159")
 	list.follow("“”").says(http.StatusOK, "Messages wait for “”")
 	found := ann.get("message?q=IMG").follow("1 account")
 	require.NotContains(t, found.html+found.follow(markup).says(http.StatusOK, "Waiting2", "No report says").html, "<img")

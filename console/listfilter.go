@@ -12,9 +12,6 @@ type listFilter struct {
 
 	// Skip is the number of matching rows before this page.
 	Skip int
-
-	// Next is the address of the following page, or "".
-	Next string
 }
 
 func (r *request) listFilter() (listFilter, error) {
