@@ -6,9 +6,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/semel-go/semel/dlq"
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/producers"
 	"github.com/semel-go/semel/internal/operator/actions"
 	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/internal/tables/dlqstore"
 	"github.com/semel-go/semel/internal/tables/letterindex"
 )
@@ -144,20 +149,35 @@ func (h *Handler) addFacts(ctx context.Context, v *causeView) (err error) {
 			v.OtherTypes = append(v.OtherTypes, t.Type)
 		}
 	}
-	checked, err := h.letters.List(ctx, h.pool, dlq.Filter{Group: c.ID, OldestFirst: true, Limit: maxChecked})
+	// choices sorts and shortens the list, and drops repeated and empty values. No value is preselected here.
+	v.OtherTypes = choices(v.OtherTypes, "")
+	if err := h.addDropWarnings(ctx, v); err != nil {
+		return err
+	}
+	v.Letters, err = h.letters.List(ctx, h.pool, dlq.Filter{Group: c.ID, OldestFirst: true, Limit: maxSamples})
 	if err != nil {
 		return err
 	}
-	for i := range checked {
-		v.DropWarnings = append(v.DropWarnings, actions.DropWarning(checked[i].Consumer, checked[i].Message))
-	}
-	// choices sorts and shortens each list, and drops repeated and empty values. No value is preselected here.
-	v.DropWarnings, v.OtherTypes = choices(v.DropWarnings, ""), choices(v.OtherTypes, "")
-	v.Checked, v.Letters = int64(len(checked)), checked[:min(len(checked), maxSamples)]
 	ids := make([]int64, len(v.Letters))
 	for i := range v.Letters {
 		ids[i] = v.Letters[i].ID
 	}
 	v.Behind, err = h.letters.Behind(ctx, h.pool, ids...)
+	return err
+}
+
+// addDropWarnings looks for timers among the oldest letters of v.Cause. It reads only their ids, because a
+// letter's key, type and errors can be large.
+func (h *Handler) addDropWarnings(ctx context.Context, v *causeView) error {
+	letters, err := h.letters.IDs(ctx, h.pool, dlq.Filter{Group: v.Cause.ID, OldestFirst: true, Limit: maxChecked})
+	if err != nil {
+		return err
+	}
+	timers, err := pgscan.All(ctx, h.pool, pgx.RowTo[string], h.sql("dead_timers"), letters, producers.Timer)
+	for _, id := range timers {
+		timer := &handler.Message{ID: id, Origin: handler.Origin{Transport: producers.Timer}}
+		v.DropWarnings = append(v.DropWarnings, actions.DropWarning(v.Cause.Consumer, timer))
+	}
+	v.Checked, v.DropWarnings = int64(len(letters)), choices(v.DropWarnings, "")
 	return err
 }
