@@ -231,6 +231,8 @@ func TestDiscard_Note(t *testing.T) {
 	ann.cause().press("Discard 3", "confirm", "3", "why", "a\x00").says(http.StatusBadRequest)
 	ann.cause().press("Discard 3", "confirm", "3", "why", long).await("3 messages discarded").says(http.StatusOK, long)
 
+	ann.get("message?q=evt-3").says(http.StatusOK, long)
+	ann.get("message?q=evt-1").says(http.StatusOK, markup).omits(long)
 	all := ann.get("decisions").says(http.StatusOK, markup, long).omits("too late", "viewer's")
 	require.NotContains(t, one.html+all.html, "<img")
 }

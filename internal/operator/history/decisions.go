@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/semel-go/semel/internal/tables/audit"
 )
 
 // readDecisions is a stage of [Store.Find]. It adds the operators' decisions, such as replays, as steps to
@@ -61,5 +63,6 @@ func (f *finder) readJobNotes(ctx context.Context) error {
 	}
 	var discard int // the position in discards, from 1
 	var note string
-	return f.each(ctx, f.sql("job_notes"), []any{letters, times}, []any{&discard, &note}, func() { discards[discard-1].Note = note })
+	args := []any{letters, times, audit.JobPrefix}
+	return f.each(ctx, f.sql("job_notes"), args, []any{&discard, &note}, func() { discards[discard-1].Note = note })
 }

@@ -125,7 +125,7 @@ func decode(row pgx.CollectableRow) (d Decision, err error) {
 	var message pgtype.UUID
 	err = row.Scan(&d.ID, pgscan.Time(&at), &d.Role, &d.Consumer, &d.Action, &d.By, &d.ConsumerID, &message, &d.LetterID, &d.EventID, &d.Detail)
 	d.At, d.MessageID = at.Time.UTC(), message.Bytes
-	if digits, ok := strings.CutPrefix(d.EventID, jobPrefix); ok && err == nil {
+	if digits, ok := strings.CutPrefix(d.EventID, JobPrefix); ok && err == nil {
 		d.EventID = ""
 		d.JobID, err = strconv.ParseInt(digits, 16, 64)
 	}
@@ -151,14 +151,14 @@ func (s Store) Purge(ctx context.Context, q Querier, maxAge time.Duration) (dele
 // messageValue returns id as a query argument. The zero id becomes NULL.
 func messageValue(id [16]byte) pgtype.UUID { return pgtype.UUID{Bytes: id, Valid: id != [16]byte{}} }
 
-// jobPrefix begins the UUID that stands for a job in the column event_id, whose index thus also finds the
+// JobPrefix begins the UUID that stands for a job in the column event_id, whose index thus also finds the
 // decisions on a job. Its version is 0, which no generated UUID has. The job's id follows.
-const jobPrefix = "6a6f6200-0000-0000-0000-"
+const JobPrefix = "6a6f6200-0000-0000-0000-"
 
 // parseSubject returns the column event_id for an event or a job. Without either, it is NULL.
 func parseSubject(id string, job int64) (event pgtype.UUID, err error) {
 	if job != 0 {
-		id = fmt.Sprintf("%s%012x", jobPrefix, job)
+		id = fmt.Sprintf("%s%012x", JobPrefix, job)
 	}
 	if id != "" && event.Scan(id) != nil {
 		err = fmt.Errorf("event id %.64q must be a UUID", id)
