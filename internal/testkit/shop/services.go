@@ -111,8 +111,10 @@ func (s *Shop) effect(ctx context.Context, tx pgx.Tx, msg *handler.Message) erro
 	return err
 }
 
+// order has the fields of both types of messages, because [handler.JSON] refuses a payload that fills none.
 type order struct {
 	Carrier *string `json:"carrier"`
+	Street  string  `json:"street"`
 }
 
 func (s *Shop) ship(ctx context.Context, tx pgx.Tx, o order, msg *handler.Message) error {
