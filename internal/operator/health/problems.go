@@ -85,7 +85,7 @@ func (o *Overview) problemsOf(c Concern) []Problem {
 	if len(causes) == 0 {
 		return []Problem{p}
 	}
-	if len(causes) == 1 && causes[0].Count.N == c.Count.N {
+	if len(causes) == 1 && causes[0].Count.N == c.Count.N && !p.of.IsStillRejected(causes[0].Cause) {
 		causes[0].Summary = c.Summary
 	}
 	return causes
