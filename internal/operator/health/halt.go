@@ -34,7 +34,7 @@ func nameHalt(c *Consumer, concerns []Concern) {
 	for i := range concerns {
 		found := &concerns[i]
 		switch {
-		case found.Kind == Failing && found.Severity == Recovering:
+		case found.Kind == Failing && (found.Severity == Recovering || found.Count.N > 0): // otherwise none is stored
 			found.Summary = "failed messages of " + c.quoted() + " are waiting"
 		case found.Kind == Held, found.Kind == Outage && len(found.Lines.List) > 0:
 			found.Summary = "messages of " + c.quoted() + " wait for " + found.Lines.names()

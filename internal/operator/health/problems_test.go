@@ -29,3 +29,17 @@ func TestProblems_LettersOfALastingRejection(t *testing.T) {
 	require.Contains(t, problems[0].Summary, "4 open dead letters")
 	require.Contains(t, problems[0].Summary, "payments.example still rejects its credentials")
 }
+
+// A consumer was retired while its messages had been failing for minutes. They still need a person, but no
+// further attempt will come.
+func TestJudge_LastingFailuresOfARetiredConsumer(t *testing.T) {
+	t.Parallel()
+
+	c := &health.Consumer{Name: "receipts", RanUntil: ago(2), RetiredAt: ago(1), Failures: failures(24, 72, ago(5))}
+
+	concerns := health.Judge(&health.State{At: ago(0), Consumers: []*health.Consumer{c}})
+
+	require.Len(t, concerns, 1)
+	require.Equal(t, health.NeedsPerson, concerns[0].Severity)
+	require.Equal(t, `failed messages of "receipts" are waiting, and the consumer is retired`, concerns[0].Summary)
+}
