@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Lists, lints and tests the modules in modules.txt. It also runs in the Bash 3.2 of macOS.
+# Lists, lints, tests and updates the modules in modules.txt. It also runs in the Bash 3.2 of macOS.
 #
 #   scripts/modules.sh list GROUP...             prints their folders, one on each line
 #   scripts/modules.sh lint FOLDER...            lints these folders, and checks the go.mod of their modules
 #   scripts/modules.sh test MODULE PKG FLAG...   tests packages of a module, with its script and its flags
 #   scripts/modules.sh check                     compares the list with the tree, go.work and the root's versions
+#   scripts/modules.sh require VERSION           lets the dependents require this version of the library
 #
 # A group is a kind of the list, "addons" for the public modules without the root,
 # or "dependents" for the addons that require the root.
@@ -112,8 +113,16 @@ check() {
 	[ -z "$differing" ] || fail "suites/go.mod needs the root's versions: run go -C suites get$differing"
 }
 
+require() {
+	local module
+	[ $# = 1 ] && [ -n "$1" ] || fail "give one version of the library"
+	for module in $(list dependents); do
+		go -C "$module" mod edit -require "github.com/semel-go/semel@$1"
+	done
+}
+
 case ${1:-} in
-list | lint | check) "$@" ;;
+list | lint | check | require) "$@" ;;
 test) run_tests "${@:2}" ;;
-*) sed -n '2,10s/^# \{0,1\}//p' scripts/modules.sh >&2 && exit 2 ;;
+*) sed -n '2,11s/^# \{0,1\}//p' scripts/modules.sh >&2 && exit 2 ;;
 esac

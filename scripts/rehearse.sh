@@ -154,12 +154,23 @@ check_installation() {
 	echo "RELEASE installation ok"
 }
 
-# check_afterwards checks that development can go on: with the recipe of RELEASING.md, and with make test-install.
-check_afterwards() {
-	local module ours theirs
+# check_requirements checks that each dependent requires the library at version $1, and that the
+# go.mod of our own modules, which may import a dependent, needs no update for that.
+check_requirements() {
+	local module
 	for module in "${dependents[@]}"; do
+		[ "$(go -C "$module" list -m -f '{{.Version}}' "$semel")" = "$1" ] || fail "$module does not require the library at $1"
 		quietly go -C "$module" mod tidy -diff
 	done
+	for module in $(scripts/modules.sh list private extra); do
+		quietly go -C "$module" list -m all
+	done
+}
+
+# check_afterwards checks that development can go on: with make test-install, and with the recipe of RELEASING.md.
+check_afterwards() {
+	local ours theirs
+	check_requirements "$version"
 
 	git commit -q --allow-empty -m 'a later change'
 	ours=$(scripts/modversion.sh main)
@@ -167,6 +178,9 @@ check_afterwards() {
 	[ "$ours" = "$theirs" ] || fail "modversion.sh prints $ours for a later commit, but Go calls it $theirs"
 
 	scripts/install.sh
+
+	scripts/modules.sh require "$ours"
+	check_requirements "$ours"
 	echo "RELEASE afterwards ok"
 }
 

@@ -9,7 +9,6 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 semel=github.com/semel-go/semel
-dependents=($(scripts/modules.sh list dependents)) # they require the library
 addons=($(scripts/modules.sh list addons))
 platforms=${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64}
 
@@ -62,10 +61,8 @@ clone_checkout() {
 }
 
 commit_and_tag() {
-	local module tag
-	for module in "${dependents[@]}"; do
-		go -C "$module" mod edit -require "$semel@$version"
-	done
+	local tag
+	scripts/modules.sh require "$version"
 	git commit -q --all --allow-empty -m "release: prepare $version" \
 		-m "The other public modules require the library of the same release."
 	for tag in "${tags[@]}"; do

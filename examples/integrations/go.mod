@@ -24,7 +24,7 @@ require (
 	github.com/nats-io/nats.go v1.56.0
 	github.com/rabbitmq/amqp091-go v1.16.0
 	github.com/segmentio/kafka-go v0.4.51
-	github.com/semel-go/semel v0.0.0
+	github.com/semel-go/semel v1.999.0 // above each version that a public module requires: see RELEASING.md
 	github.com/semel-go/semel/handler/gormtx v0.0.0
 	github.com/semel-go/semel/handler/sqlxtx v0.0.0
 	github.com/semel-go/semel/inbox/semelmill v0.0.0

@@ -7,7 +7,7 @@ require (
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/nats-io/nats-server/v2 v2.12.15
 	github.com/nats-io/nats.go v1.56.0
-	github.com/semel-go/semel v0.0.0-20270105093644-b94f5a7c4a45
+	github.com/semel-go/semel v1.999.0 // above each version that a public module requires: see RELEASING.md
 	github.com/semel-go/semel/transports/jetstream v0.0.0
 	github.com/stretchr/testify v1.12.1
 	golang.org/x/sync v0.23.0
