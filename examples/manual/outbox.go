@@ -32,7 +32,10 @@ func Publish(ctx context.Context, pool *pgxpool.Pool, brokers []string) error {
 	if err != nil {
 		return err
 	}
-	service, err := semel.New(pool, semel.Config{Relays: []semel.Relay{{Publisher: publisher.Route(outbox.AggregateType)}}})
+	service, err := semel.New(pool, semel.Config{
+		Relays:  []semel.Relay{{Publisher: publisher.Route(outbox.AggregateType)}},
+		Migrate: true, // creates Semel's tables
+	})
 	if err != nil {
 		return err
 	}

@@ -36,6 +36,7 @@ func Receive(ctx context.Context, pool *pgxpool.Pool, addr, secret string) error
 	service, err := semel.New(pool, semel.Config{
 		Consumers: []semel.Consumer{{Name: "billing", Handler: routes}},
 		Servers:   []*http.Server{{Addr: addr, Handler: mux, ReadHeaderTimeout: 5 * time.Second}},
+		Migrate:   true, // creates Semel's tables
 	})
 	if err != nil {
 		return err

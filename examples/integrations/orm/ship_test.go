@@ -115,6 +115,9 @@ func TestShip(t *testing.T) {
 			b.process(t, tt.ship, handler.Duplicate)
 
 			require.Equal(t, effects{shipments: 1, events: 1}, b.effects(t))
+			var payload []byte
+			require.NoError(t, b.pool.QueryRow(t.Context(), `SELECT payload FROM semel.outbox WHERE aggregateid = $1`, t.Name()).Scan(&payload))
+			require.NotEmpty(t, payload, "on Kafka, an event without a payload is a tombstone")
 		})
 		t.Run(tt.name+"/Failure", func(t *testing.T) {
 			t.Parallel()

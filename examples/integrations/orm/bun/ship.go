@@ -21,11 +21,11 @@ type shipment struct {
 
 // Ship returns a handler that stores a shipment and its event.
 func Ship(db *bun.DB) handler.Func {
-	return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, _ *handler.Message) error {
+	return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, msg *handler.Message) error {
 		if err := add(sqltx.With(ctx, db.DB, tx), db, shipment{OrderID: o.ID}); err != nil {
 			return err
 		}
-		return outbox.WriteSQL(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: o.ID, Type: "order.shipped"})
+		return outbox.WriteSQL(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: o.ID, Type: "order.shipped", Payload: msg.Payload})
 	})
 }
 

@@ -23,11 +23,11 @@ func Ship(db *gorm.DB) (handler.Func, error) {
 	if err != nil {
 		return nil, err
 	}
-	return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, _ *handler.Message) error {
+	return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, msg *handler.Message) error {
 		ctx = plugin.With(ctx, tx)
 		if err := gormtx.From(ctx, db).Create(&shipment{OrderID: o.ID}).Error; err != nil { // was db.WithContext(ctx)
 			return err
 		}
-		return outbox.WriteSQL(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: o.ID, Type: "order.shipped"})
+		return outbox.WriteSQL(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: o.ID, Type: "order.shipped", Payload: msg.Payload})
 	}), nil
 }

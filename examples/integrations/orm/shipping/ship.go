@@ -33,11 +33,11 @@ type order struct{ ID string }
 
 // Ship returns a handler that stores a shipment and its event.
 func Ship(shipments Shipments) handler.Func {
-	return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, _ *handler.Message) error {
+	return sqltx.JSON(func(ctx context.Context, tx *sql.Tx, o order, msg *handler.Message) error {
 		ctx = sqltx.With(ctx, shipments.DB, tx)
 		if err := shipments.Replace(ctx, o.ID); err != nil {
 			return err
 		}
-		return outbox.WriteSQL(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: o.ID, Type: "order.shipped"})
+		return outbox.WriteSQL(ctx, tx, outbox.Event{AggregateType: "order", AggregateID: o.ID, Type: "order.shipped", Payload: msg.Payload})
 	})
 }
