@@ -265,7 +265,7 @@ func TestConsumerSplit_EarlierBackup(t *testing.T) {
 	require.Contains(t, s.split("0-1/8", "-clone", unsplit.URL, "-yes").stderr, `group "shop.2-7of8" has no offsets`)
 }
 
-// Both halves are restored from before the split. The refusals used to advise deleting the
+// Both halves are restored from before the split. The refusals must not advise deleting the
 // offsets that a recovery needs, or cloning again, which would discard the other half.
 func TestConsumerSplit_BothHalvesRestored(t *testing.T) {
 	t.Parallel()

@@ -147,7 +147,7 @@ func TestRabbitMQ_QuorumLost(t *testing.T) {
 }
 
 // The consumer stays connected to the remaining node, which says that the queue is empty. The consumer
-// used to look idle.
+// must not look idle.
 func TestRabbitMQ_LeaderAndQuorumLost(t *testing.T) {
 	r := startOnRabbitMQCluster(t, 1, setup{})
 	status := watchStatus(t, r.consumerDB)

@@ -63,7 +63,7 @@ func firewalled(n *network, address string) kgo.Opt {
 	})
 }
 
-// The source cannot reach the leader of one of its two partitions, which used to look like an idle
+// The source cannot reach the leader of one of its two partitions, which must not look like an idle
 // partition. It reads the other one, and reports the address unless it is paused.
 func TestSource_UnreachableLeader(t *testing.T) {
 	t.Parallel()
@@ -94,7 +94,7 @@ func TestSource_UnreachableLeader(t *testing.T) {
 	r.awaitUp(t)
 }
 
-// The source cannot reach its group's coordinator, so it gets no partitions. That used to look like a standby.
+// The source cannot reach its group's coordinator, so it gets no partitions. That must not look like a standby.
 func TestSource_UnreachableCoordinator(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -114,7 +114,7 @@ func TestSource_UnreachableCoordinator(t *testing.T) {
 }
 
 // The seed answers, but the addresses that the brokers advertise do not, as often with Docker. The source
-// used to look like a standby.
+// must not look like a standby.
 func TestSource_UnreachableAdvertisedAddress(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -136,7 +136,7 @@ func TestSource_UnreachableAdvertisedAddress(t *testing.T) {
 	})
 }
 
-// The brokers answer, but refuse one step of reading again and again. The source used to report a
+// The brokers answer, but refuse one step of reading again and again. The source must not report a
 // backlog as if it were reading.
 func TestSource_RefusedStep(t *testing.T) {
 	t.Parallel()
@@ -199,8 +199,8 @@ func refuseFetch(refusal *kerr.Error) func(kmsg.Request) kmsg.Response {
 	}
 }
 
-// The leader lists its offsets, but each fetch fails in a way that the client retries in silence. Only the
-// growing backlog used to show that.
+// The leader lists its offsets, but each fetch fails in a way that the client retries in silence. The
+// source must report that, and not only a growing backlog.
 func TestSource_HiddenFetchFailure(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -332,8 +332,8 @@ func TestSource_EmptyEndOfLogIsHealthy(t *testing.T) {
 	require.NotContains(t, logged.String(), cannotRead)
 }
 
-// The brokers do not tell the marks of a new partition, which therefore delivers nothing. That used to be
-// only a warning in the log.
+// The brokers do not tell the marks of a new partition, which therefore delivers nothing. The source must
+// report that, and not only log a warning.
 func TestSource_MarksUnavailable(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -421,8 +421,8 @@ func (r *requests) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E)
 	}
 }
 
-// The partition's leader accepts no connection, or never answers. A relay's error used to say only that
-// its attempt had timed out.
+// The partition's leader accepts no connection, or never answers. A relay's error must name that broker, and
+// not say only that its attempt has timed out.
 func TestPublisher_NamesTheUnreachableBroker(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

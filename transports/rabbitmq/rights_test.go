@@ -112,7 +112,7 @@ func TestRights(t *testing.T) {
 }
 
 // An exclusive source may not read its queue, and the broker refuses it as if another consumer had the
-// queue. The source used to pass for a healthy standby, although the queue has no consumer.
+// queue. The source must not pass for a healthy standby, because the queue has no consumer.
 func TestSource_ExclusiveThatMayNotRead(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)

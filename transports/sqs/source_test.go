@@ -88,7 +88,7 @@ func TestSource_WaitsOutFailures(t *testing.T) {
 	}
 }
 
-// The endpoint accepts requests, and never answers. The error used to say only that a deadline was exceeded.
+// The endpoint accepts requests, and never answers. The error must name it, and not only an exceeded deadline.
 func TestSource_NamesASilentEndpoint(t *testing.T) {
 	t.Parallel()
 
