@@ -83,6 +83,11 @@ type Delivery struct {
 	// redeliveries. The engine then stores it in the inbox and settles the
 	// delivery, without waiting for a worker or a dependency. It also does so during
 	// a drain, if the context of Deliver has not ended.
+	//
+	// The engine does not store the message ahead of an earlier delivery of its key that
+	// it still holds. It cannot see an earlier message that was returned or not delivered.
+	// An ordered source must not set NearLimit while such a message is unsettled, or
+	// the stored one overtakes it.
 	NearLimit bool
 }
 
