@@ -1,7 +1,7 @@
 // Package semel is a library for services that may receive a message more than
 // once and must act on it once.
 //
-// Kafka, RabbitMQ, SQS and webhook senders redeliver messages after a crash, a
+// Kafka, RabbitMQ, JetStream, SQS and webhook senders redeliver messages after a crash, a
 // rebalance or a lost acknowledgement. Semel records a message in the same
 // PostgreSQL transaction as its effect, and acknowledges it after the commit.
 // Either the effect happens once, or the message becomes a dead letter for an
