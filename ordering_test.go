@@ -123,7 +123,7 @@ func TestOrdering_MessagesWithoutKeys(t *testing.T) {
 			require.NoError(t, r.stop(t))
 
 			require.Equal(t, 1, b.count(t, `consumers WHERE settings ->> 'ordering' = 'strict'`))
-			require.Equal(t, ordering == inbox.Strict, b.log.Has("no message has a key"))
+			require.Equal(t, ordering == inbox.Strict, b.log.Has("no message so far has had a key"))
 			require.Equal(t, ordering == inbox.Strict, b.count(t, `activity_alarms WHERE kind = 'unordered'`) > 0)
 		})
 	}

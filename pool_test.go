@@ -69,7 +69,7 @@ func TestNew2_StartCannotConnect(t *testing.T) {
 
 			go func() { done <- service.Run(ctx) }()
 
-			testkit.Await(t, "a failed start", func() bool { return len(done) > 0 || b.log.Has("service waits for the database") })
+			testkit.Await(t, "a failed start", func() bool { return len(done) > 0 || b.log.Has("service is waiting for the database") })
 			cancel()
 			if tt.wantErr == "" {
 				require.NoError(t, <-done)

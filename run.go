@@ -190,7 +190,7 @@ func (r *run) serve(ctx context.Context, server *http.Server) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.limit(handlersEnd))
 	defer cancel()
 	if err := server.Shutdown(ctx); err != nil {
-		r.log.WarnContext(ctx, "service closes the connections of unfinished requests", slog.String("server", server.Addr), slog.Any("error", err))
+		r.log.WarnContext(ctx, "graceful HTTP shutdown failed: closing the connections of unfinished requests", slog.String("server", server.Addr), slog.Any("error", err))
 		_ = server.Close() // It could only repeat an error of closing the listener.
 	}
 	if err := <-ended; !errors.Is(err, http.ErrServerClosed) {

@@ -222,7 +222,7 @@ func TestSchedule_EndNeedsAPerson(t *testing.T) {
 	b.setClock(t, end.Add(-time.Hour), end)
 	ended := b.start(t)
 
-	b.awaitRows(t, 1, `dead WHERE state = 'open' AND errors::text LIKE '%no further time%'`)
+	b.awaitRows(t, 1, `dead WHERE state = 'open' AND errors::text LIKE '%no next run time%'`)
 	b.awaitRows(t, 1, `runs`)
 	require.NoError(t, ended.stop(t))
 
@@ -256,7 +256,7 @@ func TestSchedule_ProcessWithoutItLeavesTheClock(t *testing.T) {
 
 const (
 	scheduleStarted = "schedule started"
-	droppedWarning  = "the changed schedule drops a run"
+	droppedWarning  = "schedule change skips a run"
 )
 
 func loggedTime(key string, at time.Time) string {
@@ -358,7 +358,7 @@ func TestSchedule_RunNowDropsNothing(t *testing.T) {
 	require.Equal(t, 1, b.count(t, `timers WHERE due_at > now() + interval '45 min'`))
 }
 
-const varyingWarning = "the schedule gives different answers"
+const varyingWarning = "schedule function is not deterministic"
 
 func hourlyWithJitter(after time.Time) time.Time { return after.Add(time.Hour + rand.N(time.Minute)) }
 

@@ -90,7 +90,7 @@ func (r *run) flushInboxes(ctx context.Context) {
 		flushes = append(flushes, control.Of[control.Inbox](in).Flush)
 	}
 	if err := r.flush(ctx, flushes); err != nil {
-		r.log.WarnContext(ctx, "service may leave stored messages to the next process", slog.Any("error", err))
+		r.log.WarnContext(ctx, "could not drain the inbox before shutdown: any remaining messages stay stored for the next process", slog.Any("error", err))
 	}
 }
 
@@ -100,7 +100,7 @@ func (r *run) flushRelays(ctx context.Context) {
 		flushes = append(flushes, relay.Flush)
 	}
 	if err := r.flush(ctx, flushes); err != nil {
-		r.log.WarnContext(ctx, "service may leave events to the next process", slog.Any("error", err))
+		r.log.WarnContext(ctx, "could not drain the outbox before shutdown: any remaining events stay stored for the next process", slog.Any("error", err))
 	}
 }
 
@@ -161,7 +161,7 @@ func (r *run) closePublisher(ctx context.Context, publisher handler.Publisher) (
 		err = p.Close()
 	}
 	if ctx.Err() != nil && errors.Is(err, context.DeadlineExceeded) { // The events are still in the outbox.
-		r.log.WarnContext(ctx, "service closed a publisher before its broker answered", slog.Any("error", err))
+		r.log.WarnContext(ctx, "timed out closing a publisher: unconfirmed events stay in the outbox and will be published again", slog.Any("error", err))
 		return nil
 	}
 	return err

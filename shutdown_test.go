@@ -257,7 +257,7 @@ func TestShutdown_DoesNotWaitForFailures(t *testing.T) {
 	require.NoError(t, r.stop(t))
 
 	require.Equal(t, []string{"good"}, b.broker.payloads())
-	require.Empty(t, b.log.Lines("service may leave"))
+	require.Empty(t, b.log.Lines("could not drain the"))
 }
 
 // requireEnded accepts the error of a shutdown whose short timeout a loaded machine has missed.
@@ -310,8 +310,8 @@ func TestShutdown_CancelsWorkThatHangs(t *testing.T) {
 	})
 	require.Equal(t, 1, b.count(t, "inbox_messages WHERE attempts = 0"))
 	require.Equal(t, 1, b.count(t, "outbox WHERE published_at IS NULL AND attempts = 0"))
-	require.True(t, b.log.Has("service may leave stored messages"))
-	require.True(t, b.log.Has("service may leave events"))
+	require.True(t, b.log.Has("could not drain the inbox"))
+	require.True(t, b.log.Has("could not drain the outbox"))
 }
 
 func TestShutdown_EndsWithoutTheDatabase(t *testing.T) {
@@ -398,7 +398,7 @@ func TestShutdown_LeavesTheMessagesOfAPausedConsumer(t *testing.T) {
 
 	require.Empty(t, b.broker.payloads())
 	require.Equal(t, 2, b.count(t, "inbox_messages WHERE lease_owner IS NULL"))
-	require.False(t, b.log.Has("service may leave stored messages"))
+	require.False(t, b.log.Has("could not drain the inbox"))
 }
 
 // A task and two handlers end after the first fifth of the shutdown. A message that waits for those handlers

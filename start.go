@@ -83,13 +83,13 @@ func (r *run) startLate(ctx context.Context, t *tenant) error {
 	if isClosed(t.started) {
 		return nil
 	}
-	r.log.ErrorContext(ctx, "service started without a schema", slog.String("schema", t.schema))
+	r.log.ErrorContext(ctx, "schema is unavailable: the service started without that schema's consumers and relays, and keeps retrying", slog.String("schema", t.schema))
 	t.isLate = true
 	check := func(ctx context.Context) error { return r.retryInOutage(ctx, t.check) }
 	if err := r.retryIfLate(ctx, t, check); err != nil || ctx.Err() != nil {
 		return err
 	}
-	r.log.InfoContext(ctx, "service started a schema late", slog.String("schema", t.schema))
+	r.log.InfoContext(ctx, "schema is now available: starting its consumers and relays", slog.String("schema", t.schema))
 	close(t.started)
 	return nil
 }
@@ -105,7 +105,7 @@ func (r *run) retryIfLate(ctx context.Context, t *tenant, start func(context.Con
 		}
 		if time.Since(logged) >= logOutageEvery {
 			logged = time.Now()
-			r.log.ErrorContext(ctx, "a late schema is refused: retrying", slog.String("schema", t.schema), slog.Any("error", err))
+			r.log.ErrorContext(ctx, "schema became available, but its setup is unsafe: retrying", slog.String("schema", t.schema), slog.Any("error", err))
 		}
 		if !pace.Sleep(retryMaxDelay, ctx.Done()) {
 			return nil
@@ -166,7 +166,7 @@ func (r *run) retryInOutage(ctx context.Context, f func(context.Context) error) 
 			return err
 		case time.Since(logged) >= logOutageEvery:
 			logged = time.Now()
-			r.log.ErrorContext(ctx, "service waits for the database", slog.Any("error", err))
+			r.log.ErrorContext(ctx, "service is waiting for the database", slog.Any("error", err))
 		}
 		select {
 		case <-ctx.Done():

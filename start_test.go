@@ -42,7 +42,7 @@ func TestStart_DuringAnOutage(t *testing.T) {
 		taskSawTables.Store(err == nil)
 		return err
 	})
-	testkit.Await(t, "the log", func() bool { return b.log.Has("service waits for the database") })
+	testkit.Await(t, "the log", func() bool { return b.log.Has("service is waiting for the database") })
 
 	require.Equal(t, http.StatusServiceUnavailable, s.get(t, "/ready"))
 	require.Equal(t, http.StatusOK, s.get(t, "/live"))
@@ -92,7 +92,7 @@ func TestStart_ShutdownDuringAnOutageIsClean(t *testing.T) {
 	b := setup(t)
 	b.throughProxy(t).Refuse(true)
 	r := run(t, b.newService(t))
-	testkit.Await(t, "the log", func() bool { return b.log.Has("service waits for the database") })
+	testkit.Await(t, "the log", func() bool { return b.log.Has("service is waiting for the database") })
 
 	require.NoError(t, r.stop(t))
 	require.Equal(t, 1, b.broker.closed())
@@ -160,7 +160,7 @@ func TestStart_RefusalOfTheServerDecides(t *testing.T) {
 			r := run(t, b.newService(t))
 
 			if tt.waits {
-				testkit.Await(t, "the log", func() bool { return b.log.Has("service waits for the database", tt.code) })
+				testkit.Await(t, "the log", func() bool { return b.log.Has("service is waiting for the database", tt.code) })
 				require.NoError(t, r.stop(t))
 				return
 			}

@@ -215,7 +215,7 @@ func TestTenant_LockedStartsLate(t *testing.T) {
 			r := b.start(t)
 
 			all[1].requireServed(t, r)
-			testkit.Await(t, "the log", func() bool { return b.log.Has("ERROR", "service started without a schema", b.db.Schema) })
+			testkit.Await(t, "the log", func() bool { return b.log.Has("ERROR", "the service started without that schema", b.db.Schema) })
 			require.Zero(t, b.count(t, "relays"))
 			unlock()
 			b.requireServed(t, r)

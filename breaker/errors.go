@@ -11,7 +11,7 @@ import (
 var ErrOpen = errors.New("the circuit breaker is open")
 
 // ErrBudget is wrapped by the error of a retry that the [Budget] had no token for.
-var ErrBudget = errors.New("the retry budget is spent")
+var ErrBudget = errors.New("retry budget exhausted")
 
 // ErrRefused is wrapped by [Breaker.Cause] when the dependency repeatedly
 // refused the credentials. An operator must check them.
@@ -20,14 +20,14 @@ var ErrRefused = errors.New("credentials refused")
 // Causes for a trial that failed without returning an error.
 var (
 	errHung    = hungError{}
-	errAborted = errors.New("the trial panicked, or its goroutine ended")
+	errAborted = errors.New("the half-open probe panicked, or its goroutine exited")
 )
 
 // hungError is the cause for a trial that exceeded TrialTimeout. It reports itself as a timeout, so
 // that the inbox expects the next trial to hang too.
 type hungError struct{}
 
-func (hungError) Error() string { return "the trial timed out" }
+func (hungError) Error() string { return "the half-open probe timed out" }
 func (hungError) Timeout() bool { return true }
 
 // OpenError is the error of a rejected call. Nothing was sent, so no attempt is

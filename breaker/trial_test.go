@@ -112,7 +112,7 @@ func TestTrial_Hangs(t *testing.T) {
 		time.Sleep(time.Second)
 		require.Zero(t, b.RetryIn())
 		<-changed
-		require.Equal(t, "the trial timed out", b.Stats().LastError)
+		require.Equal(t, "the half-open probe timed out", b.Stats().LastError)
 		second, err := b.Start()
 		require.NoError(t, err)
 		require.True(t, second.Trial())

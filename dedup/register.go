@@ -20,7 +20,7 @@ var ErrBadConsumer = errors.New("unusable consumer name")
 // ErrConsumerCollision is returned by [Register] when another name has the same
 // [ConsumerID]. Choose another name, or the two consumers would treat each
 // other's messages as duplicates.
-var ErrConsumerCollision = errors.New("another consumer has the same number")
+var ErrConsumerCollision = errors.New("consumer name hashes to the same id as another consumer")
 
 // maxRegisterTries limits retries after conflicts with concurrent
 // registrations.
@@ -80,7 +80,7 @@ func (s Store) Register(ctx context.Context, db DB, consumer string) error {
 	case err != nil:
 		return fmt.Errorf("register consumer %q: %w", consumer, err)
 	case name != consumer:
-		return fmt.Errorf("register consumer %q: %w: %q has number %d; choose another name", consumer, ErrConsumerCollision, name, id)
+		return fmt.Errorf("register consumer %q: %w: %q has id %d; choose another name", consumer, ErrConsumerCollision, name, id)
 	}
 	return nil
 }

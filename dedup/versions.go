@@ -14,7 +14,7 @@ import (
 
 // ErrNoVersion is returned by [Store.Version] when no guarded message of the
 // entity was handled, or its version was purged.
-var ErrNoVersion = errors.New("no version of this entity was handled")
+var ErrNoVersion = errors.New("no version is recorded for this entity")
 
 // EntityVersion is a version guard's record of one entity for one consumer.
 type EntityVersion struct {

@@ -71,7 +71,7 @@ type Codec interface {
 
 // ErrCodec is wrapped by the error for a payload that could not be encoded or
 // decoded. Either the [Codec] failed or none is configured.
-var ErrCodec = errors.New("codec of stored payloads")
+var ErrCodec = errors.New("payload codec error")
 
 // HeaderKeyID is the header that names the key of a stored payload. It serves
 // Semel's own stores. It exists only in the tables and is removed when the

@@ -32,7 +32,7 @@ func TestJSON_PayloadIsNotUnderstood(t *testing.T) {
 	t.Parallel()
 
 	const (
-		noKey, null, notUTF8 = "no key of the payload fits", "is null", "is not UTF-8"
+		noKey, null, notUTF8 = "no JSON field in the payload matches", "is null", "is not UTF-8"
 
 		renamed = `{"amount":4242}`
 		latin   = "{\"id\":\"M\xfcller 4242\"}"

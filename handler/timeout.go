@@ -12,7 +12,7 @@ import (
 
 // ErrRouteTimeout is returned by [Timeout] when its route ran out of time. It
 // is an ordinary failed attempt.
-var ErrRouteTimeout = errors.New("route timeout")
+var ErrRouteTimeout = errors.New("handler.Timeout limit exceeded")
 
 // Timeout returns a middleware that gives its route, the handler that it wraps, less time than the
 // consumer's handler timeout. It cancels the context after limit. It cannot stop a handler that ignores

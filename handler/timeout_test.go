@@ -30,7 +30,7 @@ func TestTimeout_CancelsTheRoute(t *testing.T) {
 		require.Equal(t, 5*time.Second, time.Since(start))
 		require.ErrorIs(t, err, handler.ErrRouteTimeout)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.EqualError(t, err, "route timeout after 5s: context deadline exceeded")
+		require.EqualError(t, err, "handler.Timeout limit exceeded after 5s: context deadline exceeded")
 		require.False(t, handler.IsPermanent(err), "it is an ordinary failed attempt")
 	})
 }

@@ -54,11 +54,11 @@ type Keys struct {
 // New does no I/O, and reports all invalid settings together. The pool stays the caller's.
 func New(pool *pgxpool.Pool, api string, cfg Config) (*Keys, error) {
 	if pool == nil {
-		return nil, fmt.Errorf("make the idempotency keys of %.64q: pool is nil", api)
+		return nil, fmt.Errorf("set up idempotency for %.64q: pool is nil", api)
 	}
 	cfg = cfg.withDefaults()
 	if err := errors.Join(dedup.CheckConsumer(api), cfg.validate()); err != nil {
-		return nil, fmt.Errorf("make the idempotency keys of %.64q: %w", api, err)
+		return nil, fmt.Errorf("set up idempotency for %.64q: %w", api, err)
 	}
 
 	// The limit of concurrent requests assumes that all connections of the pool are usable. If a service

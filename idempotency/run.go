@@ -56,7 +56,7 @@ func (k *Keys) Run(ctx context.Context) error {
 			checked = err == nil
 		}
 		if isMisinstalled(err) {
-			return fmt.Errorf("run the idempotency keys of %q: %w", k.api, err)
+			return fmt.Errorf("run idempotency for %q: %w", k.api, err)
 		}
 		if checked {
 			_, err = store.Purge(ctx, k.pool, purgeBatch)

@@ -78,7 +78,7 @@ func (b *batcher) adaptSize(ctx context.Context, items []*attempt.Item, results 
 	undone := slices.IndexFunc(results, func(res result.Result) bool { return res.Kind == result.Undone })
 	if undone >= 0 {
 		b.reporter.counters.batchesUndone.Add(1)
-		b.reporter.log().DebugContext(ctx, "batch rolled back: its messages run alone", slog.Int("messages", len(items)), slog.Any("error", results[undone].Err))
+		b.reporter.log().DebugContext(ctx, "batch rolled back: running its messages individually", slog.Int("messages", len(items)), slog.Any("error", results[undone].Err))
 
 		// A member needs a prepare step, or its key waits in a line. That type or key joins no later
 		// batch, so smaller batches would not help.

@@ -65,7 +65,7 @@ func (in *Inbox) checkBlocked(ctx context.Context) {
 	found, total, err := in.tables.operator.BlockedKeys(timed, in.watched, in.consumer)
 	b.checked = time.Now()
 	if err != nil { // the poller reports an unavailable database
-		in.cfg.Logger.DebugContext(ctx, "blocked keys not checked", slog.Any("error", err))
+		in.cfg.Logger.DebugContext(ctx, "could not check for blocked keys", slog.Any("error", err))
 		return
 	}
 

@@ -46,7 +46,7 @@ func (s *suspicion) rejection() error {
 	if s == nil || s.crashes+1 < policy.MaxCrashes { // the first death left no crash mark
 		return nil
 	}
-	return fmt.Errorf("%w: it was in progress during %d crashes, the last time alone", result.ErrCrashed, s.crashes+1)
+	return fmt.Errorf("%w (%d times): if the process was killed from outside, replay the message; otherwise fix the cause first", result.ErrCrashed, s.crashes+1)
 }
 
 // underCrashMark runs f, for a suspect under a crash mark. A waiting message has none, because it cannot
@@ -62,7 +62,7 @@ func (s *suspicion) underCrashMark(ctx context.Context, f func() result.Result) 
 	res := f()
 	s.hasCrashMark = false
 	if err := s.journal.End(ctx, s.id); err != nil {
-		s.log().WarnContext(ctx, "end of an attempt is not journaled yet", slog.Any("error", err))
+		s.log().WarnContext(ctx, "could not clear a message's crash-detection marker: will retry", slog.Any("error", err))
 	}
 	return res
 }
@@ -82,7 +82,7 @@ func (s *suspicion) forgetCrashes(ctx context.Context) {
 		return
 	}
 	if err := s.journal.Forget(ctx, s.id); err != nil {
-		s.log().WarnContext(ctx, "journal mark not removed: it may later count as a crash", slog.Any("error", err))
+		s.log().WarnContext(ctx, "could not clear a message's crash-detection markers: a later redelivery may count them as crashes", slog.Any("error", err))
 	}
 }
 

@@ -84,7 +84,7 @@ func TestDependency_Unavailable(t *testing.T) {
 			require.Equal(t, 100, b.Count(t, `SELECT count(*) FROM effects`))
 			require.Equal(t, 1, b.Effects(t, "evt_0"))
 			b.RequireNothingSpent(t, in)
-			require.True(t, log.Has("level=WARN", "its messages wait", "dependency=invoices"))
+			require.True(t, log.Has("level=WARN", "its messages are waiting", "dependency=invoices"))
 			require.True(t, log.Has("level=INFO", "its messages resume", "dependency=invoices"))
 		})
 	}

@@ -113,7 +113,7 @@ func (s *duplicateShortcut) find(ctx context.Context, it *attempt.Item, p *readP
 	}
 	if !isClosed(p.read.done) && s.isWorthSending(p) {
 		if err := s.send(ctx, p.read); err != nil {
-			s.log.DebugContext(ctx, "read of duplicates failed: its messages take the claim", slog.Any("error", err))
+			s.log.DebugContext(ctx, "bulk duplicate check failed: falling back to the check in the handler's transaction", slog.Any("error", err))
 		}
 	}
 	if !isClosed(p.read.done) {

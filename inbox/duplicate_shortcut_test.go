@@ -414,7 +414,7 @@ func TestShortcut_FailedRead(t *testing.T) {
 		_, err := in.ProcessBatch(t.Context(), msgs)
 		done <- err
 	}()
-	testkit.Await(t, "the end of the read", func() bool { return log.Has("read of duplicates failed") })
+	testkit.Await(t, "the end of the read", func() bool { return log.Has("bulk duplicate check failed") })
 	require.NoError(t, lock.Rollback(t.Context()))
 
 	require.NoError(t, <-done)

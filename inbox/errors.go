@@ -84,7 +84,7 @@ var (
 
 	// ErrUnordered is returned by [Inbox.Run] or semel.New when ordering [Strict] is asked for and
 	// the source does not keep the order of a key.
-	ErrUnordered = errors.New("source does not keep the order of a key")
+	ErrUnordered = errors.New("source does not guarantee per-key ordering")
 )
 
 // PanicError is the error of an attempt whose handler panicked.

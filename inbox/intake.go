@@ -210,7 +210,7 @@ func (i *intake) reportGate(ctx context.Context, gate *breaker.Breaker) func(rec
 func (i *intake) reportDependency(ctx context.Context, b *breaker.Breaker) func(recovered bool) {
 	log, began := i.log.With(slog.String("dependency", b.Name())), time.Now()
 	endRecord := i.activity.PauseWithLatest(activity.Dependency, b.Name(), b.Cause)
-	log.WarnContext(ctx, "dependency unavailable: its messages wait", slog.Any("seen_as", b.Cause()))
+	log.WarnContext(ctx, "dependency unavailable: its messages are waiting", slog.Any("seen_as", b.Cause()))
 	return func(recovered bool) {
 		if recovered {
 			log.InfoContext(ctx, "dependency recovered: its messages resume", slog.Duration("after", time.Since(began)))
@@ -239,20 +239,24 @@ func (i *intake) holdForOperator() (lift func() (staysPaused bool)) {
 func (i *intake) reportLoss(ctx context.Context, l lostcommits.Loss) (end func(decided bool)) {
 	log := i.log.With(slog.String("group", l.Source))
 	x := interruption{
-		kind:     activity.LostCommits,
-		cause:    fmt.Errorf("%w since %s", errLostCommits, l.Since.UTC().Format(time.RFC3339)),
-		logBegin: func() { log.ErrorContext(ctx, "lost commits: intake paused; run semel recover") },
+		kind:  activity.LostCommits,
+		cause: fmt.Errorf("%w since %s", errLostCommits, l.Since.UTC().Format(time.RFC3339)),
+		logBegin: func() {
+			log.ErrorContext(ctx, "database commits were lost in a failover or restore: intake paused; run semel recover")
+		},
 		logRecovery: func(staysPaused bool) {
 			if staysPaused {
-				log.InfoContext(ctx, "lost commits are decided: intake stays paused for another reason")
+				log.InfoContext(ctx, "operator decided on the lost database commits: intake stays paused for another reason")
 			} else {
-				log.InfoContext(ctx, "lost commits are decided: intake resumed")
+				log.InfoContext(ctx, "operator decided on the lost database commits: intake resumed")
 			}
 		},
 	}
 	if l.NewTopicID {
 		x.cause = fmt.Errorf("topic %q has a new id, and may have been recreated", l.Gap.Topic)
-		x.logBegin = func() { log.ErrorContext(ctx, "new topic id: intake paused; run semel recover") }
+		x.logBegin = func() {
+			log.ErrorContext(ctx, "Kafka topic ID changed, so the topic may have been recreated: intake paused; run semel recover")
+		}
 	}
 	return i.begin(context.WithoutCancel(ctx), x)
 }

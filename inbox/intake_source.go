@@ -39,7 +39,7 @@ func (r *run) interruptForStalls(ctx context.Context, cause error) {
 	in, began, handled := r.in, time.Now(), r.in.reporter.counters.handled()
 	r.helpers.Go(func() {
 		end := in.intake.begin(ctx, interruption{kind: activity.Stalled, cause: cause, logBegin: func() {
-			in.log().ErrorContext(ctx, "many messages in a row fail although the database is available: intake paused", slog.Any("error", cause))
+			in.log().ErrorContext(ctx, "many consecutive messages failed although the database is reachable: intake paused until one succeeds, for at most 2 minutes", slog.Any("error", cause))
 		}})
 		resume := in.intake.monitor.Interrupt(&r.source)
 		for in.reporter.counters.handled() == handled && time.Since(began) < in.policy.StallAge {
@@ -66,7 +66,7 @@ func (r *run) halt(ctx context.Context, cause error) {
 	}
 	r.helpers.Go(func() {
 		end := in.intake.begin(ctx, interruption{kind: activity.TooOld, cause: cause, logBegin: func() {
-			in.log().ErrorContext(ctx, "too many expired messages in a row: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
+			in.log().ErrorContext(ctx, "many consecutive messages are older than the deduplication records: intake paused until restart; restore the offsets or set Config.TooOld to TooOldRun",
 				slog.Int("in_a_row", policy.MaxTooOld), slog.Any("error", cause))
 		}})
 		defer end(false)

@@ -135,7 +135,7 @@ func (r *run) checkedServer(ctx context.Context, msg *handler.Message) durable.S
 	server, isBound := ctx.Value(serverKey{r}).(durable.Server)
 	if !isBound && msg.Origin.Transport == "kafka" && !r.in.cfg.Shadow {
 		r.warnedOfUntracked.Do(func() {
-			r.in.log().WarnContext(ctx, "Kafka records arrive without the checks of their offsets and buckets",
+			r.in.log().WarnContext(ctx, "Kafka records did not come from kafka.Source, or a wrapper dropped its context: detection of lost database commits and bucket checks are off",
 				slog.String("todo", "use kafka.Source, and let its wrappers pass on the contexts of Run and Deliver"))
 		})
 	}

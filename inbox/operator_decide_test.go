@@ -548,7 +548,7 @@ func TestStore_DecisionIsOvertaken(t *testing.T) {
 		err := c.store.Replay(t.Context(), overtaken{c.Pool, discard}, c.id, "ann")
 
 		require.ErrorIs(t, err, inbox.ErrNoDeadLetter)
-		require.EqualError(t, err, "replay dead letter 1: no such dead letter to replay: a concurrent replay or decision changed it")
+		require.EqualError(t, err, "replay dead letter 1: no such dead letter to replay: a concurrent replay or operator action changed it")
 		require.Zero(t, c.InboxRows(t))
 		require.Equal(t, 1, c.Count(t, `SELECT count(*) FROM decisions`))
 	})

@@ -48,7 +48,7 @@ func (r *reporter) withEntityCheck(ctx context.Context, msg *handler.Message) co
 	return twopass.WithEntityCheck(ctx, func(entity []byte) {
 		if bytes.Equal(entity, group) {
 			r.logged.groupAsEntity.Do(func() {
-				r.log().WarnContext(ctx, "a version guard takes the SQS group for its entity: messages of different keys supersede each other",
+				r.log().WarnContext(ctx, "version guard is using the SQS message group ID as its entity: messages with different keys may be skipped as outdated",
 					slog.String("todo", "set GuardConfig.Entity"))
 			})
 		}
@@ -88,7 +88,7 @@ func (in *Inbox) warnOfDisorder(ctx context.Context, src handler.Source) {
 		return
 	}
 	if err := ordered.KeepsOrder(); err != nil {
-		in.log().WarnContext(ctx, "the source keeps no order: messages of one key can overtake each other", slog.Any("error", err))
+		in.log().WarnContext(ctx, "source does not guarantee ordering: messages with the same key may be processed out of order", slog.Any("error", err))
 	}
 }
 

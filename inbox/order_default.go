@@ -100,7 +100,7 @@ func (in *Inbox) checkRecordedOrdering(ctx context.Context, db dedup.DB) error {
 func (in *Inbox) mayEndOrder(ctx context.Context) bool {
 	stricter, err := in.stricterOrdering(ctx, in.watched)
 	if stricter != "" {
-		in.log().ErrorContext(ctx, "another process keeps an order that this one can break",
+		in.log().ErrorContext(ctx, "another process of this consumer uses a stricter Ordering: this process may handle messages of a key out of order",
 			slog.String("todo", "set Config.Ordering to "+stricter+" in this process"))
 	}
 	return err == nil && stricter == ""

@@ -43,6 +43,6 @@ func TestRun_WarnsOfASourceWithoutOrder(t *testing.T) {
 
 		inboxkit.StartSource(t, b.Inbox(t, inboxkit.Effect, tt.cfg), queue, queue.Scripted)
 
-		require.Len(t, log.Lines("the source keeps no order", "competing"), tt.want, name)
+		require.Len(t, log.Lines("source does not guarantee ordering", "competing"), tt.want, name)
 	}
 }

@@ -484,7 +484,7 @@ func TestStalled_DeadLetterIsRefused(t *testing.T) {
 	in, awaitLog := b.stalling(t, effect, inbox.Config{MaxPayload: 1})
 	runWith(t, in, message("evt_1"))
 
-	awaitLog(`it stays unacknowledged" consumer=shipping message_id=evt_1`)
+	awaitLog(`leaving it unacknowledged" consumer=shipping message_id=evt_1`)
 	repair()
 	b.onlyLetter(t, "too large")
 }

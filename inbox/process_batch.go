@@ -16,7 +16,7 @@ import (
 
 // ErrNotStarted is the error of a message that [Inbox.ProcessBatch] did not start,
 // because an earlier message of the call is unsettled. It wraps that message's error.
-var ErrNotStarted = errors.New("an earlier message is unsettled")
+var ErrNotStarted = errors.New("not started: an earlier message in the batch did not finish")
 
 // Result is the result of one message of [Inbox.ProcessBatch].
 type Result struct {

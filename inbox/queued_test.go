@@ -276,7 +276,7 @@ func TestQueued_Middleware(t *testing.T) {
 		"SwallowsUnsent":      {around: swallow, queue: queueSQL(`SELECT $1::int`, struct{}{}), outcome: handler.Dead, attempts: 2, err: "transaction cannot commit"},
 		"SwallowsInSavepoint": {around: swallowInSavepoint, queue: violates, outcome: handler.Processed},
 		"TimeoutHolds":        {around: timeout(time.Hour), outcome: handler.Processed, effects: 1},
-		"TimeoutExpires":      {around: timeout(50 * time.Millisecond), queue: queueSQL(`SELECT pg_sleep(0.2)`), outcome: handler.Dead, attempts: 2, err: "route timeout"},
+		"TimeoutExpires":      {around: timeout(50 * time.Millisecond), queue: queueSQL(`SELECT pg_sleep(0.2)`), outcome: handler.Dead, attempts: 2, err: "handler.Timeout limit exceeded"},
 	})
 }
 

@@ -43,7 +43,7 @@ func (in *Inbox) warnOfLeftTimers(ctx context.Context) {
 	}
 	for n := 0; n < looks && pace.Sleep(every, ctx.Done()); n++ {
 		if others := in.stoppedWithTimers(ctx); len(others) > 0 {
-			in.log().WarnContext(ctx, "new consumer starts beside the timers of a stopped one: after a rename, they never run",
+			in.log().WarnContext(ctx, "consumer name is new, and a stopped consumer still has timers: if this is a rename, those timers will never fire",
 				slog.String("other", display.Names(others)))
 			return
 		}

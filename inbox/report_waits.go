@@ -40,10 +40,10 @@ func (m *inflight) reportStall(ctx context.Context, res result.Result, a policy.
 	case sqlstate.Is(res.Err, sqlstate.DiskFull):
 		m.in.activity.Note(ctx, activity.Condition{Kind: activity.DiskFull, Reason: "a disk is full"}, res.Err)
 		if m.in.reporter.logged.fullDisk.Due() {
-			m.log().ErrorContext(ctx, "a disk of the database is full: retrying", slog.Any("error", res.Err))
+			m.log().ErrorContext(ctx, "database disk is full: retrying", slog.Any("error", res.Err))
 		}
 	case m.run != nil && !handler.IsInFlight(res.Err) && m.run.interruptions.stallLog.Due():
-		m.log().WarnContext(ctx, "engine statement failed although the database is available: retrying", slog.Any("error", a.Err))
+		m.log().WarnContext(ctx, "COMMIT or one of Semel's own statements failed although the database is reachable: retrying", slog.Any("error", a.Err))
 	}
 }
 
@@ -70,9 +70,9 @@ func (m *inflight) reportHolder(ctx context.Context) bool {
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		m.log().ErrorContext(ctx, "message waits, and the search for a session that holds it failed", slog.Any("error", err))
+		m.log().ErrorContext(ctx, "message is blocked, and the lookup of the session holding its lock failed", slog.Any("error", err))
 	case session != "":
-		m.log().ErrorContext(ctx, "message waits for another database session", slog.String("session", msgrow.Printable(session)))
+		m.log().ErrorContext(ctx, "message is blocked by a lock that another database session holds", slog.String("session", msgrow.Printable(session)))
 	}
 	return err != nil || session != ""
 }

@@ -111,10 +111,10 @@ func (r *reporter) note(ctx context.Context, it *attempt.Item, a policy.Action) 
 		case policy.RetryHere:
 			r.logOf(it).WarnContext(ctx, "attempt failed", number, delay, cause)
 		case policy.RetryInPlace:
-			r.logOf(it).WarnContext(ctx, "attempt failed: all later messages wait for the next one",
+			r.logOf(it).WarnContext(ctx, "attempt failed: retrying after backoff; all later messages are blocked meanwhile",
 				number, delay, slog.Int("attempts_left", a.AttemptsLeft), failingFor(it), cause)
 		default:
-			r.logOf(it).WarnContext(ctx, "attempt failed: the message waits in the inbox for the next one",
+			r.logOf(it).WarnContext(ctx, "attempt failed: the message is in the inbox and will be retried after backoff",
 				number, delay, slog.Int("attempts_left", a.AttemptsLeft), failingFor(it), cause)
 		}
 		r.observe(ctx, Event{Kind: AttemptFailed, Message: it.Message, Attempt: it.Failures.Attempts, Err: a.Err, Delay: a.After})
@@ -123,15 +123,15 @@ func (r *reporter) note(ctx context.Context, it *attempt.Item, a policy.Action) 
 	case policy.TooOld:
 		r.counters.tooOld.Add(1)
 	case policy.LeftToOthers:
-		r.logOf(it).WarnContext(ctx, "no handler here for this message of the inbox: left to other processes", cause)
+		r.logOf(it).WarnContext(ctx, "no handler for this message type in this process: leaving it in the inbox for other processes", cause)
 	case policy.InboxFull:
-		r.logOf(it).ErrorContext(ctx, "inbox is full: the message waits, and its source with it", cause)
+		r.logOf(it).ErrorContext(ctx, "inbox is full: this message and its source are blocked until there is room", cause)
 	case policy.HandlerCommitted: // the only trace, if the dead letter is never written
-		r.logOf(it).ErrorContext(ctx, "handler committed the engine's transaction")
+		r.logOf(it).ErrorContext(ctx, "handler committed Semel's transaction")
 	case policy.Unrecordable:
-		r.logOf(it).ErrorContext(ctx, "message cannot be recorded although the database is available: it stays unacknowledged", cause)
+		r.logOf(it).ErrorContext(ctx, "cannot identify, store or dead-letter the message although the database is reachable: leaving it unacknowledged", cause)
 	case policy.CommonFault:
-		r.logOf(it).ErrorContext(ctx, "many messages in a row fail although the database is available", cause)
+		r.logOf(it).ErrorContext(ctx, "many consecutive messages failed although the database is reachable", cause)
 	}
 }
 
@@ -141,14 +141,14 @@ func (r *reporter) deadLetter(ctx context.Context, it *attempt.Item, letter *dlq
 	if letter.Reason == dlq.Mismatch {
 		cause = errors.New(letter.Errors[0])
 	}
-	r.logOf(it).ErrorContext(ctx, "message is dead: dead letter written",
+	r.logOf(it).ErrorContext(ctx, "message dead-lettered",
 		id, slog.String("reason", string(letter.Reason)), slog.Int("attempts", it.Failures.Attempts), failingFor(it), slog.Any("error", cause))
 	r.observe(ctx, Event{Kind: DeadLettered, Message: it.Message, Attempt: it.Failures.Attempts, Reason: string(letter.Reason), Err: cause})
 	if notify := r.cfg.OnDeadLetter; notify != nil {
 		own := *letter // notify may pass it to another goroutine
 		own.Message = new(msgrow.Copy(letter.Message))
 		if err := recovered(func() { notify(ctx, &own) }); err != nil {
-			r.logOf(it).ErrorContext(ctx, "OnDeadLetter panicked: the dead letter stays written", id, slog.Any("error", err))
+			r.logOf(it).ErrorContext(ctx, "OnDeadLetter panicked: the dead letter is saved", id, slog.Any("error", err))
 		}
 	}
 }
@@ -162,13 +162,13 @@ func (r *reporter) overruled(ctx context.Context, it *attempt.Item, action polic
 		log = log.With(slog.Any("error", action.Err))
 	}
 	counter.Add(1)
-	log.InfoContext(ctx, "shadow mode: message runs although it would be skipped", slog.String("would_be", action.Outcome.String()))
+	log.InfoContext(ctx, "shadow mode: running a message that would otherwise be skipped", slog.String("would_be", action.Outcome.String()))
 }
 
 // warnOfMissingID warns once in a process of a message that is identified by its position.
 func (r *reporter) warnOfMissingID(it *attempt.Item) {
 	r.logged.missingID.Do(func() {
-		r.log().Warn("messages without an id are identified by position: resent copies and mirrored topics count as new messages",
+		r.log().Warn("messages without an id are identified by position: resent messages and those of mirrored topics count as new",
 			slog.String("topic", forLog(it.Message.Origin.Topic)))
 	})
 }
@@ -181,7 +181,7 @@ func (r *reporter) noteKey(ctx context.Context, it *attempt.Item) {
 
 	// allLack counts this message. It is true only once: when the first ManyKeyless messages have all had no key.
 	if r.logged.keys.allLack(it.Ordered, activity.ManyKeyless) {
-		r.log().WarnContext(ctx, "no message has a key: the ordering orders nothing", slog.String("ordering", r.cfg.Ordering.String()))
+		r.log().WarnContext(ctx, "no message so far has had a key: the Ordering setting has no effect", slog.String("ordering", r.cfg.Ordering.String()))
 	}
 
 	// Only Strict also reports missing keys to operators. A user may choose ViaInbox just to answer a source

@@ -131,7 +131,7 @@ func TestRoute_EachReason(t *testing.T) {
 			name: "Exhausted", h: func(context.Context, pgx.Tx, *handler.Message) error { return errors.New("no stock") },
 			msgs: []*handler.Message{message("evt_1")}, reason: dlq.Exhausted, text: "no stock",
 		},
-		{name: "BadID", h: effect, msgs: []*handler.Message{message("")}, reason: dlq.BadID, text: "identify message: unusable message id: it is empty"},
+		{name: "BadID", h: effect, msgs: []*handler.Message{message("")}, reason: dlq.BadID, text: "cannot determine the message id: unusable message id: it is empty"},
 		{name: "TooLarge", h: effect, cfg: inbox.Config{MaxPayload: 3}, msgs: []*handler.Message{message("evt_1")}, reason: dlq.TooLarge, text: "limit 3"},
 		{name: "UnknownType", h: handler.Mux(map[string]handler.Func{}, nil), msgs: []*handler.Message{message("evt_1")}, reason: dlq.UnknownType, text: "order.paid"},
 		{name: "TooOld", h: effect, msgs: []*handler.Message{inboxkit.Old("evt_1", 20*day)}, reason: dlq.TooOld, text: inbox.ErrTooOld.Error()},
@@ -226,7 +226,7 @@ func TestRoute_BothOrNone(t *testing.T) {
 	b.Exec(t, `ALTER TABLE outbox RENAME TO elsewhere`)
 	require.NoError(t, r.Sink.Deliver(t.Context(), src.Delivery(message("evt_1"), nil)))
 	require.Eventually(t, func() bool {
-		return logged.Has("engine statement failed", "outbox", "42P01")
+		return logged.Has("one of Semel's own statements failed", "outbox", "42P01")
 	}, deadline, tick)
 	require.Empty(t, src.Answer("evt_1"))
 	require.Empty(t, b.Letters(t))
@@ -351,7 +351,7 @@ func TestRoute_InvalidEventFields(t *testing.T) {
 		{
 			name: "HeaderNames", change: func(m *handler.Message) {
 				m.Headers = handler.Headers{{Name: ""}, {Name: long}, {Name: "\xff"}, {Name: "a\x00"}, {Name: "good", Value: []byte("\xff\x00")}}
-			}, id: "evt_1", headers: map[string]string{"good": "\xff\x00", dlq.HeaderAltered: "4 headers left out: their names are empty, no text, or over 255 bytes"},
+			}, id: "evt_1", headers: map[string]string{"good": "\xff\x00", dlq.HeaderAltered: "4 headers left out: their names are empty, not text, or over 255 bytes"},
 		},
 		{
 			name: "Payload", change: func(m *handler.Message) { m.Payload = make([]byte, outbox.MaxPayload+1) }, id: "evt_1",

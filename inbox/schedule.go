@@ -41,7 +41,7 @@ var (
 	errNoSchedule = handler.Permanent(fmt.Errorf("%w: this process has no Schedule: deploy one that has it, or remove the timer %s",
 		handler.ErrUnknownType, producers.Clock))
 
-	errScheduleEnded = handler.Permanent(errors.New("the schedule has no further time: extend it and replay this letter, or remove the consumer"))
+	errScheduleEnded = handler.Permanent(errors.New("the schedule has no next run time: extend it and replay this dead letter, or remove the consumer"))
 )
 
 // scheduler starts the runs of one consumer. It is safe for concurrent use.
@@ -107,7 +107,7 @@ func (s *scheduler) setSchedule(schedule func(time.Time) time.Time) (err error) 
 func (s *scheduler) watchAnswers(ctx context.Context, from time.Time) {
 	if s.calendar.DetectVarying(from) {
 		s.warnedOfVarying.Do(func() {
-			s.log.WarnContext(ctx, "the schedule gives different answers for one argument: it runs at its stored times")
+			s.log.WarnContext(ctx, "schedule function is not deterministic (same input, different next time): using the stored run times")
 		})
 	}
 }
@@ -273,6 +273,6 @@ func (s *scheduler) announce(ctx context.Context, state clockState, now time.Tim
 // warnOfDrop reports a run that a changed schedule omits. An operator decides whether to add it, because
 // an extra run could bill twice.
 func (s *scheduler) warnOfDrop(ctx context.Context, dropped, next time.Time) {
-	s.log.WarnContext(ctx, "the changed schedule drops a run: if the work cannot wait for the next, semel inbox run-now adds one",
+	s.log.WarnContext(ctx, "schedule change skips a run: if the work cannot wait for the next run, add one with semel inbox run-now",
 		slog.String("timer", producers.Clock), slog.Time("dropped", dropped), slog.Time("next_run", next))
 }

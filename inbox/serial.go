@@ -117,5 +117,5 @@ func (m *inflight) warnOfLostPlace(ctx context.Context, cause error) {
 	if !m.keepsPlace() || !m.in.reporter.logged.lostPlace.Due() {
 		return
 	}
-	m.log().WarnContext(ctx, "message of a serial consumer was stored: later ones can overtake it", slog.Any("cause", cause))
+	m.log().WarnContext(ctx, "serial consumer moved a message to the inbox table: later messages may be processed before it", slog.Any("cause", cause))
 }

@@ -97,7 +97,7 @@ func TestSerial_WaitsBeyondTheLocksTimeout(t *testing.T) {
 
 	require.NoError(t, sink.Deliver(t.Context(), source.Delivery(message("delivered"), nil)))
 
-	testkit.Await(t, "the holder's name", func() bool { return len(log.Lines("waits for another database session", "pid")) > 0 })
+	testkit.Await(t, "the holder's name", func() bool { return len(log.Lines("blocked by a lock that another database session holds", "pid")) > 0 })
 	require.Zero(t, b.Effects(t, "delivered"))
 	close(blocking.Release)
 	testkit.Await(t, "the delivery", func() bool { return b.Effects(t, "delivered") == 1 })

@@ -129,7 +129,7 @@ func TestSerial_ObeysRetry(t *testing.T) {
 			require.NoError(t, sink.Deliver(t.Context(), source.Delivery(message("m"), nil)))
 
 			isDead := func() bool { return in.Stats().Dead == 1 }
-			testkit.Await(t, "a warning", func() bool { return isDead() || len(log.Lines("all later messages wait")) > 0 })
+			testkit.Await(t, "a warning", func() bool { return isDead() || len(log.Lines("all later messages are blocked")) > 0 })
 			if tt.dies {
 				testkit.Await(t, "a dead letter", isDead)
 			} else {
@@ -198,7 +198,7 @@ func TestSerial_StoresNearTheDeliveryLimit(t *testing.T) {
 	}
 
 	testkit.AwaitCount(t, "processed messages", 2, func() int64 { return in.Stats().Processed })
-	require.Len(t, warnings.Lines("later ones can overtake it", "delivery limit"), 1)
+	require.Len(t, warnings.Lines("later messages may be processed before it", "delivery limit"), 1)
 }
 
 // A stored message waited in memory for its attempts. The rows behind it filled the poller, so no replay

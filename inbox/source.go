@@ -98,7 +98,7 @@ func (l *sourceLink) warnIfHidden(ctx context.Context, src handler.Source) {
 		off = append(off, "the pause during an outage")
 	}
 	if hides[handler.RecallingPauser](l.given, src) {
-		off = append(off, "the use of held messages as trials")
+		off = append(off, "the use of held messages as half-open probes")
 	}
 	if hides[handler.BacklogSource](l.given, src) {
 		off = append(off, "the alarms for the broker's lag and outages")

@@ -187,7 +187,7 @@ func (r *run) storeNearLimit(ctx context.Context, d *handler.Delivery, m *inflig
 		r.storedKeys.Store(m.keyLane, nil)
 	}
 	if err != nil {
-		m.log().DebugContext(ctx, "message near the delivery limit was not stored", slog.Any("error", err))
+		m.log().DebugContext(ctx, "could not store a message that is near the delivery limit", slog.Any("error", err))
 
 		// A COMMIT without an answer may have stored the message. m continues with that history, so that it does
 		// not mistake its own record for that of another copy.

@@ -51,7 +51,7 @@ func TestStart_ConsumersRowIsLocked(t *testing.T) {
 
 			testkit.Await(t, "the start", func() bool { return in.Ready(t.Context()) == nil })
 
-			require.True(t, log.Has("settings not recorded"))
+			require.True(t, log.Has("could not save the consumer's settings"))
 			require.NoError(t, pause.Rollback(t.Context()))
 			works(t, in)
 			testkit.Await(t, "the settings", func() bool { return b.Count(t, `SELECT count(*) FROM consumers WHERE `+tt.recorded) == 1 })
@@ -86,7 +86,7 @@ func TestWorker_ClockWasFast(t *testing.T) {
 	testkit.Await(t, "three messages", func() bool { return in.Stats().Processed >= 3 })
 	require.Equal(t, []string{"first", "second", "failed"}, []string{<-handled, <-handled, <-handled})
 	require.Equal(t, 3, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at > now() + '30 minutes'`))
-	testkit.Await(t, "the warning", func() bool { return log.Has("readied messages that are dated in the future") })
+	testkit.Await(t, "the warning", func() bool { return log.Has("released messages with timestamps in the future") })
 }
 
 // The disk of the handler's table was full, and Semel's tables had room.
@@ -102,7 +102,7 @@ func TestFault_DiskFullIsNamed(t *testing.T) {
 	_, err := in.Process(t.Context(), message("evt_1"))
 
 	require.ErrorIs(t, err, inbox.ErrOutage)
-	require.True(t, log.Has("a disk of the database is full", "could not extend file"))
+	require.True(t, log.Has("database disk is full", "could not extend file"))
 	require.NoError(t, in.FlushActivity(t.Context()))
 	state := health.NewStore(b.Schema).Read(t.Context(), b.Pool)
 	concerns := health.Judge(state)

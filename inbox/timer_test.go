@@ -406,7 +406,7 @@ func TestTimers_FallbackSkipDropsNone(t *testing.T) {
 		var log testkit.Log
 		stop := works(t, b.Inbox(t, handler.Mux(nil, handler.Skip), inbox.Config{Logger: log.Logger(slog.LevelWarn)}))
 		testkit.Await(t, "the first attempt", func() bool {
-			return log.Has("left to other processes") || b.Count(t, `SELECT count(*) FROM stored`) == 0
+			return log.Has("leaving it in the inbox for other processes") || b.Count(t, `SELECT count(*) FROM stored`) == 0
 		})
 		stop()
 		require.Equal(t, 1, b.Count(t, `SELECT count(*) FROM stored`))

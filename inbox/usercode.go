@@ -215,6 +215,6 @@ func (inv *invocation) wait(grace time.Duration) (abandoned bool, err error) {
 // AfterCommit implements [attempt.Hooks].
 func (m *inflight) AfterCommit(ctx context.Context, cause *handler.Cause) {
 	if err := recovered(cause.Committed); err != nil {
-		m.log().ErrorContext(ctx, "AfterCommit callback panicked: the message stays settled", slog.Any("error", err))
+		m.log().ErrorContext(ctx, "AfterCommit callback panicked: the transaction is committed, and the message will not be retried", slog.Any("error", err))
 	}
 }

@@ -117,10 +117,10 @@ func (c Config) validate(maxConns int32) error {
 		refuse("QuickMaxDelay is %s; it must not be below QuickDelay, which is %s", c.QuickMaxDelay, c.QuickDelay)
 	}
 	if c.TxOptions.AccessMode == pgx.ReadOnly || strings.Contains(strings.ToLower(c.TxOptions.BeginQuery), "read only") {
-		refuse("TxOptions ask for a read-only transaction; the claim is a write")
+		refuse("TxOptions ask for a read-only transaction; Semel must write the deduplication record")
 	}
 	if c.TxOptions.CommitQuery != "" {
-		refuse("TxOptions.CommitQuery is set; the engine ends the transaction itself")
+		refuse("TxOptions.CommitQuery is set; Semel ends the transaction itself")
 	}
 	if c.BadID < BadIDDeadLetter || c.BadID > BadIDRequire {
 		refuse("BadID is %d; it must be BadIDDeadLetter, BadIDPosition or BadIDRequire", c.BadID)

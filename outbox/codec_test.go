@@ -215,7 +215,7 @@ func TestRelay_KeyMissing(t *testing.T) {
 			testkit.Await(t, "three attempts of the bad event", func() bool {
 				return query[int](t, b, `SELECT attempts FROM semel.outbox WHERE aggregateid = 'bad' AND version = 1`) >= 3
 			})
-			require.Equal(t, `decode payload stored under key id "k1": codec of stored payloads: unknown key "k1"`,
+			require.Equal(t, `decode payload stored under key id "k1": payload codec error: unknown key "k1"`,
 				query[string](t, b, `SELECT last_error FROM semel.outbox WHERE aggregateid = 'bad' AND version = 1`))
 			require.Len(t, p.messages(), 2)
 

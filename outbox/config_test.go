@@ -49,7 +49,7 @@ func TestNewRelay_Refused(t *testing.T) {
 
 			_, err := outbox.NewRelay(pool, &recorder{}, tt.config)
 
-			require.ErrorContains(t, err, "make relay: ")
+			require.ErrorContains(t, err, "create relay: ")
 			require.ErrorContains(t, err, tt.want)
 		})
 	}

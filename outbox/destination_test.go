@@ -263,7 +263,7 @@ func TestDestination_RunningRelayStays(t *testing.T) {
 
 	b.exec(t, `UPDATE semel.outbox_destination SET destination = 'kafka audit'`)
 	b.exec(t, `ALTER SEQUENCE semel.outbox_seq_seq RESTART WITH 1000`)
-	testkit.Await(t, "a new run", func() bool { return strings.Contains(log.String(), "relay restarts on the changed outbox") })
+	testkit.Await(t, "a new run", func() bool { return strings.Contains(log.String(), "relay passed its startup checks: resuming") })
 
 	b.write(t, order("1", 2))
 	b.awaitPublished(t, 2)

@@ -59,5 +59,5 @@ func TestRelay_LogsAConfirmationBehindAFailure(t *testing.T) {
 	b.relay(t, careless{}, outbox.RelayConfig{Logger: log.Logger(slog.LevelError)})
 
 	b.awaitPublished(t, 2)
-	require.True(t, log.Has("behind a failed one", " event_id="+query[string](t, b, `SELECT id::text FROM semel.outbox WHERE version = 2`)))
+	require.True(t, log.Has("although an earlier event of its aggregate failed", " event_id="+query[string](t, b, `SELECT id::text FROM semel.outbox WHERE version = 2`)))
 }

@@ -180,7 +180,7 @@ func TestRelay_LogsItsWaitForOldLeases(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	const waits, killed = "relay waits until other relays release their leases", "'00000000-0000-7000-8000-000000000001'"
+	const waits, killed = "relay is waiting for other relays' leases", "'00000000-0000-7000-8000-000000000001'"
 	b, log := setup(t), &testkit.Log{}
 	b.exec(t, `INSERT INTO semel.relays (id, name, alive_until) VALUES (`+killed+`, 'killed', now() + interval '1 h')`)
 	b.exec(t, `UPDATE semel.relay_leases SET owner = `+killed+`, epoch = 7, expires_at = now() + interval '1 h'`)
@@ -211,11 +211,11 @@ func TestRelay_ReportsMissingLeaseRows(t *testing.T) {
 			require.Equal(t, 256, status.UnownedShards)
 
 			b.relay(t, &recorder{}, outbox.RelayConfig{Logger: log.Logger(slog.LevelInfo)})
-			testkit.Await(t, "the error", func() bool { return log.Has("relay cannot maintain its leases", "relay_leases lacks rows") })
+			testkit.Await(t, "the error", func() bool { return log.Has("relay cannot renew its leases", "relay_leases lacks rows") })
 
 			b.exec(t, `INSERT INTO semel.relay_leases (lo, hi) SELECT lo, lo + 3 FROM generate_series(0, 252, 4) AS lo ON CONFLICT DO NOTHING`)
 			b.awaitPublished(t, 1)
-			testkit.Await(t, "the recovery", func() bool { return log.Has("relay maintains its leases again") })
+			testkit.Await(t, "the recovery", func() bool { return log.Has("relay resumed renewing its leases") })
 		})
 	}
 }

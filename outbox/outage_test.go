@@ -85,7 +85,7 @@ func TestRelay_Outage(t *testing.T) {
 				b.awaitPublished(t, 300)
 				requireOrder(t, p.messages(), 300)
 				require.Zero(t, query[int](t, b, `SELECT sum(attempts)::int FROM semel.outbox`), "no attempt is spent")
-				testkit.Await(t, "the end of the outage in the log", func() bool { return log.Has("relay publishes again") })
+				testkit.Await(t, "the end of the outage in the log", func() bool { return log.Has("relay resumed publishing") })
 				require.Len(t, log.Lines("circuit breaker open"), 1, "once for an outage")
 			})
 		}

@@ -71,7 +71,7 @@ func TestTenants_KeepLeasesUnderOverload(t *testing.T) {
 
 	delay.Store(int64(60 * time.Millisecond))
 	time.Sleep(20 * time.Second)
-	failures := log.Lines("relay cannot maintain its leases")
+	failures := log.Lines("relay cannot renew its leases")
 	stall.Lock()
 	time.Sleep(15 * time.Second)
 	delay.Store(0)

@@ -49,9 +49,9 @@ type controlled = control.Handle[control.Relay]
 func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) (*Relay, error) {
 	switch {
 	case pool == nil:
-		return nil, errors.New("make relay: pool is nil")
+		return nil, errors.New("create relay: pool is nil")
 	case publisher == nil:
-		return nil, errors.New("make relay: publisher is nil")
+		return nil, errors.New("create relay: publisher is nil")
 	}
 
 	// shortLease is the length of the lease while the database answers without delay. It depends on whether the
@@ -59,7 +59,7 @@ func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) 
 	shortLease := cfg.shortLease(publisher)
 	cfg = cfg.withDefaultsFor(publisher)
 	if err := cfg.validate(pool.Config().MaxConns); err != nil {
-		return nil, fmt.Errorf("make relay: %w", err)
+		return nil, fmt.Errorf("create relay: %w", err)
 	}
 	r := &Relay{pool: pool, cfg: cfg, purges: purgeloop.Usual()}
 	r.inner = relay.New(pool, publisher, cfg.forInner(shortLease, r.purge))

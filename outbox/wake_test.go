@@ -103,7 +103,7 @@ func requireRelayPolls(t *testing.T, b *testBundle, url string) {
 	done := make(chan error, 1)
 	go func() { done <- relay.Run(ctx) }()
 
-	require.Eventually(t, func() bool { return log.Has("relay polls") }, deadline, tick, "relay polls")
+	require.Eventually(t, func() bool { return log.Has("relay is polling") }, deadline, tick, "relay is polling")
 	for i := range int64(20) {
 		b.write(t, order("1", i+1))
 	}

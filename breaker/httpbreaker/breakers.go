@@ -47,7 +47,7 @@ type breakers struct {
 func (bs *breakers) forRequest(ctx context.Context, name string) *dependency {
 	d := bs.of(name, false) // a request does not pin its dependency
 	if d.breaker.Name() != name && bs.full.DueEvery(logEvery) {
-		bs.cfg.Logger.WarnContext(ctx, "no room for another breaker: raise MaxBreakers", slog.Int("max_breakers", bs.cfg.MaxBreakers))
+		bs.cfg.Logger.WarnContext(ctx, "MaxBreakers reached: further hosts and accounts share one circuit breaker; raise MaxBreakers", slog.Int("max_breakers", bs.cfg.MaxBreakers))
 	}
 	return d
 }

@@ -105,7 +105,7 @@ func TestRateLimit_RetryAfter(t *testing.T) {
 				require.Equal(t, tt.wantWait, wait)
 				require.Equal(t, breaker.Stats{Name: stats.Name, Since: stats.Since, State: breaker.Closed, Calls: 3, RateLimited: 3}, stats)
 				require.Len(t, h.log.Lines("level="), 1)
-				require.True(t, h.log.Has("level=WARN", "host limits the rate"))
+				require.True(t, h.log.Has("level=WARN", "rate limited by the host"))
 			})
 		})
 	}

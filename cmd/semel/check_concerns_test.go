@@ -143,5 +143,5 @@ func TestConsumer_Retire(t *testing.T) {
 
 	_, err = db.Pool.Exec(t.Context(), `UPDATE activity_processes SET stopped_at = NULL, seen_at = now() + interval '1 h'`)
 	require.NoError(t, err)
-	require.Contains(t, run("consumer", "retire", "shipping", "-yes").stderr, "it runs: stop its processes first")
+	require.Contains(t, run("consumer", "retire", "shipping", "-yes").stderr, "it is running: stop its processes first")
 }

@@ -130,7 +130,7 @@ func TestConsumerSplit(t *testing.T) {
 	require.Equal(t, "0", valueOf(t, clone, `SELECT count(*) FROM semel.losses`), "the copied checkpoints match the copied rows")
 
 	require.Contains(t, s.split("4-5/8").stderr, "it must be the beginning of 0-3/8")
-	require.Contains(t, s.split("0-1/8", "-clone", clone.URL).stderr, "it is no clone of this database")
+	require.Contains(t, s.split("0-1/8", "-clone", clone.URL).stderr, "it is not a clone of this database")
 	third := cloneOf(t, s.db)
 	require.Zero(t, s.split("0-1/8", "-clone", third.URL, "-yes").code)
 	require.Equal(t, s.published, s.committed("shop.2-3of8"))

@@ -26,7 +26,7 @@ func TestDLQ_ShowsTheResultOfConfigID(t *testing.T) {
 	})
 	inboxkit.RequireOutcome(t, in, &handler.Message{Payload: []byte("17")}, handler.Dead)
 
-	require.Len(t, log.Lines("message is dead", "order:17"), 1)
+	require.Len(t, log.Lines("message dead-lettered", "order:17"), 1)
 	require.Contains(t, mustRun(t, b.DB, "dlq", "show", "1"), "order:17")
 	term := semelInTerminal(t, b.DB, "xterm", 160, "dlq", "list")
 	require.Zero(t, term.wait())

@@ -20,7 +20,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-const otherDestination = "another relay publishes this outbox to another destination"
+const otherDestination = "another relay is publishing this outbox to a different destination"
 
 // fakeKafka starts a cluster with these topics, and returns its addresses.
 func fakeKafka(t *testing.T, topics ...string) []string {

@@ -36,10 +36,10 @@ func TestRelay_Replication(t *testing.T) {
 
 	relay := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, "-replication", "-http", endpoint.URL)
 
-	require.Eventually(t, func() bool { return strings.Contains(relay.stderr.String(), "relay follows the log") }, deadline, 10*time.Millisecond, "%s", relay.stderr)
+	require.Eventually(t, func() bool { return strings.Contains(relay.stderr.String(), "relay is streaming the WAL") }, deadline, 10*time.Millisecond, "%s", relay.stderr)
 	_, err = db.Pool.Exec(t.Context(), schema.Qualify(`SELECT semel.outbox_write('order', '1', 'OrderPaid', '{}')`, db.Schema))
 	require.NoError(t, err)
 	testkit.Await(t, "the publication of all events", func() bool { return waiting(t, db) == 0 })
 	relay.stop(t, syscall.SIGTERM)
-	require.NotContains(t, relay.stderr.String(), "cannot follow")
+	require.NotContains(t, relay.stderr.String(), "cannot stream")
 }

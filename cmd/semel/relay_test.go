@@ -281,7 +281,7 @@ func TestRelay_PgBouncer(t *testing.T) {
 	through := &pgtest.DB{Schema: db.Schema, URL: db.PgBouncer(t)}
 	for run := range 2 {
 		p := startRelay(t, through, nil, "-kafka", strings.Join(cluster.ListenAddrs(), ","), "-topic", "all")
-		require.Eventually(t, func() bool { return strings.Contains(p.stderr.String(), "relay polls") }, deadline, 10*time.Millisecond, p.stderr)
+		require.Eventually(t, func() bool { return strings.Contains(p.stderr.String(), "relay is polling") }, deadline, 10*time.Millisecond, p.stderr)
 		for n := range 20 {
 			require.NoError(t, pgx.BeginFunc(t.Context(), db.Pool, func(tx pgx.Tx) error {
 				return outbox.NewWriter(db.Schema).Write(t.Context(), tx, outbox.Event{AggregateType: "order", AggregateID: fmt.Sprint(n), Type: "t", Version: int64(run + 1)})
@@ -312,7 +312,7 @@ func TestRelay_BrokerUnavailable(t *testing.T) {
 				return outbox.NewWriter(db.Schema).Write(t.Context(), tx, outbox.Event{AggregateType: "order", AggregateID: "1", Type: "t"})
 			}))
 			p := startRelay(t, db, []string{"WEBHOOK_SECRET=" + signingSecret}, append(args, "-lease", "3s")...)
-			require.Eventually(t, func() bool { return strings.Contains(p.stderr.String(), "no attempt is spent") }, deadline, 10*time.Millisecond)
+			require.Eventually(t, func() bool { return strings.Contains(p.stderr.String(), "not counted as an attempt") }, deadline, 10*time.Millisecond)
 
 			p.stop(t, syscall.SIGTERM)
 

@@ -61,7 +61,7 @@ func TestShow(t *testing.T) {
 	require.Equal(t, 1, unknown.code)
 	require.JSONEq(t, `{"messages": [], "events": [], "limits": []}`, unknown.stdout)
 	require.Contains(t, unknown.stderr, "inbox.ActivityAll")
-	require.Regexp(t, "waits in the broker.*lost commits", unknown.stderr, "the database has no trace of such messages")
+	require.Regexp(t, "waiting in the broker.*lost database commits", unknown.stderr, "the database has no trace of such messages")
 
 	for _, args := range [][]string{{}, {""}, {"a", "b"}} {
 		require.Equal(t, 2, semel(t, db.URL, append([]string{"show", "-schema", db.Schema}, args...)...).code, args)

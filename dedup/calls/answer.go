@@ -47,7 +47,7 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 		l.clarify(ctx, t, reason, t.unknown(reason))
 	case refused && t.redirected(err):
 		// Many providers do the work and then redirect to its result.
-		reason := fmt.Errorf("the provider answered with a redirect: %w", err)
+		reason := fmt.Errorf("the provider responded with a redirect: %w", err)
 		l.clarify(ctx, t, reason, t.unknown(reason))
 	case (refused || t.refusedCredentials(err)) && !t.isRepeat() && !t.followsEffect(err):
 		t.outcome = outcome{state: callstore.Failed, err: err}
@@ -57,15 +57,15 @@ func (l *Ledger) classify(ctx, callCtx context.Context, t *try, err error) {
 		reason := fmt.Errorf("an earlier request of the call may have taken effect, and the provider refused a later one: %w", err)
 		l.clarify(ctx, t, reason, outcome{state: callstore.Failed, err: err})
 	case refused:
-		reason := fmt.Errorf("an earlier attempt has an unknown outcome, and the provider refused the repeat: %w", err)
+		reason := fmt.Errorf("an earlier attempt has an unknown outcome, and the provider refused the retry: %w", err)
 		l.clarify(ctx, t, reason, outcome{state: callstore.Failed, err: err})
 	case request.IsStoredReply(err):
 		// A No is not final here: Stripe may complete a request later that it answered with 500.
-		reason := fmt.Errorf("the provider replays a stored error: %w", err)
+		reason := fmt.Errorf("the provider is replaying a stored error: %w", err)
 		l.clarify(ctx, t, reason, t.unknown(reason))
 	case request.Status(err) == statusConflict && t.isRepeat() && t.opts.WasItDone != nil:
 		// After a No the key stays, because the provider may still be working.
-		reason := fmt.Errorf("the provider answered the repeat with a conflict: %w", err)
+		reason := fmt.Errorf("the provider responded to the retry with a conflict: %w", err)
 		l.clarify(ctx, t, reason, t.inconclusive(callCtx, err))
 	default:
 		t.outcome = t.inconclusive(callCtx, err)

@@ -39,9 +39,9 @@ func (l *Ledger) confirmsNotDone(ctx context.Context, t *try) bool {
 		t.notDone = true // the rest of this try treats the earlier requests as resolved: see [try.unresolved]
 		return true
 	case t.unsent(): // the answer is Unclear, but nothing was sent, so no operator is needed
-		t.outcome = outcome{state: t.row().state, err: handler.Unavailable(fmt.Errorf("ask whether %s was done before sending it: the provider's answer is unclear", t.call.name()))}
+		t.outcome = outcome{state: t.row().state, err: handler.Unavailable(fmt.Errorf("ask whether %s was done before sending it: the provider's response is inconclusive", t.call.name()))}
 	default:
-		t.outcome = t.unknown(errors.New("the provider's answer is unclear"))
+		t.outcome = t.unknown(errors.New("the provider's response is inconclusive"))
 	}
 	return false
 }

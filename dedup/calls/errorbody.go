@@ -31,7 +31,7 @@ func (l *Ledger) encodeErrorBody(ctx context.Context, t *try) msgrow.Payload {
 	defer cancel()
 	encoded, err := msgrow.Encode(bounded, l.cfg.Codec, beginningOf(t.errorBody))
 	if err != nil {
-		l.cfg.Logger.WarnContext(ctx, "body of the provider's error not kept", slog.String("step", t.call.Step),
+		l.cfg.Logger.WarnContext(ctx, "could not store the provider's error response body", slog.String("step", t.call.Step),
 			slog.String("consumer", t.call.Consumer), slog.String("message_id", t.call.MessageID.String()), slog.Any("error", err))
 		return msgrow.Payload{}
 	}

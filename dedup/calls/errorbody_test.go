@@ -109,7 +109,7 @@ func TestErrorBody_Codec(t *testing.T) {
 	require.True(t, handler.IsPermanent(err))
 	require.Equal(t, "failed", b.row(t).State)
 	require.Zero(t, b.errorBody(t, nil))
-	require.True(t, log.Has("body of the provider's error not kept"))
+	require.True(t, log.Has("could not store the provider's error response body"))
 	require.NotContains(t, log.String(), expiredVAT)
 }
 

@@ -7,25 +7,25 @@ var (
 	// has settled the message and the call has no result. It is marked by
 	// [handler.InFlight], so the inbox tries again and finds the message's
 	// outcome.
-	ErrSettled = errors.New("message is already settled: call not made")
+	ErrSettled = errors.New("call not made: another process or an operator has already finished this message")
 
 	// ErrInProgress is returned by [Ledger.Do] while another worker holds the lease,
 	// or while an earlier attempt may be in progress. It is marked by
 	// [handler.InFlight].
-	ErrInProgress = errors.New("call is held by another attempt")
+	ErrInProgress = errors.New("call may still be in progress in another attempt")
 
 	// ErrNotKept is returned by [Ledger.Do] and [Ledger.Result] when a call is
 	// done but its result was too large or could not be encoded. It is marked by
 	// [handler.Permanent], and the call is never repeated. An operator can supply
 	// the result with "semel calls resolve".
-	ErrNotKept = errors.New("the call is done, but its result was not kept")
+	ErrNotKept = errors.New("the call succeeded, but its result could not be stored")
 
 	// ErrNotDone is returned by [Ledger.Result] for a call that was not made, has
 	// failed, or has an unknown outcome.
 	ErrNotDone = errors.New("call has no result")
 
 	// ErrTimeout is the cause of a call's context when [Options.Timeout] expires.
-	ErrTimeout = errors.New("the call got no answer in time")
+	ErrTimeout = errors.New("the call timed out")
 )
 
 // NotSent is for a protocol such as SMTP, because package httpbreaker marks its own errors. It

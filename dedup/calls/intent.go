@@ -85,7 +85,7 @@ func (l *Ledger) awaitStandbyInTime(ctx context.Context, t *try) error {
 		return err
 	}
 	if waited := time.Since(t.began); t.server.Standby && waited > t.opts.Timeout/4 {
-		return sqlstate.MarkOutage(fmt.Errorf("%s: %w: it took %s, more than a quarter of Options.Timeout",
+		return sqlstate.MarkOutage(fmt.Errorf("%s: %w in time: it took %s, more than a quarter of Options.Timeout",
 			t.call.name(), durable.ErrUnconfirmed, waited.Round(time.Millisecond)))
 	}
 	return nil

@@ -26,7 +26,7 @@ func TestLastError_Kept(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	const noKey, unclear = "the provider has no idempotency keys", "the provider's answer is unclear"
+	const noKey, unclear = "the provider has no idempotency keys", "the provider's response is inconclusive"
 	errLookup, open := errors.New("lookup is unavailable"), &breaker.OpenError{Breaker: breaker.New("provider", breaker.Config{})}
 	failing := func(err error) calls.Options {
 		return calls.Options{KeyTTL: calls.NoKeys, WasItDone: (&lookup{err: err}).ask}

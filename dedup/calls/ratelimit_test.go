@@ -105,7 +105,7 @@ func TestRateLimit_AfterAnotherRequest(t *testing.T) {
 				return send(ctx, key)
 			}, calls.Options{KeyTTL: hour, RateLimitMeansNotDone: true})
 
-			require.Regexp(t, map[string]string{"Refused": "status 429", "Held": "limits the rate"}[name], err.Error())
+			require.Regexp(t, map[string]string{"Refused": "status 429", "Held": "rate limited by the host"}[name], err.Error())
 			require.Equal(t, "started", b.row(t).State)
 		})
 	}

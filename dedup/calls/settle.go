@@ -51,7 +51,7 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 		// retried, and its next attempt decides again.
 		return nil, err
 	case err != nil:
-		l.cfg.Logger.WarnContext(ctx, "call outcome not recorded: it is unknown after the lease expires", slog.String("step", t.call.Step),
+		l.cfg.Logger.WarnContext(ctx, "could not record the outcome of an external call: it becomes unknown when its lease expires", slog.String("step", t.call.Step),
 			slog.String("consumer", t.call.Consumer), slog.String("message_id", t.call.MessageID.String()), slog.Any("error", err))
 	case !ours && (e.state == callstore.Failed || e.state == callstore.Unknown):
 		// The lease was lost, so this final outcome was not written. The message waits, and reads the row
@@ -77,7 +77,7 @@ func (l *Ledger) done(ctx context.Context, t *try) ([]byte, error) {
 		return nil, err
 	case written && s.lost.Valid: // the result was too large, or could not be encoded
 		_, err := s.decode(ctx, nil) // only builds the ErrNotKept that later tries get too, so it needs no codec
-		l.cfg.Logger.ErrorContext(ctx, "call done, but its result was not kept", slog.String("step", t.call.Step),
+		l.cfg.Logger.ErrorContext(ctx, "external call succeeded, but its result could not be stored: supply it with semel calls resolve -done -result FILE, then replay", slog.String("step", t.call.Step),
 			slog.String("consumer", t.call.Consumer), slog.String("message_id", t.call.MessageID.String()), slog.String("reason", s.lost.String))
 		return nil, fmt.Errorf("%s: %w", t.call.name(), err)
 	case written:

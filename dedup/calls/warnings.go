@@ -18,7 +18,7 @@ func (l *Ledger) warnInTransaction(ctx context.Context, c Call) {
 // warnOfMissingKey reports a success without the key. After a crash, the ledger would repeat such a call.
 func (l *Ledger) warnOfMissingKey(ctx context.Context, c Call) {
 	if l.stepsWithoutKey.add(c) {
-		l.cfg.Logger.WarnContext(ctx, "call sent its idempotency key in no header: send it, or set KeyInBody, or set KeyTTL to calls.NoKeys",
+		l.cfg.Logger.WarnContext(ctx, "idempotency key not found in any request header: send it, or set KeyInBody, or set KeyTTL to calls.NoKeys",
 			slog.String("consumer", c.Consumer), slog.String("step", c.Step))
 	}
 }

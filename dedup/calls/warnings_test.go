@@ -17,7 +17,7 @@ func setupWarnings(t *testing.T) (b *testBundle, count func() int) {
 	t.Helper()
 	log := &testkit.Log{}
 	b = setup(t, func(cfg *calls.Config) { cfg.Logger = log.Logger(slog.LevelWarn) })
-	return b, func() int { return len(log.Lines("idempotency key in no header", "KeyInBody")) }
+	return b, func() int { return len(log.Lines("idempotency key not found in any request header", "KeyInBody")) }
 }
 
 // A function forgets to send its key, and succeeds. A crash would have repeated that call, so the ledger warns.

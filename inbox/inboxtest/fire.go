@@ -102,7 +102,7 @@ func fire(ctx context.Context, db *DB, consumer, id string, h handler.Func, cfg 
 func obstacleOf(timer *inboxstore.Whole) error {
 	if timer.State == inboxstore.StateBehind && len(timer.Before) > 0 {
 		if first := timer.Before[0]; first.State == inboxstore.StateParked || first.State == inboxstore.StateDelayed {
-			return fmt.Errorf("it waits behind message %q of its key, which is %s", first.Message.ID, first.State)
+			return fmt.Errorf("it is waiting behind message %q of its key, which is %s", first.Message.ID, first.State)
 		}
 	}
 	if len(timer.Errors) > 0 { // such as a type without a route, which uses no attempt

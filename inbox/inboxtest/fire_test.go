@@ -78,7 +78,7 @@ func TestFire_NameAndKey(t *testing.T) {
 	require.Empty(t, fire("renew"))
 	require.Empty(t, fire("renew"))
 	require.Regexp(t, "its handler failed.*no such plan", fire("fails"))
-	require.Contains(t, fire("renew"), `it waits behind message "fails#`)
+	require.Contains(t, fire("renew"), `it is waiting behind message "fails#`)
 
 	var total int
 	require.NoError(t, b.db.Pool.QueryRow(t.Context(), `SELECT total FROM totals`).Scan(&total))

@@ -85,12 +85,12 @@ func (b *Bridge) deliver(m *message.Message) error {
 	ctx, msg := m.Context(), b.received(m)
 	if b.awaitRun(ctx) && b.run.settle(ctx, msg) {
 		if isClosed(m.Acked()) {
-			b.cfg.Logger.ErrorContext(ctx, "another middleware acknowledges messages before they are settled", idOf(msg))
+			b.cfg.Logger.ErrorContext(ctx, "another middleware acknowledges messages before Semel has finished them", idOf(msg))
 		}
 		return nil
 	}
 	err := giveBack(ctx)
-	b.cfg.Logger.WarnContext(ctx, "unsettled message goes back to Watermill's subscriber", idOf(msg))
+	b.cfg.Logger.WarnContext(ctx, "message did not finish: returning it to the Watermill subscriber", idOf(msg))
 	return err
 }
 
@@ -107,7 +107,7 @@ func (b *Bridge) awaitRun(ctx context.Context) bool {
 		case <-ctx.Done():
 			return false
 		case <-overdue:
-			b.cfg.Logger.WarnContext(ctx, "message waits for a call of Bridge.Run")
+			b.cfg.Logger.WarnContext(ctx, "message is blocked: Bridge.Run has not been called")
 		}
 	}
 }
@@ -193,7 +193,7 @@ func (b *Bridge) serve(ctx context.Context, in *inbox.Inbox) error {
 			return errForeignInbox
 		case <-overdue:
 			if !isClosed(b.wrapped) {
-				r.log.WarnContext(ctx, "no running handler has Bridge.Middleware: without it, copies take effect again")
+				r.log.WarnContext(ctx, "no running handler uses Bridge.Middleware: duplicates will be processed again")
 			}
 		}
 	}

@@ -187,7 +187,7 @@ func TestMiddleware_ReportsMissingRun(t *testing.T) {
 		_, err := bridge.Middleware(message.PassthroughHandler)(m)
 
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Len(t, log.Lines("message waits for a call of Bridge.Run"), 1)
+		require.Len(t, log.Lines("Bridge.Run has not been called"), 1)
 	})
 }
 
@@ -228,7 +228,7 @@ func TestRun_InboxOfAnotherBridge(t *testing.T) {
 func TestRun_WarnsOfAMissingMiddleware(t *testing.T) {
 	t.Parallel()
 
-	const warning = "no running handler has Bridge.Middleware"
+	const warning = "no running handler uses Bridge.Middleware"
 	correct, forgotten := setup(t, semelmill.Config{}, inbox.Config{}), setup(t, semelmill.Config{}, inbox.Config{})
 	correct.wrap(nil)
 	correct.run()

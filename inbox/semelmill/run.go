@@ -65,7 +65,7 @@ func (r *run) settle(delivery context.Context, msg *handler.Message) bool {
 			return false
 		}
 		if n == 1 {
-			r.log.WarnContext(ctx, "middleware holds an unsettled message and repeats it", idOf(msg), slog.Any("error", err))
+			r.log.WarnContext(ctx, "message could not be completed: retrying it inside the middleware", idOf(msg), slog.Any("error", err))
 		}
 		select {
 		case <-r.draining:

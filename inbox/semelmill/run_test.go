@@ -12,7 +12,7 @@ import (
 	"github.com/semel-go/semel/inbox/semelmill"
 )
 
-const holdsMessage = "middleware holds an unsettled message"
+const holdsMessage = "retrying it inside the middleware"
 
 // blocking returns a handler that runs until release is closed or its context ends. It sends the
 // context of each attempt to running.
@@ -134,6 +134,6 @@ func TestRun_ReturnsMessagesOnlyToAStoppedSubscriber(t *testing.T) {
 
 	require.ErrorIs(t, await(t, held), context.Canceled)
 	require.ErrorIs(t, await(t, late), context.Canceled)
-	require.Len(t, b.log.Lines("unsettled message goes back"), 2)
+	require.Len(t, b.log.Lines("returning it to the Watermill subscriber"), 2)
 	require.Zero(t, b.Count(t, `SELECT count(*) FROM effects`))
 }

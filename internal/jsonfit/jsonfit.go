@@ -18,7 +18,7 @@ import (
 var (
 	errNotUTF8  = errors.New("the payload is not UTF-8; convert it in the producer or in a middleware")
 	errNull     = errors.New("the payload is null; handle or skip it in a middleware")
-	errNoKey    = errors.New("no key of the payload fits a field; correct the struct's tags, or remove an envelope in a middleware")
+	errNoKey    = errors.New("no JSON field in the payload matches the struct; correct the struct's tags, or remove an envelope in a middleware")
 	errEnvelope = errors.New("the payload is a CloudEvent in its envelope; add a field for its data or data_base64, or remove the envelope in a middleware")
 )
 

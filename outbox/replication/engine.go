@@ -61,7 +61,7 @@ func (e Engine) Follow(ctx context.Context, source commitlog.Source) {
 		isNews := wasStreaming || err.Error() != obstacle
 		if isNews || time.Since(logged) >= remindEvery {
 			obstacle, logged = err.Error(), time.Now()
-			source.Logger.WarnContext(ctx, "relay cannot follow the log: polling meanwhile", slog.Any("error", err))
+			source.Logger.WarnContext(ctx, "relay cannot stream the WAL by logical replication: falling back to polling", slog.Any("error", err))
 		}
 		if wasStreaming && time.Since(s.opened) >= maxDelay {
 			backoff.Reset()

@@ -114,7 +114,7 @@ func TestEngine_KilledDuringALongTransaction(t *testing.T) {
 
 	second := b.relay(t, shortLease())
 	b.publish(t, "short") // by polling, because the slot waits for the transaction
-	second.awaitLog(t, "relay waits for open transactions")
+	second.awaitLog(t, "relay is waiting for open transactions")
 	require.NoError(t, long.Commit(t.Context()))
 	b.requireFollows(t, second)
 	b.publish(t, "long")

@@ -45,9 +45,9 @@ func (b *testBundle) during(t *testing.T, relay *running, fault func()) {
 		require.Eventually(t, func() bool { return committed.Load() > commits+50 && relay.Stats().FromLog > fromLog+50 }, deadline, tick)
 	}
 	awaitTraffic()
-	sessions := strings.Count(relay.logged(), "relay follows the log")
+	sessions := strings.Count(relay.logged(), "relay is streaming the WAL")
 	fault()
-	require.Eventually(t, func() bool { return strings.Count(relay.logged(), "relay follows the log") > sessions }, deadline, tick, "no new slot")
+	require.Eventually(t, func() bool { return strings.Count(relay.logged(), "relay is streaming the WAL") > sessions }, deadline, tick, "no new slot")
 	awaitTraffic()
 }
 

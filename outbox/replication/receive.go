@@ -26,7 +26,7 @@ func (s *session) receive(ctx context.Context) error {
 		if now := time.Now(); !now.Before(due) {
 			due = now.Add(confirmEvery)
 			if err := s.confirm(ctx, due); err != nil {
-				return fmt.Errorf("confirm the position in the log: %w", err)
+				return fmt.Errorf("confirm the position in the WAL: %w", err)
 			}
 		}
 		msg, err := s.conn.ReceiveMessage(uncancelled)
@@ -34,7 +34,7 @@ func (s *session) receive(ctx context.Context) error {
 			err = s.handle(d, msg)
 		}
 		if err != nil && !pgconn.Timeout(err) { // A timeout only means that the next confirmation is due.
-			return fmt.Errorf("read the log: %w", err)
+			return fmt.Errorf("read the WAL: %w", err)
 		}
 	}
 	return ctx.Err()

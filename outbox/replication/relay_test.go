@@ -201,7 +201,7 @@ func (r *running) kill() {
 
 // recoveries counts the times that the relay has reached its database again.
 func (r *running) recoveries() int {
-	return strings.Count(r.logged(), "relay reads the outbox again") + strings.Count(r.logged(), "the database server has changed")
+	return strings.Count(r.logged(), "relay resumed reading the outbox") + strings.Count(r.logged(), "database server changed or restarted")
 }
 
 func (r *running) Write(line []byte) (int, error) {

@@ -33,7 +33,7 @@ func TestEngine_MissingSettings(t *testing.T) {
 	b.publish(t, "1")
 	require.False(t, relay.Stats().FollowsLog)
 	require.Equal(t, 1, strings.Count(relay.logged(), "list the standbys by name"))
-	require.LessOrEqual(t, strings.Count(relay.logged(), "relay cannot follow the log"), 2, "one line for each state of the settings")
+	require.LessOrEqual(t, strings.Count(relay.logged(), "relay cannot stream the WAL"), 2, "one line for each state of the settings")
 }
 
 // The server has the default wal_level. PostgreSQL 19 can decode its log all the same, so the relay follows it.
@@ -153,7 +153,7 @@ func TestEngine_New2(t *testing.T) {
 	b := setup(t, "")
 	own, err := pgx.ParseConfig(b.url)
 	require.NoError(t, err)
-	for want, conn := range map[string]*pgx.ConnConfig{"set Engine.Conn": nil, "relay follows the log": own} {
+	for want, conn := range map[string]*pgx.ConnConfig{"set Engine.Conn": nil, "relay is streaming the WAL": own} {
 		pool, err := pgxpool.New2(t.Context(), b.url, pgxpool.Options{})
 		require.NoError(t, err)
 		cfg := neverPolls()

@@ -68,7 +68,7 @@ func (s *session) run(ctx context.Context, config *pgx.ConnConfig) error {
 	s.opened = time.Now()
 	s.Feed.Open()
 	defer s.Feed.Suspend()
-	s.Logger.InfoContext(ctx, "relay follows the log", slog.String("slot", s.slot))
+	s.Logger.InfoContext(ctx, "relay is streaming the WAL", slog.String("slot", s.slot))
 
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.receive(ctx) })
@@ -132,7 +132,7 @@ func (s *session) settings(ctx context.Context, given *pgx.ConnConfig) (*pgx.Con
 // createSlot has no time limit: it waits for the writing transactions of the whole server.
 func (s *session) createSlot(ctx context.Context) error {
 	waiting := time.AfterFunc(s.Timeout, func() {
-		s.Logger.WarnContext(ctx, "relay waits for open transactions to create its slot: polling meanwhile", slog.String("slot", s.slot))
+		s.Logger.WarnContext(ctx, "relay is waiting for open transactions before it can create its replication slot: polling meanwhile", slog.String("slot", s.slot))
 	})
 	_, err := pglogrepl.CreateReplicationSlot(ctx, s.conn, s.slot, "pgoutput", pglogrepl.CreateReplicationSlotOptions{
 		Temporary: true, Mode: pglogrepl.LogicalReplication, SnapshotAction: "NOEXPORT_SNAPSHOT",

@@ -27,7 +27,7 @@ func TestEngine_ConfirmsEndedTransactions(t *testing.T) {
 func (b *testBundle) streaming(t *testing.T) *running {
 	t.Helper()
 	relay := b.relay(t, neverPolls())
-	relay.awaitLog(t, "relay follows the log")
+	relay.awaitLog(t, "relay is streaming the WAL")
 	b.awaitConfirmed(t)
 	return relay
 }

@@ -26,7 +26,7 @@ var (
 	errOtherServer = errors.New("the slot or the publication is missing in the database of the pool: " +
 		"the slot was lost, the server has changed, or Engine.Conn leads elsewhere")
 	errPublicationChanged = errors.New("the publication has changed")
-	errLag                = errors.New("the log has lagged for a minute")
+	errLag                = errors.New("the WAL stream has lagged for a minute")
 )
 
 // probeResult is the result of a probe.

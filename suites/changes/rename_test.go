@@ -47,13 +47,13 @@ func rename(t *testing.T, b *bundle) {
 	stopOld := start("billing")
 	send("stays 1h", "moves 1h", "cancels 1h")
 	b.awaitRows(t, 1, `partition_offsets`)
-	require.Empty(t, b.log.Lines("new consumer"))
+	require.Empty(t, b.log.Lines("consumer name is new"))
 
 	stopOld()
 	b.semel(t, "consumer retire billing -yes") // or the new name would not start in its group
 	stop := start("subscriptions")
 	send("moves 9h", "cancels never", "joins 9h")
-	testkit.Await(t, "the warning", func() bool { return b.log.Has("new consumer", "other=", "billing") })
+	testkit.Await(t, "the warning", func() bool { return b.log.Has("consumer name is new", "other=", "billing") })
 	b.awaitCheck(t, "")
 	b.Exec(t, `UPDATE timers SET due_at = due_at - interval '2 h', set_at = set_at - interval '2 h' WHERE name = 'renew:stays'`)
 	b.awaitCheck(t, `"billing" is retired, but its due timers.*-timers`)
@@ -75,7 +75,7 @@ func rename(t *testing.T, b *bundle) {
 	require.Equal(t, 6+1, b.rows(t, `effects`))
 	require.Equal(t, 2, b.rows(t, `stored`))
 	require.Equal(t, 2, b.rows(t, `stored WHERE consumer = 'billing' AND message ~ 'moves|joins' AND ready_at > now() + interval '8 h'`))
-	require.Len(t, b.log.Lines("new consumer"), 1, "only a first start warns")
+	require.Len(t, b.log.Lines("consumer name is new"), 1, "only a first start warns")
 	b.awaitCheck(t, "")
 }
 

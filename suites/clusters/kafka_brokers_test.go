@@ -179,7 +179,7 @@ func TestKafka_OneBrokerUnreachable(t *testing.T) {
 	k.awaitResume(time.Now())
 
 	k.relaysWall.block(address)
-	k.awaitLog("relay could not publish", "does not answer at "+address)
+	k.awaitLog("relay could not publish", "is not responding at "+address)
 	k.relaysWall.block("")
 
 	k.awaitResume(time.Now())

@@ -44,7 +44,7 @@ func TestStart_WholeService(t *testing.T) {
 	// A stalled machine can miss the program's limits, which it then logs. Only that allows another run.
 	for attempt := 1; ; attempt++ {
 		published, log := runService(t, program, broker)
-		if attempt < 3 && log.Has("service may leave") {
+		if attempt < 3 && log.Has("could not drain the") {
 			continue
 		}
 		require.ElementsMatch(t, []string{"1", "2", "3", "4", "5"}, published, "%s", log)

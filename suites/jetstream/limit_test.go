@@ -157,5 +157,5 @@ func TestMaxDeliver_DropIsLogged(t *testing.T) {
 
 	stop()
 
-	require.True(t, log.Has("JetStream drops a message", "stream_sequence=1"), log.String())
+	require.True(t, log.Has("JetStream is dropping a message", "stream_sequence=1"), log.String())
 }

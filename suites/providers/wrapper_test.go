@@ -44,7 +44,7 @@ func TestWrapper_OfTheInbox(t *testing.T) {
 		late.Inbox = nil
 		hook, err := webhook.NewHandler(tt.storer, webhook.GitHub("secret"), webhook.Config{Accept: tt.accept, Logger: log.Logger(slog.LevelWarn)})
 		require.NoError(t, err)
-		require.Len(t, log.Lines("webhook alarms are off"), tt.warnings, tt.name)
+		require.Len(t, log.Lines("webhooks will not appear in semel status"), tt.warnings, tt.name)
 		late.Inbox = in
 		before := refusals()
 

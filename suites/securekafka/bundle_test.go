@@ -169,7 +169,7 @@ func (b *testBundle) awaitPublished(t *testing.T) {
 // awaitOutage waits until the relay logs an outage with this text. No event may have spent an attempt.
 func (b *testBundle) awaitOutage(t *testing.T, text string) {
 	t.Helper()
-	testkit.Await(t, fmt.Sprintf("an outage with %q", text), func() bool { return b.log.Has("no attempt is spent", text) })
+	testkit.Await(t, fmt.Sprintf("an outage with %q", text), func() bool { return b.log.Has("not counted as an attempt", text) })
 	require.Zero(t, b.count(t, "last_error IS NOT NULL"))
 }
 

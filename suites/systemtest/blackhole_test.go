@@ -34,7 +34,7 @@ func TestBlackHole_AtStart(t *testing.T) {
 		source := tp.Source(kafka.SourceConfig{Logger: logs.Logger(slog.LevelWarn)}, opt)
 		r := b.run(t, b.inbox(t, b.Pool, effect, inbox.Config{}), source)
 		testkit.Await(t, "a log line that names the broker", func() bool {
-			return logs.Has("level=ERROR", "Kafka cannot be reached; retrying", tp.Brokers[0], "check that the brokers run")
+			return logs.Has("level=ERROR", "Kafka cannot be reached; retrying", tp.Brokers[0], "check that the brokers are running")
 		})
 		return r
 	}
@@ -83,7 +83,7 @@ func setupBlackHole(t *testing.T, p protocol) *blackHole {
 	proxy.Pause()         // existing connections hang
 	send(t, tp, h.sent[11:]...)
 	testkit.Await(t, "a log line", func() bool {
-		return b.log.Has("level=ERROR", "check that the brokers run") || b.log.Has("level=ERROR", "check the brokers' health")
+		return b.log.Has("level=ERROR", "check that the brokers are running") || b.log.Has("level=ERROR", "check the brokers' health")
 	})
 	require.Error(t, source.Stats().LastError)
 	h.unblock()

@@ -30,7 +30,7 @@ func TestExpiredGroup_ContinuesAtStoredOffset(t *testing.T) {
 	b.awaitEnd(t)
 	require.Equal(t, len(b.sent), b.count(t))
 	b.requireRecovered(t, r)
-	require.True(t, b.log.Has("continuing at the offset in the database", fmt.Sprintf("stored_offset=%d", lossRound)))
+	require.True(t, b.log.Has("resuming from the offset saved in the database", fmt.Sprintf("stored_offset=%d", lossRound)))
 }
 
 // The stored offset counts only for a start at the end, and only if the log has it. An operator can
@@ -86,7 +86,7 @@ func TestExpiredGroup_SkipsBacklog(t *testing.T) {
 			b.handleRound(t)
 
 			require.Equal(t, len(b.sent)-lossPartitions*lossRound, b.count(t))
-			require.Equal(t, tt.wantError, b.log.Has("its stored offset is not in the log"))
+			require.Equal(t, tt.wantError, b.log.Has("the offset saved in the database is out of range"))
 		})
 	}
 }

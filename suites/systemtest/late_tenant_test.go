@@ -59,12 +59,14 @@ func (l lateTenant) requireWaits(t *testing.T, refusal string, meanwhile func(),
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- service.Run(ctx) }()
-	testkit.Await(t, "the start", func() bool { return log.Has("service started without a schema") })
+	testkit.Await(t, "the start", func() bool { return log.Has("the service started without that schema") })
 
 	meanwhile()
 	require.NoError(t, lock.Rollback(t.Context()))
 
-	testkit.Await(t, "the refusal", func() bool { return log.Has("ERROR", "a late schema is refused", refusal) || len(ended) > 0 })
+	testkit.Await(t, "the refusal", func() bool {
+		return log.Has("ERROR", "schema became available, but its setup is unsafe", refusal) || len(ended) > 0
+	})
 	if len(ended) == 0 {
 		remedy(log)
 	}
@@ -83,7 +85,7 @@ func TestLateTenant_RefusalEndsNoService(t *testing.T) {
 	}
 	awaitStart := func(t *testing.T, log *testkit.Log) {
 		t.Helper()
-		testkit.Await(t, "the late start", func() bool { return log.Has("service started a schema late") })
+		testkit.Await(t, "the late start", func() bool { return log.Has("schema is now available") })
 	}
 	t.Run("Citus", func(t *testing.T) {
 		t.Parallel()

@@ -61,7 +61,7 @@ func TestLines_OtherAccountsRun(t *testing.T) {
 				b.awaitEffects(t, 3)
 				b.awaitRows(t, 20, `waits_for = 'held' AND waits_since IS NOT NULL AND attempts = 0 AND errors IS NULL`)
 				if trouble == "Outage" {
-					testkit.Await(t, "a report of the outage", func() bool { return b.log.Has("its messages wait", "held") })
+					testkit.Await(t, "a report of the outage", func() bool { return b.log.Has("its messages are waiting", "held") })
 				}
 				p.recovers()
 				b.awaitEffects(t, len(sent))
@@ -162,7 +162,7 @@ func TestLines_DeployOfTheSetting(t *testing.T) {
 	}
 
 	r := deploy(inbox.HeldInMemory, sent[:6]...)
-	testkit.Await(t, "a report of the outage", func() bool { return b.log.Has("its messages wait", "held") })
+	testkit.Await(t, "a report of the outage", func() bool { return b.log.Has("its messages are waiting", "held") })
 	r.finish(t)
 	require.Zero(t, r.passed().settled)
 

@@ -39,7 +39,7 @@ func TestLoss_NoFalseAlarm(t *testing.T) {
 			older := b.run(t, b.newInbox(t), untracked{kafka.NewSource(b.source, b.opts...)})
 			b.handleRound(t)
 			older.finish(t)
-			require.Len(t, b.log.Lines("arrive without the checks"), 1, "a wrapper has dropped the context")
+			require.Len(t, b.log.Lines("Kafka records did not come from kafka.Source"), 1, "a wrapper has dropped the context")
 		}},
 		{name: "OffsetsMovedBack", long: true, happens: func(t *testing.T, b *lossBundle) {
 			b.moveOffsets(t, b.topic.Group, 1)
@@ -147,7 +147,7 @@ func TestLoss_FailedMarksAreRepeated(t *testing.T) {
 	restore := b.backUp(t)
 	failing.Store(true)
 	b.handleRound(t)
-	require.True(t, b.log.Has("offsets are not marked"))
+	require.True(t, b.log.Has("could not commit to the checkpoint group"))
 
 	failing.Store(false)
 

@@ -113,7 +113,7 @@ func TestLoss_SinceTheLastWrite(t *testing.T) {
 	b.exec(t, `ALTER TABLE partition_offsets ADD CONSTRAINT unwritable CHECK (false) NOT VALID`)
 	b.sendRound(t)
 	r.awaitSettled(t, len(b.sent))
-	testkit.Await(t, "a failed write", func() bool { return b.log.Has("offsets are not recorded", "unwritable") })
+	testkit.Await(t, "a failed write", func() bool { return b.log.Has("could not save offsets in the database", "unwritable") })
 	require.Equal(t, lossPartitions*lossRound, b.topic.left(t), "an offset was committed without its row")
 
 	b.pair.Failover(t)
@@ -209,7 +209,7 @@ func TestLoss_AutoRecover(t *testing.T) {
 
 	b.requireRecovered(t, r)
 	require.Equal(t, "AutoRecover", b.losses(t, lostcommits.Filter{Closed: true})[0].DecidedBy)
-	require.False(t, b.log.Has("lost commits: intake paused"))
+	require.False(t, b.log.Has("database commits were lost in a failover or restore: intake paused"))
 }
 
 // Kafka has deleted half of the gap. The consumer reads the rest, and reports the others.

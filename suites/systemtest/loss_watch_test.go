@@ -74,7 +74,7 @@ func TestLoss_RoleWithoutGrants(t *testing.T) {
 			require.False(t, b.isUnwatched(t, r, ""))
 			restore()
 			b.awaitPause(t, lossRound, 2*lossRound, r)
-			require.Len(t, b.log.Lines("lost commits will go unnoticed"), 1)
+			require.Len(t, b.log.Lines("cannot detect lost database commits"), 1)
 		})
 	}
 }
@@ -137,7 +137,7 @@ func TestLoss_MarksAreForbidden(t *testing.T) {
 	})
 	testkit.Await(t, "the end of the alarm", func() bool { return !b.isUnwatched(t, r, "") })
 	b.requireRecovered(t, r)
-	require.Len(t, b.log.Lines("Kafka refuses the group of marks"), 1)
+	require.Len(t, b.log.Lines("Kafka denied access to the checkpoint group"), 1)
 }
 
 // A dump took the place of the tables, on a server that kept running.
@@ -219,8 +219,8 @@ func TestLoss_Move(t *testing.T) {
 
 		b, r := move(t, 1)
 		b.requireNoAlarm(t)
-		require.True(t, b.log.Has("marks of another database", "to_offset=20"))
-		require.True(t, b.isUnwatched(t, r, "another database"))
+		require.True(t, b.log.Has("consumer group was used with a different database", "to_offset=20"))
+		require.True(t, b.isUnwatched(t, r, "a different database"))
 	})
 }
 
@@ -270,7 +270,7 @@ func TestLoss_WrappedSink(t *testing.T) {
 	commits, err := b.topic.Admin.FetchOffsets(t.Context(), b.topic.Group)
 	require.NoError(t, err)
 	require.Equal(t, "semel running consumer="+consumer, commits[b.topic.Name][0].Metadata)
-	require.False(t, b.log.Has("arrive without the checks"))
+	require.False(t, b.log.Has("Kafka records did not come from kafka.Source"))
 	r.finish(t)
 
 	b.exec(t, `UPDATE consumers SET bucket_first = 0, bucket_last = 3, bucket_count = 8`)

@@ -271,7 +271,7 @@ func TestRateLimit_ShutdownDuringWait(t *testing.T) {
 		call, cfg := b.caller(t, p.url)
 		cfg.Prepare, cfg.DrainTimeout = call, time.Hour
 		r := b.start(t, effect, cfg)
-		testkit.Await(t, "a refusal", func() bool { return b.log.Has("host limits the rate") })
+		testkit.Await(t, "a refusal", func() bool { return b.log.Has("rate limited by the host") })
 
 		r.finish(t)
 

@@ -53,7 +53,7 @@ func TestRestart_OfRabbitMQ(t *testing.T) {
 	}()
 	tried := source.Stats().Failures
 	testkit.Await(t, "the consumer to try again", func() bool { return source.Stats().Failures > tried })
-	require.False(t, b.log.Has("is dead"))
+	require.False(t, b.log.Has("dead-lettered"))
 	node.Start(t)
 	select {
 	case <-published:

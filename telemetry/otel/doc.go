@@ -98,16 +98,16 @@
 //   - semel.backlog.truncated{table}: 1 if the table's figures are lower bounds.
 //   - semel.backlog.dead_letters{consumer}: Open dead letters.
 //   - semel.backlog.stored_messages{consumer,state}: Messages in the inbox.
-//   - semel.timers.scheduled{consumer}: Timers that are not due yet, up to 100,000. They are no backlog.
+//   - semel.timers.scheduled{consumer}: Timers that are not due yet, up to 100,000. They do not count as backlog.
 //   - semel.backlog.stored_age{consumer}: Age of the oldest among the parked messages and the first 10,000 ready and delayed ones.
 //   - semel.backlog.ready_age{consumer}: Longest time that a stored message has waited for a worker.
 //   - semel.backlog.events{state}: Unpublished events.
 //   - semel.backlog.event_age{state}: Age of the oldest unpublished event.
 //   - semel.backlog.unknown_calls{consumer}: Calls with an unknown outcome.
-//   - semel.backlog.losses{consumer}: Losses of commits that wait for a decision.
+//   - semel.backlog.losses{consumer}: Losses of database commits that are waiting for a decision.
 //   - semel.backlog.deleted_records{consumer,topic}: Offsets that Kafka has deleted unread, until an operator accepts their loss.
-//   - semel.concerns{kind,subject}: 1 while this concern needs a person.
-//   - semel.backlog.consumer_up{consumer}: 1 if a process of the consumer runs, 0 if all have stopped.
+//   - semel.concerns{kind,subject}: 1 while this concern requires action.
+//   - semel.backlog.consumer_up{consumer}: 1 if a process of the consumer is running, 0 if all have stopped.
 //   - semel.backlog.broker_lag{consumer}: Messages that wait in the broker, as a running consumer last counted them.
 //   - semel.consumer.refused_webhooks{consumer,status}: Webhook requests that did not get status 200.
 //   - semel.api.requests{api,outcome}: Requests to an API with idempotency keys, by outcome.

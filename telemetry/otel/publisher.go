@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-var errNoAnswer = errors.New("the publisher gave no answer for this message")
+var errNoAnswer = errors.New("the publisher returned no result for this message")
 
 // Publisher wraps the publisher of a relay. Each attempt for an event gets a send span, and
 // counts in the messaging.client metrics. The result keeps the order, the limit, the

@@ -52,15 +52,15 @@ func New(cfg Config) (*Telemetry, error) {
 	var err error
 	t.backlog, err = metrics.NewBacklog(cfg.Backlog, cfg.Schema, cfg.Timeout, cfg.Logger)
 	if err != nil {
-		return nil, fmt.Errorf("make telemetry: %w", err)
+		return nil, fmt.Errorf("set up telemetry: %w", err)
 	}
 	t.instruments, err = newInstruments(meter)
 	if err != nil {
-		return nil, fmt.Errorf("make messaging instruments: %w", err)
+		return nil, fmt.Errorf("create messaging instruments: %w", err)
 	}
 	t.registration, err = t.observeFigures(meter)
 	if err != nil {
-		return nil, fmt.Errorf("make observable instruments: %w", err)
+		return nil, fmt.Errorf("create observable instruments: %w", err)
 	}
 	return t, nil
 }

@@ -41,7 +41,7 @@ func New(cfg Config) (*Collector, error) {
 	buckets, bucketsErr := cfg.buckets()
 	backlog, err := metrics.NewBacklog(cfg.Backlog, cfg.Schema, cfg.Timeout, cfg.Logger)
 	if err := errors.Join(err, bucketsErr); err != nil {
-		return nil, fmt.Errorf("make Prometheus collector: %w", err)
+		return nil, fmt.Errorf("create Prometheus collector: %w", err)
 	}
 	c := &Collector{backlog: backlog, duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "semel_consumer_duration_seconds", Help: "Time from a message's first worker to its outcome.", Buckets: buckets,

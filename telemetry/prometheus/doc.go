@@ -52,16 +52,16 @@
 //   - semel_backlog_truncated{table}: 1 if the table's figures are lower bounds.
 //   - semel_backlog_dead_letters{consumer}: Open dead letters.
 //   - semel_backlog_stored_messages{consumer,state}: Messages in the inbox.
-//   - semel_timers_scheduled{consumer}: Timers that are not due yet, up to 100,000. They are no backlog.
+//   - semel_timers_scheduled{consumer}: Timers that are not due yet, up to 100,000. They do not count as backlog.
 //   - semel_backlog_stored_age_seconds{consumer}: Age of the oldest among the parked messages and the first 10,000 ready and delayed ones.
 //   - semel_backlog_ready_age_seconds{consumer}: Longest time that a stored message has waited for a worker.
 //   - semel_backlog_events{state}: Unpublished events.
 //   - semel_backlog_event_age_seconds{state}: Age of the oldest unpublished event.
 //   - semel_backlog_unknown_calls{consumer}: Calls with an unknown outcome.
-//   - semel_backlog_losses{consumer}: Losses of commits that wait for a decision.
+//   - semel_backlog_losses{consumer}: Losses of database commits that are waiting for a decision.
 //   - semel_backlog_deleted_records{consumer,topic}: Offsets that Kafka has deleted unread, until an operator accepts their loss.
-//   - semel_concerns{kind,subject}: 1 while this concern needs a person.
-//   - semel_backlog_consumer_up{consumer}: 1 if a process of the consumer runs, 0 if all have stopped.
+//   - semel_concerns{kind,subject}: 1 while this concern requires action.
+//   - semel_backlog_consumer_up{consumer}: 1 if a process of the consumer is running, 0 if all have stopped.
 //   - semel_backlog_broker_lag{consumer}: Messages that wait in the broker, as a running consumer last counted them.
 //   - semel_consumer_refused_webhooks_total{consumer,status}: Webhook requests that did not get status 200.
 //   - semel_api_requests_total{api,outcome}: Requests to an API with idempotency keys, by outcome.

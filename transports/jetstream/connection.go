@@ -162,7 +162,7 @@ func (c *connection) explain(err error) error {
 		return err
 	}
 	if last := c.conn.Load().LastError(); errors.Is(last, nats.ErrPermissionViolation) {
-		return fmt.Errorf("no answer from %s: %w; the server's last error: %w", c.dialer.hosts, err, last)
+		return fmt.Errorf("no response from %s: %w; the server's last error: %w", c.dialer.hosts, err, last)
 	}
-	return fmt.Errorf("no answer from %s: %w", c.dialer.hosts, err)
+	return fmt.Errorf("no response from %s: %w", c.dialer.hosts, err)
 }

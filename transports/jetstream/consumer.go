@@ -85,7 +85,7 @@ func (c consumer) check(settings *natsjs.ConsumerConfig) error {
 		refuse("PriorityPolicy is set, but the source joins no priority group: remove it")
 	}
 	if c.config.Ordered && settings.MaxAckPending != 1 {
-		refuse("MaxAckPending is %d, which keeps no order: use 1, as SourceConfig.Ordered states", settings.MaxAckPending)
+		refuse("MaxAckPending is %d, which does not guarantee ordering: use 1, as SourceConfig.Ordered states", settings.MaxAckPending)
 	}
 	return errors.Join(errs...)
 }

@@ -71,7 +71,7 @@ func (l *lease) Release(ctx context.Context, replies []string) []error {
 func (*lease) IsLost(err error) bool { return errors.Is(err, errIgnored) }
 
 func (l *lease) WarnOfLoss(ctx context.Context, cause error) {
-	l.run.source.health.Warn(ctx, "acknowledgement was not confirmed: JetStream may deliver a copy", cause)
+	l.run.source.health.Warn(ctx, "acknowledgement was not confirmed: JetStream may redeliver the message", cause)
 }
 
 // answer sends nothing for the messages of a deleted consumer. A renewal needs no proof of that, because it does

@@ -167,7 +167,7 @@ func (r *run) hold(ctx context.Context, burst []*nats.Msg) (held int, err error)
 
 // reportDrop logs each message, so that an operator can publish it again.
 func (r *run) reportDrop(ctx context.Context, meta *nats.MsgMetadata) {
-	r.source.config.Logger.ErrorContext(ctx, "JetStream drops a message after its last delivery: publish it again, and remove MaxDeliver",
+	r.source.config.Logger.ErrorContext(ctx, "JetStream is dropping a message after its last delivery: publish it again, and remove MaxDeliver",
 		slog.String("queue", r.source.name), slog.Uint64("stream_sequence", meta.Sequence.Stream))
 }
 

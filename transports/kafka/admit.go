@@ -19,7 +19,7 @@ import (
 const admitTimeout = 10 * time.Second
 
 // errUnsafeStart marks a refusal, as opposed to a check that could not be made.
-var errUnsafeStart = control.Refusal(errors.New("the source does not start"))
+var errUnsafeStart = control.Refusal(errors.New("the source refuses to start"))
 
 // admit returns an error if the source must not join its group. It runs before joining, because a member's
 // first commit would make the next start look harmless.
@@ -38,7 +38,7 @@ func (m *member) admit(ctx context.Context) error {
 	case errors.Is(err, errUnsafeStart):
 		return err
 	case err != nil:
-		m.report.logger.WarnContext(ctx, "the source joins its group unchecked", slog.Any("error", err))
+		m.report.logger.WarnContext(ctx, "could not run the startup checks of the consumer group: joining it anyway", slog.Any("error", err))
 	}
 	m.source.isAdmitted.Store(true)
 	return nil

@@ -166,14 +166,14 @@ func (cs *checkpoints) save(ctx context.Context, rows map[lostcommits.Partition]
 	}
 	cs.fail(ctx, fmt.Errorf("commit to group %q: %w", cs.group, err))
 	if ctx.Err() == nil && !isGroupRefused(err) {
-		cs.report.warn("offsets are not marked; retrying", err)
+		cs.report.warn("could not commit to the checkpoint group that detects lost database commits; retrying", err)
 	}
 }
 
 // fail notes the error of a request, and warns of the first refusal in a row.
 func (cs *checkpoints) fail(ctx context.Context, err error) {
 	if isGroupRefused(err) && !isGroupRefused(cs.failure) {
-		cs.report.logger.WarnContext(ctx, "lost commits will go unnoticed after a restart or a rebalance: Kafka refuses the group of marks",
+		cs.report.logger.WarnContext(ctx, "Kafka denied access to the checkpoint group: lost database commits will go undetected after a restart or rebalance",
 			slog.String("marks_group", cs.group), slog.String("todo", "grant the client Read on that group"), slog.Any("error", err))
 	}
 	cs.failure, cs.failedAt = err, time.Now()

@@ -58,7 +58,7 @@ func diagnose(ctx context.Context, client *kgo.Client, topics []string) string {
 			return summarize(silentBrokers(ctx, client, r.metadata), r.metadata)
 		}
 	}
-	return fmt.Sprintf("no broker answers, not even the seeds %v: %v", client.OptValue(kgo.SeedBrokers), r.err)
+	return fmt.Sprintf("no broker is responding, not even the seeds %v: %v", client.OptValue(kgo.SeedBrokers), r.err)
 }
 
 // silentBrokers describes each broker of the cluster that does not answer at its advertised address.
@@ -68,7 +68,7 @@ func silentBrokers(ctx context.Context, client *kgo.Client, metadata *kmsg.Metad
 	for i, b := range metadata.Brokers {
 		asking.Go(func() {
 			if _, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client.Broker(int(b.NodeID))); err != nil {
-				findings[i] = fmt.Sprintf("broker %d does not answer at %s: %v", b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), err)
+				findings[i] = fmt.Sprintf("broker %d is not responding at %s: %v", b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), err)
 			}
 		})
 	}

@@ -30,7 +30,7 @@ func (m *member) checkGroup(ctx context.Context) {
 				continue
 			}
 			m.otherConsumers[other] = true
-			m.report.logger.WarnContext(ctx, "another consumer uses the same group: each gets only part of the messages",
+			m.report.logger.WarnContext(ctx, "another consumer is using the same group: each gets only part of the messages",
 				slog.String("consumer", m.consumer), slog.String("other_consumer", other), slog.String("topic", topic))
 		}
 	}

@@ -140,7 +140,7 @@ func TestSource_HistoryUnknown(t *testing.T) {
 	start(t, source, transporttest.SinkConfig{Settle: true})
 
 	b.awaitCommitted(t, 0, 1)
-	require.Len(t, logged.Lines("the source joins its group unchecked"), 1)
+	require.Len(t, logged.Lines("could not run the startup checks of the consumer group"), 1)
 }
 
 // A consumer has joined its group, but has fetched no record. It stays stopped while a record grows old.

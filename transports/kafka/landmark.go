@@ -122,7 +122,7 @@ func fetchBatch(ctx context.Context, client *kgo.Client, p partition, offset int
 		return nil, err
 	}
 	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 { // for example, if a quota throttles the client
-		return nil, errors.Join(errors.New("the broker's answer lacks the partition"), kerr.ErrorForCode(resp.ErrorCode))
+		return nil, errors.Join(errors.New("the broker's response lacks the partition"), kerr.ErrorForCode(resp.ErrorCode))
 	}
 	opts := kgo.ProcessFetchPartitionOpts{Topic: p.topic, Partition: p.id, Offset: offset, KeepControlRecords: true}
 	fetched, _ := kgo.ProcessFetchPartition(opts, &resp.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
@@ -156,7 +156,7 @@ func (w *offsetWriter) examineAll(ctx context.Context, assignments []*assignment
 		}
 		evidence, err := examine(ctx, w.member.client, a.partition, partitions[i].Offset, verdicts[i])
 		if err != nil {
-			w.member.report.warn("a topic with a new id is not examined yet; retrying", err)
+			w.member.report.warn("could not check whether a topic with a new ID was recreated; retrying", err)
 			continue
 		}
 		a.mu.Lock()

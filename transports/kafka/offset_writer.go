@@ -192,14 +192,14 @@ func (w *offsetWriter) writeSoon() {
 func (w *offsetWriter) round(ctx context.Context) {
 	m := w.member
 	if err := w.load(ctx); err != nil && ctx.Err() == nil {
-		m.report.warn("new partitions are not checked for lost commits yet; retrying", err)
+		m.report.warn("could not check newly assigned partitions for lost database commits; retrying", err)
 	}
 	err := w.writeOffsets(ctx)
 	switch {
 	case errors.Is(err, buckets.ErrRefused):
 		m.fail(err)
 	case err != nil && ctx.Err() == nil:
-		m.report.warn("offsets are not recorded in the database; their commit waits", err)
+		m.report.warn("could not save offsets in the database; delaying the Kafka offset commit", err)
 	}
 	var failure error
 	// A member without partitions reports no failure, because it saves no checkpoint whose success could end

@@ -214,11 +214,11 @@ func (m *member) storedPositions(ctx context.Context, partitions []partition) (m
 // not have that position. It logs the choice.
 func (m *member) resume(ctx context.Context, p partition, b logBounds, stored, start int64) int64 {
 	if stored < b.first || stored > b.end {
-		m.report.partition(p, "the group's commit is gone, and its stored offset is not in the log; starting at the end",
+		m.report.partition(p, "consumer group's committed offset is gone, and the offset saved in the database is out of range; skipping all records before start_offset",
 			slog.Int64("stored_offset", stored), slog.Int64("log_start_offset", b.first), slog.Int64("start_offset", start))
 		return start
 	}
-	m.report.logger.WarnContext(ctx, "the group's commit is gone; continuing at the offset in the database",
+	m.report.logger.WarnContext(ctx, "consumer group's committed offset is gone: resuming from the offset saved in the database",
 		slog.String("topic", p.topic), slog.Int("partition", int(p.id)), slog.Int64("stored_offset", stored), slog.Int64("end_offset", b.end))
 	return stored
 }
@@ -311,7 +311,7 @@ func listOffsets(ctx context.Context, client *kgo.Client, partitions []partition
 		}
 	}
 	if len(offsets) < len(partitions) {
-		return nil, fmt.Errorf("list offsets: the brokers answered for %d of %d partitions", len(offsets), len(partitions))
+		return nil, fmt.Errorf("list offsets: the brokers responded for %d of %d partitions", len(offsets), len(partitions))
 	}
 	return offsets, nil
 }

@@ -97,7 +97,7 @@ func TestSource_BrokerUnavailableAtStart(t *testing.T) {
 	logged.await(t, "Kafka cannot be reached; retrying")
 	require.Contains(t, logged.String(), address)
 	require.Contains(t, logged.String(), "connection refused")
-	require.Contains(t, logged.String(), "check that the brokers run")
+	require.Contains(t, logged.String(), "check that the brokers are running")
 	require.Error(t, r.source.Stats().LastError)
 	require.Equal(t, 1, strings.Count(logged.String(), "cannot be reached"), "retries must not repeat the log line")
 	r.stop(t)

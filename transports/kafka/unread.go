@@ -75,7 +75,7 @@ func (m *member) findUnread(ctx context.Context) error {
 		return fmt.Errorf("find the start of new partitions: %w", err)
 	}
 	if err := m.steps.loadMarks.get(); err != nil {
-		return fmt.Errorf("load the marks of new partitions: %w", err)
+		return fmt.Errorf("load the checkpoints of new partitions: %w", err)
 	}
 	assignments := m.all()
 	if len(assignments) == 0 {

@@ -80,7 +80,7 @@ func TestSource_UnreachableLeader(t *testing.T) {
 	n.cut()
 	r, logged := b.watched(t, firewalled(&n, b.brokers[far]), kgo.SeedBrokers(b.brokers[near]))
 
-	r.awaitDown(t, "does not answer at "+b.brokers[far])
+	r.awaitDown(t, "is not responding at "+b.brokers[far])
 	require.True(t, logged.Has(cannotRead, b.brokers[far]), logged.String())
 	require.Equal(t, []string{"near"}, payloads(r.take(t, 1)))
 
@@ -106,7 +106,7 @@ func TestSource_UnreachableCoordinator(t *testing.T) {
 	n.cut()
 	r, _ := b.watched(t, firewalled(&n, b.brokers[far]), kgo.SeedBrokers(b.brokers[1-far]))
 
-	r.awaitDown(t, "does not answer at "+b.brokers[far])
+	r.awaitDown(t, "is not responding at "+b.brokers[far])
 
 	n.restore()
 	r.take(t, 1)
@@ -299,7 +299,7 @@ func TestSource_UnreachableFollower(t *testing.T) {
 	n.cut()
 	r, _ := b.watched(t, firewalled(&n, b.brokers[follower]), kgo.SeedBrokers(b.brokers[leader]), kgo.Rack("b"))
 
-	r.awaitDown(t, "does not answer at "+b.brokers[follower])
+	r.awaitDown(t, "is not responding at "+b.brokers[follower])
 
 	n.restore()
 	r.take(t, 1)
@@ -338,7 +338,7 @@ func TestSource_MarksUnavailable(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	for want, start := range map[string]kgo.Offset{"load the marks": kgo.NewOffset().AtStart(), "find the start": kgo.NewOffset().AtEnd()} {
+	for want, start := range map[string]kgo.Offset{"load the checkpoints": kgo.NewOffset().AtStart(), "find the start": kgo.NewOffset().AtEnd()} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 
@@ -449,7 +449,7 @@ func TestPublisher_NamesTheUnreachableBroker(t *testing.T) {
 				defer cancel()
 				err := p.Publish(ctx, []*handler.Message{{ID: "a"}})[0]
 				require.True(t, handler.IsBrokerDown(err), err)
-				return strings.Contains(err.Error(), "broker 1 does not answer at "+b.brokers[1])
+				return strings.Contains(err.Error(), "broker 1 is not responding at "+b.brokers[1])
 			})
 		})
 	}

@@ -76,7 +76,7 @@ func (m *member) checkTopics(ctx context.Context) (down error) {
 		if errors.Is(err, context.DeadlineExceeded) { // this error names no address, and one silent broker can cause it
 			err = withDiagnosis(err, diagnose(ctx, m.client, m.source.config.Topics))
 		}
-		m.report.problem("Kafka cannot be reached; retrying", err, "check that the brokers run, and that kgo.SeedBrokers, TLS and SASL match them",
+		m.report.problem("Kafka cannot be reached; retrying", err, "check that the brokers are running, and that kgo.SeedBrokers, TLS and SASL match them",
 			slog.Any("seed_brokers", m.client.OptValue(kgo.SeedBrokers)))
 		return err
 	}

@@ -134,7 +134,7 @@ func (q *Queue) Wait(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return fmt.Errorf("wait for queue %q: %d messages are not settled: %w", q.name, unsettled, context.Cause(ctx))
+			return fmt.Errorf("wait for queue %q: %d messages are not finished: %w", q.name, unsettled, context.Cause(ctx))
 		}
 	}
 }

@@ -129,7 +129,7 @@ func TestQueue_WaitEndsWithItsContext(t *testing.T) {
 	err := queue.Wait(ended)
 
 	require.ErrorIs(t, err, context.Canceled)
-	require.EqualError(t, err, `wait for queue "payments": 2 messages are not settled: context canceled`)
+	require.EqualError(t, err, `wait for queue "payments": 2 messages are not finished: context canceled`)
 }
 
 // settleAll runs a source until the queue is empty and returns the messages.

@@ -16,9 +16,9 @@ import (
 var _ handler.BacklogSource = (*Source)(nil)
 
 var (
-	errNoCount = errors.New("the source is not connected, or the broker has refused or not answered an earlier request")
+	errNoCount = errors.New("the source is not connected, or the broker has refused or not responded to an earlier request")
 
-	errNoLeader = errors.New("the broker does not count this consumer, so the queue probably has no leader: check that most of its nodes run")
+	errNoLeader = errors.New("the broker does not count this consumer, so the queue probably has no leader: check that most of its nodes are running")
 )
 
 // registration is a consumer that the broker has accepted.

@@ -30,7 +30,7 @@ func TestPublisher_BlackHole(t *testing.T) {
 	cancel()
 	err := <-result
 
-	require.ErrorContains(t, err, "no answer within 50ms")
+	require.ErrorContains(t, err, "no response within 50ms")
 	require.True(t, handler.IsUnavailable(err))
 	require.ErrorIs(t, err, context.Canceled)
 	b.requireEmpty(t)

@@ -245,7 +245,7 @@ func (w *window) state(blocked *string) State {
 
 func (w *window) logBlocked(ctx context.Context, reason *string) {
 	if reason != nil {
-		w.config.Logger.LogAttrs(ctx, slog.LevelWarn, "rabbitmq blocks publishers, waiting", slog.String("reason", *reason))
+		w.config.Logger.LogAttrs(ctx, slog.LevelWarn, "rabbitmq is blocking publishers; waiting", slog.String("reason", *reason))
 		return
 	}
 	w.config.Logger.LogAttrs(ctx, slog.LevelInfo, "rabbitmq unblocked publishers")
@@ -329,7 +329,7 @@ func (out *outgoing) unroutable(reply string) error {
 		"if the event needs no subscriber, bind its key to a classic queue with x-max-length 0, which discards it"
 	if _, isDelayed := out.message.Headers["x-delay"]; isDelayed {
 		advice = "it has the header x-delay, but the plugin rabbitmq_delayed_message_exchange is not supported, " +
-			"and delivers a copy for each attempt: use a timer (inbox.Timers) instead; with any other exchange, add the binding"
+			"and delivers a duplicate for each attempt: use a timer (inbox.Timers) instead; with any other exchange, add the binding"
 	}
 	return fmt.Errorf("%w (the broker says %s): %s", ErrUnroutable, reply, advice)
 }

@@ -101,7 +101,7 @@ func (l link) connect(outer context.Context, n node) (*connection, error) {
 		case outer.Err() != nil:
 			err = outer.Err()
 		case ctx.Err() != nil:
-			err = fmt.Errorf("no answer within %s: %w", l.connectTimeout, ctx.Err())
+			err = fmt.Errorf("no response within %s: %w", l.connectTimeout, ctx.Err())
 		case handshakeCut(err, time.Since(began)):
 			err = errHandshakeCut
 		}
@@ -158,7 +158,7 @@ func (c *connection) do(op string, request func() error) error {
 	case err == nil:
 		return nil
 	case late.Load():
-		return fmt.Errorf("%s: no answer within %s, connection closed: %w", op, c.timeout, err)
+		return fmt.Errorf("%s: no response within %s, connection closed: %w", op, c.timeout, err)
 	default:
 		return fmt.Errorf("%s: %w", op, err)
 	}

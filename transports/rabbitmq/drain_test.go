@@ -70,7 +70,7 @@ func TestSource_DrainTimeout(t *testing.T) {
 	r.cancel()
 	err := r.ended(t)
 
-	require.ErrorContains(t, err, "1 deliveries were neither settled nor returned within 50ms")
+	require.ErrorContains(t, err, "1 deliveries were neither acknowledged nor returned within 50ms")
 	require.Equal(t, 1, b.requeued(t))
 }
 

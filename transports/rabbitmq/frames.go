@@ -68,7 +68,7 @@ func (c *consumer) warnOfLargeHeaders(ctx context.Context, conn *connection, d *
 		return
 	}
 	c.largeHeadersLogged = time.Now()
-	c.config.Logger.LogAttrs(ctx, slog.LevelWarn, "headers of a message fill or exceed the frame size; it is delivered",
+	c.config.Logger.LogAttrs(ctx, slog.LevelWarn, "message headers reach or exceed the frame size: delivered, but other clients may be unable to read it",
 		slog.String("queue", c.config.Queue), slog.String("message_id", d.MessageId),
 		slog.Int("header_bytes", size), slog.Int("frame_size", conn.amqp.Config.FrameSize))
 }

@@ -61,7 +61,7 @@ func TestSource_HeadersBeyondFrameSize(t *testing.T) {
 			require.Len(t, filler, tt.filler)
 			r.stop(t)
 			b.requireEmpty(t)
-			require.Equal(t, 1, strings.Count(logged.String(), "headers of a message fill or exceed the frame size"))
+			require.Equal(t, 1, strings.Count(logged.String(), "message headers reach or exceed the frame size"))
 			require.Contains(t, logged.String(), "message_id=large")
 		})
 	}

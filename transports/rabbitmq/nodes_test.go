@@ -57,7 +57,7 @@ func TestNodes_FailedAtStart(t *testing.T) {
 
 	r.next(t, "a").Settled()
 	require.True(t, log.Has("rabbitmq is unavailable", nodes[0].Addr()), log.String())
-	require.True(t, log.Has("rabbitmq is unavailable", nodes[1].Addr(), "no answer within 1s"), log.String())
+	require.True(t, log.Has("rabbitmq is unavailable", nodes[1].Addr(), "no response within 1s"), log.String())
 	require.True(t, log.Has("rabbitmq is available again", nodes[2].Addr()), log.String())
 	require.NotContains(t, log.String(), "s3cret")
 }

@@ -297,7 +297,7 @@ func TestSource_LogsLostOrder(t *testing.T) {
 	r.stop(t)
 
 	require.Equal(t, "3 4 5 1 2 6", strings.Join(arrived, " "))
-	lines := log.Lines("the queue has lost its order")
+	lines := log.Lines("queue delivered a message out of order")
 	require.NotEmpty(t, lines)
 	require.Contains(t, lines[0], "level=ERROR")
 	require.Contains(t, lines[0], b.queue)

@@ -313,7 +313,7 @@ func (p *Publisher) Stats() Stats {
 func (p *Publisher) lastError() string {
 	switch stats := p.status.snapshot(); {
 	case stats.State == Blocked:
-		return " (it blocks publishers: memory or disk alarm)"
+		return " (it is blocking publishers: memory or disk alarm)"
 	case stats.State == Connecting && stats.LastError != nil:
 		return fmt.Sprintf(" (no connection; %s)", stats.LastError)
 	default:

@@ -193,7 +193,7 @@ func TestPublisher_Blocked(t *testing.T) {
 	defer cancel()
 	err := publishOne(ctx, p, &handler.Message{ID: "b"})
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "it blocks publishers")
+	require.ErrorContains(t, err, "it is blocking publishers")
 	require.True(t, handler.IsBrokerDown(err), "a relay must not blame an unsent event")
 	require.True(t, handler.IsUnavailable(err))
 

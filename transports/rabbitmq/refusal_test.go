@@ -123,7 +123,7 @@ func TestSource_ConnectTimeout(t *testing.T) {
 	config.Dial = (&testNetwork{silent: true}).dial
 	r := run(t, config, transporttest.SinkConfig{})
 	require.Eventually(t, func() bool { return r.source.Stats().Failures > 1 }, waitTimeout, tick)
-	require.ErrorContains(t, r.source.Stats().LastError, "no answer within 50ms")
+	require.ErrorContains(t, r.source.Stats().LastError, "no response within 50ms")
 	r.stop(t)
 }
 
@@ -148,7 +148,7 @@ func TestSource_RequestTimeout(t *testing.T) {
 	r := run(t, config, transporttest.SinkConfig{})
 
 	r.await(t, rabbitmq.Consuming)
-	require.ErrorContains(t, r.source.Stats().LastError, "declare the consumer's topology: no answer within "+config.RequestTimeout.String())
+	require.ErrorContains(t, r.source.Stats().LastError, "declare the consumer's topology: no response within "+config.RequestTimeout.String())
 	r.stop(t)
 }
 

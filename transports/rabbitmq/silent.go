@@ -36,7 +36,7 @@ const (
 	trialTimeout = 5 * time.Minute
 )
 
-var errSilentRoute = handler.BrokerDown(fmt.Errorf("%w: a queue of this route confirms nothing", relayhint.ErrPartial))
+var errSilentRoute = handler.BrokerDown(fmt.Errorf("%w: a queue of this route is not confirming messages", relayhint.ErrPartial))
 
 // silentRoutes holds the routes whose confirms were overdue. Its zero value is empty. It is safe for concurrent use.
 type silentRoutes struct {

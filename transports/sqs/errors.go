@@ -16,7 +16,7 @@ import (
 
 var (
 	errNoClient = errors.New("the SQS client is nil")
-	errNoResult = errors.New("the answer of SQS has no result for this entry")
+	errNoResult = errors.New("the SQS response has no result for this entry")
 )
 
 // failure is the kind of an error from SQS.

@@ -74,5 +74,5 @@ func (l lease) Release(ctx context.Context, handles []string) []error {
 func (lease) IsLost(err error) bool { return errors.Is(err, errLeaseEnded) || classify(err) == invalid }
 
 func (l lease) WarnOfLoss(ctx context.Context, cause error) {
-	l.run.source.health.Warn(ctx, "visibility timeout has ended: SQS may deliver a copy", cause)
+	l.run.source.health.Warn(ctx, "visibility timeout expired: SQS may redeliver the message", cause)
 }

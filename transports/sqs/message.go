@@ -73,7 +73,7 @@ func (s *Source) message(ctx context.Context, m *types.Message) *handler.Message
 func (s *Source) warnOfIgnoredID(ctx context.Context, msg *handler.Message) {
 	if _, ok := msg.Headers.First("ce-id"); ok {
 		s.ignoredIDLog.Do(func() {
-			s.log.WarnContext(ctx, "AWS's id wins over the attribute ce-id: a producer's retry takes effect again",
+			s.log.WarnContext(ctx, "message ID was taken from AWS, not from the ce-id attribute: a producer's retry will be processed again",
 				slog.String("todo", "name the attributes with an underscore: ce_specversion, ce_id, ce_source and ce_type"))
 		})
 	}

@@ -143,7 +143,7 @@ func (q queue) send(ctx context.Context, entries []types.SendMessageBatchRequest
 // withAddress names the queue's URL in the error of a request that got no answer, because the SDK does not.
 func (q queue) withAddress(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("no answer for %s: %w", q.url, err)
+		return fmt.Errorf("no response for %s: %w", q.url, err)
 	}
 	return err
 }

@@ -107,7 +107,7 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 // dead-letter queue, or expires, no longer holds up its group.
 func (s *Source) KeepsOrder() error {
 	if !isFIFO(s.queue.url) {
-		return fmt.Errorf("the standard queue %q keeps no order: use a FIFO queue", s.name)
+		return fmt.Errorf("the standard queue %q does not guarantee ordering: use a FIFO queue", s.name)
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ func TestSource_NamesASilentEndpoint(t *testing.T) {
 	consume(t, source)
 
 	await(t, "the outage", func() bool { return outage(t, source) != nil })
-	require.ErrorContains(t, outage(t, source), "no answer for "+q.URL)
+	require.ErrorContains(t, outage(t, source), "no response for "+q.URL)
 }
 
 func outage(t *testing.T, source *sqs.Source) error {

@@ -92,7 +92,7 @@ func (s adyen) verify(_ context.Context, r *Request) (time.Time, error) {
 func (s adyen) sign(r *Request, _ time.Time) error {
 	items, _, err := readAdyenItems(r.Body)
 	if err != nil {
-		return fmt.Errorf("body is no valid list of notificationItems: %w", err)
+		return fmt.Errorf("body is not a valid list of notificationItems: %w", err)
 	}
 	var list []map[string]json.RawMessage
 	for _, item := range items {

@@ -77,7 +77,7 @@ func (h *Handler) logRefused(ctx context.Context, end disposition, check string)
 
 func (h *Handler) logNotStored(ctx context.Context, id, kind string, err error) {
 	if suppressed, ok := h.failed.allow(time.Now()); ok {
-		h.cfg.Logger.WarnContext(ctx, "webhook not stored: retry requested", slog.String("endpoint", h.cfg.Endpoint),
+		h.cfg.Logger.WarnContext(ctx, "could not store a webhook: asking the sender to retry", slog.String("endpoint", h.cfg.Endpoint),
 			slog.String("message_id", truncate(id)), slog.String("message_type", truncate(kind)),
 			slog.Any("error", redact.URLs(err)), slog.Int("more_since_last", suppressed))
 	}
@@ -85,7 +85,7 @@ func (h *Handler) logNotStored(ctx context.Context, id, kind string, err error) 
 
 func (h *Handler) logSettled(ctx context.Context, id, kind string, outcome handler.Outcome, took time.Duration) {
 	if h.cfg.Logger.Enabled(ctx, slog.LevelDebug) {
-		h.cfg.Logger.DebugContext(ctx, "webhook settled", slog.String("endpoint", h.cfg.Endpoint), slog.String("message_id", truncate(id)),
+		h.cfg.Logger.DebugContext(ctx, "webhook accepted", slog.String("endpoint", h.cfg.Endpoint), slog.String("message_id", truncate(id)),
 			slog.String("message_type", truncate(kind)), slog.String("outcome", outcome.String()), slog.Duration("took", took))
 	}
 }
@@ -99,7 +99,7 @@ func (h *Handler) logConnectedTest() {
 }
 
 func (h *Handler) logAlarmsOff() {
-	h.cfg.Logger.Warn("webhook alarms are off: pass the inbox itself to NewHandler, and a wrapper as Config.Accept", slog.String("endpoint", h.cfg.Endpoint))
+	h.cfg.Logger.Warn("refused or dropped webhooks will not appear in semel status or alerts: pass the inbox itself to NewHandler, and your wrapper as Config.Accept", slog.String("endpoint", h.cfg.Endpoint))
 }
 
 func (h *Handler) logReadTimeoutOff() {

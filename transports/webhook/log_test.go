@@ -72,7 +72,7 @@ func TestLog_NamesTheFailedCheck(t *testing.T) {
 		{"RepeatedHeader", payPal, withHeader("Paypal-Auth-Algo", "forged", "forged"), "a signed header came more than once", "Paypal-Auth-Algo is repeated"},
 		{"Algorithm", payPal, withHeader("Paypal-Auth-Algo", "forged"), malformed, "is not SHA256withRSA"},
 		{"Time", payPal, withHeader("Paypal-Transmission-Time", "forged"), malformed, "is not in RFC 3339"},
-		{"UnixTime", webhook.Stripe("whsec_madeupforsemel"), withHeader("Stripe-Signature", "t=forged"), malformed, "no Unix time"},
+		{"UnixTime", webhook.Stripe("whsec_madeupforsemel"), withHeader("Stripe-Signature", "t=forged"), malformed, "not a Unix time"},
 		{"NoJSON", adyen, items("forged"), malformed, "not JSON"},
 		{"Colon", adyen, items(`{"NotificationRequestItem":{"pspReference":"forged:1"}}`), malformed, "has a colon"},
 		{"Member", adyen, items(`{"NotificationRequestItem":{"success":["forged"]}}`), malformed, "member success"},

@@ -16,7 +16,7 @@ const (
 	minHalf = 32 << 20
 )
 
-var errNoRoom = errors.New("other requests fill the handler's memory")
+var errNoRoom = errors.New("other requests are using all of the handler's memory")
 
 // memory bounds the bytes that the bodies of a handler's requests take together. [Handler.readWithin] reserves
 // them. It is safe for concurrent use.

@@ -43,7 +43,7 @@ type checkError struct {
 func (e *checkError) Error() string { return e.kind.Error() + ": " + e.check }
 func (e *checkError) Unwrap() error { return e.kind }
 
-var errNoUnixTime = &checkError{errMalformed, "the signed time is no Unix time in the expected unit"}
+var errNoUnixTime = &checkError{errMalformed, "the signed time is not a Unix time in the expected unit"}
 
 // singleHeader returns the value of a header that must occur exactly once. With two
 // values, another component could use the one that was not verified.

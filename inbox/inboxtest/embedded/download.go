@@ -171,7 +171,7 @@ func (b build) download(ctx context.Context, repository string) ([]byte, error) 
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answered %s", req.URL.Host, resp.Status)
+		return nil, fmt.Errorf("%s responded with %s", req.URL.Host, resp.Status)
 	}
 	jar, err := io.ReadAll(io.LimitReader(resp.Body, maxDownload))
 	if err != nil {

@@ -36,7 +36,7 @@ func (tx *transaction) afterHandler(ctx context.Context, p *part) result.Result 
 	case err == nil:
 		return result.Result{}
 	case sqlstate.Of(err) == sqlstate.ReadOnly: // the claim has written, so the server is not the cause
-		return result.Result{Kind: result.HandlerFailed, Err: fmt.Errorf("%w: the handler made it read-only, and the engine must write after the handler: %w", result.ErrTxBroken, err)}
+		return result.Result{Kind: result.HandlerFailed, Err: fmt.Errorf("%w: the handler made it read-only, and Semel must write after the handler: %w", result.ErrTxBroken, err)}
 	case tx.isBatch(): // a batch's own short lock_timeout may be the cause, so do not blame the handler's settings
 	case !swapped && mayBeDueToSettings(err):
 		tx.runner.swapsSettings.Store(true)
@@ -120,7 +120,7 @@ func (tx *transaction) endWithoutEffect(ctx context.Context, p *part) error {
 	}
 	tag, err := tx.Exec(ctx, r.sql("end_unused"), r.consumer, p.ID, int16(outcome))
 	if err == nil && tag.RowsAffected() != 1 {
-		err = errors.New("the claim's row is missing from the transaction")
+		err = errors.New("the deduplication record is missing from the transaction")
 	}
 	if err != nil {
 		return fmt.Errorf("record message as %s: %w", outcome, err)

@@ -226,5 +226,5 @@ func (it *Item) mayCopy(other string, seen dedup.Seen) error {
 		relation = "cannot be compared (a fingerprint is unknown) with the record of"
 	}
 	return fmt.Errorf("%w: message %q %s %q, and a header links the two ids: "+
-		"replay it if it is a new message, discard it if it is a copy", result.ErrAmbiguousID, it.Message.ID, relation, other)
+		"replay it if it is a new message, discard it if it is a duplicate", result.ErrAmbiguousID, it.Message.ID, relation, other)
 }

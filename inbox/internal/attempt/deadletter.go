@@ -58,7 +58,7 @@ func (r *Runner) writeDead(ctx context.Context, tx pgx.Tx, it *Item, letter *dlq
 			r.rows.QueueRemove(b, it.Row.ID, it.Row.Owner, &ours)
 		}
 		if err := r.send(ctx, tx, b); err != nil {
-			return false, fmt.Errorf("take the dead message out of the inbox: %w", err)
+			return false, fmt.Errorf("take the dead-lettered message out of the inbox: %w", err)
 		}
 		if !ours && !it.Plan.ClaimCommitted {
 			return false, nil

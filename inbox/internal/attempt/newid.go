@@ -65,7 +65,7 @@ func (r *Runner) shareNewID(ctx context.Context, it *Item, other dedup.Seen) res
 	}
 	if decided := it.Replay.Reason == dlq.AmbiguousID || it.Replay.Reason == dlq.Mismatch; !decided {
 		return result.Result{Kind: result.Rejected, Err: fmt.Errorf("%w: the message now has the id %s, which is on record with other content or as an alias: "+
-			"replay it again if it is a new message, discard it if it is a copy", result.ErrAmbiguousID, it.NewID.ID)}
+			"replay it again if it is a new message, discard it if it is a duplicate", result.ErrAmbiguousID, it.NewID.ID)}
 	}
 	other, res := r.recordAsMismatch(ctx, it, it.NewID.Fingerprint)
 	if other.Found {

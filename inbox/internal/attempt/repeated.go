@@ -25,8 +25,8 @@ import (
 // records contain this prefix, so it must not change.
 const repeatedPrefix = "repeated "
 
-var errRepeatedID = errors.New("no record proves this message a copy: " +
-	"replay it if it is new, discard it if it is a copy, and choose the right value with Config.ID")
+var errRepeatedID = errors.New("cannot tell whether this message is a duplicate: " +
+	"replay it if it is new, discard it if it is a duplicate, and choose the right value with Config.ID")
 
 // NoteRepeated records that the id is only the first of the differing values of a header.
 func (i *Identity) NoteRepeated(header string, values [][]byte) {

@@ -185,7 +185,7 @@ func (r *Runner) findHandlerCommit(ctx context.Context, it *Item, claim *result.
 	defer cancel()
 	var committed bool
 	if err := r.cfg.Pool.QueryRow(timed, r.sql("claim_committed"), r.consumer, it.ID, claim.Stamp).Scan(&committed); err != nil || !committed {
-		return engineFailed(ctx, "read the claim of a failed attempt", err) // the zero result if err is nil
+		return engineFailed(ctx, "read the deduplication record of a failed attempt", err) // the zero result if err is nil
 	}
 	return result.Result{
 		Kind: result.HandlerCommitted, Claim: claim,

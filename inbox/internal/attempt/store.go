@@ -34,9 +34,9 @@ func (r *Runner) store(ctx context.Context, it *Item) result.Result {
 	if it.Row != nil {
 		ctx = context.WithoutCancel(ctx)
 		if place := it.Plan.Place; place != nil {
-			return either(engineFailed(ctx, "put message into a line", r.rows.Join(ctx, r.cfg.Pool, it.Row, place, r.delay(it))), storedAndReady())
+			return either(engineFailed(ctx, "add message to an account's backlog", r.rows.Join(ctx, r.cfg.Pool, it.Row, place, r.delay(it))), storedAndReady())
 		}
-		return either(engineFailed(ctx, "put message off", r.rows.Postpone(ctx, r.cfg.Pool, it.Row, r.delay(it))), storedAndReady())
+		return either(engineFailed(ctx, "postpone message", r.rows.Postpone(ctx, r.cfg.Pool, it.Row, r.delay(it))), storedAndReady())
 	}
 
 	// One statement can claim and store the message if it need not keep a place in its key, has no second id
@@ -279,6 +279,6 @@ func (r *Runner) notInserted(ctx context.Context, tx pgx.Tx, it *Item, row *stor
 }
 
 func keyFull(row *stored.NewRow) result.Result {
-	return result.Result{Kind: result.Full, Err: fmt.Errorf("%w: %d messages of key %.64q wait in it (MaxStoredPerKey)",
+	return result.Result{Kind: result.Full, Err: fmt.Errorf("%w: %d messages of key %.64q are waiting in it (MaxStoredPerKey)",
 		result.ErrFull, row.MaxPerKey, msgrow.Printable(string(row.Message.Key)))}
 }

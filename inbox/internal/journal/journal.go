@@ -57,7 +57,7 @@ func (j *Journal) Crashes(ctx context.Context, id dedup.ID) (int, error) {
 	err := j.pool.QueryRow(ctx, j.sql("count"), j.consumer, id).Scan(&all)
 	after := j.count(id, counts{readers: -1})
 	if err != nil {
-		return 0, fmt.Errorf("read the message's row in the journal: %w", err)
+		return 0, fmt.Errorf("read the message's crash-detection marker: %w", err)
 	}
 	// The read may have seen each own mark that was added before it ended, and not removed before it began.
 	return max(all-(after.added-before.removed), 0), nil
@@ -109,7 +109,7 @@ func (j *Journal) Forget(ctx context.Context, id dedup.ID) error {
 // Purge removes the marks of messages that have not run for age.
 func (j *Journal) Purge(ctx context.Context, age time.Duration) error {
 	if _, err := j.pool.Exec(ctx, j.sql("purge"), j.consumer, pgtype.Interval{Microseconds: age.Microseconds(), Valid: true}); err != nil {
-		return fmt.Errorf("purge the journal: %w", err)
+		return fmt.Errorf("purge crash-detection markers: %w", err)
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (j *Journal) exec(ctx context.Context, sql string, id dedup.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, j.timeout)
 	defer cancel()
 	if _, err := j.pool.Exec(ctx, sql, j.consumer, id); err != nil {
-		return fmt.Errorf("write the message's row in the journal: %w", err)
+		return fmt.Errorf("write the message's crash-detection marker: %w", err)
 	}
 	return nil
 }

@@ -13,8 +13,8 @@ import (
 // A checkpoint, or mark, is the copy in Kafka of an offset that the database has. errUnproven is the cause of
 // the alarm for a checkpoint that was written for another database, if this one has no row for the partition
 // in partition_offsets. The tracker then cannot tell whether the effects of the earlier records are here.
-var errUnproven = errors.New("its marks are of another database, and partition_offsets was not copied: " +
-	"check that no effect is missing, then restart the consumer")
+var errUnproven = errors.New("its checkpoints were written for a different database, and partition_offsets was not copied: " +
+	"check that no writes are missing, then restart the consumer")
 
 // Tracker keeps the offsets of a Kafka source in the database, and reports the losses of
 // its group. The source itself stops delivering.
@@ -75,7 +75,7 @@ func (k *Tracker) Sync(ctx context.Context, partitions []lostcommits.Progress) (
 // for that check. The concern unwatched tells an operator, and a new grant needs no restart.
 func (k *Tracker) passUnwatched(ctx context.Context, partitions []lostcommits.Progress, cause error) []lostcommits.Verdict {
 	k.warnedOfPrivilege.Do(func() {
-		k.cfg.Logger.WarnContext(ctx, "lost commits will go unnoticed: the database role lacks a privilege",
+		k.cfg.Logger.WarnContext(ctx, "cannot detect lost database commits: the database role lacks a privilege",
 			slog.String("group", k.Group.Name), slog.String("todo", "apply the output of semel migrate grants"), slog.Any("error", cause))
 	})
 	verdicts := make([]lostcommits.Verdict, len(partitions))
@@ -87,7 +87,7 @@ func (k *Tracker) passUnwatched(ctx context.Context, partitions []lostcommits.Pr
 
 // reportUnproven raises an alarm for the rest of the run, because no later check can decide the case.
 func (k *Tracker) reportUnproven(ctx context.Context, p lostcommits.Progress) {
-	k.cfg.Logger.WarnContext(ctx, "the group has marks of another database: earlier effects may be missing", slog.String("group", k.Group.Name),
+	k.cfg.Logger.WarnContext(ctx, "consumer group was used with a different database: the writes of earlier records may be missing from this one", slog.String("group", k.Group.Name),
 		slog.String("topic", p.Topic), slog.Int("partition", int(p.Number)), slog.Int64("to_offset", p.Foreign))
 	k.unproven.raise(k.cfg, "earlier offsets of Kafka group "+k.Group.Name, errUnproven)
 }
@@ -116,7 +116,7 @@ func (k *Tracker) logChanges(ctx context.Context, open []lostcommits.Loss) {
 		}
 	}
 	for _, l := range lacking(k.open, open) {
-		k.logOf(l).InfoContext(ctx, "lost commits are read again or accepted")
+		k.logOf(l).InfoContext(ctx, "loss closed: its records were reprocessed, or an operator accepted it")
 	}
 }
 

@@ -35,7 +35,7 @@ const (
 )
 
 // errRecord marks a check that has found a loss, but could not write its row.
-var errRecord = errors.New("record a span")
+var errRecord = errors.New("record the time range of a loss")
 
 // Remember keeps an acknowledged message whose record can reveal a loss.
 func (w *Watch) Remember(of sampling.Sample) { w.samples.Add(of) }
@@ -86,7 +86,7 @@ func (w *Watch) LastCheck(ctx context.Context) {
 		err = w.check(ctx)
 	}
 	if err != nil {
-		w.cfg.Logger.WarnContext(ctx, "last check for lost commits failed: a loss may go unnoticed", slog.Any("error", err))
+		w.cfg.Logger.WarnContext(ctx, "final check for lost database commits failed: a loss may go undetected", slog.Any("error", err))
 	}
 }
 
@@ -122,9 +122,9 @@ func (w *Watch) warn(ctx context.Context, err error) {
 	case err == nil || ctx.Err() != nil:
 	case w.cfg.Monitor.DatabaseIsDown() || !w.logged.Due(): // an outage has its own log line
 	case errors.Is(err, errRecord):
-		w.cfg.Logger.WarnContext(ctx, "lost commits are not recorded: retrying", slog.Any("error", err))
+		w.cfg.Logger.WarnContext(ctx, "lost database commits were detected, but the loss could not be recorded: retrying", slog.Any("error", err))
 	default:
-		w.cfg.Logger.WarnContext(ctx, "check for lost commits failed: retrying", slog.Any("error", err))
+		w.cfg.Logger.WarnContext(ctx, "check for lost database commits failed: retrying", slog.Any("error", err))
 	}
 }
 
@@ -152,7 +152,7 @@ func (w *Watch) search(ctx context.Context) error {
 		ID: pgtype.UUID{Bytes: uuid.New(), Valid: true}, Consumer: w.cfg.Consumer,
 		Since: since.Truncate(time.Second), Until: time.Now().Truncate(time.Second).Add(time.Second),
 	}
-	w.cfg.Logger.ErrorContext(ctx, "the database has lost commits of acknowledged messages: have this span sent again",
+	w.cfg.Logger.ErrorContext(ctx, "the database has lost commits of acknowledged messages: resend the messages from this time range",
 		slog.Time("since", l.Since), slog.Time("until", l.Until))
 	w.open = append(w.open, l)
 	w.known.set(nil, slices.Clone(w.open)) // nil: these losses belong to the watch, and to no Kafka source

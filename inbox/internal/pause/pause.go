@@ -171,7 +171,7 @@ func (w *Watcher) refresh(ctx context.Context, maxAge, timeout time.Duration) (o
 	w.readAt.Store(new(time.Now()))
 	w.misses++
 	if w.misses > tolerableMisses && w.cfg.Database.Outage() == nil && w.logged.Due() { // an outage has its own log line
-		w.cfg.Logger.WarnContext(ctx, "operator's pause not read: the last known state stays",
+		w.cfg.Logger.WarnContext(ctx, "could not read whether an operator has paused the consumer: keeping the last known state",
 			slog.Bool("paused", w.inForce.Load()), slog.Any("error", w.cfg.Explain(err)))
 	}
 	return false
@@ -237,8 +237,8 @@ func (w *Watcher) writeBack(ctx context.Context, db dedup.DB) {
 	}
 	switch {
 	case written:
-		w.cfg.Logger.WarnContext(ctx, "operator's pause lost by the database: written back", slog.String("by", w.known.By), slog.Time("since", w.known.Since))
+		w.cfg.Logger.WarnContext(ctx, "operator pause was missing from the database and has been restored: other database commits may be lost too; run semel recover", slog.String("by", w.known.By), slog.Time("since", w.known.Since))
 	case err != nil && !errors.Is(err, context.Canceled) && w.logged.Due():
-		w.cfg.Logger.ErrorContext(ctx, "operator's pause lost by the database: only this process stays paused", slog.Any("error", w.cfg.Explain(err)))
+		w.cfg.Logger.ErrorContext(ctx, "operator pause is missing from the database and could not be restored: this process stays paused, but a new one will not; pause the consumer again", slog.Any("error", w.cfg.Explain(err)))
 	}
 }

@@ -441,7 +441,7 @@ func TestPause_UnreadableKeepsTheLastState(t *testing.T) {
 			}
 
 			b.Exec(t, `ALTER TABLE consumers RENAME paused_at TO unreadable`)
-			testkit.Await(t, "a warning", func() bool { return log.Has("operator's pause not read") })
+			testkit.Await(t, "a warning", func() bool { return log.Has("could not read whether an operator has paused") })
 
 			_, err := in.Process(t.Context(), inboxkit.Message("evt_1"))
 			require.ErrorIs(t, err, wantErr)

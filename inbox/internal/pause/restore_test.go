@@ -62,11 +62,11 @@ func TestPause_SurvivesARestore(t *testing.T) {
 
 			b.Exec(t, tt.restore)
 
-			testkit.Await(t, "a reaction", func() bool { return log.Has("operator's pause lost") || log.Has("resumed by an operator") })
+			testkit.Await(t, "a reaction", func() bool { return log.Has("missing from the database") || log.Has("resumed by an operator") })
 			_, err := in.Process(t.Context(), inboxkit.Message("evt_1"))
 			require.ErrorIs(t, err, inbox.ErrOutage)
 			if tt.lacksGrant {
-				require.True(t, log.Has("only this process stays paused"))
+				require.True(t, log.Has("this process stays paused, but a new one will not"))
 			} else {
 				testkit.Await(t, "the same pause", func() bool { return storedPause(t, b) == before })
 			}

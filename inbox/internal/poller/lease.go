@@ -114,6 +114,6 @@ func (c *graceTracker) isDisconnected() bool { return time.Since(c.lastSuccess) 
 
 func (q *Queue) logLeaseError(ctx context.Context, err error) {
 	if err != nil && ctx.Err() == nil {
-		q.Logger.WarnContext(ctx, "inbox leases not updated: they will expire", slog.Any("error", err))
+		q.Logger.WarnContext(ctx, "could not update inbox leases: they will expire", slog.Any("error", err))
 	}
 }

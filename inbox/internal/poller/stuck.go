@@ -71,7 +71,7 @@ func (s *stuckRows) repair(ctx context.Context) bool {
 
 	// nextSearch stays as it is, so the next poll takes another step at once.
 	if s.logged.Due() {
-		q.Logger.WarnContext(ctx, "readied messages whose predecessor is gone", slog.Int64("messages", n))
+		q.Logger.WarnContext(ctx, "unblocked messages that were waiting for a deleted earlier message of their key", slog.Int64("messages", n))
 	}
 	return true
 }
@@ -83,13 +83,13 @@ func (s *stuckRows) repair(ctx context.Context) bool {
 func (s *stuckRows) sweep(ctx context.Context) {
 	q := s.queue
 	if n, _ := q.Rows.DeleteStaleParked(ctx, q.DB); n > 0 {
-		q.Logger.WarnContext(ctx, "removed parked messages whose dead letter is closed or missing", slog.Int64("messages", n))
+		q.Logger.WarnContext(ctx, "unblocking keys: removed the inbox rows of dead letters that were already closed or deleted", slog.Int64("messages", n))
 	}
 	if q.Ordered || !q.MayEndOrder(ctx) {
 		return
 	}
 	if n, _ := q.Rows.ReadyAllBehind(ctx, q.DB); n > 0 {
-		q.Logger.WarnContext(ctx, "readied messages whose ordering is off", slog.Int64("messages", n))
+		q.Logger.WarnContext(ctx, "released messages that were waiting behind others of their key, because this process uses BestEffort ordering", slog.Int64("messages", n))
 	}
 }
 
@@ -99,7 +99,7 @@ func (q *Queue) repairFutureDates(ctx context.Context) {
 	for {
 		began := time.Now()
 		if n, _ := q.Rows.ReadyFutureDated(ctx, q.DB); n > 0 {
-			q.Logger.WarnContext(ctx, "readied messages that are dated in the future", slog.Int64("messages", n))
+			q.Logger.WarnContext(ctx, "released messages with timestamps in the future: the database clock was ahead; no action required", slog.Int64("messages", n))
 			q.Wake()
 		}
 		if !pace.Sleep(max(repairDatesEvery, searchDelayFactor*time.Since(began)), ctx.Done()) {

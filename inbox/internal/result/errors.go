@@ -17,16 +17,16 @@ var (
 	ErrDraining       = errors.New("consumer is draining")
 	ErrHandlerTimeout = errors.New("handler timeout")
 	ErrTxBroken       = errors.New("transaction cannot commit")
-	ErrTxEnded        = errors.New("the engine's transaction was ended by the handler")
+	ErrTxEnded        = errors.New("Semel's transaction was ended by the handler")
 	ErrFull           = errors.New("inbox is full")
-	ErrTooOld         = errors.New("message is older than the retained records")
+	ErrTooOld         = errors.New("message is older than the deduplication records")
 )
 
 // These errors select the reason of a dead letter.
 var (
-	ErrUnusableID  = errors.New("identify message") // The cause always follows this text.
+	ErrUnusableID  = errors.New("cannot determine the message id") // The cause always follows this text.
 	ErrAmbiguousID = errors.New("ambiguous message id")
-	ErrCrashed     = errors.New("the message killed its process")
+	ErrCrashed     = errors.New("the process died repeatedly while this message was running")
 )
 
 // ErrUnprepared is the error of a result of the kind [Unprepared]: the handler has asked for work that must
@@ -35,7 +35,7 @@ var ErrUnprepared = errors.New("a message must be prepared outside the transacti
 
 // ErrMetLine is the error of all messages of a batch if one of their keys has a message in a line. Such
 // a batch is undone before its first handler runs.
-var ErrMetLine = errors.New("a message must wait behind a line")
+var ErrMetLine = errors.New("a message must wait behind an account's backlog")
 
 // EventError says that a dead letter could be written, but not its event.
 type EventError struct{ Err error }

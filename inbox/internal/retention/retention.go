@@ -130,7 +130,7 @@ func (k *Keeper) Admit(ctx context.Context) error {
 		k.warnOfSettings(ctx, k.cfg.Startup.Repeat(ctx, isSafe, k.noteSettings))
 	}
 	if !isSafe() {
-		return fmt.Errorf("start consumer %q: store the retention of webhook providers, without which a late copy runs again: %w: "+
+		return fmt.Errorf("start consumer %q: store the retention of webhook providers, without which a late duplicate is processed again: %w: "+
 			"apply the output of `semel migrate grants`", k.cfg.Consumer, control.Refusal(schema.ErrForbidden))
 	}
 	k.isAdmitted.Store(true)
@@ -157,7 +157,7 @@ func (k *Keeper) StoreAsked(ctx context.Context) error {
 // [Keeper.StoreAsked] stores the providers' retention before any of their messages.
 func (k *Keeper) warnOfSettings(ctx context.Context, err error) {
 	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		k.cfg.Logger.WarnContext(ctx, "settings not recorded", slog.Any("error", k.cfg.Startup.Explain(err)))
+		k.cfg.Logger.WarnContext(ctx, "could not save the consumer's settings: semel doctor and semel inbox purge still see the previous ones", slog.Any("error", k.cfg.Startup.Explain(err)))
 	}
 }
 
@@ -218,7 +218,7 @@ func (k *Keeper) agreeOnRetention(ctx context.Context, db dedup.DB, asked time.D
 	}
 	if k.cfg.purgesRecords() && k.cfg.Retention < needed {
 		k.warnedOfShort.Do(func() {
-			k.cfg.Logger.WarnContext(ctx, "retention is shorter than a webhook provider needs: a late copy runs again",
+			k.cfg.Logger.WarnContext(ctx, "Retention is shorter than the webhook provider's resend window: a late duplicate will be processed again",
 				slog.Duration("retention", k.cfg.Retention), slog.Duration("needed", needed))
 		})
 	}
@@ -240,7 +240,7 @@ func (k *Keeper) raiseProviderRetention(ctx context.Context, db dedup.DB, asked 
 		return err
 	}
 	k.warnedOfGrant.Do(func() {
-		k.cfg.Logger.WarnContext(ctx, "retention of a webhook provider not stored: apply the output of `semel migrate grants`",
+		k.cfg.Logger.WarnContext(ctx, "could not store the retention of a webhook provider: apply the output of `semel migrate grants`",
 			slog.Duration("needed", asked), slog.Any("error", err))
 	})
 	return nil

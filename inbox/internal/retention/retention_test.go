@@ -139,7 +139,7 @@ func TestProviderRetention_Explicit(t *testing.T) {
 			inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
 
 			require.Equal(t, tt.want, keptAges(t, b, in))
-			require.Len(t, log.Lines("retention is shorter than a webhook provider needs"), tt.warnings)
+			require.Len(t, log.Lines("Retention is shorter than the webhook provider's resend window"), tt.warnings)
 		})
 	}
 }
@@ -228,7 +228,7 @@ func TestProviderRetention_MayNotStoreWhileRunning(t *testing.T) {
 
 	require.NoError(t, in.Ready(t.Context()))
 	require.Equal(t, []string{"10", "20"}, keptAges(t, b, in))
-	require.Len(t, log.Lines("retention of a webhook provider not stored"), 1)
+	require.Len(t, log.Lines("could not store the retention of a webhook provider"), 1)
 }
 
 // If the time cannot be stored, neither is the message. Once it is stored, a request does not touch it.

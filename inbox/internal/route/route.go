@@ -90,7 +90,7 @@ func letterEvent(route string, letter *dlq.Letter, refused error) outbox.Event {
 	}
 	kept, unusable := sendable(msg.Headers)
 	if unusable > 0 {
-		changed("%d headers left out: their names are empty, no text, or over %d bytes", unusable, outbox.MaxName)
+		changed("%d headers left out: their names are empty, not text, or over %d bytes", unusable, outbox.MaxName)
 	}
 	if trace, altered := msgrow.Trace(kept); altered {
 		kept = append(slices.DeleteFunc(kept, msgrow.IsTrace), trace...)

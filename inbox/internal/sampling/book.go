@@ -25,7 +25,7 @@ var queries embed.FS
 const margin = time.Minute
 
 // errStandby fails a check on a standby. A record that is missing there may still arrive.
-var errStandby = errors.New("the server is a standby, which may only be late")
+var errStandby = errors.New("the server is a standby, which may just be lagging")
 
 // DB is a pool or a connection.
 type DB interface {

@@ -45,7 +45,7 @@ func (c *Checks) check(ctx context.Context) error {
 	defer cancel()
 	conn, release, err := c.connect(ctx)
 	if err != nil {
-		return fmt.Errorf("%w: connect: %w: check that the database runs and that the connection string is correct", result.ErrOutage, err)
+		return fmt.Errorf("%w: connect: %w: check that the database is running and that the connection string is correct", result.ErrOutage, err)
 	}
 	defer release()
 	if err := c.checkSession(ctx, conn); err != nil {
@@ -82,7 +82,7 @@ func (c *Checks) checkSession(ctx context.Context, conn *pgxpool.Conn) error {
 	err := conn.QueryRow(ctx, sql("settings"), pgx.QueryExecModeExec).Scan(&commit, &encoding, &readOnly)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w: read the session's settings: %w: check that the database runs and that the connection string is correct", result.ErrOutage, err)
+		return fmt.Errorf("%w: read the session's settings: %w: check that the database is running and that the connection string is correct", result.ErrOutage, err)
 	case commit == "off":
 		return fmt.Errorf("%w: a crash of the server would lose messages that were acknowledged; set it to on for this role or pool", ErrSynchronousCommit)
 	case encoding != "UTF8":
@@ -145,7 +145,7 @@ func (c *Checks) checkSequences(ctx context.Context, conn *pgxpool.Conn) error {
 	case sqlstate.IsUnanswered(err) || sqlstate.IsOutage(err) || ctx.Err() != nil:
 		return err
 	default: // a locked or slow table may be one that this consumer does not need
-		c.cfg.Logger.WarnContext(ctx, "sequences not checked", slog.Any("error", err))
+		c.cfg.Logger.WarnContext(ctx, "could not check the PostgreSQL sequences of Semel's tables: starting anyway; if the database was restored or moved, run semel doctor", slog.Any("error", err))
 	}
 	var findings, repairs []string
 	for _, s := range all {

@@ -382,7 +382,7 @@ func TestStart_SequenceCheckMeetsALock(t *testing.T) {
 
 	inboxkit.RequireOutcome(t, b.Inbox(t, inboxkit.Effect, inbox.Config{Logger: slog.New(slog.NewTextHandler(log, nil))}), inboxkit.Message("evt_1"), handler.Processed)
 
-	require.True(t, log.Has("level=WARN", "sequences not checked"))
+	require.True(t, log.Has("level=WARN", "could not check the PostgreSQL sequences"))
 }
 
 // The callers of StoreTx hold the whole pool, and each starts another consumer. All

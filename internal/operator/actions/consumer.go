@@ -15,7 +15,7 @@ import (
 )
 
 // ErrRunning is returned by [Store.Retire] for a consumer that runs.
-var ErrRunning = errors.New("it runs: stop its processes first")
+var ErrRunning = errors.New("it is running: stop its processes first")
 
 // Retire records that a consumer need not run, so that it is no longer reported as stopped. It deletes
 // nothing, and the retirement ends when the consumer runs again. The error wraps [ErrRunning] for a

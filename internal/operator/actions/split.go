@@ -206,7 +206,7 @@ func planSplit(own, clone *half, keep buckets.Range) (plan SplitPlan, err error)
 	}
 	plan.Rest = buckets.Range{First: keep.Last + 1, Last: whole.Last, Count: whole.Count}
 	if clone.owned != plan.Whole && clone.owned != plan.Rest {
-		return plan, fmt.Errorf("the clone owns %s, and the database %s: it is no clone of this database", clone.owned, own.owned)
+		return plan, fmt.Errorf("the clone owns %s, and the database %s: it is not a clone of this database", clone.owned, own.owned)
 	}
 	// The name of a Kafka group is the configured name plus a suffix for its range, as in "orders.0-7of16".
 	// Configured removes that suffix.

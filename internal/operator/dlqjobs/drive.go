@@ -256,7 +256,7 @@ func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err 
 	if errors.Is(err, deadletters.ErrChanged) || sqlstate.Is(err, sqlstate.LockTimeout, sqlstate.Deadlock) {
 		d.conflicts++
 		if d.conflicts == maxConflicts {
-			return 0, false, fmt.Errorf("its next letter stays unchanged after %d attempts: look for a lock, trigger or policy: %w", maxConflicts, err)
+			return 0, false, fmt.Errorf("could not update the job's next dead letter after %d attempts: look for a lock, trigger or policy: %w", maxConflicts, err)
 		}
 
 		// One letter can roll the whole step back. Smaller steps get past the letters before it, and hold fewer
@@ -282,7 +282,7 @@ func (d *driver) startLetters(ctx context.Context, tx pgx.Tx, p *position, n int
 		return err
 	}
 	if len(ids) == 0 {
-		return fmt.Errorf("%d letters are missing from its list: stop it and start a new job", p.left)
+		return fmt.Errorf("%d dead letters are missing from the job's list: stop the job and start a new one", p.left)
 	}
 
 	// A replay needs the payload. For that action, the last argument leaves out the letters that have lost it.

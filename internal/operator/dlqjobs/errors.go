@@ -18,5 +18,5 @@ var (
 
 	// ErrState is returned by [Store.Stop] for a job that is not running, and by
 	// [Store.Resume] for one that is not stopped.
-	ErrState = errors.New("the job is in another state")
+	ErrState = errors.New("the job's state does not allow this")
 )

@@ -202,7 +202,7 @@ func (s Store) Letters(ctx context.Context, db inboxstore.DB, id int64) (started
 		}
 	}, s.sql("reached"), id)
 	if err != nil {
-		return nil, nil, fmt.Errorf("list the letters of job %d: %w", id, err)
+		return nil, nil, fmt.Errorf("list the dead letters of job %d: %w", id, err)
 	}
 	return started, refused, nil
 }

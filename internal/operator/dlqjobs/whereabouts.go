@@ -33,7 +33,7 @@ type Place struct {
 func (s Store) Whereabouts(ctx context.Context, db inboxstore.DB, id int64) ([]Place, error) {
 	places, err := pgscan.All(ctx, db, pgx.RowToStructByPos[Place], s.sql("whereabouts"), id, MaxLocated)
 	if err != nil {
-		return nil, fmt.Errorf("locate the letters of job %d: %w", id, err)
+		return nil, fmt.Errorf("locate the dead letters of job %d: %w", id, err)
 	}
 	return places, nil
 }
@@ -43,7 +43,7 @@ func (s Store) Whereabouts(ctx context.Context, db inboxstore.DB, id int64) ([]P
 func (s Store) Remaining(ctx context.Context, db inboxstore.DB, id int64) (int64, error) {
 	n, err := pgscan.One(ctx, db, pgx.RowTo[int64], s.sql("remaining"), id)
 	if err != nil {
-		return 0, fmt.Errorf("count the remaining letters of job %d: %w", id, err)
+		return 0, fmt.Errorf("count the remaining dead letters of job %d: %w", id, err)
 	}
 	return n, nil
 }

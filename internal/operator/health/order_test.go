@@ -65,7 +65,7 @@ func TestAlarms_Keyless(t *testing.T) {
 			} else {
 				require.Empty(t, needed(read(t, r.db)))
 			}
-			require.Equal(t, tt.wantLogs, strings.Count(r.log.String(), "orders nothing"))
+			require.Equal(t, tt.wantLogs, strings.Count(r.log.String(), "the Ordering setting has no effect"))
 		})
 	}
 }

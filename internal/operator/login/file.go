@@ -37,7 +37,7 @@ func (f *file) current(ctx context.Context) (users, bool) {
 	defer f.mu.Unlock()
 	if err := f.load(ctx); err != nil {
 		if f.failure != err.Error() {
-			f.logger.ErrorContext(ctx, "file of users is unusable: all requests are refused", slog.String("error", err.Error()))
+			f.logger.ErrorContext(ctx, "cannot load the users file: refusing all requests", slog.String("error", err.Error()))
 		}
 		f.failure = err.Error()
 		return nil, false
@@ -50,7 +50,7 @@ func (f *file) current(ctx context.Context) (users, bool) {
 func (f *file) load(ctx context.Context) error {
 	content, err := f.read()
 	if err != nil {
-		return fmt.Errorf("read the file of users: %w", err)
+		return fmt.Errorf("read the users file: %w", err)
 	}
 	if f.users != nil && content == f.content && f.failure == "" {
 		return nil
@@ -58,7 +58,7 @@ func (f *file) load(ctx context.Context) error {
 	all, err := parseUsers(content)
 	f.changed(all)
 	if err != nil {
-		return fmt.Errorf("read the file of users %s: %w", f.path, err)
+		return fmt.Errorf("read the users file %s: %w", f.path, err)
 	}
 	f.content, f.users = content, all
 	actors := 0
@@ -67,7 +67,7 @@ func (f *file) load(ctx context.Context) error {
 			actors++
 		}
 	}
-	f.logger.InfoContext(ctx, "file of users read", slog.Int("may_act", actors), slog.Int("may_view", len(all)-actors))
+	f.logger.InfoContext(ctx, "users file loaded", slog.Int("may_act", actors), slog.Int("may_view", len(all)-actors))
 	return nil
 }
 

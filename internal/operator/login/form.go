@@ -81,7 +81,7 @@ func (f *Form) Wrap(next http.Handler) http.Handler {
 		}
 		all, ok := f.file.current(r.Context())
 		if !ok {
-			page{Title: "The sign-in is unavailable", Text: "The file of users cannot be used. The console's log has the cause."}.show(w, http.StatusServiceUnavailable)
+			page{Title: "The sign-in is unavailable", Text: "The users file cannot be loaded. The console's log has the cause."}.show(w, http.StatusServiceUnavailable)
 			return
 		}
 		u, signedIn := f.userOf(r, all)

@@ -120,6 +120,6 @@ func (h *Header) nameOf(r *http.Request) (string, error) {
 
 func (h *Header) logRefusal(r *http.Request, cause error) {
 	if h.logged.DueEvery(logInterval) {
-		h.Logger.WarnContext(r.Context(), "request without a trusted name refused", slog.String("peer", peer(r).String()), slog.String("error", cause.Error()))
+		h.Logger.WarnContext(r.Context(), "request refused: no valid user header from a trusted proxy", slog.String("peer", peer(r).String()), slog.String("error", cause.Error()))
 	}
 }

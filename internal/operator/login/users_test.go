@@ -104,7 +104,7 @@ func TestUsers_UnusableFileRefusesAll(t *testing.T) {
 	b.write(annLine + "ben\n")
 	require.Equal(t, "503", vera.sees())
 	require.Equal(t, 503, b.browser().try("vera", veraPassword).Code)
-	require.Len(t, b.log.Lines("file of users is unusable", "line 2"), 1)
+	require.Len(t, b.log.Lines("cannot load the users file", "line 2"), 1)
 	require.NoError(t, os.Remove(b.path))
 	require.Equal(t, "503", ann.sees())
 

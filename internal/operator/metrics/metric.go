@@ -127,16 +127,16 @@ func Catalogue() []Definition {
 		Events:           {"semel.backlog.events", Gauge, []string{"state"}, "Unpublished events."},
 		EventAge:         {"semel.backlog.event_age", Age, []string{"state"}, "Age of the oldest unpublished event."},
 		UnknownCalls:     {"semel.backlog.unknown_calls", Gauge, consumer, "Calls with an unknown outcome."},
-		Losses:           {"semel.backlog.losses", Gauge, consumer, "Losses of commits that wait for a decision."},
+		Losses:           {"semel.backlog.losses", Gauge, consumer, "Losses of database commits that are waiting for a decision."},
 		DeletedRecords:   {"semel.backlog.deleted_records", Gauge, []string{"consumer", "topic"}, "Offsets that Kafka has deleted unread, until an operator accepts their loss."},
 
-		Concerns:   {"semel.concerns", Maximum, []string{"kind", "subject"}, "1 while this concern needs a person."},
-		ConsumerUp: {"semel.backlog.consumer_up", Maximum, consumer, "1 if a process of the consumer runs, 0 if all have stopped."},
+		Concerns:   {"semel.concerns", Maximum, []string{"kind", "subject"}, "1 while this concern requires action."},
+		ConsumerUp: {"semel.backlog.consumer_up", Maximum, consumer, "1 if a process of the consumer is running, 0 if all have stopped."},
 		BrokerLag:  {"semel.backlog.broker_lag", Gauge, consumer, "Messages that wait in the broker, as a running consumer last counted them."},
 
 		RefusedWebhooks: {"semel.consumer.refused_webhooks", Counter, []string{"consumer", "status"}, "Webhook requests that did not get status 200."},
 
-		ScheduledTimers: {"semel.timers.scheduled", Gauge, consumer, "Timers that are not due yet, up to 100,000. They are no backlog."},
+		ScheduledTimers: {"semel.timers.scheduled", Gauge, consumer, "Timers that are not due yet, up to 100,000. They do not count as backlog."},
 
 		BreakerRateLimited: {"semel.breaker.rate_limited_calls", Counter, breaker, "Admitted calls that met a rate limit."},
 

@@ -130,7 +130,7 @@ func (m *slotMarking) await(ctx context.Context, first slotState) error {
 		}
 		passed = s.confirmed > target
 		if !passed && time.Since(began) >= m.cfg.Wait {
-			return fmt.Errorf("%w within %s: check that its reader runs and has a heartbeat", ErrSlotBehind, m.cfg.Wait)
+			return fmt.Errorf("%w within %s: check that its reader is running and has a heartbeat", ErrSlotBehind, m.cfg.Wait)
 		}
 		select {
 		case <-ctx.Done():

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrUnconfirmed is wrapped by every error of [Barrier.Wait].
-var ErrUnconfirmed = errors.New("wait for the synchronous standby")
+var ErrUnconfirmed = errors.New("could not confirm the commit on the synchronous standby")
 
 // ErrOtherServer is returned by [Barrier.Wait] if the pool no longer leads to the server
 // that was read, or if that server has become read-only.

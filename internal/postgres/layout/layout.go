@@ -30,7 +30,7 @@ const Anchor = "citus_anchor"
 var ErrUnsupported = errors.New("unsupported table layout")
 
 // ErrNoSetup is returned by [Layout.CheckSetup].
-var ErrNoSetup = control.Refusal(errors.New("a crash of the Citus coordinator can double effects and lose events: apply the output of `semel migrate citus`"))
+var ErrNoSetup = control.Refusal(errors.New("a Citus coordinator crash can apply messages twice and lose events: apply the output of `semel migrate citus`"))
 
 // guarded lists the tables that a transaction of the application may write beside the application's
 // tables. [CitusSetup] puts a trigger on each.

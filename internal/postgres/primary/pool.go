@@ -28,7 +28,7 @@ import (
 )
 
 // ErrSilent marks an error whose cause is a server that accepts no connection in time.
-var ErrSilent = errors.New("a database server is silent")
+var ErrSilent = errors.New("database server is not responding")
 
 // ErrReadOnly refuses a server that is a standby or a former primary.
 var ErrReadOnly = errors.New("the server is read-only")

@@ -6,7 +6,7 @@ import (
 )
 
 // ErrHeld is wrapped by the error of a request that was not sent because of its host's rate limit.
-var ErrHeld = errors.New("the host limits the rate")
+var ErrHeld = errors.New("rate limited by the host")
 
 // RateLimited marks err as the response of a provider that is healthy, but limits the rate.
 func RateLimited(err error) error { return &rateLimitedError{err} }

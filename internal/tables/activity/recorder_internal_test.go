@@ -183,7 +183,7 @@ func TestRecorder_ReportsFailuresOnceWithTheNextMessage(t *testing.T) {
 	for _, warnings := range []int{0, 1, 1} {
 		r.Settled(t.Context(), subject("evt_1"), handler.Processed)
 		require.Eventually(t, isIdle(r), deadline, time.Millisecond)
-		require.Equal(t, warnings, strings.Count(log.String(), "activity not recorded"))
+		require.Equal(t, warnings, strings.Count(log.String(), "could not write activity data"))
 	}
 }
 

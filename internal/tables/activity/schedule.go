@@ -85,7 +85,7 @@ func (r *Recorder) leave(this *run) {
 		<-pending.done
 	}
 	if err := r.write(ctx, last); err != nil {
-		r.cfg.Logger.DebugContext(ctx, "activity not recorded at shutdown", slog.Any("error", err))
+		r.cfg.Logger.DebugContext(ctx, "could not write activity data at shutdown", slog.Any("error", err))
 	}
 }
 
@@ -156,10 +156,10 @@ func (r *Recorder) writeScheduled(ctx context.Context, w *scheduledWrite) {
 
 func (r *Recorder) warn(ctx context.Context, err error) {
 	if sqlstate.Is(err, sqlstate.Forbidden) {
-		r.cfg.Logger.WarnContext(ctx, "activity not recorded: apply the output of `semel migrate grants`", slog.Any("error", err))
+		r.cfg.Logger.WarnContext(ctx, "could not write activity data for semel status and the console: apply the output of `semel migrate grants`", slog.Any("error", err))
 		return
 	}
-	r.cfg.Logger.WarnContext(ctx, "activity not recorded: retrying later", slog.Any("error", err))
+	r.cfg.Logger.WarnContext(ctx, "could not write activity data for semel status and the console: retrying later", slog.Any("error", err))
 }
 
 // take empties the buffer, and returns it with the state of the process.

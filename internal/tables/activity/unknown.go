@@ -3,7 +3,7 @@ package activity
 import "strings"
 
 // WhyNotFound explains a search for an id or a key that found nothing. The console and the command share it.
-const WhyNotFound = "it is unknown or purged, still waits in the broker, or is among lost commits; " +
+const WhyNotFound = "it is unknown or purged, is still waiting in the broker, or is among lost database commits; " +
 	"or it is the key or correlation id of handled messages without calls, which only a consumer with Config.Activity = inbox.ActivityAll records"
 
 // PrefixHint returns a clause to append when an id was not found, or "" if the id has a prefix.

@@ -14,7 +14,7 @@ import (
 )
 
 // ErrRefused is returned by [Store.Admit] for a source whose range the database does not own.
-var ErrRefused = errors.New("wrong buckets")
+var ErrRefused = errors.New("bucket range mismatch")
 
 //go:embed queries
 var queries embed.FS

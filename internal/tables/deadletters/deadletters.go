@@ -43,7 +43,7 @@ var queries embed.FS
 
 var (
 	// ErrChanged is returned when a letter is no longer in an expected state.
-	ErrChanged = errors.New("a concurrent replay or decision changed a letter")
+	ErrChanged = errors.New("a concurrent replay or operator action changed a dead letter")
 
 	// ErrHandled is returned by [Store.Reopen] when the message is no longer on record as skipped.
 	ErrHandled = errors.New("its message is already handled")

@@ -15,7 +15,7 @@ import (
 func (s Store) End(ctx context.Context, tx pgx.Tx, consumerID int32, id dedup.ID, outcome handler.Outcome) error {
 	tag, err := tx.Exec(ctx, s.sql("end"), consumerID, id, int16(outcome))
 	if err == nil && tag.RowsAffected() != 1 {
-		err = fmt.Errorf("the claim's row is missing from the transaction")
+		err = fmt.Errorf("the deduplication record is missing from the transaction")
 	}
 	if err != nil {
 		return fmt.Errorf("record message as %s: %w", outcome, err)

@@ -51,7 +51,7 @@ func check(l *dlq.Letter) error {
 	case l.Reason == dlq.Mismatch && l.Fingerprint == nil:
 		return fmt.Errorf("store message %.64q as dead letter of consumer %d: %w: a mismatch must have a fingerprint", l.Message.ID, l.ConsumerID, errIncomplete)
 	case l.Encoded:
-		return fmt.Errorf("store message %.64q as dead letter of consumer %d: %w: its payload is still encoded, load the letter with a codec", l.Message.ID, l.ConsumerID, errIncomplete)
+		return fmt.Errorf("store message %.64q as dead letter of consumer %d: %w: its payload is still encoded, load the dead letter with a codec", l.Message.ID, l.ConsumerID, errIncomplete)
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ func check(l *dlq.Letter) error {
 func (s Store) Again(ctx context.Context, tx pgx.Tx, consumerID int32, messageID [16]byte) (bool, error) {
 	tag, err := tx.Exec(ctx, s.sql("again"), consumerID, pgtype.UUID{Bytes: messageID, Valid: true})
 	if err != nil {
-		return false, fmt.Errorf("count a copy of dead message %x of consumer %d: %w", messageID, consumerID, err)
+		return false, fmt.Errorf("count a duplicate of dead-lettered message %x of consumer %d: %w", messageID, consumerID, err)
 	}
 	return tag.RowsAffected() > 0, nil
 }

@@ -65,7 +65,7 @@ func TestStore_WithCodec(t *testing.T) {
 			require.NotEqual(t, tt.payload, l.Message.Payload)
 			b.inTx(t, func(tx pgx.Tx) {
 				_, _, err := plain.Add(t.Context(), tx, l)
-				require.ErrorContains(t, err, "load the letter with a codec", "the encoded bytes would be stored as the plain payload")
+				require.ErrorContains(t, err, "load the dead letter with a codec", "the encoded bytes would be stored as the plain payload")
 			})
 		})
 	}

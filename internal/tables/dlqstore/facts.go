@@ -35,7 +35,7 @@ func (s Store) Deaths(ctx context.Context, q dlq.Querier, since time.Time, group
 	for i, group := range groups {
 		id, err := letterindex.ParseGroup(group)
 		if err != nil {
-			return nil, fmt.Errorf("count deaths: %w", err)
+			return nil, fmt.Errorf("count dead letters: %w", err)
 		}
 		ids[i], names[id] = id, group
 	}
@@ -46,7 +46,7 @@ func (s Store) Deaths(ctx context.Context, q dlq.Querier, since time.Time, group
 		minutes[names[id]] = append(minutes[names[id]], Minute{At: msgrow.UTC(at), Count: count})
 	}, s.sql("deaths"), ids, since)
 	if err != nil {
-		return nil, fmt.Errorf("count deaths: %w", err)
+		return nil, fmt.Errorf("count dead letters: %w", err)
 	}
 	return minutes, nil
 }

@@ -198,7 +198,7 @@ func toDecide(letter *dlq.Letter) deadletters.Letter {
 func inDecisionTx(ctx context.Context, db DB, f func(pgx.Tx) error) error {
 	err := pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, f)
 	if errors.Is(err, deadletters.ErrChanged) {
-		return fmt.Errorf("%w: a concurrent replay or decision changed it", ErrNoDeadLetter)
+		return fmt.Errorf("%w: a concurrent replay or operator action changed it", ErrNoDeadLetter)
 	}
 	if errors.Is(err, deadletters.ErrHandled) {
 		return fmt.Errorf("%w: its message is already handled", ErrNoDeadLetter)

@@ -52,7 +52,7 @@ func Args(consumer, state, reason, messageType, owner string, unowned bool, grou
 }
 
 // ErrBadGroup is returned for a group id that is not 12 hexadecimal digits.
-var ErrBadGroup = errors.New("invalid group id")
+var ErrBadGroup = errors.New("invalid dead-letter group id")
 
 // FormatGroup returns the text of a group's id.
 func FormatGroup(id int64) string { return fmt.Sprintf("%012x", id) }

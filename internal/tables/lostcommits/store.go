@@ -44,7 +44,7 @@ func NewStore(schemaName string) Store {
 // It also registers the consumer, because a restore may have removed its name.
 func (s Store) Note(ctx context.Context, db DB, l Loss) error {
 	if err := s.consumers.Register(ctx, db, l.Consumer); err != nil {
-		return fmt.Errorf("note lost commits: %w", err)
+		return fmt.Errorf("record lost database commits: %w", err)
 	}
 	var gap gapColumns
 	if l.Gap != nil {
@@ -57,7 +57,7 @@ func (s Store) Note(ctx context.Context, db DB, l Loss) error {
 	_, err := db.Exec(ctx, s.sql("note"), l.ID, dedup.ConsumerID(l.Consumer), l.Source, l.Since, l.Until,
 		gap.topic, gap.topicID, gap.number, gap.from, gap.to, deleted, l.NewTopicID)
 	if err != nil {
-		return fmt.Errorf("note lost commits: %w", err)
+		return fmt.Errorf("record lost database commits: %w", err)
 	}
 	return nil
 }
@@ -86,7 +86,7 @@ func (s Store) List(ctx context.Context, db DB, f Filter) ([]Loss, error) {
 	consumer := pgtype.Int4{Int32: dedup.ConsumerID(f.Consumer), Valid: f.Consumer != ""}
 	losses, err := pgscan.All(ctx, db, scanLoss, s.sql("list"), consumer, f.Closed, f.Deleted)
 	if err != nil {
-		return nil, fmt.Errorf("list lost commits: %w", err)
+		return nil, fmt.Errorf("list lost database commits: %w", err)
 	}
 	return losses, nil
 }
@@ -115,7 +115,7 @@ func scanLoss(row pgx.CollectableRow) (Loss, error) {
 func (s Store) Decide(ctx context.Context, db DB, id pgtype.UUID, d Decision, by string) (applied bool, err error) {
 	applied, err = pgscan.One(ctx, db, pgx.RowTo[bool], s.sql("decide"), id, string(d), by)
 	if err != nil {
-		return false, fmt.Errorf("decide on lost commits: %w", err)
+		return false, fmt.Errorf("decide on lost database commits: %w", err)
 	}
 	return applied, nil
 }

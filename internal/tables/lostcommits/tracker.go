@@ -9,7 +9,7 @@ import (
 
 // ErrUnchecked is the cause with which a sink returns a message, if its attempt met a database server
 // that the source has not checked. That server may lack the commits of earlier messages.
-var ErrUnchecked = errors.New("the database server has changed, and is not checked for lost commits yet")
+var ErrUnchecked = errors.New("the database server has changed, and has not been checked for lost database commits yet")
 
 // Sink is an optional interface of the handler.Sink to which a Kafka source delivers. The database of such
 // a sink keeps the source's offsets.

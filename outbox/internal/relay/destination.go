@@ -59,7 +59,7 @@ func (p *peers) compare(ctx context.Context, members [][16]byte) {
 		var other relayhint.Destination
 		readable := json.Unmarshal([]byte(recorded), &other) == nil
 		if readable && !live[id].compared && other.Differs(p.own.Name) {
-			p.log.WarnContext(ctx, "another relay publishes this outbox to another destination: each gets only a part of the events",
+			p.log.WarnContext(ctx, "another relay is publishing this outbox to a different destination: each gets only a part of the events",
 				slog.String("destination", p.own.Name.String()), slog.String("other_relay", name), slog.String("other_destination", other.String()))
 		}
 		live[id] = peer{compared: true}

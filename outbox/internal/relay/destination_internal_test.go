@@ -35,7 +35,7 @@ func TestPeers_UnrecordedDestination(t *testing.T) {
 		for range times {
 			p.compare(t.Context(), members)
 		}
-		return strings.Count(log.String(), "another destination")
+		return strings.Count(log.String(), "a different destination")
 	}
 	record := func(id uuid.UUID) {
 		other := relayhint.KnownDestination{Name: relayhint.Destination{System: "http"}}

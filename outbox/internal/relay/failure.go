@@ -132,12 +132,12 @@ func (s *sender) reportWait(o *outcome, e *event, err error) {
 	stream.waitLogged = time.Now()
 	log := s.log.With(slog.String("event_id", e.msg.ID), slog.String("aggregate_type", stream.kind), slog.Any("error", err))
 	if lacksKey(err) {
-		log.Error("encryption key unavailable: the aggregate waits, no attempt is spent")
+		log.Error("encryption key unavailable: this aggregate's events are delayed; not counted as an attempt")
 		return
 	}
 	s.counters.outages.Add(1)
 	s.activity.BrokerFailed(stream.kind, err)
-	log.Warn("relay could not publish to a part of the broker: those events wait, no attempt is spent")
+	log.Warn("relay could not publish to part of the broker: the affected events will be retried; not counted as an attempt")
 }
 
 // dropSuccessor drops an event whose predecessor has failed.

@@ -66,9 +66,9 @@ func (k *keeper) run(ctx, work context.Context) {
 		switch {
 		case ctx.Err() != nil:
 		case err != nil && failing.begins():
-			k.log.ErrorContext(ctx, "relay cannot maintain its leases: retrying, publishing pauses when they expire", slog.Any("error", err))
+			k.log.ErrorContext(ctx, "relay cannot renew its leases: retrying; publishing pauses when they expire", slog.Any("error", err))
 		case err == nil && failing.ends():
-			k.log.InfoContext(ctx, "relay maintains its leases again")
+			k.log.InfoContext(ctx, "relay resumed renewing its leases")
 		}
 		pace.Sleep(heartbeat, ctx.Done())
 	}
@@ -115,7 +115,7 @@ func (k *keeper) reportWait(ctx context.Context, share lease.Set) error {
 		return errNoLeaseRows
 	}
 	if shards > 0 && k.waiting.begins() {
-		k.log.InfoContext(ctx, "relay waits until other relays release their leases, or until they expire",
+		k.log.InfoContext(ctx, "relay is waiting for other relays' leases to be released or to expire",
 			slog.Int("shards", shards), slog.String("held_by", holders), slog.Duration("expire_in", time.Duration(seconds)*time.Second))
 	}
 	return nil

@@ -60,7 +60,7 @@ func (l listener) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-conn.unsupported:
-			l.log.InfoContext(ctx, "relay polls", slog.Duration("at_rest_every", l.cfg.Poll), slog.Any("because", errNoNotifications))
+			l.log.InfoContext(ctx, "relay is polling instead of using LISTEN", slog.Duration("at_rest_every", l.cfg.Poll), slog.Any("because", errNoNotifications))
 			return
 		case err := <-broken:
 			broken = nil // A nil channel is never ready, so only the first failure is logged.

@@ -159,5 +159,5 @@ func TestListenConn_PoolHandlesItsNotifications(t *testing.T) {
 
 	n := listenAs(t, run, rand.Text())
 
-	testkit.Await(t, "a relay that polls", func() bool { return n.logged.Has("relay polls") })
+	testkit.Await(t, "a relay that polls", func() bool { return n.logged.Has("relay is polling") })
 }

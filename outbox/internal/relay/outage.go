@@ -46,7 +46,7 @@ func (s *sender) reportOutage(stream *stream, err error) {
 	now := time.Now()
 	alreadyLogged := stream.backsOff(now) || now.Before(stream.nextTrial) || stream.breaker.State() != breaker.Closed
 	if !alreadyLogged {
-		s.log.Warn("relay could not publish: the events wait, no attempt is spent",
+		s.log.Warn("relay could not publish: retrying after backoff; not counted as an attempt",
 			slog.String("aggregate_type", stream.kind), slog.Any("error", err))
 	}
 }
@@ -116,8 +116,8 @@ func newBreaker(kind string, log *slog.Logger) *breaker.Breaker {
 func logBreaker(log *slog.Logger, kind string, from, to breaker.State) {
 	switch {
 	case from == breaker.Closed:
-		log.Error("relay cannot publish: circuit breaker open, the events wait, no attempt is spent", slog.String("aggregate_type", kind))
+		log.Error("relay cannot publish: circuit breaker open; events stay in the outbox, and the outage is not counted as an attempt", slog.String("aggregate_type", kind))
 	case to == breaker.Closed:
-		log.Info("relay publishes again", slog.String("aggregate_type", kind))
+		log.Info("relay resumed publishing", slog.String("aggregate_type", kind))
 	}
 }

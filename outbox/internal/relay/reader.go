@@ -72,10 +72,10 @@ func (r *reader) run(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case errors.Is(err, errServerChanged):
-			r.log.WarnContext(ctx, "relay starts over: the database server has changed or restarted")
+			r.log.WarnContext(ctx, "database server changed or restarted: relay is reinitializing and will resume with the unpublished events; no action required")
 			return
 		case errors.Is(err, errTableChanged):
-			r.log.ErrorContext(ctx, "relay stops reading: the outbox table or its sequence has changed", slog.Any("error", err))
+			r.log.ErrorContext(ctx, "outbox table or its sequence changed: relay is rerunning its startup checks and will resume if they pass", slog.Any("error", err))
 			return
 		case err != nil:
 			if failing.begins() {
@@ -87,7 +87,7 @@ func (r *reader) run(ctx context.Context) {
 			r.pollInterval.reset()
 		case failing.ends():
 			backoff.Reset()
-			r.log.InfoContext(ctx, "relay reads the outbox again")
+			r.log.InfoContext(ctx, "relay resumed reading the outbox")
 		}
 
 		hinted := r.hinted

@@ -124,7 +124,7 @@ func (r *recorder) logTrouble(ctx context.Context, err error) {
 	case err == nil:
 		r.refusing.ends()
 		if r.failing.ends() {
-			r.log.InfoContext(ctx, "relay records published events again")
+			r.log.InfoContext(ctx, "relay resumed recording published events")
 		}
 	case ctx.Err() != nil:
 	case isRefusal(err):

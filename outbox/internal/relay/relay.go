@@ -168,7 +168,7 @@ func (r *Relay) reopen(ctx context.Context) *table {
 		case ctx.Err() != nil:
 			return nil
 		case err == nil:
-			r.env.log.InfoContext(ctx, "relay restarts on the changed outbox")
+			r.env.log.InfoContext(ctx, "relay passed its startup checks: resuming")
 			return outbox
 		case time.Since(logged) < time.Minute:
 		case sqlstate.IsOutage(err) || sqlstate.IsUnanswered(err):
@@ -176,7 +176,7 @@ func (r *Relay) reopen(ctx context.Context) *table {
 			r.env.log.ErrorContext(ctx, "relay cannot read the outbox: retrying", slog.Any("error", err))
 		default:
 			logged = time.Now()
-			r.env.log.ErrorContext(ctx, "relay publishes nothing until the outbox is repaired", slog.Any("error", err))
+			r.env.log.ErrorContext(ctx, "relay has stopped publishing until the outbox is repaired", slog.Any("error", err))
 		}
 		pace.Sleep(inspectEvery, ctx.Done())
 	}

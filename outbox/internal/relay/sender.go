@@ -18,7 +18,7 @@ import (
 
 var (
 	errAttemptTimeout = errors.New("attempt timeout")
-	errNoAnswer       = errors.New("the publisher gave no answer for this message")
+	errNoAnswer       = errors.New("the publisher returned no result for this message")
 
 	// errHeldBack is the answer for an event behind one that failed.
 	errHeldBack = errors.New("an earlier event of its aggregate failed")
@@ -247,7 +247,7 @@ func (s *sender) logOvertaking(batch []*event, answers []error) {
 		if answers[i] != nil {
 			failed[e.aggregate] = e.msg.ID
 		} else if id, ok := failed[e.aggregate]; ok {
-			s.log.Error("the publisher confirmed an event behind a failed one: its aggregate is out of order",
+			s.log.Error("publisher confirmed an event although an earlier event of its aggregate failed: they are out of order",
 				slog.String("event_id", e.msg.ID), slog.String("failed_event_id", id))
 			return
 		}

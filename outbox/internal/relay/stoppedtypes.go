@@ -24,9 +24,9 @@ type stoppedTypes struct {
 func (st *stoppedTypes) update(s *state) {
 	stopped, resumed := s.blocked.Recount()
 	for _, kind := range stopped {
-		st.log.Error("relay publishes nothing new of this type: too many aggregates are held back by an event that failed",
+		st.log.Error("relay stopped publishing new events of this aggregate type: too many aggregates are blocked by failed events (MaxBlocked)",
 			slog.String("aggregate_type", kind), slog.Int("limit", st.cfg.MaxBlocked))
-		cause := fmt.Errorf("too many aggregates wait behind a failed event: MaxBlocked is %d", st.cfg.MaxBlocked)
+		cause := fmt.Errorf("too many aggregates are waiting behind a failed event: MaxBlocked is %d", st.cfg.MaxBlocked)
 		st.ends[kind] = st.activity.Pause(activity.MaxBlocked, kind, cause)
 	}
 	for _, kind := range resumed {
