@@ -32,9 +32,9 @@ func TestOverview_Scenes(t *testing.T) {
 		"FailingEvents":         "The relay fails to publish 30 events",
 		"OneBlockingKey":        "“shipping”: key account-7 holds up 50 messages",
 		"OneLimitedAccount":     "Messages of “shipping” wait for “acct_7”",
-		"MessagesHaveNoKey":     "“shipping” gets no message with a key, so Strict orders nothing",
-		"MessagesHaveNoType":    "“shipping” skips messages that have no type",
-		"EveryWebhookRefused":   "“shipping” refuses every request to endpoint stripe",
+		"MessagesHaveNoKey":     "“shipping” is receiving only messages without a key, so Strict ordering has no effect",
+		"MessagesHaveNoType":    "“shipping” is skipping messages that have no type",
+		"EveryWebhookRefused":   "“shipping” is rejecting every request to endpoint stripe",
 	}
 	for _, scene := range scenes.All() {
 		t.Run(scene.Name, func(t *testing.T) {
@@ -121,7 +121,7 @@ func TestOverview_RetiredWithDueTimers(t *testing.T) {
 	b.Exec(t, `INSERT INTO timers (consumer_id, message_id, message_text, due_at, set_at)
 		VALUES (consumer_id('shipping'), message_id('renew'), 'renew', now() - interval '1 h', now() - interval '2 h')`)
 
-	b.visit(t, "ann").get("").await("Retire").press("Retire “shipping”").says(http.StatusOK, "is retired, but its due timers", "go back to this name")
+	b.visit(t, "ann").get("").await("Retire").press("Retire “shipping”").says(http.StatusOK, "is retired, but still has due timers", "restore this name")
 }
 
 func TestOverview_UnreadablePartIsNotCalm(t *testing.T) {
@@ -130,7 +130,7 @@ func TestOverview_UnreadablePartIsNotCalm(t *testing.T) {
 	b := setup(t)
 	b.Exec(t, `ALTER TABLE losses RENAME TO gone`)
 
-	b.visit(t, "ann").get("").says(http.StatusOK, "Not everything could be checked", "The losses of commits cannot be read")
+	b.visit(t, "ann").get("").says(http.StatusOK, "Not everything could be checked", "The records of lost database commits cannot be read")
 }
 
 // rejectedForTwoHours is the consumer "mail", whose credentials are rejected. One dead letter tells of that too.

@@ -51,7 +51,7 @@ func TestPages_NameAHaltedConsumer(t *testing.T) {
 					p.says(http.StatusOK).omits("Its messages wait until")
 					continue
 				}
-				p.says(http.StatusOK, tt.want).omits("tests it", "keeps testing", "Recovers without you", "tries", "again, now", "run in their turn")
+				p.says(http.StatusOK, tt.want).omits("tests it", "keeps testing", "Recovers without you", "tries", "is retrying", "again, now", "run in their turn")
 			}
 		})
 	}

@@ -25,15 +25,15 @@ func TestOverview_Losses(t *testing.T) {
 		want      []string
 		unwanted  string
 	}{
-		{name: "Gap", sql: gap + pause, want: []string{alarm, "up to 40 Kafka records are gone, from 1 Mar 2020, 10:00:05 on", "paused: commits are lost"}},
-		{name: "GapWithoutActivity", sql: gap, want: []string{alarm, "paused: commits are lost"}},
+		{name: "Gap", sql: gap + pause, want: []string{alarm, "up to 40 Kafka records are gone, from 1 Mar 2020, 10:00:05 on", "paused: database commits lost"}},
+		{name: "GapWithoutActivity", sql: gap, want: []string{alarm, "paused: database commits lost"}},
 		{name: "OnlyThePause", sql: pause, want: []string{alarm, "“mail” has paused: the database has lost its commits"}},
 		{name: "GoingBack", sql: gap + pause + `UPDATE losses SET decision = 'go_back'`, want: []string{calm, "“mail” goes back to lost commits"}},
 		{
 			name: "GoingBackInAPause", sql: gap + `UPDATE losses SET decision = 'go_back'; UPDATE consumers SET paused_at = now(), paused_by = 'ann'`,
 			want: []string{"The recovery of “mail” waits until an operator resumes it"}, unwanted: "Recovers without you",
 		},
-		{name: "Span", sql: span, want: []string{alarm, "from 1 Mar 2020, 10:00:05 to 1 Mar 2020, 10:02:00 UTC", "mailhas lost commits"}},
+		{name: "Span", sql: span, want: []string{alarm, "from 1 Mar 2020, 10:00:05 to 1 Mar 2020, 10:02:00 UTC", "maildatabase commits lost"}},
 		{
 			name: "DeletedRecords", sql: gap + `UPDATE losses SET from_offset = 140, deleted = 15`,
 			want: []string{"Kafka has deleted up to 15 records before “mail” read them", "topic orders, partition 0, offsets 125-139"}, unwanted: alarm,

@@ -125,15 +125,15 @@ func TestOverview_Concerns(t *testing.T) {
 		name, sql, want string
 		wantCalm        bool
 	}{
-		{name: "Runs", sql: process, want: "mailruns", wantCalm: true},
+		{name: "Runs", sql: process, want: "mailrunning", wantCalm: true},
 		{name: "Stopped", sql: process + `UPDATE activity_processes SET seen_at = now() - interval '5 min'`, want: "“mail” does not run"},
 		{name: "Outage", sql: pause + `'gate', 'refused' FROM activity_processes`, want: "“mail” waits for smtp.example", wantCalm: true},
 		{name: "LongOutage", sql: pause + `'gate', '' FROM activity_processes; UPDATE activity_pauses SET began_at = now() - interval '1 h'`, want: "The outage does not end"},
 		{name: "ForgottenPause", sql: `UPDATE consumers SET paused_at = now() - interval '2 h'`, want: "“mail” is still paused"},
 		{name: "FreshPause", sql: `UPDATE consumers SET paused_at = now()`, want: "Paused by an operator", wantCalm: true},
-		{name: "NoWorker", sql: ready, want: "“mail” may not run"},
+		{name: "NoWorker", sql: ready, want: "“mail” is possibly not running"},
 		{name: "SlowWorkers", sql: process + ready, want: "Its workers do not keep up"},
-		{name: "NeverReported", want: "does not reportunknown unknown", wantCalm: true},
+		{name: "NeverReported", want: "not reportingunknown unknown", wantCalm: true},
 		{name: "Credentials", sql: pause + `'gate', 'status 401' FROM activity_processes`, want: "smtp.example rejects our credentials"},
 		{name: "Stalled", sql: pause + `'stalled', '' FROM activity_processes`, want: "its messages make no progress"},
 		{name: "TooOld", sql: pause + `'too_old', '' FROM activity_processes`, want: "it receives very old messages"},

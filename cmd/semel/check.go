@@ -200,7 +200,7 @@ func printConcern(w io.Writer, found *health.Concern) {
 		detail("since", output.Time(found.Since))
 	}
 	if !found.Count.Unknown {
-		detail("size", found.Count.String()+" "+found.Unit)
+		detail("size", found.Count.String()+" "+found.UnitText())
 	}
 	if found.Error != "" {
 		detail("error", found.Error)

@@ -45,7 +45,7 @@ func TestCheck_Scenes(t *testing.T) {
 				require.Contains(t, findings, shown)
 			}
 			if scene.Name == "OneBlockingKey" {
-				require.Regexp(t, `blocked keys, consumer "shipping": "account-7" for 10m\S* \(seq \d+, dead letter \d+, holds up 50 messages\), "order-.* and 109 more`, findings)
+				require.Regexp(t, `blocked keys, consumer "shipping": "account-7" for 10m\S* \(seq \d+, dead letter \d+, blocking 50 messages\), "order-.* and 109 more`, findings)
 			}
 		})
 	}
@@ -84,7 +84,7 @@ func TestCheck_UnreadablePartDoesNotPass(t *testing.T) {
 	r := semel(t, db.URL, "check", "-schema", db.Schema)
 
 	require.Equal(t, 1, r.code)
-	require.Contains(t, unwrapped(r.stdout), "unknown the losses of commits cannot be read")
+	require.Contains(t, unwrapped(r.stdout), "unknown the records of lost database commits cannot be read")
 	require.NotContains(t, r.stdout, "nothing needs a person")
 	require.Contains(t, unwrapped(doctor(t, db, nil).stdout), "not checked concern unreadable")
 }

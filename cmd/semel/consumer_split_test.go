@@ -118,7 +118,7 @@ func TestConsumerSplit(t *testing.T) {
 	const decisions = `SELECT string_agg(concat_ws(' ', action, decided_by, detail), '; ') FROM semel.decisions`
 	require.Equal(t, "split ana buckets 0-3/8, of 0-7/8", valueOf(t, s.db, decisions))
 	require.Equal(t, "split ana buckets 4-7/8, of 0-7/8", valueOf(t, clone, decisions))
-	require.Contains(t, bucketFindings(t, s.db, clone), `ok buckets, consumer "shipping": each of the 8 buckets has one owner`)
+	require.Contains(t, bucketFindings(t, s.db, clone), `ok buckets, consumer "shipping": each of the 8 message buckets is owned by exactly one database`)
 	require.ErrorContains(t, s.failure(clone, nil, inbox.Config{}), "is none, but this database owns 4-7/8")
 
 	valueOf(t, s.db, `DELETE FROM effects WHERE account > 3`)

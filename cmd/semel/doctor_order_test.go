@@ -54,7 +54,7 @@ func TestDoctor_StrictOnSharedQueue(t *testing.T) {
 	}
 	testkit.Await(t, "the concern", func() bool {
 		flush()
-		return strings.Contains(oneSpaced(semel(t, db.URL, "check", "-schema", db.Schema).stdout), `"ledger" can get messages out of order`)
+		return strings.Contains(oneSpaced(semel(t, db.URL, "check", "-schema", db.Schema).stdout), `"ledger" may receive messages out of order`)
 	})
 
 	// The doctor only warns until a replica has reported the queue's backlog, and a count of it may fail.

@@ -39,8 +39,8 @@ func TestDoctor_RetryTimesAndBlockedKeys(t *testing.T) {
 	report := func() string { return strings.Join(strings.Fields(doctor(t, db, nil).stdout), " ") }
 
 	text := report()
-	require.Contains(t, text, `"ledger": a failing message is retried for at least 1h3m and is a dead letter after at most 4h9m`)
-	require.Contains(t, text, `"mail": a failing message is a dead letter after at most 33s`)
+	require.Contains(t, text, `"ledger": a failing message is retried for at least 1h3m and is dead-lettered after at most 4h9m`)
+	require.Contains(t, text, `"mail": a failing message is dead-lettered after at most 33s`)
 	require.Contains(t, text, `ok blocked keys, consumer "ledger"`)
 
 	_, err := db.Pool.Exec(t.Context(), `UPDATE inbox_messages SET first_failed_at = now() - interval '5 minutes'`)

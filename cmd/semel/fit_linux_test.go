@@ -63,7 +63,7 @@ func TestConsumer_ListIsWideInATerminal(t *testing.T) {
 	term := semelInTerminal(t, badDay(t), "xterm", 120, "consumer", "list")
 
 	require.Zero(t, term.wait())
-	require.Regexp(t, `\nshipping +not paused .* does not run +unknown +3`, term.screen())
+	require.Regexp(t, `\nshipping +not paused .* not running +unknown +3`, term.screen())
 }
 
 // Every terminal was taken to have 120 columns, and the list cut even a short message id.

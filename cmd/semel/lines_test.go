@@ -57,7 +57,7 @@ func TestLines_WhoWaitsForWhat(t *testing.T) {
 			scenes.HoldOrders(t, db, provider.Consumer(t, db, inbox.Config{Ordering: ordering, Held: inbox.HeldInInbox}))
 			const waits = `waits for "acct_7" since 2`
 
-			require.Regexp(t, `(?s)nothing needs a person.*runs, some messages wait.*\nshipping +acct_7 +12 +2`, mustRun(t, db, "status"))
+			require.Regexp(t, `(?s)nothing needs a person.*running, some messages waiting.*\nshipping +acct_7 +12 +2`, mustRun(t, db, "status"))
 			lines := linesOf(t, db)
 			require.Len(t, lines, 1)
 			require.Equal(t, shownWait{"acct_7", lines[0].Since, 12}, lines[0])
@@ -152,7 +152,7 @@ func TestLines_FirstMessageOfTheOnlyKeyFails(t *testing.T) {
 	provider.Status.Store(http.StatusInternalServerError)
 
 	out := awaitCheck("status 500")
-	const doubt = `only message "evt-1" can test "acct_7", so either that message or the provider may be at fault`
+	const doubt = `only message "evt-1" is available as the half-open probe of "acct_7", so either that message or the provider may be at fault`
 	require.Contains(t, out, doubt)
 	require.Contains(t, unwrapped(mustRun(t, db, "status")), `only message "evt-1"`)
 	require.Contains(t, mustRun(t, db, "inbox", "accounts", "-over", "0", "-json"), "status 500")

@@ -171,8 +171,8 @@ func TestDoctor_Losses(t *testing.T) {
 
 	text, code := examine()
 	require.Equal(t, 2, code)
-	require.Contains(t, text, `problem lost commits, consumer "shipping": the database has lost the effects of up to 41 Kafka records, handled since 2026-03-01T10:00:05Z`)
-	require.Contains(t, text, `problem lost commits, consumer "billing": the database has lost acknowledged messages between 2026-03-01T09:58:00Z and 2026-03-01T10:01:10Z`)
+	require.Contains(t, text, `problem lost commits, consumer "shipping": the database lost the committed writes of up to 41 Kafka records, processed since 2026-03-01T10:00:05Z`)
+	require.Contains(t, text, `problem lost commits, consumer "billing": the database lost the writes of messages acknowledged between 2026-03-01T09:58:00Z and 2026-03-01T10:01:10Z`)
 
 	mustRun(t, db, "recover", "-yes")
 	text, _ = examine("-consumer", "shipping")
@@ -187,15 +187,19 @@ func TestRecover_NamesTheOperatorsPause(t *testing.T) {
 	services.Slow(t)
 
 	const waits = "waits for the end of an operator's pause"
+	const paused = "is paused by an operator; once resumed, it will reprocess"
 	db := withLosses(t)
 	mustRun(t, db, "consumer", "pause", "shipping", "-by", "ann", "-yes")
 
-	for _, command := range []string{"recover", "recover -yes", "recover", "status"} {
+	for _, command := range []string{"recover", "recover -yes", "recover"} {
 		require.Contains(t, unwrapped(transcript(t, db, command)), waits)
 	}
+	require.Contains(t, unwrapped(transcript(t, db, "status")), paused)
 
 	mustRun(t, db, "consumer", "resume", "shipping", "-yes")
-	require.NotContains(t, unwrapped(transcript(t, db, "recover", "status")), waits)
+	resumed := unwrapped(transcript(t, db, "recover", "status"))
+	require.NotContains(t, resumed, waits)
+	require.NotContains(t, resumed, paused)
 }
 
 // Kafka had deleted unread records, and semel check said that nothing needs a person.
@@ -229,7 +233,7 @@ func TestRecover_NewTopicID(t *testing.T) {
 	require.NoError(t, err)
 
 	for _, command := range []string{"check", "doctor"} {
-		require.Regexp(t, `(?s)a topic has a new id.*NAME\s+-yes.*NAME\s+-accept`, transcript(t, db, command))
+		require.Regexp(t, `(?s)a topic's ID changed.*NAME\s+-yes.*NAME\s+-accept`, transcript(t, db, command))
 	}
 	requireGolden(t, "recover_new_topic_id.txt", transcript(t, db, "recover -accept", "recover -topic orders -accept"))
 }

@@ -42,7 +42,7 @@ func TestSynchronousStandby(t *testing.T) {
 			{name: "Standby", url: pair.Standby.URL(), want: []string{"warning failover: this server is a standby"}},
 			{name: "ReadOnly", url: pair.Primary.URL() + "&default_transaction_read_only=on", want: []string{"warning failover: this connection is read-only"}},
 			{name: "LimitedRole", url: limited.String(), want: []string{
-				"problem failover: this role may not execute pg_logical_emit_message", "warning failover: ALTER ROLE limited has set synchronous_commit",
+				"problem failover: this role lacks EXECUTE on pg_logical_emit_message", "warning failover: ALTER ROLE limited has set synchronous_commit",
 			}},
 		}
 		for _, tt := range tests {

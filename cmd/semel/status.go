@@ -243,7 +243,7 @@ func summaryObject(o *health.Overview, c *health.Summary) output.Object {
 	pause := c.Operator     // the state of an operator's pause
 	pause.Consumer = c.Name // the pause lacks the name if the consumer is not registered
 	out := consumerObject(pause)
-	out.PutText("condition", c.Condition())
+	out.PutText("condition", c.ConditionValue())
 	putCount(out, "handled_per_minute", c.Handled)
 	putCount(out, "waiting", c.Waiting)
 	putCount(out, "dead", c.OpenLetters)

@@ -2,6 +2,7 @@ package main_test
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -143,10 +144,17 @@ func commandView(t *testing.T, db *pgtest.DB) (v view) {
 	out := mustRun(t, db, "status", "-json")
 	require.NoError(t, json.Unmarshal([]byte(out), &status))
 	v.needsPerson, v.kinds = !status.OK, neededKinds(t, out)
+	// The console shows a condition's text, which differs from these values in JSON.
+	texts := map[string]string{
+		"runs": "running", "runs, some messages wait": "running, some messages waiting", "does not run": "not running",
+		"runs, some messages fail": "running, some messages failing", "may not run": "possibly not running",
+		"does not report": "not reporting", "refuses webhooks": "rejecting webhooks",
+	}
 	for _, c := range status.Consumers {
-		v.consumer = c.Condition + ", unknown"
+		condition := cmp.Or(texts[c.Condition], c.Condition)
+		v.consumer = condition + ", unknown"
 		if c.Waiting != nil {
-			v.consumer = fmt.Sprint(c.Condition, ", ", health.Count{N: int64(*c.Waiting), AtLeast: c.WaitingAtLeast})
+			v.consumer = fmt.Sprint(condition, ", ", health.Count{N: int64(*c.Waiting), AtLeast: c.WaitingAtLeast})
 		}
 		v.add("ready", c.Stored.Ready)
 		v.add("taken", c.Stored.Taken)
@@ -327,20 +335,20 @@ func TestConsumer_ListSaysMore(t *testing.T) {
 	text, asJSON := mustRun(t, db, "consumer", "list", "-wide"), mustRun(t, db, "consumer", "list", "-json")
 
 	require.Equal(t, "CONSUMER STATE SINCE BY WHY CONDITION WAITING DEAD "+
-		"billing not paused - - - runs 1 0 shipping not paused - - - does not run unknown 3", unwrapped(text), "only registered consumers are listed")
+		"billing not paused - - - running 1 0 shipping not paused - - - not running unknown 3", unwrapped(text), "only registered consumers are listed")
 	require.Equal(t, "CONSUMER STATE SINCE BY WHY billing not paused - - - shipping not paused - - -", unwrapped(mustRun(t, db, "consumer", "list")))
 	var consumers []map[string]any
 	require.NoError(t, json.Unmarshal([]byte(asJSON), &consumers))
 	require.Subset(t, consumers[1], map[string]any{"consumer": "shipping", "paused": false, "condition": "does not run", "dead": 3.0})
 }
 
-// The list said "not paused" beside the condition "paused: commits are lost".
+// The list said "not paused" beside the condition "paused: database commits lost".
 func TestConsumer_StateAgreesWithCondition(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
 	db := withLosses(t)
 
-	require.Contains(t, unwrapped(mustRun(t, db, "consumer", "list", "-wide")), "shipping self-paused - - - paused: commits are lost")
+	require.Contains(t, unwrapped(mustRun(t, db, "consumer", "list", "-wide")), "shipping self-paused - - - paused: database commits lost")
 	require.Contains(t, mustRun(t, db, "consumer", "resume", "shipping", "-yes"), `"shipping" is not paused by an operator`)
 }

@@ -56,7 +56,7 @@ func rename(t *testing.T, b *bundle) {
 	testkit.Await(t, "the warning", func() bool { return b.log.Has("consumer name is new", "other=", "billing") })
 	b.awaitCheck(t, "")
 	b.Exec(t, `UPDATE timers SET due_at = due_at - interval '2 h', set_at = set_at - interval '2 h' WHERE name = 'renew:stays'`)
-	b.awaitCheck(t, `"billing" is retired, but its due timers.*-timers`)
+	b.awaitCheck(t, `"billing" is retired, but still has due timers.*-timers`)
 	stop()
 
 	page, err := os.ReadFile("../../docs/operating/changing.md")

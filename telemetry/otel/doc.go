@@ -75,15 +75,15 @@
 //   - semel.consumer.dead_letters{consumer,reason}: Dead letters written.
 //   - semel.consumer.reruns{consumer}: Runs repeated after a deadlock or a serialization failure.
 //   - semel.consumer.running{consumer}: Running handlers.
-//   - semel.consumer.waiting{consumer}: Messages in memory that wait for their key, a worker or a retry.
-//   - semel.consumer.stuck{consumer}: Handlers that ignore the end of their context.
-//   - semel.consumer.paused{cause,consumer}: 1 while this cause pauses the intake.
-//   - semel.consumer.blocked_keys{consumer}: Keys that a failed message or a dead letter blocks.
+//   - semel.consumer.waiting{consumer}: Messages in memory that are waiting for their key, a worker or a retry.
+//   - semel.consumer.stuck{consumer}: Handlers that are ignoring their cancelled context.
+//   - semel.consumer.paused{cause,consumer}: 1 while intake is paused for this cause.
+//   - semel.consumer.blocked_keys{consumer}: Keys blocked by a failed message or a dead letter.
 //   - semel.consumer.batches{consumer}: Transactions of more than one message.
 //   - semel.consumer.batched_messages{consumer}: Messages in batches.
 //   - semel.consumer.undone_batches{consumer}: Batches that were rolled back.
 //   - semel.relay.published_events{aggregate_type}: Events confirmed by the broker and recorded.
-//   - semel.relay.failed_attempts{aggregate_type}: Failed attempts to publish, without outages.
+//   - semel.relay.failed_attempts{aggregate_type}: Failed attempts to publish, excluding outages.
 //   - semel.relay.quarantined_events{aggregate_type}: Events put into quarantine.
 //   - semel.relay.outages: Attempts that found the broker unavailable.
 //   - semel.relay.lost_leases: Leases that another relay took over.
@@ -92,7 +92,7 @@
 //   - semel.breaker.calls{breaker}: Admitted calls.
 //   - semel.breaker.failed_calls{breaker}: Admitted calls that failed.
 //   - semel.breaker.rejected_calls{breaker}: Calls that the breaker rejected.
-//   - semel.breaker.rate_limited_calls{breaker}: Admitted calls that met a rate limit.
+//   - semel.breaker.rate_limited_calls{breaker}: Admitted calls that hit a rate limit.
 //   - semel.breaker.openings{breaker}: Times that the breaker opened.
 //   - semel.backlog.up{table}: 1 if the table was read, 0 if the read failed.
 //   - semel.backlog.truncated{table}: 1 if the table's figures are lower bounds.
@@ -104,11 +104,11 @@
 //   - semel.backlog.events{state}: Unpublished events.
 //   - semel.backlog.event_age{state}: Age of the oldest unpublished event.
 //   - semel.backlog.unknown_calls{consumer}: Calls with an unknown outcome.
-//   - semel.backlog.losses{consumer}: Losses of database commits that are waiting for a decision.
+//   - semel.backlog.losses{consumer}: Losses of database commits that are waiting for an operator's decision.
 //   - semel.backlog.deleted_records{consumer,topic}: Offsets that Kafka has deleted unread, until an operator accepts their loss.
-//   - semel.concerns{kind,subject}: 1 while this concern requires action.
+//   - semel.concerns{kind,subject}: 1 while this issue requires action.
 //   - semel.backlog.consumer_up{consumer}: 1 if a process of the consumer is running, 0 if all have stopped.
-//   - semel.backlog.broker_lag{consumer}: Messages that wait in the broker, as a running consumer last counted them.
+//   - semel.backlog.broker_lag{consumer}: Messages waiting in the broker, as a running consumer last counted them.
 //   - semel.consumer.refused_webhooks{consumer,status}: Webhook requests that did not get status 200.
 //   - semel.api.requests{api,outcome}: Requests to an API with idempotency keys, by outcome.
 package otel

@@ -20,7 +20,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#the-database-has-lost-commits
-          summary: A failover or a restore has lost commits of {{ $labels.consumer }}, or its topic has a new id.
+          summary: Database commits of {{ $labels.consumer }} were lost in a failover or restore, or its Kafka topic ID changed.
           action: >-
             Run "semel recover". It shows the lost messages, and how to get them back.
 
@@ -31,14 +31,14 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#kafka-has-deleted-unread-records
           summary: Kafka has deleted up to {{ $value }} records of {{ $labels.topic }} before {{ $labels.consumer }} read them.
           action: >-
-            Run "semel recover". It lists their offsets. Have them sent again, and then accept the loss.
+            Run "semel recover". It lists their offsets. Resend them, then run "semel recover -accept -consumer NAME".
 
       - alert: SemelConsumerStopped
         expr: max by (job, consumer) (job:semel_concerns:held{kind="stopped"})
         labels: {severity: critical}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-does-not-run
-          summary: Consumer {{ $labels.consumer }} does not run, and its backlog is unknown.
+          summary: Consumer {{ $labels.consumer }} is not running, and its backlog is unknown.
           action: >-
             Start it. If it was removed or renamed, run "semel consumer retire".
 
@@ -59,9 +59,9 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#messages-have-no-effect
-          summary: Messages of {{ $labels.consumer }} end without an effect, cause {{ $labels.kind }}.
+          summary: Consumer {{ $labels.consumer }} is skipping, dropping or rejecting messages ({{ $labels.kind }}).
           action: >-
-            Run "semel check". It says why the messages are skipped or refused, and what to do.
+            Run "semel check". It says why the messages are skipped, dropped or rejected, and what to do.
 
       - alert: SemelOrderNotKept
         expr: max by (job, consumer) (job:semel_concerns:held{kind="unordered"})
@@ -69,7 +69,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#the-order-is-not-kept
-          summary: Consumer {{ $labels.consumer }} can handle messages out of order.
+          summary: Consumer {{ $labels.consumer }} may process messages out of order.
           action: >-
             Run "semel check". It says whether the keys or the source are the cause, and what to do.
 
@@ -79,7 +79,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-role-lacks-a-privilege
-          summary: Consumer {{ $labels.consumer }} would not notice lost commits.
+          summary: Consumer {{ $labels.consumer }} cannot detect lost database commits.
           action: >-
             Run "semel check" and fix the error. For a missing privilege, run the output of "semel migrate grants".
 
@@ -89,9 +89,9 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-falls-behind
-          summary: Consumer {{ $labels.consumer }} falls behind its broker.
+          summary: Consumer {{ $labels.consumer }} is lagging.
           action: >-
-            Run "semel check" for the size of the backlog. Add workers or processes, or find what slows the handler.
+            Run "semel check" for the size of the backlog. Add workers or processes, or find out why the handler is slow.
 
       - alert: SemelConsumerWaits
         expr: max by (job, consumer, kind) (job:semel_concerns:held{kind=~"outage|rejected|stalled|too_old|disk_full|unscheduled"})
@@ -99,7 +99,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-waits
-          summary: Messages of {{ $labels.consumer }} wait, cause {{ $labels.kind }}.
+          summary: Consumer {{ $labels.consumer }} has messages waiting ({{ $labels.kind }}).
           action: >-
             Run "semel check". It names the dependency or the error, and what to do.
 
@@ -109,7 +109,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#messages-wait-for-an-account
-          summary: Messages of {{ $labels.consumer }} wait for an account, cause {{ $labels.kind }}.
+          summary: Consumer {{ $labels.consumer }} has messages waiting for a provider's rate limit or circuit breaker ({{ $labels.kind }}).
           action: >-
             Run "semel status". It names the accounts, or the setting to change.
 
@@ -121,7 +121,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-must-stop-for-a-while
           summary: An operator paused {{ $labels.consumer }} long ago.
           action: >-
-            Run "semel check" for the name and the reason. When the reason is gone, run "semel consumer resume".
+            Run "semel check" for the name and the reason. Once the reason no longer applies, run "semel consumer resume".
 
       - alert: SemelStoredMessagesWait
         expr: max by (job, consumer) (job:semel_concerns:held{kind="no_worker"})
@@ -129,7 +129,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-falls-behind
-          summary: Stored messages of {{ $labels.consumer }} wait for a worker.
+          summary: Stored messages of {{ $labels.consumer }} are waiting for a worker.
           action: >-
             Run "semel inbox status". Start a process that calls Run or Work, or add workers.
 
@@ -145,7 +145,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-key-is-blocked
-          summary: Consumer {{ $labels.consumer }} has blocked keys, whose later messages wait.
+          summary: Consumer {{ $labels.consumer }} has blocked keys, whose later messages are waiting.
           action: >-
             Run "semel doctor" for the keys. Replay or discard their dead letters, or fix the cause and run "semel inbox
             run-now".
@@ -169,7 +169,7 @@ groups:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-call-has-an-unknown-outcome
           summary: Consumer {{ $labels.consumer }} has calls with an unknown outcome.
           action: >-
-            Run "semel calls list". Search for each key at the provider, then run "semel calls resolve".
+            Run "semel calls list". Look up each idempotency key at the provider, then run "semel calls resolve".
 
       - alert: SemelEventsNotPublished
         expr: |
@@ -179,7 +179,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#events-are-not-published
-          summary: Events in the state {{ $labels.state }} are not published.
+          summary: Outbox events in state {{ $labels.state }} are not being published.
           action: >-
             Run "semel outbox status". If it lists no relay, start one. Otherwise restore the broker, or read the errors
             in "semel outbox list -state waiting".
@@ -201,7 +201,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#vacuum-is-behind
-          summary: The vacuum of the database is behind, cause {{ $labels.kind }}.
+          summary: PostgreSQL vacuum is behind ({{ $labels.kind }}).
           action: >-
             Run "semel check". It names the session or the database, and what to do.
 
@@ -217,7 +217,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#what-needs-a-person
-          summary: The concern {{ $labels.kind }} of {{ $labels.subject }} needs a person.
+          summary: Action required for {{ $labels.subject }} ({{ $labels.kind }}).
           action: >-
             Run "semel check". It says what is wrong, and what to do.
 
@@ -238,9 +238,9 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#what-needs-a-person
-          summary: No process reports backlogs, so the alerts on them cannot fire.
+          summary: No process is reporting backlogs, so the alerts on them cannot fire.
           action: >-
-            Give the console -metrics-listen, or set Config.Backlog in one service. Check that it runs, and that Prometheus
+            Give the console -metrics-listen, or set Config.Backlog in one service. Check that it is running, and that Prometheus
             scrapes it.
 
   # These facts are known only to a process, also while the database is unavailable. Adapt the limits to your service.
@@ -254,7 +254,7 @@ groups:
           summary: Consumer {{ $labels.consumer }} wrote more than 100 dead letters in 5 minutes.
           action: >-
             Run "semel dlq list" and read the errors. If they began with a deployment, roll it back. Then replay the
-            letters.
+            dead letters.
 
       - alert: SemelConsumerPaused
         expr: max by (job, consumer, cause) (semel_consumer_paused{cause!="operator"}) > 0
@@ -262,7 +262,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-waits
-          summary: Consumer {{ $labels.consumer }} takes no messages, cause {{ $labels.cause }}.
+          summary: Consumer {{ $labels.consumer }} is paused ({{ $labels.cause }}).
           action: >-
             Read the log line "intake paused". Restore the database or the dependency, and the consumer resumes. For
             stalled, fix the logged error. For too_old, restore the offsets and restart.
@@ -273,7 +273,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-falls-behind
-          summary: A handler of {{ $labels.consumer }} ignores its cancelled context.
+          summary: A handler of {{ $labels.consumer }} is ignoring its cancelled context.
           action: >-
             Find the log line "handler is stuck". Pass the context to the blocking call, and restart the process.
 
@@ -283,7 +283,7 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#the-tables-grow
-          summary: A relay cannot purge or archive, so the outbox grows.
+          summary: A relay cannot purge or archive, so the outbox is growing.
           action: >-
             Read the error in the log of the relay. Check its privileges with "semel doctor", and that the archive is
             writable.
@@ -294,6 +294,6 @@ groups:
         labels: {severity: warning}
         annotations:
           runbook_url: https://github.com/semel-go/semel/blob/main/docs/operating/runbook.md#a-consumer-waits
-          summary: Dependency {{ $labels.breaker }} is unavailable, and its messages wait.
+          summary: Dependency {{ $labels.breaker }} is unavailable, and its messages are waiting.
           action: >-
-            Check the dependency and its credentials. The messages resume when a trial call succeeds.
+            Check the dependency and its credentials. The messages resume when a half-open probe succeeds.

@@ -29,15 +29,15 @@
 //   - semel_consumer_dead_letters_total{consumer,reason}: Dead letters written.
 //   - semel_consumer_reruns_total{consumer}: Runs repeated after a deadlock or a serialization failure.
 //   - semel_consumer_running{consumer}: Running handlers.
-//   - semel_consumer_waiting{consumer}: Messages in memory that wait for their key, a worker or a retry.
-//   - semel_consumer_stuck{consumer}: Handlers that ignore the end of their context.
-//   - semel_consumer_paused{cause,consumer}: 1 while this cause pauses the intake.
-//   - semel_consumer_blocked_keys{consumer}: Keys that a failed message or a dead letter blocks.
+//   - semel_consumer_waiting{consumer}: Messages in memory that are waiting for their key, a worker or a retry.
+//   - semel_consumer_stuck{consumer}: Handlers that are ignoring their cancelled context.
+//   - semel_consumer_paused{cause,consumer}: 1 while intake is paused for this cause.
+//   - semel_consumer_blocked_keys{consumer}: Keys blocked by a failed message or a dead letter.
 //   - semel_consumer_batches_total{consumer}: Transactions of more than one message.
 //   - semel_consumer_batched_messages_total{consumer}: Messages in batches.
 //   - semel_consumer_undone_batches_total{consumer}: Batches that were rolled back.
 //   - semel_relay_published_events_total{aggregate_type}: Events confirmed by the broker and recorded.
-//   - semel_relay_failed_attempts_total{aggregate_type}: Failed attempts to publish, without outages.
+//   - semel_relay_failed_attempts_total{aggregate_type}: Failed attempts to publish, excluding outages.
 //   - semel_relay_quarantined_events_total{aggregate_type}: Events put into quarantine.
 //   - semel_relay_outages_total: Attempts that found the broker unavailable.
 //   - semel_relay_lost_leases_total: Leases that another relay took over.
@@ -46,7 +46,7 @@
 //   - semel_breaker_calls_total{breaker}: Admitted calls.
 //   - semel_breaker_failed_calls_total{breaker}: Admitted calls that failed.
 //   - semel_breaker_rejected_calls_total{breaker}: Calls that the breaker rejected.
-//   - semel_breaker_rate_limited_calls_total{breaker}: Admitted calls that met a rate limit.
+//   - semel_breaker_rate_limited_calls_total{breaker}: Admitted calls that hit a rate limit.
 //   - semel_breaker_openings_total{breaker}: Times that the breaker opened.
 //   - semel_backlog_up{table}: 1 if the table was read, 0 if the read failed.
 //   - semel_backlog_truncated{table}: 1 if the table's figures are lower bounds.
@@ -58,11 +58,11 @@
 //   - semel_backlog_events{state}: Unpublished events.
 //   - semel_backlog_event_age_seconds{state}: Age of the oldest unpublished event.
 //   - semel_backlog_unknown_calls{consumer}: Calls with an unknown outcome.
-//   - semel_backlog_losses{consumer}: Losses of database commits that are waiting for a decision.
+//   - semel_backlog_losses{consumer}: Losses of database commits that are waiting for an operator's decision.
 //   - semel_backlog_deleted_records{consumer,topic}: Offsets that Kafka has deleted unread, until an operator accepts their loss.
-//   - semel_concerns{kind,subject}: 1 while this concern requires action.
+//   - semel_concerns{kind,subject}: 1 while this issue requires action.
 //   - semel_backlog_consumer_up{consumer}: 1 if a process of the consumer is running, 0 if all have stopped.
-//   - semel_backlog_broker_lag{consumer}: Messages that wait in the broker, as a running consumer last counted them.
+//   - semel_backlog_broker_lag{consumer}: Messages waiting in the broker, as a running consumer last counted them.
 //   - semel_consumer_refused_webhooks_total{consumer,status}: Webhook requests that did not get status 200.
 //   - semel_api_requests_total{api,outcome}: Requests to an API with idempotency keys, by outcome.
 //

@@ -75,7 +75,7 @@ func (c Consumer) AdviseOnBacklog(waiting int64, where string) []Finding {
 	if c.hasSmallPool() {
 		findings = append(findings, Finding{
 			Check: poolCheck, Consumer: c.Name, Level: Warning,
-			Found: fmt.Sprintf("%d messages wait in %s; its pool has %d connections, and Config.Workers is %d",
+			Found: fmt.Sprintf("%d messages are waiting in %s; its pool has %d connections, and Config.Workers is %d",
 				waiting, where, c.Settings.PoolSize, c.Settings.Workers),
 			Why: "each handler needs a connection and mostly waits for the database, so the pool limits the rate",
 			Do:  fmt.Sprintf("set pool_max_conns=%d or more in the pool's connection string; Config.Workers grows with it unless you set it", enoughConnections),
@@ -84,7 +84,7 @@ func (c Consumer) AdviseOnBacklog(waiting int64, where string) []Finding {
 	if c.couldBatch() {
 		findings = append(findings, Finding{
 			Check: batchCheck, Consumer: c.Name, Level: Warning,
-			Found: fmt.Sprintf("%d messages wait in %s, and Config.MaxBatch is 1", waiting, where),
+			Found: fmt.Sprintf("%d messages are waiting in %s, and Config.MaxBatch is 1", waiting, where),
 			Why:   "each message has its own commit, which limits the rate of fast handlers",
 			Do:    "set Config.MaxBatch to 10, unless a handler uses SET LOCAL (tenant, role) or needs its own now(): a batch shares both",
 		})

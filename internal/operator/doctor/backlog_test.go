@@ -39,9 +39,9 @@ func TestInboxBacklogs(t *testing.T) {
 	findings := doctor.InboxBacklogs(t.Context(), db.Pool, db.Schema, consumers)
 
 	require.Equal(t, []doctor.Level{doctor.Warning, doctor.Warning}, levels(findings))
-	require.Equal(t, "1000 messages wait in the inbox; its pool has 4 connections, and Config.Workers is 2", findings[0].Found)
+	require.Equal(t, "1000 messages are waiting in the inbox; its pool has 4 connections, and Config.Workers is 2", findings[0].Found)
 	require.Contains(t, findings[0].Do, "pool_max_conns=10")
-	require.Equal(t, "1000 messages wait in the inbox, and Config.MaxBatch is 1", findings[1].Found)
+	require.Equal(t, "1000 messages are waiting in the inbox, and Config.MaxBatch is 1", findings[1].Found)
 	require.Contains(t, findings[1].Do, "unless a handler uses SET LOCAL")
 }
 

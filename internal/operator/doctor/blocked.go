@@ -49,9 +49,9 @@ func describeBlocked(keys []blockedkeys.Key, total int) string {
 			by += fmt.Sprintf(", dead letter %d", k.DeadLetterID)
 		}
 		if k.Behind == blockedkeys.MaxScanned {
-			by += fmt.Sprintf(", holds up at least %d messages", k.Behind)
+			by += fmt.Sprintf(", blocking at least %d messages", k.Behind)
 		} else if k.Behind > 0 {
-			by += ", holds up " + display.Count(k.Behind, "message")
+			by += ", blocking " + display.Count(k.Behind, "message")
 		}
 		parts = append(parts, fmt.Sprintf("%.255q for %s (%s)", k.Key, Span(k.For), by))
 	}

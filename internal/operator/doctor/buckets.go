@@ -63,7 +63,7 @@ func unsplit(owners []Owner, consumer string) Finding {
 	switch {
 	case len(names) > 1:
 		f.Level = Warning
-		f.Why = "with one Kafka group, each database misses some of its messages; with two, they take effect twice"
+		f.Why = "if the databases share a consumer group, each misses some messages; with separate groups, each message is processed in both"
 		f.Do = "unless each database needs all its messages, stop it and run semel consumer split for it, or retire it in all databases but one"
 	case len(owners) == 1:
 		f.Level = NotChecked
@@ -108,7 +108,7 @@ func coverage(owners []Owner, consumer string, count int) []Finding {
 	if len(findings) > 0 {
 		return findings
 	}
-	f.Level, f.Found = OK, fmt.Sprintf("each of the %d buckets has one owner", count)
+	f.Level, f.Found = OK, fmt.Sprintf("each of the %d message buckets is owned by exactly one database", count)
 	return []Finding{f}
 }
 
@@ -119,7 +119,7 @@ func misowned(f Finding, r buckets.Range, names []string, databases int) Finding
 	switch {
 	case len(names) > 1:
 		f.Found = "these buckets have several owners: " + strings.Join(names, " and ")
-		f.Why = "their messages take effect twice, or each owner misses some"
+		f.Why = "their messages are processed twice, or each owner misses some"
 		f.Do = "stop the consumer in all owners but one; if semel consumer split was interrupted, repeat it"
 	case databases == 1:
 		f.Level, f.Found = NotChecked, "these buckets belong to other databases"

@@ -77,7 +77,7 @@ func (k *CallKeys) Compare(ctx context.Context, db DB, name string) (findings []
 			findings = append(findings, Finding{
 				Check: CallKeyCheck, Object: place, Level: Warning,
 				Found: fmt.Sprintf("it has the same idempotency key for %s, such as that of message %.255q", display.Count(len(calls), "recent call"), calls[0].message),
-				Why:   "in one account, the provider takes the second call for a repeat: it is recorded as done, and never made",
+				Why:   "within one account, the provider treats the second call as a retry of the first: it is recorded as done, but never carried out",
 				Do:    "check these calls at the provider, and put the tenant or a UUID into the ids of new messages and timers",
 			})
 		}

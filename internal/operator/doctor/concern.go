@@ -24,7 +24,7 @@ func Concerns(concerns []health.Concern, consumer string) []Finding {
 		}
 	}
 	if len(concerns) == 0 {
-		findings = append(findings, Finding{Check: concernCheck, Level: OK, Found: "nothing needs a person"})
+		findings = append(findings, Finding{Check: concernCheck, Level: OK, Found: "no action required"})
 	}
 	return findings
 }
@@ -39,7 +39,7 @@ func concernFinding(c *health.Concern) Finding {
 	}
 	switch c.Severity {
 	case health.NeedsPerson:
-		f.Level, f.Why, f.Do = Warning, "this needs a person, so semel check fails", c.Action
+		f.Level, f.Why, f.Do = Warning, "action is required, so semel check fails", c.Action
 	case health.Unknown:
 		f.Level, f.Why, f.Do = NotChecked, "semel check cannot pass", c.Action
 		f.Failed = !c.Unread.IsForbidden() // a missing privilege is no failure, as in QueryFailed

@@ -40,14 +40,14 @@ func Connection(config *pgxpool.Config) []Finding {
 	}
 	if fault := timeoutFault(config.ConnConfig.ConnectTimeout); fault != "" {
 		warn("connect_timeout is "+fault,
-			"each new connection waits that long for a silent host, by default 2 minutes, before it tries the next", "connect_timeout=2")
+			"each new connection waits that long for an unresponsive host, by default 2 minutes, before it tries the next", "connect_timeout=2")
 	}
 	if fault := timeoutFault(config.PingTimeout); fault != "" {
 		warn("pool_ping_timeout is "+fault,
-			"each idle connection to a silent host can hold up a statement until that statement times out", "pool_ping_timeout=2s")
+			"each idle connection to an unresponsive host can block a statement until that statement times out", "pool_ping_timeout=2s")
 	}
 	if len(findings) == 0 {
-		return []Finding{{Check: connectionCheck, Level: OK, Found: "it leads to the current primary, also past a silent host"}}
+		return []Finding{{Check: connectionCheck, Level: OK, Found: "it finds the current primary, even if a host is unresponsive"}}
 	}
 	return findings
 }

@@ -23,7 +23,7 @@ func TestConnection(t *testing.T) {
 		noAttrs   = "target_session_attrs is not read-write"
 		noConnect = "connect_timeout is not set"
 		noPing    = "pool_ping_timeout is not set"
-		fine      = "it leads to the current primary, also past a silent host"
+		fine      = "it finds the current primary, even if a host is unresponsive"
 	)
 	tests := []struct {
 		name, text string

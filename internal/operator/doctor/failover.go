@@ -70,7 +70,7 @@ func (r Replication) Failover(expected bool) []Finding {
 		}
 		return findings
 	}
-	const weak = "a failover can lose a commit with local, and with remote_write if the standby's machine also fails"
+	const weak = "with local, a failover can lose database commits; with remote_write, it can if the standby's machine also fails"
 	if r.SynchronousCommit == "local" || r.SynchronousCommit == "remote_write" {
 		add(Warning, "synchronous_commit is "+r.SynchronousCommit+" on this connection", weak, "set it to on for the server, the role and the connection string")
 	}
@@ -78,8 +78,8 @@ func (r Replication) Failover(expected bool) []Finding {
 		add(Warning, command+" has set synchronous_commit to local or remote_write", weak, command+" RESET synchronous_commit")
 	}
 	if !r.MayWait {
-		add(Problem, "this role may not execute pg_logical_emit_message", "Semel waits for the standby with it, so consumers, relays and calls stop",
-			"GRANT EXECUTE on that function, in its form with two texts, to each role that uses Semel")
+		add(Problem, "this role lacks EXECUTE on pg_logical_emit_message", "Semel uses it to wait for the standby, so consumers, relays and calls stop",
+			"GRANT EXECUTE on that function (the overload with two text arguments) to each role that uses Semel")
 	}
 	standbys := judgeStandbys(r.StandbyNames, r.Senders)
 	// An OK finding says that commits wait for a standby. It is left out if another finding puts that in
@@ -103,7 +103,7 @@ func (r Replication) withoutStandbyNames() Finding {
 	}
 	if i := slices.IndexFunc(r.Senders, func(s WALSender) bool { return s.MayBeStandby }); i >= 0 {
 		f.Level = Warning
-		f.Why = fmt.Sprintf("%q replicates asynchronously, so promoting it can lose commits whose messages are already acknowledged", r.Senders[i].Name)
+		f.Why = fmt.Sprintf("%q replicates asynchronously, so promoting it can lose database commits whose messages are already acknowledged", r.Senders[i].Name)
 	}
 	return f
 }

@@ -43,7 +43,7 @@ func BareIDs(ctx context.Context, db DB, schemaName string, consumers []Consumer
 			findings = append(findings, Finding{
 				Check: importCheck, Consumer: c.Name, Level: Warning,
 				Found: fmt.Sprintf("ids such as %q were imported without the name of a webhook endpoint", id),
-				Why:   "they match no webhook, so a resent one takes effect again",
+				Why:   "they match no webhook, so a resent one is processed again",
 				Do:    `if they are ids of webhooks, run semel import again with that name and a colon, as in -prefix "stripe:"`,
 			})
 		}

@@ -24,11 +24,11 @@ func Layout(ctx context.Context, db DB, schemaName string) []Finding {
 		}}
 	case tables.NeedsSetup:
 		return []Finding{{
-			Check: layoutCheck, Level: Problem, Found: "Citus may commit a worker's writes before the claim or the event",
-			Why: "a crash of the coordinator can double effects and lose events", Do: "apply the output of semel migrate citus",
+			Check: layoutCheck, Level: Problem, Found: "Citus may commit a worker node's writes before the deduplication record or the outbox event",
+			Why: "a coordinator crash can apply messages twice and lose events", Do: "apply the output of semel migrate citus",
 		}}
 	case tables.Citus:
-		return []Finding{{Check: layoutCheck, Level: OK, Found: "Citus commits claims and events together with the workers' writes"}}
+		return []Finding{{Check: layoutCheck, Level: OK, Found: "Citus commits deduplication records and outbox events together with the worker nodes' writes"}}
 	}
 	return nil
 }

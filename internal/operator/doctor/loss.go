@@ -20,7 +20,7 @@ func Losses(ctx context.Context, db lostcommits.DB, schemaName, consumer string)
 		return []Finding{QueryFailed(lossCheck, "", err)}
 	}
 	if len(open) == 0 {
-		return []Finding{{Check: lossCheck, Consumer: consumer, Level: OK, Found: "no loss that a consumer has noticed is open"}}
+		return []Finding{{Check: lossCheck, Consumer: consumer, Level: OK, Found: "no unresolved loss of database commits has been detected"}}
 	}
 	var findings []Finding
 	for _, s := range lostcommits.Summarize(open) {
@@ -35,22 +35,22 @@ func lossFinding(s lostcommits.Summary) Finding {
 	records := display.Count(s.Left, "Kafka record")
 	switch s.State {
 	case lostcommits.Paused:
-		f.Found = fmt.Sprintf("the database has lost the effects of up to %s, handled since %s", records, since)
+		f.Found = fmt.Sprintf("the database lost the committed writes of up to %s, processed since %s", records, since)
 		f.Why = "the consumer is paused until an operator decides"
-		f.Do = "read the output of semel recover, then add -yes to read the records again"
+		f.Do = "review the output of semel recover, then add -yes to reprocess the records"
 	case lostcommits.TopicInDoubt:
-		f.Found = "a topic has a new id, so these records may be unread: " + s.Place()
+		f.Found = "a topic's ID changed, so these records may not have been consumed: " + s.Place()
 		f.Why = "the consumer is paused until an operator decides"
 		f.Do = "if the topic was recreated, run semel recover -topic NAME -yes; if it has kept its records, run semel recover -topic NAME -accept"
 	case lostcommits.GoingBack:
 		f.Level = Warning
-		f.Found = fmt.Sprintf("up to %s, lost since %s, must still be read again", records, since)
-		f.Why = "their effects are missing until then"
-		f.Do = "start the consumer if it does not run; semel recover shows its progress"
+		f.Found = fmt.Sprintf("up to %s, lost since %s, must still be reprocessed", records, since)
+		f.Why = "their writes are missing until then"
+		f.Do = "start the consumer if it is not running; semel recover shows its progress"
 	case lostcommits.Resend:
-		f.Found = fmt.Sprintf("the database has lost acknowledged messages between %s and %s", since, until)
-		f.Why = "their source cannot go back, so their effects are missing"
-		f.Do = "have the messages of that time sent again, then run semel recover -accept with this -consumer"
+		f.Found = fmt.Sprintf("the database lost the writes of messages acknowledged between %s and %s", since, until)
+		f.Why = "their source cannot be rewound, so their writes are missing"
+		f.Do = "resend the messages from that time range, then run semel recover -accept -consumer NAME"
 	}
 	return f
 }

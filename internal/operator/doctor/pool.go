@@ -50,7 +50,7 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 		}
 		tooMany := Finding{
 			Check: poolCheck, Consumer: c.Name, Level: Problem,
-			Found: fmt.Sprintf("its pool may have %d connections; %s %d", c.Settings.PoolSize, by, limit),
+			Found: fmt.Sprintf("its pool can open up to %d connections; %s %d", c.Settings.PoolSize, by, limit),
 			Why:   "a refused connection counts as an outage, so the source pauses at peak load",
 			Do:    "raise that limit, or lower pool_max_conns and Config.Workers",
 		}
@@ -69,7 +69,7 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 	}
 	return append(findings, Finding{
 		Check: poolCheck, Level: Warning,
-		Found: fmt.Sprintf("the pools of %d consumers may have %d connections; %s %d", known, sum, by, limit),
+		Found: fmt.Sprintf("the pools of %d consumers can open up to %d connections; %s %d", known, sum, by, limit),
 		Why:   "at peak load some consumers cannot connect and treat that as an outage",
 		Do:    "raise that limit, or lower pool_max_conns; ignore this if these consumers share a pool in one process",
 	})

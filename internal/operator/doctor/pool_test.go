@@ -34,7 +34,7 @@ func TestServer_Pools(t *testing.T) {
 		{name: "OneConnection", server: roomy, consumers: []doctor.Consumer{pool("shipping", 1, 1)}, want: []doctor.Level{warning}, found: "1 workers share a pool of 1 connections"},
 		{
 			name: "NoRoom", server: roomy, consumers: []doctor.Consumer{pool("shipping", 8, 98)}, want: []doctor.Level{ok, problem},
-			found: "its pool may have 98 connections; max_connections leaves 97",
+			found: "its pool can open up to 98 connections; max_connections leaves 97",
 		},
 		{
 			name: "NoRoomForTwo", server: roomy, consumers: []doctor.Consumer{pool("shipping", 8, 49)}, want: []doctor.Level{ok, warning},
@@ -51,7 +51,7 @@ func TestServer_Pools(t *testing.T) {
 		},
 		{
 			name: "NoRoomForAll", server: roomy, consumers: []doctor.Consumer{pool("a", 8, 40), pool("b", 8, 40), pool("c", 8, 40)}, want: []doctor.Level{ok, ok, ok, warning},
-			found: "the pools of 3 consumers may have 120 connections; max_connections leaves 97",
+			found: "the pools of 3 consumers can open up to 120 connections; max_connections leaves 97",
 		},
 	}
 	for _, tt := range tests {

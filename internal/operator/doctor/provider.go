@@ -51,11 +51,11 @@ func ProviderRetentions(ctx context.Context, db DB, schemaName string, consumers
 		kept := consumers[i].Retention
 		f := Finding{
 			Check: providerCheck, Consumer: p.Consumer, Level: OK,
-			Found: fmt.Sprintf("its webhook provider needs %s, the consumer keeps ids for %s", Span(p.Needed), Span(kept)),
+			Found: fmt.Sprintf("its webhook provider requires ids to be kept for %s; the consumer keeps them for %s", Span(p.Needed), Span(kept)),
 		}
 		if kept > 0 && kept < p.Needed { // a negative retention means forever
 			f.Level = Warning
-			f.Why = "a webhook that is resent after the purge takes effect again"
+			f.Why = "a webhook that is resent after its id was purged is processed again"
 			f.Do = fmt.Sprintf("unset Config.Retention or raise it to %s, in every process", Span(p.Needed))
 		}
 		findings = append(findings, f)

@@ -45,7 +45,7 @@ func retryTimes(s dedupstore.Settings) string {
 	if s.RetryShortest >= unit {
 		text += fmt.Sprintf(" is retried for at least %s and", Span(s.RetryShortest.Truncate(unit)))
 	}
-	return fmt.Sprintf("%s is a dead letter after at most %s of pauses", text, Span((s.RetryLongest + unit - 1).Truncate(unit)))
+	return fmt.Sprintf("%s is dead-lettered after at most %s of total backoff", text, Span((s.RetryLongest + unit - 1).Truncate(unit)))
 }
 
 // DeadLetters compares each consumer's retention of ids with that of its resolved and discarded dead
@@ -62,11 +62,11 @@ func DeadLetters(consumers []Consumer) []Finding {
 		}
 		f := Finding{
 			Check: "dead letters", Consumer: c.Name, Level: OK,
-			Found: fmt.Sprintf("decided dead letters are kept for %s, the consumer keeps ids for %s", Span(age), Span(c.Retention)),
+			Found: fmt.Sprintf("resolved and discarded dead letters are kept for %s; the consumer keeps ids for %s", Span(age), Span(c.Retention)),
 		}
 		if c.Retention > 0 && age > c.Retention {
 			f.Level = Warning
-			f.Why = "a discarded message that is reopened after its record was purged runs, even if a duplicate already took effect"
+			f.Why = "a discarded message that is reopened after its record was purged is processed, even if a duplicate already was"
 			f.Do = "lower the retention of dead letters to Config.Retention, or look for the effect before you reopen one"
 		}
 		findings = append(findings, f)

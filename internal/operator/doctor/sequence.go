@@ -53,7 +53,7 @@ func Sequences(ctx context.Context, db DB, schemaName string) []Finding {
 	}
 	if len(unreadable) > 0 {
 		findings = append(findings, Finding{
-			Check: sequenceCheck, Level: NotChecked, Found: "this role may not read the sequences of " + strings.Join(unreadable, ", "),
+			Check: sequenceCheck, Level: NotChecked, Found: "this role lacks permission to read the sequences of " + strings.Join(unreadable, ", "),
 			Why: "after a restore or a move, a sequence may be behind its table",
 			Do:  "apply the output of semel migrate grants",
 		})

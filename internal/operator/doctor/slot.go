@@ -65,7 +65,7 @@ func Slot(s outboxstore.SlotStatus) Finding {
 		fills   = "the server keeps all WAL for the slot, and stops when its disk is full"
 		expires = "at max_slot_wal_keep_size the slot is lost, and its reader misses events"
 		limit   = "set max_slot_wal_keep_size below the free disk space"
-		resume  = "check that its reader runs and has a heartbeat"
+		resume  = "check that its reader is running and has a heartbeat"
 	)
 	drop := dropSlot(s.Name)
 	remedy := resume + "; if the slot is unused, run " + drop
@@ -104,7 +104,7 @@ func describeSlot(s outboxstore.SlotStatus) string {
 	if s.Active {
 		text = "it is active"
 	}
-	text += ", lags by " + display.Bytes(s.LagBytes)
+	text += ", is lagging by " + display.Bytes(s.LagBytes)
 	if s.Lag >= 0 {
 		text += " and " + Span(s.Lag.Truncate(time.Second))
 	}

@@ -89,7 +89,7 @@ func judgeStandbys(text string, senders []WALSender) Finding {
 
 	var confirming int                      // the listed clients that may confirm commits
 	var hidden bool                         // set if the role may not see the state of a listed client
-	var namedOthers, unnamedOthers []string // the clients that are no standbys, listed by name or through *
+	var namedOthers, unnamedOthers []string // the clients that are not standbys, listed by name or through *
 	for _, s := range senders {
 		isListed := setting.has(s.Name) || setting.has(anyName)
 		if !isListed || s.SyncState == "async" {
@@ -117,14 +117,14 @@ func judgeStandbys(text string, senders []WALSender) Finding {
 		return finding(Problem, fmt.Sprintf("commits need %d synchronous standbys, and at most %d can confirm them; synchronous_standby_names is %s",
 			setting.needed, confirming, text), waits, start)
 	case len(unnamedOthers) > 0:
-		return finding(Problem, fmt.Sprintf("the * in synchronous_standby_names matches clients that are no standbys: %q", unnamedOthers),
-			"such a client can hold up commits, or confirm a commit that no standby has", "list the standbys by name instead")
+		return finding(Problem, fmt.Sprintf("the * in synchronous_standby_names matches clients that are not standbys: %q", unnamedOthers),
+			"such a client can block commits, or confirm a commit that no standby has", "list the standbys by name instead")
 	case len(namedOthers) > 0:
-		return finding(NotChecked, fmt.Sprintf("synchronous_standby_names lists clients that are no physical standbys: %q", namedOthers),
+		return finding(NotChecked, fmt.Sprintf("synchronous_standby_names lists clients that are not physical standbys: %q", namedOthers),
 			"such a client can confirm a commit that no standby has", "list only standbys that may be promoted, unless your failover uses that client's copy")
 	case hidden:
-		return finding(NotChecked, "enough clients match synchronous_standby_names, but this role may not see whether they confirm commits",
-			"if they are catching up or are no standbys, commits may wait", "grant pg_read_all_stats or pg_monitor to this role")
+		return finding(NotChecked, "enough clients match synchronous_standby_names, but this role lacks permission to see whether they confirm commits",
+			"if they are catching up or are not standbys, commits may wait", "grant pg_read_all_stats or pg_monitor to this role")
 	}
 	return finding(OK, "commits wait for a synchronous standby", "", "")
 }

@@ -106,7 +106,8 @@ type Concern struct {
 	// MayBeOlder is set if the concern may have begun before Since, because no earlier activity was read.
 	MayBeOlder bool
 
-	// Count is the size of the concern, and Unit is the text after that number, as in "12 waiting".
+	// Count is the size of the concern, and Unit says what it counts, as in "12 waiting". Unit is a value in
+	// JSON, so it never changes. People read [Concern.UnitText].
 	Count Count
 	Unit  string
 
@@ -136,6 +137,21 @@ type Concern struct {
 
 	// Unread is set for the kind [Unreadable].
 	Unread *Unread
+}
+
+// UnitText returns the text that people read after the count.
+func (c *Concern) UnitText() string {
+	switch c.Unit {
+	case "to read again":
+		return "to reprocess"
+	case "span to resend":
+		return "time range to resend"
+	case "held up":
+		return "blocked"
+	case "a minute":
+		return "per minute"
+	}
+	return c.Unit
 }
 
 // IsLoss reports whether effects of acknowledged messages are missing, and a person must act. A consumer that

@@ -147,11 +147,11 @@ func held(c *Consumer, lines Lines) Concern {
 	oldest := lines.List[0]
 	found := Concern{
 		Kind: Held, Consumer: c.Name, Since: oldest.Since, Count: lines.Messages(), Unit: "waiting", Lines: lines,
-		Summary: fmt.Sprintf("messages of %s wait for %.255q", c.quoted(), oldest.Breaker),
-		Action:  "semel inbox accounts shows whether the line grows; if so, check that account at its provider, or have its rate limit raised; waiting uses no attempt",
+		Summary: fmt.Sprintf("%s has messages waiting for %.255q", c.quoted(), oldest.Breaker),
+		Action:  "semel inbox accounts shows whether this backlog is growing; if so, check that account at its provider, or ask for a higher rate limit; waiting does not count as an attempt",
 	}
 	if n := lines.Count(); n.N > 1 {
-		found.Summary = fmt.Sprintf("messages of %s wait for %s, longest for %.255q", c.quoted(), n.of("breaker"), oldest.Breaker)
+		found.Summary = fmt.Sprintf("%s has messages waiting for %s; the longest wait is for %.255q", c.quoted(), n.of("breaker"), oldest.Breaker)
 	}
 	return c.nameSole(found, lines.List[:1]) // the longest wait decides whether this concern needs a person
 }
@@ -166,11 +166,11 @@ func (c *Consumer) nameSole(found Concern, lines []Line) Concern {
 	}
 	l := &lines[i]
 	found.InDoubt, found.Error = l, open[l.Breaker].Error
-	found.Summary = fmt.Sprintf("messages of %s wait for %s; only message %.255q can test %.255q, so either that message or the provider may be at fault",
+	found.Summary = fmt.Sprintf("%s has messages waiting for %s; only message %.255q is available as the half-open probe of %.255q, so either that message or the provider may be at fault",
 		c.quoted(), found.Lines.names(), l.Sole.ID, l.Breaker)
 	found.Action = fmt.Sprintf("check the provider; if it works and only this message fails, use semel inbox remove -seq %d, and the later messages of its key continue", l.Sole.Seq)
 	if len(found.Lines.List) > 1 {
-		found.Action += "; semel inbox accounts lists the other lines"
+		found.Action += "; semel inbox accounts lists the other accounts"
 	}
 	return found
 }
@@ -178,7 +178,7 @@ func (c *Consumer) nameSole(found Concern, lines []Line) Concern {
 func shared(c *Consumer, waiting Count, since time.Time) Concern {
 	return Concern{
 		Kind: SharedBreaker, Consumer: c.Name, Since: since, Count: waiting, Unit: "waiting", Growing: true,
-		Summary: "accounts of " + c.quoted() + " share one breaker, and delay each other",
-		Action:  "raise httpbreaker.Config.MaxBreakers above the number of accounts that are limited or unavailable at once",
+		Summary: "accounts of " + c.quoted() + " are sharing one circuit breaker, and delaying each other",
+		Action:  "raise httpbreaker.Config.MaxBreakers above the number of accounts that are rate limited or unavailable at once",
 	}
 }

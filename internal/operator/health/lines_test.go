@@ -29,7 +29,7 @@ func TestJudge_Lines(t *testing.T) {
 	// The table may hold alarms of a kind that an earlier release has recorded.
 	unknownKind := []health.Alarm{{Condition: activity.Condition{Kind: "held_in_memory"}, BeganAt: ago(9), SeenAt: ago(0)}}
 	database := history.Pause{Cause: history.PauseDatabase, BeganAt: ago(6)}
-	const some = "runs, some messages wait"
+	const some = "running, some messages waiting"
 	tests := []struct {
 		name            string
 		c               consumer
@@ -42,9 +42,9 @@ func TestJudge_Lines(t *testing.T) {
 		{"Open", consumer{Lines: line("a", 4), Outages: open(4, "")}, "[outage]", some},
 		{"StaysOpen", consumer{Lines: line("a", 5), Outages: open(5, "")}, "[outage!]", some},
 		{"Rejected", consumer{Lines: line("a", 1), Outages: open(1, "401 Unauthorized")}, "[rejected!]", some},
-		{"BesideTheDatabase", consumer{Lines: line("a", 9), Outages: append(open(9, ""), database)}, "[outage!]", "waits for the database"},
+		{"BesideTheDatabase", consumer{Lines: line("a", 9), Outages: append(open(9, ""), database)}, "[outage!]", "waiting for the database"},
 		{"BesideAnUnknownType", consumer{Lines: line("a", 4), Outages: open(4, ""), Failures: health.Failures{PostponedSince: ago(4)}}, "[failing! outage]", "messages keep failing"},
-		{"AlarmOfAnUnknownKind", consumer{Alarms: unknownKind}, "[]", "runs"},
+		{"AlarmOfAnUnknownKind", consumer{Alarms: unknownKind}, "[]", "running"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -100,7 +100,7 @@ func TestJudge_NamesTheSoleMessage(t *testing.T) {
 			for _, found := range health.Judge(&health.State{At: ago(0), Consumers: []*health.Consumer{c}}) {
 				if found.InDoubt != nil {
 					naming = append(naming, found.Kind)
-					require.Contains(t, found.Summary, `only message "evt-1" can test "b", so either`)
+					require.Contains(t, found.Summary, `only message "evt-1" is available as the half-open probe of "b", so either`)
 					require.Contains(t, found.Action, "semel inbox remove -seq 41")
 					require.Equal(t, "500", found.Error)
 				}

@@ -51,50 +51,62 @@ func Summarize(s *State) *Overview {
 	return o
 }
 
-// Condition says in a few words what the consumer does, such as "runs" or "does not run".
-// It may contain the name of a dependency. If several descriptions apply, the first case below wins.
+// Condition says in a few words what the consumer is doing, such as "running" or "not running".
+// It may contain the name of a dependency.
 func (c *Summary) Condition() string {
+	text, _ := c.condition()
+	return text
+}
+
+// ConditionValue is the condition as a value in JSON, such as "runs". Scripts compare it, so it never changes.
+func (c *Summary) ConditionValue() string {
+	_, value := c.condition()
+	return value
+}
+
+// condition returns the text for people and the value for JSON. If several cases apply, the first wins.
+func (c *Summary) condition() (text, value string) {
 	switch {
 	case c.IsRetired() && c.Handled.N == 0: // an operator has retired it, and it has not run since
-		return "retired"
+		return "retired", "retired"
 	case c.IsDown():
-		return "does not run"
+		return "not running", "does not run"
 	case c.Stopped(): // it is not known to be down, but no worker is recorded
-		return "may not run"
+		return "possibly not running", "may not run"
 	case len(c.Losses) == 1 && c.Losses[0].State == lostcommits.TopicInDoubt:
-		return "paused: a topic has a new id"
+		return "paused: topic ID changed", "paused: a topic has a new id"
 	case c.has(LostCommits):
-		return "paused: commits are lost"
+		return "paused: database commits lost", "paused: commits are lost"
 	case len(c.Losses) > 0:
-		return "has lost commits"
+		return "database commits lost", "has lost commits"
 	case c.Operator.Paused():
-		return "paused by an operator"
+		return "paused by an operator", "paused by an operator"
 	case c.Rejected() && c.WaitsAsAWhole(): // "as a whole": the outage may hold up more than one line
-		return "paused: credentials rejected"
+		return "paused: credentials rejected", "paused: credentials rejected"
 	case c.has(Stalled), c.has(TooOld):
-		return "paused"
+		return "paused", "paused"
 	case c.WaitsAsAWhole():
-		return "waits for " + dependency(c.Outage())
+		return "waiting for " + dependency(c.Outage()), "waits for " + dependency(c.Outage())
 	case c.has(DiskFull):
-		return "a disk is full"
+		return "a disk is full", "a disk is full"
 	case c.needsPerson(Failing):
-		return "messages keep failing"
+		return "messages keep failing", "messages keep failing"
 	case c.has(Refused):
-		return "refuses webhooks"
+		return "rejecting webhooks", "refuses webhooks"
 	case c.has(Untyped), c.has(NoEffect):
-		return "messages have no effect"
+		return "messages have no effect", "messages have no effect"
 	case c.lacksActivity:
-		return "unknown"
+		return "unknown", "unknown"
 	case c.isActive() && c.has(Failing):
-		return "runs, some messages fail"
+		return "running, some messages failing", "runs, some messages fail"
 	case c.isActive() && len(c.Lines.List) > 0:
-		return "runs, some messages wait"
+		return "running, some messages waiting", "runs, some messages wait"
 	case c.isActive():
-		return "runs"
+		return "running", "runs"
 	case c.OnDemand:
-		return "idle"
+		return "idle", "idle"
 	}
-	return "does not report"
+	return "not reporting", "does not report"
 }
 
 // Stopped reports whether the consumer's stored messages have no worker. That is so if the consumer is down:

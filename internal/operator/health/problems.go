@@ -102,7 +102,7 @@ func (c *Summary) ProblemOf(g *dlqstore.Group) Problem {
 	}
 	if c.IsStillRejected(g) {
 		// This problem also stands for the outage. Its first letters may come from an earlier rejection.
-		p.Summary += fmt.Sprintf(", and %s still rejects its credentials", dependency(c.Outage()))
+		p.Summary += fmt.Sprintf(", and %s is still rejecting its credentials", dependency(c.Outage()))
 		p.Action = "give the consumer valid credentials, then use semel dlq replay"
 		if c.predatesRejection(g.First) {
 			p.Since = c.Outage().BeganAt

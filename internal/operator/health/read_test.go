@@ -217,7 +217,7 @@ func TestRead_SourceIsDown(t *testing.T) {
 	testkit.Await(t, "an outage", hasOutage)
 
 	found := health.Judge(read(t, b.DB))[0]
-	require.Equal(t, `"shipping" waits for its broker: no such topic: unknown`, fmt.Sprint(found.Summary, ": ", found.Error, ": ", found.Count))
+	require.Equal(t, `"shipping" is waiting for its broker: no such topic: unknown`, fmt.Sprint(found.Summary, ": ", found.Error, ": ", found.Count))
 
 	source.isBack.Store(true)
 	testkit.Await(t, "the end of the outage", func() bool { return !hasOutage() })

@@ -48,8 +48,8 @@ const (
 	PartConsumers Part = "consumers"
 	PartLetters   Part = "dead letters"
 	PartCalls     Part = "calls"
-	PartLosses    Part = "losses of commits"
-	PartActivity  Part = "records of activity"
+	PartLosses    Part = "records of lost database commits"
+	PartActivity  Part = "activity data"
 	PartEvents    Part = "events"
 	PartMessages  Part = "stored messages"
 )

@@ -31,8 +31,8 @@ func (j *judge) vacuum(v *Vacuum) {
 	if v.Holder != "" {
 		j.add(NeedsPerson, Concern{
 			Kind: OldSnapshot, Count: Count{N: 1}, Unit: "snapshot", Growing: true,
-			Summary: fmt.Sprintf("%s has held a snapshot for over %.0f hours, so vacuum removes no row that was deleted since", v.Holder, oldSnapshotAfter.Hours()),
-			Action:  "let it finish if it is a backup, and otherwise end it; until then the tables grow",
+			Summary: fmt.Sprintf("%s has held a snapshot for over %.0f hours, so vacuum cannot remove the rows deleted since then", v.Holder, oldSnapshotAfter.Hours()),
+			Action:  "let it finish if it is a backup, and otherwise end it; until then, the tables keep growing",
 		})
 	}
 	if v.Age >= wraparoundAge {

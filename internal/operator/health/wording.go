@@ -23,35 +23,35 @@ func lost(c *Consumer, l *lostcommits.Summary) Concern {
 	switch l.State {
 	case lostcommits.Paused:
 		found.Kind = LostCommits
-		found.Summary = fmt.Sprintf("%s has paused: the database has lost the effects of up to %s", c.quoted(), display.Count(l.Left, "Kafka record"))
+		found.Summary = fmt.Sprintf("%s is paused: the database lost the committed writes of up to %s", c.quoted(), display.Count(l.Left, "Kafka record"))
 		found.Action = recoverAction
 	case lostcommits.TopicInDoubt:
 		found.Kind, found.Unit = LostCommits, "in doubt"
-		found.Summary = fmt.Sprintf("%s has paused: a topic has a new id, so these records may be unread: %s", c.quoted(), l.Place())
+		found.Summary = fmt.Sprintf("%s is paused: a topic's ID changed, so these records may not have been consumed: %s", c.quoted(), l.Place())
 		found.Action = "if the topic was recreated, run semel recover -topic NAME -yes; if it has kept its records, run semel recover -topic NAME -accept"
 	case lostcommits.GoingBack:
 		found.Kind = GoingBack
-		found.Summary = fmt.Sprintf("%s goes back to lost commits, and reads up to %s again", c.quoted(), display.Count(l.Left, "Kafka record"))
+		found.Summary = fmt.Sprintf("%s is reprocessing up to %s whose writes are missing from the database", c.quoted(), display.Count(l.Left, "Kafka record"))
 		found.Action = "keep the consumer running; semel recover shows its progress"
 		if c.Operator.Paused() {
-			found.Summary = fmt.Sprintf("%s waits for the end of an operator's pause, and then reads up to %s again", c.quoted(), display.Count(l.Left, "Kafka record"))
+			found.Summary = fmt.Sprintf("%s is paused by an operator; once resumed, it will reprocess up to %s", c.quoted(), display.Count(l.Left, "Kafka record"))
 			found.Action = resumeAction
 		}
 	case lostcommits.Deleted:
 		found.Kind, found.Unit = Deleted, "lost at most"
 		found.Summary = fmt.Sprintf("Kafka has deleted up to %s before %s read them: %s", display.Count(l.Left, "record"), c.quoted(), l.Place())
-		found.Action = "have the records that semel recover lists sent again, then run it with -accept and this -consumer"
+		found.Action = "resend the records that semel recover lists, then run semel recover -accept -consumer NAME"
 	case lostcommits.Resend:
 		found.Kind, found.Count, found.Unit = Resend, Count{N: 1}, "span to resend"
-		found.Summary = fmt.Sprintf("%s has lost the messages from %s to %s, and their source cannot go back", c.quoted(), utc(l.Since), utc(l.Until))
-		found.Action = "have the messages of that time sent again, then run semel recover -accept with this -consumer"
+		found.Summary = fmt.Sprintf("%s lost the messages from %s to %s, and their source cannot be rewound", c.quoted(), utc(l.Since), utc(l.Until))
+		found.Action = "resend the messages from that time range, then run semel recover -accept -consumer NAME"
 	}
 	return found
 }
 
 const (
-	recoverAction = "read the output of semel recover, then add -yes to read the records again"
-	resumeAction  = "when the reason is gone, run semel consumer resume with its name"
+	recoverAction = "review the output of semel recover, then add -yes to reprocess the records"
+	resumeAction  = "once the reason no longer applies, run semel consumer resume NAME"
 )
 
 func utc(t time.Time) string { return t.UTC().Format(time.RFC3339) }
@@ -63,20 +63,20 @@ func (s *State) heldUp(kind Kind, c *Consumer, since time.Time) Concern {
 
 func (s *State) stoppedByLoss(c *Consumer, p *history.Pause) Concern {
 	found := s.heldUp(LostCommits, c, p.BeganAt)
-	found.Summary, found.Action = c.quoted()+" has paused: the database has lost its commits", recoverAction
+	found.Summary, found.Action = c.quoted()+" is paused: the database lost transactions that it had committed", recoverAction
 	return found
 }
 
 func (s *State) stopped(c *Consumer) Concern {
 	found := s.heldUp(Stopped, c, c.RanUntil)
-	found.Summary = c.quoted() + " does not run, and its backlog is unknown"
+	found.Summary = c.quoted() + " is not running, and its backlog is unknown"
 	if !c.Sample.At.IsZero() {
-		found.Summary += fmt.Sprintf("; the last count was %d, at %s", c.Sample.Backlog, utc(c.Sample.At))
+		found.Summary += fmt.Sprintf("; last known backlog: %d at %s", c.Sample.Backlog, utc(c.Sample.At))
 		if !c.Sample.HasBroker {
 			found.Summary += " (only stored messages)"
 		}
 	}
-	found.Action = "start it under this name; if it was removed, or now runs with ActivityOff, run semel consumer retire with its name"
+	found.Action = "start it under this name; if it was removed, or now runs with ActivityOff, run semel consumer retire NAME"
 	return found
 }
 
@@ -92,21 +92,21 @@ func (s *State) paused(c *Consumer) Concern {
 
 func (s *State) stalled(c *Consumer, p *history.Pause) Concern {
 	found := s.heldUp(Stalled, c, p.BeganAt)
-	found.Summary, found.Error = c.quoted()+" has paused: its messages make no progress", p.Error
-	found.Action = "read its log: the database answers, but transactions do not complete"
+	found.Summary, found.Error = c.quoted()+" is paused: its messages are not making progress", p.Error
+	found.Action = "check its log: the database is reachable, but transactions are not completing"
 	return found
 }
 
 func (s *State) tooOld(c *Consumer, p *history.Pause) Concern {
 	found := s.heldUp(TooOld, c, p.BeganAt)
-	found.Summary = c.quoted() + " has paused: it receives very old messages"
+	found.Summary = c.quoted() + " is paused: it received many messages older than its deduplication records"
 	found.Action = "check whether its position in the broker was reset; restore the position, then restart the consumer"
 	return found
 }
 
 func (s *State) rejected(c *Consumer, p *history.Pause) Concern {
 	found := s.heldUp(Rejected, c, p.BeganAt)
-	found.Summary, found.Error = fmt.Sprintf("%s rejects the credentials of %s", dependency(p), c.quoted()), p.Error
+	found.Summary, found.Error = fmt.Sprintf("%s is rejecting the credentials of %s", dependency(p), c.quoted()), p.Error
 	found.Action = "give the consumer valid credentials; the waiting messages then continue"
 	// If messages wait in the line of this dependency, the concern counts only the messages in the lines whose
 	// breaker is open. Those lines are the first result of splitLines.
@@ -114,7 +114,7 @@ func (s *State) rejected(c *Consumer, p *history.Pause) Concern {
 		found.Lines, _ = c.splitLines()
 		found.Count = found.Lines.Messages()
 		if len(found.Lines.List) > 1 {
-			found.Summary += "; its messages wait for " + found.Lines.names()
+			found.Summary += "; its messages are waiting for " + found.Lines.names()
 		}
 	}
 	return found
@@ -124,21 +124,21 @@ func (s *State) rejected(c *Consumer, p *history.Pause) Concern {
 // is open, and counts only their messages.
 func (s *State) waiting(c *Consumer, p *history.Pause, since time.Time) Concern {
 	found := s.heldUp(Outage, c, since)
-	found.Summary, found.Error = fmt.Sprintf("%s waits for %s", c.quoted(), dependency(p)), p.Error
-	found.Action = "check " + dependency(p) + "; the consumer continues when it is back, and spends no attempt"
+	found.Summary, found.Error = fmt.Sprintf("%s is waiting for %s", c.quoted(), dependency(p)), p.Error
+	found.Action = "check " + dependency(p) + "; the consumer resumes automatically, and the outage does not count as an attempt"
 	if p.Cause == history.PauseBroker {
-		found.Action = "read the error: a topic or queue may be mistyped or missing, or the broker may be down; the consumer spends no attempt"
+		found.Action = "read the error: a topic or queue may be mistyped or missing, or the broker may be down; the outage does not count as an attempt"
 	}
 	if c.Lines.Of(p) == nil {
 		return found
 	}
 	found.Lines, _ = c.splitLines()
 	found.Count = found.Lines.Messages()
-	found.Summary = fmt.Sprintf("messages of %s wait for %s, which is unavailable", c.quoted(), found.Lines.names())
-	found.Action = "check that dependency; its messages continue when it is back, and spend no attempt"
+	found.Summary = fmt.Sprintf("%s has messages waiting for %s, which is unavailable", c.quoted(), found.Lines.names())
+	found.Action = "check that dependency; the messages resume automatically, and waiting does not count as an attempt"
 	if len(found.Lines.List) > 1 {
-		found.Summary = fmt.Sprintf("messages of %s wait for %s, which are unavailable", c.quoted(), found.Lines.names())
-		found.Action = "check those dependencies, which semel inbox accounts lists; their messages spend no attempt"
+		found.Summary = fmt.Sprintf("%s has messages waiting for %s, which are unavailable", c.quoted(), found.Lines.names())
+		found.Action = "check those dependencies, which semel inbox accounts lists; waiting does not count as an attempt"
 	}
 	return c.nameSole(found, found.Lines.List)
 }
@@ -148,15 +148,15 @@ func dependency(p *history.Pause) string { return cmp.Or(p.Dependency, "the data
 func (s *State) noWorker(c *Consumer, since time.Time) Concern {
 	found := Concern{
 		Kind: NoWorker, Consumer: c.Name, Since: since, Count: Count{N: c.Stored.Ready, AtLeast: c.StoredAtLeast}, Unit: "ready", Growing: true,
-		Summary: "stored messages of " + c.quoted() + " wait for a worker",
-		Action:  "add workers or processes, or find what slows the handler; semel inbox status shows the progress",
+		Summary: "stored messages of " + c.quoted() + " are waiting for a worker",
+		Action:  "add workers or processes, or find out why the handler is slow; semel inbox status shows the progress",
 	}
 	if s.HasNoWorker(c) {
 		found.Action = "start a process that calls Run or Work; semel inbox status shows the progress"
 	}
 	if c.IsRetired() {
-		found.Summary = c.quoted() + " is retired, but its due timers or stored messages wait"
-		found.Action = "if it was renamed, go back to this name; if its work is not needed, run semel inbox remove -all -timers with its name"
+		found.Summary = c.quoted() + " is retired, but still has due timers or stored messages"
+		found.Action = "if it was renamed, restore this name; if its work is not needed, run semel inbox remove -all -timers -consumer NAME"
 	}
 	return found
 }
@@ -164,8 +164,8 @@ func (s *State) noWorker(c *Consumer, since time.Time) Concern {
 func lagging(c *Consumer, inBroker Count) Concern {
 	return Concern{
 		Kind: Lagging, Consumer: c.Name, Count: inBroker, Unit: "waiting", Growing: true,
-		Summary: c.quoted() + " falls behind: the broker holds " + inBroker.of("message") + " for it",
-		Action:  "add workers or processes, or find what slows the handler",
+		Summary: c.quoted() + " is lagging: the broker holds " + inBroker.of("message") + " for it",
+		Action:  "add workers or processes, or find out why the handler is slow",
 	}
 }
 
@@ -173,11 +173,11 @@ func (s *State) blockedKeys(c *Consumer) Concern {
 	worst, behind := c.Blocked.Worst[0], Count{N: c.Blocked.Behind, AtLeast: c.Blocked.IsPartial()}
 	found := Concern{
 		Kind: BlockedKeys, Consumer: c.Name, Since: s.At.Add(-worst.For), Count: behind, Unit: "held up",
-		Summary: fmt.Sprintf("key %.255q of %s holds up %s", worst.Key, c.quoted(), behind.of("message")),
+		Summary: fmt.Sprintf("key %.255q of %s is blocking %s", worst.Key, c.quoted(), behind.of("message")),
 		Action:  fmt.Sprintf("read the error with semel inbox show -seq %d and fix the cause, then use semel inbox run-now", worst.Seq),
 	}
 	if c.Blocked.Holding > 1 {
-		found.Summary = fmt.Sprintf("%d keys of %s hold up %s; key %.255q holds up the most", c.Blocked.Holding, c.quoted(), behind.of("message"), worst.Key)
+		found.Summary = fmt.Sprintf("%d keys of %s are blocking %s; key %.255q is blocking the most", c.Blocked.Holding, c.quoted(), behind.of("message"), worst.Key)
 	}
 	if worst.DeadLetterID != 0 {
 		found.Action = fmt.Sprintf("read the error with semel dlq show %d, then replay or discard that dead letter", worst.DeadLetterID)
@@ -203,14 +203,14 @@ func failing(c *Consumer, since time.Time) Concern {
 
 func panicking(c *Consumer) Concern {
 	found := failing(c, c.Failures.Since)
-	found.Summary, found.Error = "the handler of "+c.quoted()+" panics, and no message succeeds", c.Failures.PanicError
+	found.Summary, found.Error = "the handler of "+c.quoted()+" is panicking, and no message is succeeding", c.Failures.PanicError
 	return found
 }
 
 func retrying(c *Consumer) Concern {
 	return Concern{
 		Kind: Failing, Consumer: c.Name, Since: c.Failures.Since, Count: c.Failures.Messages, Unit: "waiting", Error: c.Failures.Error,
-		Summary: c.quoted() + " tries " + c.Failures.Messages.of("failed message") + " again",
+		Summary: c.quoted() + " is retrying " + c.Failures.Messages.of("failed message"),
 		Action:  "wait for the next attempt; semel inbox list shows the errors",
 	}
 }
@@ -218,8 +218,8 @@ func retrying(c *Consumer) Concern {
 func storm(c *Consumer, perMinute int64, since time.Time) Concern {
 	return Concern{
 		Kind: Duplicates, Consumer: c.Name, Since: since, Count: Count{N: perMinute}, Unit: "a minute",
-		Summary: fmt.Sprintf("%s receives %d duplicates a minute, which have no effect", c.quoted(), perMinute),
-		Action:  "unless you expect these copies, ask the producer why it sends them",
+		Summary: fmt.Sprintf("%s is receiving %d duplicates per minute; they are skipped", c.quoted(), perMinute),
+		Action:  "if these duplicates are unexpected, find out why the producer is sending them",
 	}
 }
 
@@ -265,7 +265,7 @@ func (s *State) unknownCalls(c *Consumer) Concern {
 	found := Concern{
 		Kind: UnknownCalls, Consumer: c.Name, Count: c.UnknownCalls, Unit: c.UnknownCalls.unit("call"),
 		Summary: c.quoted() + " has " + c.UnknownCalls.of("call") + " with an unknown outcome",
-		Action:  "search the provider for each key in semel calls list, then use semel calls resolve",
+		Action:  "look up each idempotency key from semel calls list at the provider, then run semel calls resolve",
 	}
 	for _, g := range s.causesOf(c) {
 		if g.Reason == dlq.CallUnknown {
@@ -288,7 +288,7 @@ func quarantine(o *Outbox) Concern {
 
 func failingEvents(o *Outbox) Concern {
 	found := ofEvents(FailingEvents, o.Failing.Count, o.Failing.Since)
-	found.Summary, found.Error = "the relay fails to publish "+found.Count.of("event"), o.Failing.Error
+	found.Summary, found.Error = "the relay is failing to publish "+found.Count.of("event"), o.Failing.Error
 	found.Action = "read the errors in semel outbox list -state waiting and fix the cause; the relay keeps trying"
 	return found
 }
@@ -306,21 +306,26 @@ func stoppedEvents(pauses []history.Pause) Concern {
 	types = slices.Compact(types)
 	found.Count = Count{N: int64(len(types))}
 	found.Unit = found.Count.unit("aggregate type")
-	found.Summary = "the relay publishes no new events of " + display.Names(types)
+	found.Summary = "the relay has stopped publishing new events of " + display.Names(types)
 	found.Action = "fix the cause of their failed events, then retry or discard those; or raise the relay's MaxBlocked (-max-blocked)"
 	return found
 }
 
 func noRelay(o *Outbox, since time.Time) Concern {
 	found := ofEvents(NoRelay, o.Unpublished(), since)
-	found.Summary = "no Semel relay runs to publish " + found.Count.of("event")
-	found.Action = "start a relay; if Debezium publishes this outbox, start none, and mark its events as published"
+	found.Summary = "no Semel relay is running to publish " + found.Count.of("event")
+	found.Action = "start a relay; if Debezium publishes this outbox, do not start one, and mark its events as published"
 	return found
 }
 
+// noBroker counts all unpublished events. Those that have failed are also the concern [FailingEvents], so the
+// summary says how the two counts are related.
 func noBroker(o *Outbox, p *history.Pause, since time.Time) Concern {
 	found := ofEvents(NoBroker, o.Unpublished(), since)
-	found.Summary, found.Error = "the relay cannot publish "+found.Count.of("event")+" to its broker", p.Error
+	found.Summary, found.Error = "the relay cannot publish to its broker; the whole backlog is "+found.Count.of("event"), p.Error
+	if o.Failing.Count.N > 0 {
+		found.Summary += fmt.Sprintf(" (%s failing, %s pending)", o.Failing.Count, o.Pending.Count)
+	}
 	found.Action = "read the error: a topic, exchange or queue may be mistyped, missing or full, or the broker may be down; " +
 		"after the fix, the relay publishes the pending events in order"
 	return found
@@ -330,7 +335,7 @@ func noBroker(o *Outbox, p *history.Pause, since time.Time) Concern {
 // quarantined event.
 func lateEvents(o *Outbox) Concern {
 	found := ofEvents(LateEvents, o.Free.Count, o.Free.Oldest)
-	found.Summary = "a relay runs, but it is late with " + found.Count.of("event")
+	found.Summary = "a relay is running, but is behind on " + found.Count.of("event")
 	found.Action = "read the relay's log, and look for shards without an owner in semel outbox status"
 	return found
 }
@@ -339,7 +344,7 @@ func unreadable(u *Unread) Concern {
 	found := Concern{
 		Kind: Unreadable, Count: Count{Unknown: true}, Error: u.Err.Error(), Unread: u,
 		Summary: fmt.Sprintf("the %s cannot be read, so a problem may go undetected", u.Part),
-		Action:  "check that the database answers, and that no transaction locks its tables",
+		Action:  "check that the database is reachable, and that no transaction is locking its tables",
 	}
 	if u.IsForbidden() {
 		found.Action = "give this role the operator's privileges from semel migrate grants"

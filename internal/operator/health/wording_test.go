@@ -9,6 +9,7 @@ import (
 	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/operator/history"
 	"github.com/semel-go/semel/internal/tables/blockedkeys"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 // A topic's name was mistyped. The advice sent the operator to a healthy broker, to wait for its return.
@@ -44,5 +45,74 @@ func TestWording_KeyBlockedByUnknownCall(t *testing.T) {
 	require.Len(t, concerns, 2)
 	for _, c := range concerns {
 		require.Contains(t, c.Action, "semel calls resolve", c.Kind)
+	}
+}
+
+// A binding is missing, so 100 events have failed and the relay waits for its broker with 1,100 more. The two
+// concerns have different counts, and the larger one says that it includes the smaller.
+func TestWording_FailingEventsArePartOfTheBacklog(t *testing.T) {
+	t.Parallel()
+
+	summaries := func(failing int64) map[health.Kind]string {
+		outbox := health.Outbox{
+			Relays:  1,
+			Pending: health.Events{Count: health.Count{N: 1100}, Oldest: ago(9), Since: ago(9)},
+			Failing: health.Events{Count: health.Count{N: failing}, Oldest: ago(9), Since: ago(9)},
+			Outages: []history.Pause{outageOf(history.PauseBroker, ago(9), time.Time{})},
+		}
+		byKind := map[health.Kind]string{}
+		for _, c := range health.Judge(&health.State{At: ago(0), Outbox: outbox}) {
+			byKind[c.Kind] = c.Summary
+		}
+		return byKind
+	}
+
+	require.Equal(t, map[health.Kind]string{
+		health.NoBroker:      "the relay cannot publish to its broker; the whole backlog is 1200 events (100 failing, 1100 pending)",
+		health.FailingEvents: "the relay is failing to publish 100 events",
+	}, summaries(100))
+	require.Equal(t, map[health.Kind]string{
+		health.NoBroker: "the relay cannot publish to its broker; the whole backlog is 1100 events",
+	}, summaries(0))
+}
+
+// Scripts compare a consumer's condition and a concern's unit in JSON. Those values stay, although people
+// read other words.
+func TestWording_ValuesInJSONStay(t *testing.T) {
+	t.Parallel()
+
+	type consumer = health.Consumer
+	lost := func(state lostcommits.State) consumer {
+		return consumer{Running: true, Losses: []lostcommits.Summary{{State: state, Left: 1, Gaps: make([]lostcommits.Gap, 1)}}}
+	}
+	outages := []history.Pause{outageOf(history.PauseBroker, ago(9), time.Time{})}
+	outages[0].Dependency = "its broker"
+	tests := []struct {
+		name            string
+		consumer        consumer
+		condition, unit [2]string // the value, and the text
+	}{
+		{"Running", consumer{Running: true}, [2]string{"runs", "running"}, [2]string{}},
+		{"NeverReported", consumer{}, [2]string{"does not report", "not reporting"}, [2]string{}},
+		{"Stopped", consumer{RanUntil: ago(60)}, [2]string{"does not run", "not running"}, [2]string{"waiting", "waiting"}},
+		{"Outage", consumer{Running: true, Outages: outages}, [2]string{"waits for its broker", "waiting for its broker"}, [2]string{"waiting", "waiting"}},
+		{"Gap", lost(lostcommits.Paused), [2]string{"paused: commits are lost", "paused: database commits lost"}, [2]string{"to read again", "to reprocess"}},
+		{"NewTopicID", lost(lostcommits.TopicInDoubt), [2]string{"paused: a topic has a new id", "paused: topic ID changed"}, [2]string{"in doubt", "in doubt"}},
+		{"Resend", lost(lostcommits.Resend), [2]string{"has lost commits", "database commits lost"}, [2]string{"span to resend", "time range to resend"}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			tt.consumer.Name = "orders"
+			o := health.Summarize(&health.State{At: ago(0), Consumers: []*consumer{&tt.consumer}})
+
+			require.Equal(t, tt.condition, [2]string{o.Summaries[0].ConditionValue(), o.Summaries[0].Condition()})
+			var unit [2]string
+			for _, c := range o.Concerns {
+				unit = [2]string{c.Unit, c.UnitText()}
+			}
+			require.Equal(t, tt.unit, unit)
+		})
 	}
 }

@@ -97,16 +97,16 @@ func Catalogue() []Definition {
 		DeadLetters:    {"semel.consumer.dead_letters", Counter, []string{"consumer", "reason"}, "Dead letters written."},
 		Reruns:         {"semel.consumer.reruns", Counter, consumer, "Runs repeated after a deadlock or a serialization failure."},
 		Running:        {"semel.consumer.running", Gauge, consumer, "Running handlers."},
-		Waiting:        {"semel.consumer.waiting", Gauge, consumer, "Messages in memory that wait for their key, a worker or a retry."},
-		Stuck:          {"semel.consumer.stuck", Gauge, consumer, "Handlers that ignore the end of their context."},
-		Paused:         {"semel.consumer.paused", Maximum, []string{"consumer", "cause"}, "1 while this cause pauses the intake."},
-		BlockedKeys:    {"semel.consumer.blocked_keys", Maximum, consumer, "Keys that a failed message or a dead letter blocks."},
+		Waiting:        {"semel.consumer.waiting", Gauge, consumer, "Messages in memory that are waiting for their key, a worker or a retry."},
+		Stuck:          {"semel.consumer.stuck", Gauge, consumer, "Handlers that are ignoring their cancelled context."},
+		Paused:         {"semel.consumer.paused", Maximum, []string{"consumer", "cause"}, "1 while intake is paused for this cause."},
+		BlockedKeys:    {"semel.consumer.blocked_keys", Maximum, consumer, "Keys blocked by a failed message or a dead letter."},
 		Batches:        {"semel.consumer.batches", Counter, consumer, "Transactions of more than one message."},
 		Batched:        {"semel.consumer.batched_messages", Counter, consumer, "Messages in batches."},
 		BatchesUndone:  {"semel.consumer.undone_batches", Counter, consumer, "Batches that were rolled back."},
 
 		RelaySent:         {"semel.relay.published_events", Counter, kind, "Events confirmed by the broker and recorded."},
-		RelayFailed:       {"semel.relay.failed_attempts", Counter, kind, "Failed attempts to publish, without outages."},
+		RelayFailed:       {"semel.relay.failed_attempts", Counter, kind, "Failed attempts to publish, excluding outages."},
 		RelayQuarantined:  {"semel.relay.quarantined_events", Counter, kind, "Events put into quarantine."},
 		RelayOutages:      {"semel.relay.outages", Counter, nil, "Attempts that found the broker unavailable."},
 		RelayLeasesLost:   {"semel.relay.lost_leases", Counter, nil, "Leases that another relay took over."},
@@ -127,18 +127,18 @@ func Catalogue() []Definition {
 		Events:           {"semel.backlog.events", Gauge, []string{"state"}, "Unpublished events."},
 		EventAge:         {"semel.backlog.event_age", Age, []string{"state"}, "Age of the oldest unpublished event."},
 		UnknownCalls:     {"semel.backlog.unknown_calls", Gauge, consumer, "Calls with an unknown outcome."},
-		Losses:           {"semel.backlog.losses", Gauge, consumer, "Losses of database commits that are waiting for a decision."},
+		Losses:           {"semel.backlog.losses", Gauge, consumer, "Losses of database commits that are waiting for an operator's decision."},
 		DeletedRecords:   {"semel.backlog.deleted_records", Gauge, []string{"consumer", "topic"}, "Offsets that Kafka has deleted unread, until an operator accepts their loss."},
 
-		Concerns:   {"semel.concerns", Maximum, []string{"kind", "subject"}, "1 while this concern requires action."},
+		Concerns:   {"semel.concerns", Maximum, []string{"kind", "subject"}, "1 while this issue requires action."},
 		ConsumerUp: {"semel.backlog.consumer_up", Maximum, consumer, "1 if a process of the consumer is running, 0 if all have stopped."},
-		BrokerLag:  {"semel.backlog.broker_lag", Gauge, consumer, "Messages that wait in the broker, as a running consumer last counted them."},
+		BrokerLag:  {"semel.backlog.broker_lag", Gauge, consumer, "Messages waiting in the broker, as a running consumer last counted them."},
 
 		RefusedWebhooks: {"semel.consumer.refused_webhooks", Counter, []string{"consumer", "status"}, "Webhook requests that did not get status 200."},
 
 		ScheduledTimers: {"semel.timers.scheduled", Gauge, consumer, "Timers that are not due yet, up to 100,000. They do not count as backlog."},
 
-		BreakerRateLimited: {"semel.breaker.rate_limited_calls", Counter, breaker, "Admitted calls that met a rate limit."},
+		BreakerRateLimited: {"semel.breaker.rate_limited_calls", Counter, breaker, "Admitted calls that hit a rate limit."},
 
 		APIRequests: {"semel.api.requests", Counter, []string{"api", "outcome"}, "Requests to an API with idempotency keys, by outcome."},
 	}

@@ -48,7 +48,7 @@ func All() []Scene {
 		{"FailingEvents", FailingEvents, []health.Kind{health.FailingEvents, health.Quarantine}, []string{noTopic, tooLarge}},
 		{"OneBlockingKey", OneBlockingKey, []health.Kind{health.BlockedKeys, health.DeadLetters}, []string{BlockingKey, "50 messages"}},
 		{"MessagesHaveNoType", MessagesHaveNoType, []health.Kind{health.Untyped}, []string{"have no type"}},
-		{"MessagesHaveNoKey", MessagesHaveNoKey, []health.Kind{health.Unordered}, []string{"Strict orders nothing"}},
+		{"MessagesHaveNoKey", MessagesHaveNoKey, []health.Kind{health.Unordered}, []string{"Strict ordering has no effect"}},
 		{"EveryWebhookRefused", EveryWebhookRefused, []health.Kind{health.Refused}, []string{"stripe", "signature is wrong"}},
 		{"OneLimitedAccount", OneLimitedAccount, []health.Kind{health.Held}, []string{LimitedAccount}},
 		{"Healthy", Healthy, nil, nil},

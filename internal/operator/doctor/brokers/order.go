@@ -61,21 +61,21 @@ func (q Queue) strictOrder() doctor.Finding {
 			Do:    "give all messages of a key one priority",
 		}
 	case oneAtATime:
-		return doctor.Finding{Level: doctor.OK, Found: "the queue has one active consumer at a time, as Strict needs"}
+		return doctor.Finding{Level: doctor.OK, Found: "the queue has one active consumer at a time, as Strict ordering requires"}
 	case q.Type == "classic" && !q.Shared && q.Consumers <= 1:
 		// The source may be exclusive, although the broker does not list its consumer at the moment. That needs
 		// a classic queue, with no ordinary consumer (Shared) and no second consumer.
 		return doctor.Finding{
 			Level: doctor.NotChecked,
 			Found: "the ordering is Strict, and the queue has no x-single-active-consumer",
-			Why:   "it keeps the order only with SourceConfig.Exclusive, which shows only while the consumer runs",
-			Do:    "repeat this check while the consumer runs",
+			Why:   "ordering then depends on SourceConfig.Exclusive, which can be verified only while the consumer is running",
+			Do:    "repeat this check while the consumer is running",
 		}
 	default:
 		return doctor.Finding{
 			Level: doctor.Problem,
 			Found: "the ordering is Strict, but the queue allows competing consumers",
-			Why:   "with a second process, also during a deploy, the messages of a key take effect out of order",
+			Why:   "with a second process, even during a deploy, messages with the same key can be processed out of order",
 			Do:    makeSingleActive,
 		}
 	}

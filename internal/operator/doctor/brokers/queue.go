@@ -150,6 +150,6 @@ func (q Queue) compare(c doctor.Consumer) doctor.Finding {
 		check: queueCheck, name: q.Name,
 		holds: q.TTL, what: "the queue keeps messages", lower: "set message-ttl of the queue by a policy, with a dead letter exchange,",
 		unlimited:        doctor.Warning, // messages rarely wait in a queue that long
-		redeliveryEffect: "a duplicate that waits longer than Config.Retention takes effect again: RabbitMQ provides no broker timestamp to detect its age",
+		redeliveryEffect: "a duplicate that waits longer than Config.Retention is processed again: RabbitMQ provides no broker timestamp to detect its age",
 	}.compare(c)
 }

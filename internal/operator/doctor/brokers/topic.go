@@ -32,7 +32,7 @@ func Topics(ctx context.Context, kafka Kafka, topics []string, consumers []docto
 		if errors.Is(err, kerr.UnknownTopicOrPartition) {
 			findings = append(findings, doctor.Finding{
 				Check: topicCheck, Object: name, Level: doctor.Problem,
-				Found: "the topic does not exist", Why: "a consumer waits for it", Do: "create it, or correct its name",
+				Found: "the topic does not exist", Why: "its consumers receive nothing from it until it exists", Do: "create it, or correct its name",
 			})
 			continue
 		}
@@ -165,9 +165,9 @@ func redeliveryEffect(c doctor.Consumer) string {
 	const again = "a group whose offsets are reset or lost rereads records whose ids were purged: "
 	switch c.Settings.TooOld {
 	case "run":
-		return again + "they take effect a second time (TooOld is run)"
+		return again + "they are processed again (Config.TooOld is TooOldRun)"
 	case "dead_letter":
-		return again + "they become dead letters, reason too_old, and an operator must determine which were handled"
+		return again + "they become too_old dead letters, and an operator must determine which were handled"
 	}
-	return again + "at best they become dead letters, reason too_old"
+	return again + "at best they become too_old dead letters"
 }

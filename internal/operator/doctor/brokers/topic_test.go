@@ -118,7 +118,7 @@ func TestTopics(t *testing.T) {
 				return
 			}
 			require.Contains(t, f.Do, tt.do)
-			require.Contains(t, f.Why, "reason too_old")
+			require.Contains(t, f.Why, "too_old dead letters")
 		})
 	}
 }
@@ -129,7 +129,7 @@ func TestTopics_TooOld(t *testing.T) {
 
 	b := setupKafka(t)
 	name := b.topic(t, "retention.ms=-1")
-	for policy, want := range map[string]string{"run": "they take effect a second time", "dead_letter": "they become dead letters", "": "at best they become dead letters"} {
+	for policy, want := range map[string]string{"run": "they are processed again", "dead_letter": "they become too_old dead letters", "": "at best they become too_old dead letters"} {
 		consumers := withRetention(14 * day)
 		consumers[0].Settings.TooOld = policy
 		findings := brokers.Topics(t.Context(), b.admin, []string{name}, consumers)
