@@ -32,7 +32,7 @@
 //	}
 //
 // If the handler returns nil, Semel commits the update, the event and the message's
-// id together. A later copy finds that id, and is skipped.
+// id together. A later duplicate finds that id, and is skipped.
 //
 // If it returns an error, Semel rolls back, and retries with backoff for one to four
 // hours. The message then becomes a dead letter, which an operator can replay. If no
@@ -78,16 +78,16 @@
 //
 // [Service.Run] blocks until ctx ends, so take ctx from [os/signal.NotifyContext]. It then
 // lets running handlers finish, and publishes the last events if the database and the
-// broker answer in time. Otherwise, and after a crash, the next process does so.
+// broker respond in time. Otherwise, and after a crash, the next process does so.
 //
 // # Limits
 //
 //   - Only writes through tx happen once. A handler can run again after a rollback or a
 //     crash, so make external calls, such as a charge, through package dedup/calls.
-//   - A producer must send the same id with every copy, for example in the header message-id.
+//   - A producer must send the same id with every delivery, for example in the message-id header.
 //     A Kafka record without an id takes effect each time that it is sent. To take the id
 //     from the payload, set [inbox.Config.ID].
-//   - By default, a copy is recognised for 14 days: see [inbox.Config.Retention].
+//   - By default, a duplicate is recognised for 14 days: see [inbox.Config.Retention].
 //   - Only messages with the same key are ordered. If the source keeps their order, a message
 //     that fails or is dead blocks its key: see [inbox.Config.Ordering].
 //   - A restore, or a failover to an asynchronous standby, can lose acknowledged messages.
@@ -117,7 +117,7 @@
 //   - dedup: deduplication and the version guard, for your own transactions.
 //   - dedup/calls: the ledger, which repeats an external call only when that is safe.
 //   - breaker, breaker/httpbreaker: circuit breakers and retry budgets.
-//   - idempotency: answers a repeated request to your own HTTP API with its first response.
+//   - idempotency: responds to a repeated request to your own HTTP API with its first response.
 //   - outbox/replication: a relay that uses logical replication instead of polling.
 //   - inbox/inboxtest/embedded: a PostgreSQL server for tests, in a separate module.
 //   - transports/transporttest: conformance tests for your own sources and publishers.

@@ -33,7 +33,7 @@ var (
 
 // Ready returns nil if [Service.Run] has started the parts, such as consumers and relays, is not shutting
 // down, and each part is ready. Only the database counts: a webhook is stored and an event is written
-// without brokers and gates. Ready returns an error if ctx ends before the database answers.
+// without brokers and gates. Ready returns an error if ctx ends before the database responds.
 //
 // A Kafka or RabbitMQ source may refuse its start, which ends Run. So Ready first waits for those checks, for
 // at most 5 s. It does not wait for a source in a wrapper.
@@ -47,8 +47,8 @@ var (
 // because a read reveals neither a full disk nor an absent standby.
 // Concurrent calls share that work, and use one connection of the pool for each checked schema.
 //
-// A busy pool is no outage. If that work takes over 0.2 s, Ready asks the database on a
-// temporary connection. If the server answers as a primary or has no connection to spare, and the last
+// A busy pool is not an outage. If that work takes over 0.2 s, Ready asks the database on a
+// temporary connection. If the server responds as a primary or has no connection to spare, and the last
 // check passed, Ready returns nil. A check that still waits after StatementTimeout fails.
 func (s *Service) Ready(ctx context.Context) error {
 	r := s.run.Load()
@@ -172,7 +172,7 @@ func (r *run) findReady(ctx context.Context, first *tenant) (*tenant, error) {
 	return first, err
 }
 
-// ServeReady answers a readiness probe within a second: 200, or 503 if [Service.Ready] fails.
+// ServeReady responds to a readiness probe within a second: 200, or 503 if [Service.Ready] fails.
 // The reason goes only to the log, because the port may be public. It is logged once for
 // each outage.
 func (s *Service) ServeReady(w http.ResponseWriter, r *http.Request) {
@@ -202,6 +202,6 @@ func (s *Service) logReadiness(ctx context.Context, err error) {
 	}
 }
 
-// ServeLive answers a liveness probe with 200. It checks no dependency, because a restart
+// ServeLive responds to a liveness probe with 200. It checks no dependency, because a restart
 // cannot end an outage. If a part fails, [Service.Run] returns instead.
 func (*Service) ServeLive(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }

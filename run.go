@@ -47,7 +47,7 @@ import (
 //  5. Relays release their leases, and the publishers are closed.
 //
 // Messages and events that miss a limit stay in the database or the broker for the next process.
-// That is no error. The shutdown does not wait for a retry, an operator or a paused
+// That is not an error. The shutdown does not wait for a retry, an operator or a paused
 // consumer. While a gate, a broker or the database is unavailable, the stages last until their
 // limits, and a second signal does not shorten them. Sources stop before relays do. So if a
 // consumer reads the events of its own service, the last ones wait in the broker.

@@ -33,7 +33,7 @@ func (p Period) Validate() error {
 //
 // # Cron libraries
 //
-// The method Next of a cron library can replace Daily. Its argument is in UTC, so name your zone in
+// The Next method of a cron library can replace Daily. Its argument is in UTC, so name your zone in
 // the expression. With robfig/cron, a job on Sundays at 02:30 in Berlin has no run when the clocks
 // go forward, and two when they go back. Use such a library only in UTC, or for hours that your
 // zone never skips or repeats.

@@ -1,6 +1,6 @@
 // Package breaker provides a circuit breaker and a retry budget. After several
 // consecutive failures a breaker opens and rejects calls to its dependency. It
-// then admits single calls, called trials, to detect recovery.
+// then admits single calls, called half-open probes, to detect recovery.
 //
 //	err := b.Do(ctx, func(ctx context.Context) error { return client.Charge(ctx, order) })
 //
@@ -8,20 +8,20 @@
 //
 //	closed     admits all calls; consecutive Failures or Refusals open it
 //	open       rejects all calls until RetryIn has passed
-//	half-open  admits one trial: an answer closes it, a failure reopens it for longer
+//	half-open  admits one probe: a response closes it, a failure reopens it for longer
 //
-// An answer is a success, or an error that is not the dependency's fault; see
+// Here, a response is a success, or an error that is not the dependency's fault; see
 // [Config.IsFailure]. The result of a call has this effect:
 //
-//	result                 while closed           as a trial
-//	answer                 resets the counts      closes
+//	result                 while closed           as a probe
+//	response               resets the counts      closes
 //	failure                counts                 opens
 //	credentials refused    counts separately      opens if refusals opened it, else closes
-//	rate limit             none                   admits the next trial
-//	cancelled by caller    none                   admits the next trial
+//	rate limit             none                   admits the next probe
+//	cancelled by caller    none                   admits the next probe
 //	caller's deadline      counts after Patience  opens
 //	panic, Goexit          none                   opens
-//	never returns          none                   admits the next trial after TrialTimeout
+//	never returns          none                   admits the next probe after TrialTimeout
 //
 // These errors say nothing about the dependency, and have the effect of "cancelled by caller":
 //
@@ -40,14 +40,14 @@
 //
 // A message is held when it is stored in the inbox to wait for a breaker. Each process has its own
 // breakers, but also takes the messages that other processes have held. Suppose that a process takes
-// such a message, and its own breaker has had no answer since the message was held. The breaker then
-// treats that message's call like a trial: one failure, or one refusal of the credentials, opens it.
+// such a message, and its own breaker has had no response since the message was held. The breaker then
+// treats that message's call like a probe: one failure, or one refusal of the credentials, opens it.
 // A 403 does not, because it may concern only its request.
 //
 // # Stored errors
 //
 // A provider may store an error under an idempotency key and send it for every repeat.
-// An error with a method Replayed() bool that returns true is therefore an answer.
+// An error with a method Replayed() bool that returns true is therefore a response.
 //
 // Some providers store a 500 and send it for every repeat, without marking it as stored. A 500 for a
 // repeat may therefore come from a provider that has recovered.
@@ -72,7 +72,7 @@ type State string
 const (
 	Closed   State = "closed"    // admits all calls
 	Open     State = "open"      // rejects all calls
-	HalfOpen State = "half-open" // admits one trial
+	HalfOpen State = "half-open" // admits one probe
 )
 
 // maxHold caps HoldUntil, so that a dependency cannot postpone trials
@@ -157,7 +157,7 @@ func New(name string, cfg Config) *Breaker {
 // Name returns the name given to [New].
 func (b *Breaker) Name() string { return b.name }
 
-// State returns the current state. An open breaker stays open until a trial
+// State returns the current state. An open breaker stays open until a half-open probe
 // starts.
 func (b *Breaker) State() State {
 	b.lock()
@@ -190,7 +190,7 @@ func (b *Breaker) Cause() error {
 }
 
 // RetryIn returns how long to wait before the next call. It is 0 if the breaker
-// is closed or a trial may start. During a trial it is at most OpenFor, and
+// is closed or a half-open probe may start. During a probe it is at most OpenFor, and
 // [Breaker.Changed] signals the result sooner.
 func (b *Breaker) RetryIn() time.Duration {
 	b.lock()
@@ -198,8 +198,8 @@ func (b *Breaker) RetryIn() time.Duration {
 	return b.retryIn(time.Now())
 }
 
-// Changed returns a channel that is closed when the state changes or a trial
-// ends without a result. No timer closes it when a trial becomes due or times
+// Changed returns a channel that is closed when the state changes or a half-open probe
+// ends without a result. No timer closes it when a probe becomes due or times
 // out, so also wait for [Breaker.RetryIn].
 func (b *Breaker) Changed() <-chan struct{} {
 	b.lock()
@@ -207,7 +207,7 @@ func (b *Breaker) Changed() <-chan struct{} {
 	return b.changed
 }
 
-// HoldUntil postpones trials until t, by at most five minutes. Use it when the
+// HoldUntil postpones half-open probes until t, by at most five minutes. Use it when the
 // dependency requests a delay. It does not open a closed breaker, but applies
 // once failures open it.
 func (b *Breaker) HoldUntil(t time.Time) {

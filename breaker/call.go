@@ -36,7 +36,7 @@ func (b *Breaker) Start() (*Call, error) {
 	return call, err
 }
 
-// Trial reports whether the call is the trial of a half-open breaker.
+// Trial reports whether the call is the probe of a half-open breaker.
 func (c *Call) Trial() bool { return c.trial }
 
 // Done ends the call with its error, or nil on success. ctx is the caller's
@@ -79,7 +79,7 @@ func (c *Call) Abort() {
 }
 
 // Withdraw ends a call that was not made, or that failed through the caller's
-// fault. The call is not counted, and another trial may start.
+// fault. The call is not counted, and another half-open probe may start.
 func (c *Call) Withdraw() { c.end(unknown, nil) }
 
 // evidence collects the facts on which the call is judged. ctx is the caller's context.

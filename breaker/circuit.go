@@ -10,7 +10,7 @@ import (
 
 // This file passes calls and their verdicts to gobreaker, which counts them and changes the state.
 
-// Results reported to gobreaker for a call without an answer.
+// Results reported to gobreaker for a call without a response.
 var (
 	errFailed  = errors.New("failed")
 	errIgnored = errors.New("ignored")

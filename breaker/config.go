@@ -12,13 +12,13 @@ type Config struct {
 	// message can open the breaker before the inbox stores it for a later retry.
 	Failures uint32
 
-	// Refusals is how many credential refusals (see [Refused]) without an answer in
+	// Refusals is how many credential refusals (see [Refused]) without a response in
 	// between open the breaker. Defaults to 5. If it is negative, refusals never
 	// open the breaker.
 	Refusals int
 
-	// OpenFor is how long the breaker stays open before a trial. The period
-	// doubles after each failed trial, with jitter. Defaults to 2 s.
+	// OpenFor is how long the breaker stays open before a half-open probe. The period
+	// doubles after each failed probe, with jitter. Defaults to 2 s.
 	OpenFor time.Duration
 
 	// OpenMax caps the open period. Defaults to 30 s. A value below OpenFor is raised to OpenFor.
@@ -28,18 +28,18 @@ type Config struct {
 	// operator must fix. Defaults to 30 s.
 	RefusedFor time.Duration
 
-	// TrialTimeout is the time after which a trial fails and another may start.
+	// TrialTimeout is the time after which a half-open probe fails and another may start.
 	// Defaults to 30 s.
 	TrialTimeout time.Duration
 
 	// Patience is how long a call must have run for its caller's expired deadline
-	// to count as a failure. A shorter deadline is no evidence against the
+	// to count as a failure. A shorter deadline is not evidence against the
 	// dependency. Defaults to 1 s. If it is negative, an expired deadline always
 	// counts.
 	Patience time.Duration
 
 	// IsFailure reports whether the error of a call is the dependency's fault.
-	// Any other error counts as an answer of the dependency. But if that error's
+	// Any other error counts as a response of the dependency. But if that error's
 	// method NotSent() bool returns true, it counts as neither.
 	//
 	// IsFailure is not called for a caller's cancellation or deadline, a refusal,

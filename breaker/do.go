@@ -14,10 +14,10 @@ import (
 //     failure;
 //   - the error of fn otherwise.
 //
-// If messages wait in the inbox for this breaker, they make its trials, and Do rejects the call of a new
-// message from a source. So hanging trials occupy at most half of the inbox's workers.
+// If messages wait in the inbox for this breaker, they make its half-open probes, and Do rejects the
+// call of a new message from a source. So hanging probes occupy at most half of the inbox's workers.
 //
-// The context of fn ends with ctx and, for a trial, after TrialTimeout. A panic
+// The context of fn ends with ctx and, for a probe, after TrialTimeout. A panic
 // or Goexit in fn propagates after the breaker has recorded it.
 func (b *Breaker) Do(ctx context.Context, fn func(ctx context.Context) error) error {
 	if ctx.Err() != nil {

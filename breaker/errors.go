@@ -7,7 +7,7 @@ import (
 )
 
 // ErrOpen is wrapped by the error of a rejected call. The breaker is open, a
-// trial is in progress, the retry budget is spent, or the host limits the rate.
+// half-open probe is in progress, the retry budget is spent, or the host limits the rate.
 var ErrOpen = errors.New("the circuit breaker is open")
 
 // ErrBudget is wrapped by the error of a retry that the [Budget] had no token for.
@@ -17,7 +17,7 @@ var ErrBudget = errors.New("retry budget exhausted")
 // refused the credentials. An operator must check them.
 var ErrRefused = errors.New("credentials refused")
 
-// Causes for a trial that failed without returning an error.
+// Causes for a half-open probe that failed without returning an error.
 var (
 	errHung    = hungError{}
 	errAborted = errors.New("the half-open probe panicked, or its goroutine exited")

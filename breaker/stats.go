@@ -13,15 +13,15 @@ type Stats struct {
 	State State
 	Since time.Time // when the state last changed
 
-	Calls    uint64 // admitted calls, including trials
+	Calls    uint64 // admitted calls, including half-open probes
 	Failures uint64 // admitted calls that failed
 	Denied   uint64 // admitted calls whose credentials were refused
 	Refused  uint64 // calls that the breaker rejected
 	Trials   uint64
-	Opened   uint64 // how often it opened, failed trials not counted
+	Opened   uint64 // how often it opened, failed half-open probes not counted
 
 	// RateLimited counts the admitted calls that met a rate limit, as package httpbreaker
-	// defines it. They are no failures.
+	// defines it. They are not failures.
 	RateLimited uint64
 
 	// LastError classifies the last failure: "timeout", "credentials refused",

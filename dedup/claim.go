@@ -40,7 +40,7 @@ func ClaimSQL(ctx context.Context, tx *sql.Tx, consumer, id string) (claimed boo
 // If that wait is cancelled, PostgreSQL reports success with only a warning, and a
 // failover can still lose the message. Package inbox detects that; Claim cannot.
 //
-// If another transaction holds a copy, Claim waits for it, up to the
+// If another transaction holds a duplicate, Claim waits for it, up to the
 // lock_timeout of tx. Claim changes no setting of tx, compares no payload and
 // needs no registered consumer. It rejects an invalid id or consumer name with
 // [ErrBadID] or [ErrBadConsumer] before sending anything. It reports a

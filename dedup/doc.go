@@ -20,7 +20,7 @@
 //
 // The record and the effect are in one transaction: both commit or neither
 // does. The claim is one INSERT ... ON CONFLICT DO NOTHING, and its row count
-// decides. A second copy waits for the first transaction and gets the message
+// decides. A duplicate waits for the first transaction and gets the message
 // if that rolls back. There is no check-then-act race and no lease.
 //
 // # Versions
@@ -38,6 +38,6 @@
 // # Isolation
 //
 // Under READ COMMITTED a claim never fails because of another one. Under
-// REPEATABLE READ and SERIALIZABLE a copy in flight makes it fail with
+// REPEATABLE READ and SERIALIZABLE a duplicate in flight makes it fail with
 // SQLSTATE 40001: run the transaction again.
 package dedup

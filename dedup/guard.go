@@ -55,8 +55,8 @@ type GuardConfig struct {
 	// not block. A counter that the producer increments by one is best. With a
 	// time (see [ByTime]), simultaneous changes can run in either order. A value
 	// that compares only as text, such as a CloudEvents sequence, is unsuitable.
-	// Defaults to the message's version. A version of 0 counts only if the header
-	// message-version or a webhook's body states it. Otherwise the message is unversioned.
+	// Defaults to the message's version. A version of 0 counts only if the message-version
+	// header or a webhook's body states it. Otherwise the message is unversioned.
 	// If you set Message.Version or an outbox Event.Version in Go, count from 1.
 	Version func(*handler.Message) (version int64, ok bool)
 
@@ -71,10 +71,10 @@ type GuardConfig struct {
 
 	// Hold, if positive, keeps a version from running before its predecessor. The
 	// message fails with [ErrGap] and is retried after Hold, as with
-	// [handler.RetryAfter]. Each failure spends an attempt. After the last attempt
+	// [handler.RetryAfter]. Each failure counts as an attempt. After the last attempt
 	// the message becomes a dead letter, and a replay runs it despite the gap.
 	//
-	// Hold requires versions that increase by one, and the ordering inbox.BestEffort without Serial.
+	// Hold requires versions that increase by one, and inbox.BestEffort ordering without Serial.
 	// Otherwise the missing version would queue behind the held message.
 	Hold time.Duration
 
@@ -85,8 +85,8 @@ type GuardConfig struct {
 }
 
 // ByTime uses the time at which a message occurred as its version, in microseconds.
-// A message without a time has no version. If OccurredAt is zero, ByTime reads the header
-// occurred-at, or else a CloudEvent's time, as a Unix time or a variant of RFC 3339. A time
+// A message without a time has no version. If OccurredAt is zero, ByTime reads the occurred-at
+// header, or else a CloudEvent's time, as a Unix time or a variant of RFC 3339. A time
 // without a zone is UTC.
 //
 // Messages with equal times all run, in the order of arrival. Stripe's times are whole

@@ -45,7 +45,7 @@ func (s Seen) Differs(fingerprint pgtype.Int8) bool {
 // messages of one consumer in tx and returns the newly claimed ids.
 //
 // If entries repeats an id, the first is claimed. It changes no setting of tx
-// and waits for copies that other transactions hold. If a message is neither
+// and waits for duplicates that other transactions hold. If a message is neither
 // claimed nor on record, it returns [ErrNoRecord].
 //
 // An unclaimed message may be a mismatch, or its record may be an alias
@@ -103,7 +103,7 @@ func (s Store) checkRecorded(ctx context.Context, tx pgx.Tx, consumerID int32, i
 }
 
 // SeenMany returns the records of messages that tx could not claim. Like
-// [Store.ClaimMany], it is a low-level part of the engine. It only reads: without
+// [Store.ClaimMany], it is a low-level part of Semel. It only reads: without
 // [Store.ClaimMany] and a commit, a record that it returns may be lost in a failover.
 func (s Store) SeenMany(ctx context.Context, tx pgx.Tx, consumerID int32, ids []ID) (map[ID]Seen, error) {
 	uuids := make([]pgtype.UUID, len(ids)) // pgx cannot encode []ID unless the server describes the parameter

@@ -13,7 +13,7 @@ import (
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// MinRetention is the shortest allowed retention. It covers copies that are
+// MinRetention is the shortest allowed retention. It covers duplicates that are
 // still in transit and transactions that are still open.
 const MinRetention = 24 * time.Hour
 
@@ -41,7 +41,7 @@ type PurgeConfig struct {
 }
 
 // Purge deletes the records of messages older than retention, by the database's
-// clock. A later copy of a purged message is handled as new. Retention must
+// clock. A later duplicate of a purged message is handled as new. Retention must
 // exceed the longest possible redelivery delay, and be at least [MinRetention].
 //
 // Purge keeps a record in these cases:
@@ -51,11 +51,11 @@ type PurgeConfig struct {
 //   - It has a call with an unknown outcome. A call that was done also counts as
 //     unknown if its message was superseded or skipped.
 //   - A later mismatch reuses its id, or it is the alias of a message that is
-//     kept. A copy of those messages is recognised through this record.
+//     kept. A duplicate of those messages is recognised through this record.
 //   - The record was manually dated before the year 2000.
 //
 // A replay or a discard starts the retention again, also for the message's aliases. For a
-// mismatch, it also renews the record of the first message with that id, through which copies
+// mismatch, it also renews the record of the first message with that id, through which duplicates
 // are recognised. The versions of a version guard stay until [Store.PurgeVersions].
 //
 // Purge needs DELETE on processed_messages and calls, and UPDATE on some columns of consumers.
@@ -76,8 +76,8 @@ type PurgeConfig struct {
 // record can stay up to 13 hours beyond its retention.
 //
 // You may partition processed_messages by hash of message_id, but not by time. Consumers then do
-// not notice lost commits from a restore that only truncates and refills the table. Purge returns
-// an error if the table has inheriting tables, is a view, or is replaced meanwhile.
+// not notice lost database commits from a restore that only truncates and refills the table. Purge
+// returns an error if the table has inheriting tables, is a view, or is replaced meanwhile.
 func (s Store) Purge(ctx context.Context, db DB, retention time.Duration, cfg PurgeConfig) (deleted int64, err error) {
 	err = s.reportUnusedCalls(ctx, db, retention, cfg)
 	if err == nil {

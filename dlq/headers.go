@@ -57,7 +57,7 @@ const (
 	headerOverhead = 1 + 4 + 1
 )
 
-// WriteHeaders returns the headers for publishing the letter to a broker. They
+// WriteHeaders returns the headers for publishing the dead letter to a broker. They
 // are the message's own headers, its origin and its failure. The headers in
 // more are treated like those that Semel adds.
 //

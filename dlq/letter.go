@@ -6,7 +6,7 @@ import (
 	"github.com/semel-go/semel/handler"
 )
 
-// Reason says why a message is dead. The texts are stored; they never change.
+// Reason says why a message was dead-lettered. The texts are stored; they never change.
 type Reason string
 
 // The reasons.
@@ -33,7 +33,7 @@ const (
 	// CallUnknown: the outcome of an external call is unknown.
 	CallUnknown Reason = "call_unknown"
 	// AmbiguousID: the message is also known under a second id, and a record or a
-	// call under that id may belong to it. The message is either a copy, or a new
+	// call under that id may belong to it. The message is either a duplicate, or a new
 	// message with copied headers.
 	AmbiguousID Reason = "ambiguous_id"
 	// Removed: an operator took the message out of the inbox.
@@ -57,7 +57,7 @@ const (
 
 // Letter is one dead letter.
 type Letter struct {
-	// ID identifies the letter.
+	// ID identifies the dead letter.
 	ID int64
 
 	// Consumer is the name of the consumer, "" where it is not registered.
@@ -73,29 +73,29 @@ type Letter struct {
 	// Fingerprint is the hash of type and payload, or nil if that is unknown. A mismatch always has one.
 	Fingerprint *int64
 
-	// Reason is why it is dead.
+	// Reason is why it was dead-lettered.
 	Reason Reason
 
 	// State is the current state.
 	State State
 
-	// Outcome is the outcome of a resolved letter's message. A superseded or
-	// skipped message had no effect. It is 0 if the letter is unresolved or the
+	// Outcome is the outcome of a resolved dead letter's message. A superseded or
+	// skipped message had no effect. It is 0 if the dead letter is unresolved or the
 	// message's record is purged. [Store.List] omits it.
 	Outcome handler.Outcome
 
-	// Owner is the person or team responsible for the letter, or "".
+	// Owner is the person or team responsible for the dead letter, or "".
 	Owner string
 
-	// DecidedBy is the operator who last replayed or discarded the letter, or
+	// DecidedBy is the operator who last replayed or discarded the dead letter, or
 	// "".
 	DecidedBy string
 
-	// Count is the number of copies received. If the response to a commit is lost, that
-	// copy is counted twice.
+	// Count is the number of deliveries received. If the response to a commit is lost, that
+	// delivery is counted twice.
 	Count int64
 
-	// Attempts is the number of failed attempts of all copies and replays. If the
+	// Attempts is the number of failed attempts of all deliveries and replays. If the
 	// response to a replay's commit is lost, its attempts are counted twice.
 	Attempts int
 
@@ -120,11 +120,11 @@ type Letter struct {
 	// Altered lists the fields that were changed for storage, or is "".
 	Altered string
 
-	// CreatedAt is when the letter was stored. ResolvedAt is when it was
+	// CreatedAt is when the dead letter was stored. ResolvedAt is when it was
 	// resolved or discarded, or zero.
 	CreatedAt, ResolvedAt time.Time
 
 	// RedactedAt is when the payload and header values were deleted, or zero. A
-	// redacted letter cannot be replayed.
+	// redacted dead letter cannot be replayed.
 	RedactedAt time.Time
 }

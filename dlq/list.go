@@ -29,7 +29,7 @@ type Filter struct {
 	// Owner must match exactly, unless it is empty.
 	Owner string
 
-	// Unowned selects the letters without an owner.
+	// Unowned selects the dead letters without an owner.
 	Unowned bool
 
 	// Limit is the size of a page of [Store.List]. Defaults to 100.
@@ -39,7 +39,7 @@ type Filter struct {
 	// the first page.
 	Before int64
 
-	// Group is an id that semel dlq groups prints, unless it is empty. Only open letters
+	// Group is an id that semel dlq groups prints, unless it is empty. Only open dead letters
 	// belong to a group. It excludes Key, Since and Until.
 	Group string
 
@@ -48,7 +48,7 @@ type Filter struct {
 	OldestFirst bool
 	After       int64
 
-	// Key is the key of the letter's message, unless it is empty.
+	// Key is the key of the dead letter's message, unless it is empty.
 	Key string `json:",omitzero"` // A job stores the JSON of its filter, and a hash of that.
 
 	// Since and Until bound the time of the last failure, unless they are zero. Until is excluded.
@@ -140,7 +140,7 @@ type Total struct {
 }
 
 // Totals counts the matching dead letters exactly, sorted by the fields of
-// [Total]. It ignores paging. Its cost grows with the number of totals, not of letters.
+// [Total]. It ignores paging. Its cost grows with the number of totals, not of dead letters.
 func (s Store) Totals(ctx context.Context, q Querier, f Filter) ([]Total, error) {
 	sql, args, err := s.filtered(ctx, q, &f, s.queries().sql("totals"), s.queries().sql("totals_scan"))
 	var totals []Total

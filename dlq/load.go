@@ -37,8 +37,8 @@ func (s Store) Load(ctx context.Context, q Querier, id int64) (*Letter, error) {
 	return &l, nil
 }
 
-// LoadMany returns many letters in one round trip, by their id. It omits a letter that is unknown, is encoded,
-// or has a payload above maxBytes. Read those with [Store.Load].
+// LoadMany returns many dead letters in one round trip, by their id. It omits a dead letter that is unknown,
+// is encoded, or has a payload above maxBytes. Read those with [Store.Load].
 func (s Store) LoadMany(ctx context.Context, q Querier, maxBytes int, ids ...int64) (map[int64]*Letter, error) {
 	letters, err := pgscan.All(ctx, q, decode, s.queries().sql("load_many"), ids, maxBytes)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 // BatchFunc handles one or more messages in one transaction, usually with set-based SQL.
 // The rules of [Func] apply. The messages differ in id and, if they have one, in key.
 //
-// After an error the transaction is rolled back. The engine then calls the function with
+// After an error the transaction is rolled back. Semel then calls the function with
 // each message alone, and only those calls count as attempts.
 type BatchFunc func(ctx context.Context, tx pgx.Tx, msgs []*Message) error
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Cause identifies the message and the attempt that a handler runs for. The
-// engine puts it into the context of the handler and of the inbox's
+// Cause identifies the message and the attempt that a handler runs for. Semel
+// puts it into the context of the handler and of the inbox's
 // Config.Prepare. Read it with [CauseFrom]. The outbox uses it to fill unset
 // fields of events, and the call ledger to identify calls. It is not safe for
 // concurrent modification.
@@ -17,7 +17,7 @@ type Cause struct {
 	// Message is the message being handled.
 	Message *Message
 
-	// MessageID is the id under which the message is claimed. The engine also sets it for a
+	// MessageID is the id under which the message is claimed. Semel also sets it for a
 	// message without an ID, and keeps it for retries and replays. dedup.ID(MessageID).String()
 	// is its text. If it is zero, dedup.MessageID of the message's id applies.
 	//
@@ -73,7 +73,7 @@ func (c *Cause) Outcome() Outcome {
 // AfterCommit registers f to run after the handler's transaction commits. f must return quickly.
 // The handler's context has ended by then, so f needs [context.WithoutCancel] for a request, as to a cache.
 //
-// Without a commit, f never runs. Nor does it if the COMMIT gets no answer, or its wait for a synchronous
+// Without a commit, f never runs. Nor does it if the COMMIT gets no response, or its wait for a synchronous
 // standby is cancelled. Call AfterCommit from the handler's goroutine while the handler runs, from another
 // callback, or inside Run of sqltx or pgxtx. Elsewhere, as in a prepare step, f never runs.
 //
@@ -142,7 +142,7 @@ func (c *Cause) takeCallbacks() []func() {
 
 type causeKey struct{}
 
-// WithCause returns a copy of ctx that carries cause. The engine calls it for
+// WithCause returns a copy of ctx that carries cause. Semel calls it for
 // each attempt. Call it yourself only to run a handler without an inbox, as in
 // a unit test. Code outside a handler can also use it to pass [Cause.Trace] to a
 // timer that it schedules.

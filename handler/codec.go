@@ -10,7 +10,7 @@ import (
 // see the original payload.
 //
 // Only payloads are encoded. Ids, types, keys, headers and error texts are
-// stored unchanged, because operators and the engine query them.
+// stored unchanged, because operators and Semel query them.
 //
 // A Codec must be safe for concurrent use. It must be fast, because it may be called while a
 // transaction is open. Cache keys that come from a service. ctx bounds the wait for a key. It must
@@ -32,7 +32,7 @@ import (
 //
 // # Keys in use
 //
-// A message or an event names its key in the header [HeaderKeyID]. Calls, timers, responses and the edits
+// A message or an event names its key in the [HeaderKeyID] header. Calls, timers, responses and the edits
 // of dead letters have a column for it. docs/guides/encryption.md has a query that lists all those keys.
 //
 // # Failures

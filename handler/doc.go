@@ -1,5 +1,5 @@
 // Package handler defines the types that all Semel packages share: messages,
-// handlers, and the contract between a message source and the engine.
+// handlers, and the contract between a message source and Semel.
 //
 // A handler is a function that receives the transaction as an argument:
 //
@@ -22,17 +22,17 @@
 // the same message, but its writes take effect once.
 //
 // The transaction takes one statement at a time, also from several goroutines. If a statement is
-// running when the handler returns, or the rows of a query are still open, the attempt fails and the
-// engine closes the connection. A statement that begins after the handler has returned is refused, but
+// running when the handler returns, or the rows of a query are still open, the attempt fails and Semel
+// closes the connection. A statement that begins after the handler has returned is refused, but
 // does not prevent the commit.
 //
-// The engine cannot guard tx.Conn and tx.LargeObjects in this way. So never pass those two to a goroutine.
+// Semel cannot guard tx.Conn and tx.LargeObjects in this way. So never pass those two to a goroutine.
 //
 // # Errors
 //
 // Returning nil commits. [Permanent] sends the message to the dead letters
 // immediately. [RetryAfter] requests a delay before the next attempt. Any other
-// error is a failed attempt, which the engine retries within the consumer's
+// error is a failed attempt, which Semel retries within the consumer's
 // limits. A middleware must not retry.
 //
 // # Concurrency

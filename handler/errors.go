@@ -26,7 +26,7 @@ func IsPermanent(err error) bool {
 
 // Unavailable is for the errors of a [Publisher] or a [Codec], and of a handler of package
 // idempotency. It marks err as caused by an unavailable dependency, such as a key service that does
-// not answer. Unavailable(nil) is nil.
+// not respond. Unavailable(nil) is nil.
 //
 // A consumer's handler needs a circuit breaker instead. Without one, the error counts as an
 // ordinary failed attempt, despite this mark.
@@ -48,8 +48,8 @@ func IsUnavailable(err error) bool {
 // handler. It marks err as an outage of the broker that no message can have caused, such as a
 // refused connection or throttling. It implies [Unavailable]. BrokerDown(nil) is nil.
 //
-// A relay retries such an event without limit, and spends no attempt. A timeout can be the fault of
-// a large message, which would then be retried for ever. So mark a timeout with Unavailable
+// A relay retries such an event without limit, and does not count the attempts. A timeout can be the
+// fault of a large message, which would then be retried for ever. So mark a timeout with Unavailable
 // instead.
 func BrokerDown(err error) error {
 	if err == nil {
@@ -91,9 +91,9 @@ func RetryDelay(err error) (delay time.Duration, ok bool) {
 }
 
 // InFlight is for an error that occurs only because another process temporarily holds something
-// that the message needs. Return any other error unmarked. The message waits and spends no attempt.
-// Twenty such errors over at least two minutes, or over the consumer's lease if that is longer,
-// count as one failed attempt. InFlight(nil) is nil.
+// that the message needs. Return any other error unmarked. The message waits, which does not count as
+// an attempt. Twenty such errors over at least two minutes, or over the consumer's lease if that is
+// longer, count as one failed attempt. InFlight(nil) is nil.
 func InFlight(err error) error {
 	if err == nil {
 		return nil

@@ -7,10 +7,10 @@ import (
 )
 
 // Func handles one message. Write one yourself only if the payload is not JSON; otherwise use
-// [JSON]. A handler's writes go through tx, which already holds the claim of the message. The
-// engine begins and ends tx. The package documentation explains how errors are treated.
+// [JSON]. A handler's writes go through tx, which already holds the claim of the message. Semel
+// begins and ends tx. The package documentation explains how errors are treated.
 //
-// A write through a pool or another transaction can take effect twice. A process
+// A write through a pool or another transaction can be applied twice. A process
 // logs a warning if none of its first 20 processed messages has used tx.
 //
 // The handler must not execute COMMIT or ROLLBACK, or turn synchronous_commit off. If it
@@ -30,7 +30,7 @@ type Func func(ctx context.Context, tx pgx.Tx, msg *Message) error
 //
 //   - You may change the message, because each attempt has its own copy.
 //   - Skip a message with [Skip]. If you only return nil, the message counts as processed.
-//   - Do not call the next handler again after an error. Return the error, and the engine retries
+//   - Do not call the next handler again after an error. Return the error, and Semel retries
 //     in a new transaction.
 //   - Wrap errors with %w, so that marks such as [Permanent] stay visible.
 //   - Ignore [ErrNotPrepared] where you count or log errors: see [Prepared].

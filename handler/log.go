@@ -16,7 +16,7 @@ import (
 // Log returns a middleware that logs each run of a handler at debug level, with
 // message id, type, duration and error. For a record without an id, it adds
 // topic, partition and offset. It never logs the payload. A nil logger
-// means [slog.Default]. The engine separately logs the consequence of a
+// means [slog.Default]. Semel separately logs the consequence of a
 // failure. The first pass of a [Prepared] handler is not logged.
 func Log(logger *slog.Logger) Middleware {
 	return func(next Func) Func {

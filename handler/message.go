@@ -6,7 +6,7 @@ import (
 )
 
 // Message is an event as a producer sent it. The same message may arrive many
-// times; [Message.ID] identifies the copies.
+// times; [Message.ID] identifies the duplicates.
 //
 // The zero value of every field but ID means "not given".
 type Message struct {
@@ -18,7 +18,7 @@ type Message struct {
 	ID string
 
 	// AliasID is a second id that the message carries and that differs from ID:
-	// on RabbitMQ, the header message-id beside the property message_id. If it is
+	// on RabbitMQ, the message-id header beside the message_id property. If it is
 	// on record with the same or unknown content, the message becomes a dead
 	// letter. The field is not stored.
 	AliasID string
@@ -54,14 +54,14 @@ type Message struct {
 	// it is the event's data.
 	Payload []byte
 
-	// Stable is the part of Payload that is identical in every copy of the
+	// Stable is the part of Payload that is identical in every delivery of the
 	// message. A source sets it if the producer changes the rest when resending.
-	// Copies are compared by Stable, or by all of Payload if Stable is nil. The
+	// Deliveries are compared by Stable, or by all of Payload if Stable is nil. The
 	// field is not stored.
 	Stable []byte
 
 	// Variant names the shape of Payload if a producer sends one message in several
-	// shapes, such as Stripe's API versions. The message's record keeps it. A copy in
+	// shapes, such as Stripe's API versions. The message's record keeps it. A delivery in
 	// another variant is a duplicate, not a mismatch. If either variant is empty, the
 	// payloads are compared. A stored or replayed message has no Variant.
 	Variant string
@@ -77,7 +77,7 @@ type Message struct {
 	Headers Headers
 
 	// Origin says where this delivery came from. It is zero for a message that
-	// was handed to the engine directly.
+	// was handed to Semel directly.
 	Origin Origin
 }
 
@@ -108,7 +108,7 @@ type Origin struct {
 	Time time.Time
 
 	// Redelivered reports whether the transport delivered the message before, or a
-	// crashed process may have held it. The engine journals such a message before
+	// crashed process may have held it. Semel writes a crash-detection marker for such a message before
 	// running it, to detect messages that crash the process.
 	Redelivered bool
 }

@@ -34,8 +34,8 @@ var ErrUnknownType = errors.New("unknown message type")
 // Both fail with ErrUnknownType instead. Any other fallback gets them too, and the inbox reports
 // each message without a type that it skips.
 //
-// Spring Kafka may write the type in JSON quotes. If the message has the header
-// spring_json_header_types, a route matches with or without them.
+// Spring Kafka may write the type in JSON quotes. If the message has the spring_json_header_types
+// header, a route matches with or without them.
 //
 // It panics if a route is nil.
 func Mux(routes map[string]Func, fallback Func) Func {

@@ -53,7 +53,7 @@ var sendCollected = func(ctx context.Context, tx pgx.Tx, _ []*Message, causes []
 // A callback runs after all statements are sent. Its error rolls them all back, but it cannot skip
 // a later statement. Put the condition of a write into its SQL instead.
 //
-// If a statement or a callback fails in a batch, the transaction is rolled back. The engine
+// If a statement or a callback fails in a batch, the transaction is rolled back. Semel
 // then runs each message alone, and only those runs count as attempts.
 //
 // The handler works behind a [Mux] and middleware. If middleware has used the transaction before

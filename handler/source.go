@@ -32,12 +32,12 @@ type Source interface {
 	Run(ctx context.Context, sink Sink) error
 }
 
-// Sink is the engine's side of a [Source].
+// Sink is Semel's side of a [Source].
 //
-// Deliver takes ownership of a delivery. It blocks while the engine is full or
+// Deliver takes ownership of a delivery. It blocks while the consumer is full or
 // paused. If it returns nil, exactly one of Settled and Returned is called
 // once, from any goroutine, possibly before Deliver returns. If it returns an
-// error (ctx ended, or the engine is draining), neither is called. The source
+// error (ctx ended, or the consumer is draining), neither is called. The source
 // must then offer the message again later or let the broker redeliver it.
 // Deliver is safe for concurrent use.
 //
@@ -60,7 +60,7 @@ type NamedSink interface {
 // Delivery is one arrival of a message. A [Source] creates it and passes it to
 // its [Sink]. Only the author of a source needs it.
 type Delivery struct {
-	// Message must not be nil and belongs to the engine until the delivery is
+	// Message must not be nil and belongs to Semel until the delivery is
 	// settled or returned.
 	Message *Message
 
@@ -73,18 +73,18 @@ type Delivery struct {
 	// Causes include a drain, an unavailable database and a revoked delivery.
 	Returned func(error)
 
-	// Revoked, once closed, tells the engine not to start this delivery. A running
+	// Revoked, once closed, tells Semel not to start this delivery. A running
 	// delivery may finish. Nil means never revoked. All deliveries of one
-	// assignment, such as a Kafka partition while this process owns it, share one channel. The engine
+	// assignment, such as a Kafka partition while this process owns it, share one channel. Semel
 	// watches each channel until it is closed or Run returns, so close a channel that is no longer used.
 	Revoked <-chan struct{}
 
 	// NearLimit reports that the broker may drop the message after a few more
-	// redeliveries. The engine then stores it in the inbox and settles the
+	// redeliveries. Semel then stores it in the inbox and settles the
 	// delivery, without waiting for a worker or a dependency. It also does so during
 	// a drain, if the context of Deliver has not ended.
 	//
-	// The engine does not store the message ahead of an earlier delivery of its key that
+	// Semel does not store the message ahead of an earlier delivery of its key that
 	// it still holds. It cannot see an earlier message that was returned or not delivered.
 	// An ordered source must not set NearLimit while such a message is unsettled, or
 	// the stored one overtakes it.
@@ -105,11 +105,11 @@ type Pauser interface {
 // RecallingPauser is a [Pauser] whose Pause revokes the deliveries that have
 // not started. It closes Revoked immediately or after a delay.
 //
-// PauseRecalls reports whether Pause does so. During such a pause, the engine may
+// PauseRecalls reports whether Pause does so. During such a pause, Semel may
 // keep deliveries that it has started, and can still settle them. It runs them as
-// trials, to test whether an unavailable dependency has recovered. Without them,
-// the source would have to fetch again for each trial, and the broker would send
-// many messages although the trial needs only one.
+// half-open probes, to test whether an unavailable dependency has recovered. Without them,
+// the source would have to fetch again for each probe, and the broker would send
+// many messages although the probe needs only one.
 type RecallingPauser interface {
 	Pauser
 	PauseRecalls() bool

@@ -18,7 +18,7 @@ var ErrRouteTimeout = errors.New("handler.Timeout limit exceeded")
 // consumer's handler timeout. It cancels the context after limit. It cannot stop a handler that ignores
 // its context: that is left to the inbox, see its Config.WatchdogGrace. A handler that
 // returns after the limit fails with [ErrRouteTimeout], even if it returns nil:
-// its last statements may not have been sent.
+// its last statements might not have been sent.
 //
 // With a [Prepared] handler, the limit applies twice. The first period ends with the prepare function.
 // A new period begins for the second pass, in which the handler writes to the database.

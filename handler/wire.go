@@ -35,7 +35,7 @@ const headerDebeziumID = "id"
 //
 // The id is the first of these that is present:
 //
-//   - The header message-id.
+//   - The message-id header.
 //   - The id that the source has already set.
 //   - A CloudEvents id in binary mode (source, one space, id).
 //   - Debezium's header id. If a producer uses that name for something else, set the
@@ -76,15 +76,15 @@ const headerDebeziumID = "id"
 // A stream processor may copy the headers of its input, and append its own. Two lines of an order
 // then both have ce_id=order-1, followed by line-1 or line-2.
 //
-// The first value is the id. A later message with that id is a copy only if the other values match
-// too. Otherwise it becomes a dead letter ambiguous_id. To choose the last value, set the inbox's
+// The first value is the id. A later message with that id is a duplicate only if the other values match
+// too. Otherwise it becomes an ambiguous_id dead letter. To choose the last value, set the inbox's
 // Config.ID to IDFromHeaders("ce_source", "ce_id") of examples/manual/frameworks.go, and replay
-// those letters. Read "An id of your own" in docs/guides/consuming.md before that change.
+// those dead letters. Read "An id of your own" in docs/guides/consuming.md before that change.
 //
 // # Spring Kafka
 //
-// Spring Kafka can write header values in JSON quotes, and then adds the header
-// spring_json_header_types. For such a message, a consumer removes the quotes from type, version,
+// Spring Kafka can write header values in JSON quotes, and then adds the spring_json_header_types
+// header. For such a message, a consumer removes the quotes from type, version,
 // time, source, content type, correlation id and causation id.
 //
 // Only handlers and prepare functions see the result. The type keeps its quotes in Config.ID,

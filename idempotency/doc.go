@@ -1,7 +1,7 @@
-// Package idempotency is for your own HTTP API: it answers a repeated request with its first
+// Package idempotency is for your own HTTP API: it responds to a repeated request with its first
 // response. For a provider's webhooks, use package transports/webhook.
 //
-// A client that gets no answer cannot know whether its request took effect. So it repeats
+// A client that gets no response cannot know whether its request took effect. So it repeats
 // the request with the same header Idempotency-Key. The handler's writes, its events and its
 // response commit in one transaction, so the repeat finds either all of them or none.
 //
@@ -12,10 +12,10 @@
 //	mux.Handle("POST /orders", keys.Handler(createOrder))
 //	return service.Run(ctx, keys.Run)
 //
-// # Answers
+// # Responses
 //
 // A repeat gets the stored status, headers and body, and the header "Idempotent-Replayed: true".
-// These answers do not come from the handler. They have the type application/problem+json:
+// These responses do not come from the handler. They have the type application/problem+json:
 //
 //	400  the key is missing or invalid, or the body is incomplete
 //	408  the body did not arrive within Config.Timeout
@@ -25,8 +25,8 @@
 //	500  the handler or Config.Scope failed, or the stored response is unreadable
 //	503  the database is unavailable, the time is up, or Config.MaxBuffered is reached; the outcome may be unknown
 //
-// After 408, 409, 500, 503 or no answer, a client repeats the request with the same key. This 409
-// has the header Retry-After, which tells it from a 409 that the handler has stored.
+// After 408, 409, 500, 503 or no response, a client repeats the request with the same key. This 409
+// has the Retry-After header, which tells it from a 409 that the handler has stored.
 //
 // A key has 1 to 255 printable ASCII characters. It may be bare, or quoted as in the IETF's
 // draft of the header. Both forms are the same key.

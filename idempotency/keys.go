@@ -108,7 +108,7 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // context ends and nothing is kept.
 //
 // If h still runs a second after Timeout, it is logged as stuck. Its connection is closed, which
-// frees its key and its place for other requests. Its client gets an answer only when h returns.
+// frees its key and its place for other requests. Its client gets a response only when h returns.
 //
 // h must not end tx, use it concurrently, or use it after returning. Commit and Rollback return an
 // error, and a COMMIT in SQL fails. After a ROLLBACK in SQL, further writes would commit on their own. Two
@@ -129,7 +129,7 @@ type handlerFunc = func(w http.ResponseWriter, r *http.Request, tx pgx.Tx) error
 // Its headers start empty. Those of outer middleware are not stored, and h overrides them,
 // except that Vary and Set-Cookie add up. Set-Cookie is sent with the first response only.
 //
-// h must answer through w. The writer of a framework's context would answer before the commit,
+// h must respond through w. The writer of a framework's context would respond before the commit,
 // and a repeat would get an empty 200. If h commits without writing to w, the log warns once
 // for each route. Routes are told apart by [http.Request.Pattern]. The folder
 // examples/integrations/routers has adapters for Gin and Echo.

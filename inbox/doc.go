@@ -26,7 +26,7 @@
 // There are three other ways to give the consumer a message:
 //
 //   - [Inbox.Process] handles one message from your own loop.
-//   - [Inbox.Store] only stores it in the inbox, a table, for a sender that needs a quick answer.
+//   - [Inbox.Store] only stores it in the inbox, a table, for a sender that needs a quick response.
 //   - [Timers] sets it for a later time, in your transaction. Until it is due, you can
 //     cancel or move it.
 //
@@ -38,8 +38,8 @@
 // The handler's writes and the message's record commit in one transaction. No message
 // is acknowledged before its outcome is committed. A message that cannot succeed
 // becomes a dead letter with its reason. So does a message that crashes its process
-// three times. An outage of the database, or of a dependency behind a breaker, spends
-// no attempt. Messages of one key are handled one at a time, and in the order received;
+// three times. An outage of the database, or of a dependency behind a breaker, does
+// not count as an attempt. Messages of one key are handled one at a time, and in the order received;
 // with [Strict], also after a failure.
 //
 // # Not guaranteed
@@ -54,8 +54,8 @@
 // that block only its key. Then it is stored in the inbox and acknowledged.
 // [Inbox.Run] or [Inbox.Work] makes the further attempts of [Config.Retry]. After the
 // last one it becomes a dead letter, which "semel dlq replay" or package inbox/repair can replay.
-// Serialization failures and deadlocks are repeated without spending an attempt. After
-// a COMMIT without an answer the message runs again, and its claim finds the result.
+// Serialization failures and deadlocks are repeated without counting as an attempt. After
+// a COMMIT without a response the message runs again, and its claim finds the result.
 //
 // # Stored messages
 //
@@ -67,7 +67,7 @@
 // # Dependencies
 //
 // Make outbound calls through a [breaker.Breaker]. While it is open or rejects calls,
-// the affected messages wait and spend no attempt. They take turns to test the
+// the affected messages wait, which does not count as an attempt. They take turns to test the
 // dependency. When the breaker opens, the attempts that failed on it since it last
 // closed are refunded. If it is in [Config.Gates], all intake pauses. Otherwise
 // [Config.Held] says where the messages wait.
@@ -92,7 +92,7 @@
 // The event is the original message plus the headers of [dlq.Letter.WriteHeaders], with
 // these differences:
 //
-//   - It has its own id, so a message that dies twice gives two events.
+//   - It has its own id, so a message that is dead-lettered twice gives two events.
 //     [dlq.HeaderOriginalID] has the message's id, which also replaces a missing
 //     correlation id.
 //   - Its aggregate and broker key is the message's key. A key that is not text of at
@@ -104,11 +104,11 @@
 //     112 KiB in total, and content that the database rejects. [dlq.HeaderAltered]
 //     lists the omissions; the dead letter keeps that content.
 //
-// A message with [dlq.HeaderReason] is such an event already. If it dies, it becomes a
-// dead letter but no further event, so a wrong route cannot cause a loop.
+// A message with [dlq.HeaderReason] is such an event already. If it is dead-lettered, it gives
+// no further event, so a wrong route cannot cause a loop.
 //
-// A failed replay gives a new event, with its reason, the total attempts and the
-// letter's first failure time. If its COMMIT got no answer, it may give two. A copy that
+// A failed replay gives a new event, with its reason, the total attempts and the dead
+// letter's first failure time. If its COMMIT got no response, it may give two. A duplicate that
 // is only counted gives none. Events of one key are published in commit order, across
 // processes too.
 package inbox

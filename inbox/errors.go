@@ -51,7 +51,7 @@ var (
 	// [Config.MaxStored] or [Config.MaxStoredPerKey] allow. Nothing was stored.
 	ErrFull = result.ErrFull
 
-	// ErrTooOld is wrapped by the error of a dead letter with the reason too_old. The
+	// ErrTooOld is wrapped by the error of a too_old dead letter. The
 	// message's broker time is before the last purge, so it may have been handled. A replay
 	// handles it.
 	//
@@ -60,7 +60,7 @@ var (
 	ErrTooOld = result.ErrTooOld
 
 	// ErrPooler is returned at start when a transaction pooler loses the prepared statements
-	// that pgx uses by default. If the engine notices the loss only later, it counts as an outage.
+	// that pgx uses by default. If Semel notices the loss only later, it counts as an outage.
 	//
 	// PgBouncer 1.21 and newer keeps prepared statements if max_prepared_statements is above
 	// 0, which is the default since 1.24.
@@ -82,7 +82,7 @@ var (
 	// are not READ COMMITTED. With [Config.Serial], it is returned for REPEATABLE READ.
 	ErrIsolation = startup.ErrIsolation
 
-	// ErrUnordered is returned by [Inbox.Run] or semel.New when ordering [Strict] is asked for and
+	// ErrUnordered is returned by [Inbox.Run] or semel.New when [Strict] ordering is asked for and
 	// the source does not keep the order of a key.
 	ErrUnordered = errors.New("source does not guarantee per-key ordering")
 )

@@ -24,23 +24,23 @@ import (
 
 // Loss describes acknowledged messages whose commits a failover or a restore has removed.
 //
-// For Kafka, a loss is a gap: a range of offsets. Other sources cannot go back to earlier messages, so
-// their loss is a span of time, which is wider than the real loss. The span refers to a message's
+// For Kafka, a loss is a gap: a range of offsets. Other sources cannot be rewound, so
+// their loss is a time range, which is wider than the real loss. The time range refers to a message's
 // OccurredAt or Origin.Time, and without these to the time of its handling. If a consumer has
-// both a span and a gap, and an operator accepts the loss of the span (semel recover -accept), the gap
-// stays open.
+// both a time range and a gap, and an operator accepts the loss of the time range (semel recover
+// -accept), the gap stays open.
 type Loss struct {
-	// Source is the Kafka consumer group. It is empty for the sources that cannot go back.
+	// Source is the Kafka consumer group. It is empty for the sources that cannot be rewound.
 	Source string
 
 	// The offsets from FromOffset up to, but without, ToOffset must be read again.
-	// Topic is empty if the source cannot go back.
+	// Topic is empty if the source cannot be rewound.
 	Topic                string
 	Partition            int32
 	FromOffset, ToOffset int64
 
-	// The lost commits were made between Since and Until. If the source cannot go back,
-	// the messages of that span must be sent again.
+	// The lost database commits were made between Since and Until. If the source cannot be rewound,
+	// the messages of that time range must be resent.
 	Since, Until time.Time
 }
 

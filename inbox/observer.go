@@ -10,7 +10,7 @@ import (
 )
 
 // Observer is for a program without a semel.Service, or for your own monitoring. Otherwise set the
-// service's Telemetry. It receives the events of the engine, the code that handles the messages of
+// service's Telemetry. It receives the events of the code that handles the messages of
 // an [Inbox]. The message waits for Observe, so Observe must return soon. It must be safe for
 // concurrent use.
 type Observer interface {
@@ -23,7 +23,7 @@ type ObserverFunc func(ctx context.Context, e Event)
 // Observe calls f.
 func (f ObserverFunc) Observe(ctx context.Context, e Event) { f(ctx, e) }
 
-// Event describes one step of the engine. Fields that do not belong to its Kind are
+// Event describes one step of a consumer. Fields that do not belong to its Kind are
 // zero.
 type Event struct {
 	Kind     EventKind
@@ -117,7 +117,7 @@ func (l observerList) Observe(ctx context.Context, e Event) {
 // implements it. It must return soon and be safe for concurrent use. A panic is logged.
 type Tracer interface {
 	// StartStep returns the context of a step: ctx, or ctx with more values. Nested steps,
-	// user code and the [Observer] receive that context. The engine calls end once, when
+	// user code and the [Observer] receive that context. Semel calls end once, when
 	// the step is over. The outcome is 0 for user code, and after an error.
 	StartStep(ctx context.Context, s Step) (_ context.Context, end func(handler.Outcome, error))
 }

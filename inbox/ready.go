@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Ready returns nil if the start checks have passed and the database accepts the engine's
-// writes. Use it to answer a readiness probe. It needs no Run, and is safe for concurrent use.
+// Ready returns nil if the start checks have passed and the database accepts Semel's
+// writes. Use it to serve a readiness probe. It needs no Run, and is safe for concurrent use.
 //
 // An unavailable source or gate, or a full inbox, does not make Ready fail. Such a fault affects all
 // processes alike, so the probe would take them all offline, even if it stops only a part of the messages.

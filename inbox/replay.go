@@ -17,7 +17,7 @@ import (
 
 // Replay is for a program that has the handler and needs the outcome. Other tools use package inbox/repair.
 // Replay handles a dead letter of this consumer again, with a new budget of attempts. Success resolves the
-// letter in the handler's transaction. A new failure updates it and leaves it open.
+// dead letter in the handler's transaction. A new failure updates it and leaves it open.
 //
 // The message passes through the inbox, so a replay survives a crash and a parked message
 // keeps its place. The outcome is Stored if its [Config.QuickAttempts] fail, its key has earlier
@@ -25,7 +25,7 @@ import (
 // consumer is paused. [Inbox.Work] or [Inbox.Run] then continues. The other outcomes are
 // Processed, Superseded, Skipped, Duplicate and Dead.
 //
-// Concurrent replays of one letter have one effect; the second outcome is Duplicate.
+// Concurrent replays of one dead letter have one effect; the second outcome is Duplicate.
 // Replaying a mismatch runs the second payload as a message of its own.
 //
 // After [ErrNoDeadLetter], [ErrRedacted] or [handler.ErrCodec], nothing has changed. The

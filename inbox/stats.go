@@ -14,7 +14,7 @@ type Stats struct {
 	Duplicates int64
 	Mismatches int64
 	Dead       int64
-	Stored     int64 // into the inbox: for a later attempt, behind their key, in a line, or by Store
+	Stored     int64 // into the inbox: for a later attempt, behind their key, in a breaker's backlog, or by Store
 
 	FailedAttempts int64 // including those followed by a success, excluding those later blamed on a dependency
 	Reruns         int64 // runs repeated after a serialization failure or a deadlock
@@ -37,7 +37,7 @@ type Stats struct {
 	// gate), lost_commits, operator (see "semel consumer pause"), stalled and too_old.
 	PausedBy []string
 
-	// Losses lists the lost commits that wait for semel recover, or that are being read again.
+	// Losses lists the lost database commits that wait for semel recover, or that are being read again.
 	Losses []Loss
 
 	GatesClosed []string // unavailable dependencies of [Config.Gates]

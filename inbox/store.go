@@ -26,7 +26,7 @@ const maxKeyLocks = 500
 //
 // Give a message of your own a Type, a Payload, and an ID that a repeat would have too, such as
 // "invoice:42". In a broker's loop, hold the message and repeat a failed call, and likewise a
-// transaction with [Inbox.StoreTx]. An HTTP handler answers 503 instead.
+// transaction with [Inbox.StoreTx]. An HTTP handler responds with 503 instead.
 //
 // With a nil error the caller may acknowledge the message. The outcome is Stored,
 // Duplicate, Mismatch or Dead. After an error, wait and repeat the message, as with [Inbox.Process].
@@ -49,12 +49,12 @@ func (in *Inbox) Store(ctx context.Context, msg *handler.Message) (handler.Outco
 // [ViaInbox], tx must be READ COMMITTED. Keep it short, because it blocks other writers of the same
 // key.
 //
-// StoreTx waits for an uncommitted copy as long as the lock_timeout of tx allows. It
+// StoreTx waits for an uncommitted duplicate as long as the lock_timeout of tx allows. It
 // changes no setting of tx. After an error the caller must roll back. Above READ COMMITTED,
 // the check of [Config.TooOld] can cause a serialization failure.
 //
 // Commit tx before you acknowledge the message, also after a duplicate. A synchronous standby
-// may still lack the record of the first copy, so StoreTx makes the COMMIT wait for that standby.
+// may still lack the record of the first delivery, so StoreTx makes the COMMIT wait for that standby.
 // As with dedup.Claim, the guarantee excludes a cancelled wait, and a synchronous_commit of
 // local or off.
 //

@@ -87,7 +87,7 @@ type Timer struct {
 	//
 	// A name has at most one unfinished timer. It is free again in that timer's own handler, and once
 	// the timer is handled, cancelled or discarded. A dead letter keeps it in use.
-	// A discarded letter that an operator reopens runs in addition to a later timer of its name.
+	// A discarded dead letter that an operator reopens runs in addition to a later timer of its name.
 	// If a name is used for the first time, and an unfinished timer has the same text as its ID, that
 	// timer counts as the timer of the name.
 	//
@@ -146,7 +146,7 @@ type Timer struct {
 // consumer, so a misspelt name shows only when that timer is overdue. A restore takes timers back
 // together with your tables, so a timer whose effect was lost runs again.
 //
-// The view semel.stored and the metric semel_timers_scheduled show scheduled timers. They do not
+// The semel.stored view and the semel_timers_scheduled metric show scheduled timers. They do not
 // count towards [Config.MaxStored], and a shutdown does not wait for them. The command semel inbox
 // remove -all leaves them alone, unless it has -timers.
 type Timers struct {
@@ -245,7 +245,7 @@ func (ts Timers) CancelSQL(ctx context.Context, tx *sql.Tx, id string) (cancelle
 // nothing. After an error b is unchanged.
 //
 // If no timer is cancelled, the statement's callback returns the result of tooLate. If
-// tooLate is nil, that is no error.
+// tooLate is nil, that is not an error.
 func (ts Timers) QueueCancel(b *pgx.Batch, id string, tooLate func() error) error {
 	id = strings.Clone(id) // pgx reads it only when the batch is sent
 	args, err := ts.cancelArgs(id)

@@ -48,7 +48,7 @@
 //
 // # When not to use an outbox
 //
-//   - If you need the answer now, make a call with a timeout.
+//   - If you need the response now, make a call with a timeout.
 //   - If losing an event is acceptable, publish after the commit.
 //   - If you need an event store, use your own tables, because the outbox is purged.
 //   - If the only consumer shares the database, give it the job with inbox.Timers.

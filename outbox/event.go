@@ -33,7 +33,7 @@ var ErrBadEvent = errors.New("unusable event")
 // Event describes a change of an aggregate to other services. AggregateType,
 // AggregateID and Type are required.
 type Event struct {
-	// ID is how consumers recognise copies: a UUID in lower case, canonical
+	// ID is how consumers recognise duplicates: a UUID in lower case, canonical
 	// form. Defaults to a new one, see [NewID]. If the database loses commits, as it can in a failover,
 	// a handler may run again. It then writes another id, unless it derives ID from
 	// [handler.Cause.MessageID].
@@ -51,7 +51,7 @@ type Event struct {
 	Type string
 
 	// Version is the aggregate's sequence number, assigned by the writer. It is
-	// sent as the header message-version. Zero means none, and a consumer's version guard lets such
+	// sent as the message-version header. Zero means none, and a consumer's version guard lets such
 	// an event pass. To count from 0, add that header with the value "0" to Headers.
 	Version int64
 

@@ -15,7 +15,7 @@ import (
 )
 
 // HeaderAttempt is the header with the number of the publish attempt. It is set from the second
-// attempt on, and is not part of the event's identity. Its name is publish-attempt. A copy after a
+// attempt on, and is not part of the event's identity. Its name is publish-attempt. A duplicate after a
 // crash or an outage can lack it.
 const HeaderAttempt = relay.HeaderAttempt
 
@@ -45,7 +45,7 @@ type controlled = control.Handle[control.Relay]
 // and reports all invalid settings together. The caller keeps ownership of pool
 // and publisher. The pool must allow four connections. The relay holds them only for single
 // statements. All relays on a pool share one more, outside the pool, for LISTEN. While a statement
-// gets no answer, they also connect briefly outside the pool, to look for a new primary.
+// gets no response, they also connect briefly outside the pool, to look for a new primary.
 func NewRelay(pool *pgxpool.Pool, publisher handler.Publisher, cfg RelayConfig) (*Relay, error) {
 	switch {
 	case pool == nil:
@@ -75,8 +75,8 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // events, releases its shards and returns nil. To publish the pending events
 // first, call [Relay.Flush] before you end ctx.
 //
-// While the database or the broker is unavailable, Run logs that and waits
-// without spending attempts. It returns an error if it cannot start. That
+// While the database or the broker is unavailable, Run logs that and waits,
+// which does not count as an attempt. It returns an error if it cannot start. That
 // happens if the tables are missing, inaccessible or of another version, or
 // were restored without their sequences. It also happens if the outbox has another destination.
 //
@@ -93,9 +93,9 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // one, it logs that.
 //
 // A relay that is frozen or cut off beyond its [RelayConfig.Lease] loses its shards. When it returns,
-// its attempts in progress can still reach the broker, as copies behind later events. A compacted
-// topic then keeps such a copy. After a database outage, a relay whose lease was the default of 12 s waits
-// 12 s before it takes over an expired lease, so that the other relays can renew their leases first.
+// its attempts in progress can still reach the broker, as duplicates behind later events. A compacted
+// topic then keeps such a duplicate. After a database outage, a relay whose lease was the default of 12 s
+// waits 12 s before it takes over an expired lease, so that the other relays can renew their leases first.
 // A relay whose lease was 60 s, or is set in its Config, takes over at once.
 //
 // # The destination
@@ -127,10 +127,10 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // After a failover, Run first finishes its attempts in progress. The order holds even if the
 // database reuses values of seq. If the database has forgotten that an event was published, Run
 // publishes it again under the same id. If relays exchange shards while Kafka confirms late, an
-// older event's copy can come last, and a compacted topic then keeps it.
+// older event's duplicate can come last, and a compacted topic then keeps it.
 //
-// Run accepts no read from a former primary that is read-only. It closes its connections to a
-// silent one once another server is the primary. Both need a connection string that finds the new
+// Run accepts no read from a former primary that is read-only. It closes its connections to an
+// unresponsive one once another server is the primary. Both need a connection string that finds the new
 // primary. A failover can also undo the release of a stopped relay's shards, whose events then wait
 // until its lease ends.
 //
@@ -138,7 +138,7 @@ func (r *Relay) Wake() { r.inner.Wake() }
 //
 // Run notices such a change, and starts again. If the sequence needs a repair, Run logs the necessary
 // statement every minute, and waits for the repair. The events in a replaced table are not published,
-// and the view semel.events still shows that table.
+// and the semel.events view still shows that table.
 //
 // Before you restart or lower the sequence, wait until no event is pending or in quarantine.
 // Otherwise new events overtake those permanently. Also stop the relays before you use setval, because
@@ -146,7 +146,7 @@ func (r *Relay) Wake() { r.inner.Wake() }
 func (r *Relay) Run(ctx context.Context) error { return r.inner.Run(ctx) }
 
 // Flush wakes the relays and waits until the events that were committed before the call are
-// published, by any relay. It does not wait for an event that has spent an attempt, or for
+// published, by any relay. It does not wait for an event that has a failed attempt, or for
 // the later events that such an event blocks. It is safe for concurrent use.
 //
 // Call it while [Relay.Run] runs, and give ctx a deadline: Flush also waits while the broker or
@@ -159,8 +159,8 @@ func (r *Relay) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Ready returns nil if the start checks of [Relay.Run] pass and the database answers as a
-// primary. Use it to answer a readiness probe. The broker does not count, because events
+// Ready returns nil if the start checks of [Relay.Run] pass and the database responds as a
+// primary. Use it to serve a readiness probe. The broker does not count, because events
 // are written without it.
 //
 // Once the checks have passed, a call costs one read. It needs no Run, and is safe for concurrent use.

@@ -19,7 +19,7 @@ type DB interface {
 	Begin(ctx context.Context) (pgx.Tx, error)
 }
 
-// These statements maintain the table schema_migrations, which has a row for each applied migration. A
+// These statements maintain the schema_migrations table, which has a row for each applied migration. A
 // migration takes the lock first, so that its reads see the commits of the previous holder. The existence
 // checks use the catalog, which every role may read, to distinguish a missing table from a missing privilege.
 //

@@ -22,18 +22,18 @@
 //
 // The breaker of a host opens after three consecutive failures. Failures are
 // connection and TLS errors, resets, an incomplete response after
-// RequestTimeout, a 429 that is no rate limit, and 5xx except 501 and 505. Status 401
+// RequestTimeout, a 429 that is not a rate limit, and 5xx except 501 and 505. Status 401
 // and 403 are counted separately: five in a row also open the breaker, and an operator
 // must check the credentials. Any other response counts as a success once its
 // body is read or closed. A request that the caller cancels is not counted.
 //
-// A stored reply is a provider's first answer to an idempotency key, which it sends again
-// for each repeat. It concerns that one key and is no failure of the host. The header
+// A stored reply is a provider's first response to an idempotency key, which it resends
+// for each repeat. It concerns that one key and is not a failure of the host. The header
 // "Idempotent-Replayed: true" marks it. Some providers store a 500 without that header.
 // So when the ledger of package dedup/calls repeats a request, a closed breaker does not
 // count a 500 either.
 //
-// A Retry-After header on a failure postpones the next trial of an open
+// A Retry-After header on a failure postpones the next half-open probe of an open
 // breaker. It holds seconds, with or without a fraction, a date, or a Unix time in
 // seconds or milliseconds.
 //
@@ -52,30 +52,30 @@
 //
 // A 429 with a wait of at most [Config.RateLimitWait] is a rate limit. It is neither
 // a failure nor a success. If the error of [Check] reaches the inbox, its message waits for that
-// time, at least 100 ms, and uses no attempt. [breaker.Stats.RateLimited] counts these answers.
+// time, at least 100 ms, and uses no attempt. [breaker.Stats.RateLimited] counts these responses.
 //
 // One refusal may concern only its own message. If the host refuses two messages in a row, the
 // transport begins a hold: it sends the host no request until the wait of that 429 is over. A message
 // that was refused before begins no hold. Outside an inbox, one refusal is enough for a hold.
 //
-// A line is the queue of stored messages that wait for one breaker, without occupying a worker.
+// A breaker's backlog is the queue of stored messages that wait for it, without occupying a worker.
 //
 // During a hold, a request sleeps for at most 2.5 s, or for a quarter of the time until its context's
 // deadline if that is less. If the hold lasts longer, the request fails with a [breaker.OpenError].
 // The breaker stays closed, and no attempt is used.
 //
-// If the message can wait in a line, the request fails at once instead of sleeping. But after a wait in
-// the line, the handler would repeat the requests that it has already sent in this attempt. So if it has
+// If the message can wait in the breaker's backlog, the request fails at once instead of sleeping. But after a wait in
+// the backlog, the handler would repeat the requests that it has already sent in this attempt. So if it has
 // sent one, and the hold ends within the allowed sleep, the request sleeps. Here and below, an earlier GET or
 // HEAD to another breaker does not count, because it may be repeated. Package calls has further rules.
 //
 // If a host refuses all requests for longer than RateLimitWait, its 429s count as failures.
-// So does a 429 in answer to a trial. So does a 429 after which an operator must resolve a call of
+// So does a 429 in response to a probe. So does a 429 after which an operator must resolve a call of
 // the ledger, unless it has Retry-After or Config.RateLimit recognises it.
 //
 // If one message was asked to wait for more than 5 minutes in total, further refusals use its
 // attempts. Only the waits after its own refusals count, and not its time behind other messages, so
-// a long backlog uses no attempts. A line keeps that sum. After any other wait in the inbox, the 5
+// a long backlog uses no attempts. A breaker's backlog keeps that sum. After any other wait in the inbox, the 5
 // minutes begin again.
 //
 // A waiting message of a broker or the inbox holds up its key. The consumer's Config.Held says
@@ -83,7 +83,7 @@
 // consumer's QuickMaxDelay. For a longer wait it is stored, so under BestEffort later messages can
 // overtake it. A held request occupies its worker while it sleeps.
 //
-// The log warns once a minute, and the metric semel_breaker_rate_limited_calls_total counts the
+// The log warns once a minute, and the semel_breaker_rate_limited_calls_total metric counts the
 // refusals. More workers do not help against a rate limit.
 //
 // # Concurrent requests
@@ -91,7 +91,7 @@
 // With [Config.MaxConcurrent], each request needs one of its breaker's slots. If none is free:
 //
 //   - The first request of an attempt fails at once with a [breaker.OpenError], if its message can
-//     wait in a line. So does the first request of a ledger's call, if the ledger may repeat that call
+//     wait in the breaker's backlog. So does the first request of a ledger's call, if the ledger may repeat that call
 //     after a 429, and the attempt has made no request outside the ledger.
 //   - Any other first request of a call, or of a source's message, waits for a quarter of the time until its deadline.
 //     Then it fails in the same way. A longer wait would leave the request too little time, and a request
@@ -100,7 +100,7 @@
 //     the cap, because a failure would leave the call unknown.
 //   - All other requests wait until their context ends.
 //
-// A waiting request occupies its worker, and gets a slot before the messages in the line. So the cap keeps
+// A waiting request occupies its worker, and gets a slot before the messages in the backlog. So the cap keeps
 // a slow account from occupying the workers only if the attempt's first request goes to that account.
 // Cache your OAuth tokens, for example, so that the request for a token does not come first.
 //
@@ -112,55 +112,55 @@
 //
 // # When one account delays the others
 //
-// With [Config.Name], each account at a provider has its own breaker and its own line. One account
+// With [Config.Name], each account at a provider has its own breaker and its own backlog. One account
 // can still delay the others in these cases:
 //
-//   - A limited or unavailable account gets many messages. Each runs once before it joins the line,
+//   - A limited or unavailable account gets many messages. Each runs once before it joins the backlog,
 //     because only its call tells Semel which breaker it needs.
 //   - All messages of a hanging account have one message key. They run one at a time, so the
 //     breaker opens only after three timeouts. Meanwhile they wait in memory, and can fill the
 //     source's buffer, so that it stops fetching.
-//   - The trial of an open breaker hangs. New messages of its key wait in memory until it times
-//     out. After a timeout, each further trial first lets the waiting ones be stored.
-//   - Many timers of one slow message key are due, under the ordering BestEffort. They delay
+//   - The half-open probe of an open breaker hangs. New messages of its key wait in memory until it times
+//     out. After a timeout, each further probe first lets the waiting ones be stored.
+//   - Many timers of one slow message key are due, under BestEffort ordering. They delay
 //     all other stored messages and timers of the consumer.
 //   - The provider has no idempotency keys, and the ledger's RateLimitMeansNotDone is not set. Each
 //     held call first waits in its worker, for up to 2.5 s.
 //   - The attempt has already sent a request, such as the POST for an OAuth token. Its next request
 //     then waits in its worker, as the two sections above describe.
-//   - A long line drains, and new messages of its keys fill the source's buffer. The source stalls
-//     for up to 2 s, and then runs for 20 s. If no other key has had a message since the line
+//   - A long backlog drains, and new messages of its keys fill the source's buffer. The source stalls
+//     for up to 2 s, and then runs for 20 s. If no other key has had a message since the backlog
 //     began, that run begins at 1 s and doubles each time.
 //   - More than [Config.MaxBreakers] accounts are busy, limited or unavailable at once. Further
 //     accounts share one breaker.
-//   - The lines fill the inbox up to its MaxStored, because Retry.MaxAge does not end a wait in a
-//     line. Deliveries then wait in memory, which slows the source, and Store returns ErrFull.
+//   - The backlogs fill the inbox up to its MaxStored, because Retry.MaxAge does not end a wait in a
+//     backlog. Deliveries then wait in memory, which slows the source, and Store returns ErrFull.
 //
-// # A line after a recovery
+// # A backlog after a recovery
 //
-// All replicas drain the line, and its messages get up to three of every four free workers. While
-// the line advances, new messages of its keys wait in memory instead of joining it, so that they do
+// All replicas drain the backlog, and its messages get up to three of every four free workers. While
+// the backlog advances, new messages of its keys wait in memory instead of joining it, so that they do
 // not prolong it. A shutdown returns them to the broker.
 //
 // Messages in memory are unacknowledged, and could fill the source's buffer. They therefore join
-// the line after all if the source has stalled for 2 s, or has delivered half of MaxInFlight
-// meanwhile. A line that MaxConcurrent has held back takes all new messages of its keys, until it
-// is empty. A stored message costs three transactions instead of one, so in these cases the line
+// the backlog after all if the source has stalled for 2 s, or has delivered half of MaxInFlight
+// meanwhile. A backlog that MaxConcurrent has held back takes all new messages of its keys, until it
+// is empty. A stored message costs three transactions instead of one, so in these cases the backlog
 // ends only if the consumer has spare capacity.
 //
-// # A line on several replicas
+// # A backlog on several replicas
 //
-// Each replica has its own breakers, but takes messages from all lines. Its first request for such
-// a message is a trial: unless the account has answered that replica meanwhile, one failure or one
-// 401 opens the breaker. The line thus keeps its order and its attempts. But a replica that gets
-// 401s for its own deliveries before it finds the line makes up to four dead letters of its own.
+// Each replica has its own breakers, but takes messages from all backlogs. Its first request for such
+// a message is a probe: unless the account has responded to that replica meanwhile, one failure or one
+// 401 opens the breaker. The backlog thus keeps its order and its attempts. But a replica that gets
+// 401s for its own deliveries before it finds the backlog makes up to four dead letters of its own.
 //
-// Three kinds of message do not count as such a trial, because the message itself may be the cause
+// Three kinds of message do not count as such a probe, because the message itself may be the cause
 // of the failure. They use attempts, or become dead letters, until that replica's breaker opens:
 //
 //   - a message that a rate limit has refused;
 //   - a message that gets a 403;
-//   - a message that gets a 500 on a new replica, as the only runnable message of its line.
+//   - a message that gets a 500 on a new replica, as the only runnable message of its backlog.
 //
 // # Connections
 //
@@ -169,8 +169,8 @@
 // can have an unknown outcome. If you have set MaxIdleConnsPerHost of [net/http.DefaultTransport],
 // that value and its IdleConnTimeout apply instead.
 //
-// With HTTP/2, all requests to a host share a connection. If that is silent for RequestTimeout
-// plus 4 s, the default Base sends a ping. Without an answer in 3 s it closes the connection, and the
+// With HTTP/2, all requests to a host share a connection. If that is unresponsive for RequestTimeout
+// plus 4 s, the default Base sends a ping. Without a response in 3 s it closes the connection, and the
 // next request opens a new one. With a negative RequestTimeout it sends no such pings.
 //
 // A custom Base is used as it is. If it speaks HTTP/2, set [net/http.HTTP2Config.SendPingTimeout].

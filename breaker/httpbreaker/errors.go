@@ -58,7 +58,7 @@ func (e *StatusError) HTTPStatusCode() int { return e.StatusCode }
 // ResponseBody returns Body, for packages that do not import this one.
 func (e *StatusError) ResponseBody() []byte { return e.Body }
 
-// Replayed reports whether the answer has the header "Idempotent-Replayed: true":
+// Replayed reports whether the response has the header "Idempotent-Replayed: true":
 // the host stored it for an earlier request under the same idempotency key.
 func (e *StatusError) Replayed() bool { return e.isStoredReply }
 

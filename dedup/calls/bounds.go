@@ -11,7 +11,7 @@ import (
 	"github.com/semel-go/semel/internal/tables/callstore"
 )
 
-// After some errors, such as "in progress" or a failure that a breaker counts, the inbox's engine may run
+// After some errors, such as "in progress" or a failure that a breaker counts, the inbox may run
 // a message again without counting an attempt. Such free repeats could go on for ever, so these constants
 // bound them. They are measured in the row of the call, so they hold across processes and restarts.
 const (

@@ -1,6 +1,6 @@
 // Package calls makes external calls, such as payments, invoices and emails,
 // take effect once. Such a call is outside the database transaction, and
-// without an answer its outcome is unknown. A ledger therefore records the
+// without a response its outcome is unknown. A ledger therefore records the
 // intent before each call and the result after it.
 //
 //	send := func(ctx context.Context, key string, order Order) ([]byte, error) {
@@ -16,12 +16,12 @@
 //
 // Give each of those calls its own step name, and wrap the error of Do with %w. With %v, a
 // permanent error is hidden and the message is retried: a call with an unknown outcome is still not
-// repeated, but a refused call is sent again under a new key.
+// repeated, but a refused call is resent under a new key.
 //
 // # Writing the function
 //
 // Send the request with the function's context, and wrap its errors with %w. Otherwise the ledger
-// may not know whether a request was sent.
+// might not know whether a request was sent.
 //
 // Send the idempotency key in a header, or set [Options.KeyInBody]. If a write fails and no header has had
 // the key, the ledger treats the provider as one without keys: it does not repeat that call, not even in a
@@ -31,13 +31,13 @@
 // If you classify HTTP statuses yourself, do not mark 401 and 403 as permanent, or wrong
 // credentials make a dead letter of every message.
 //
-// # What the answer of a call means
+// # What the result of a call means
 //
 //   - nil: done. The result is stored; the call is never made again.
 //   - an error marked by [handler.Permanent]: the provider refused this attempt and did
 //     nothing for it. A 409 or a 429 does not mean that. If no earlier attempt has an
 //     unknown outcome, the call gets a new key when the message is tried again.
-//     A redirect is no refusal, even with this mark: its outcome is unknown.
+//     A redirect is not a refusal, even with this mark: its outcome is unknown.
 //   - an error with a method Replayed() bool that returns true: the provider sent a
 //     stored error, so a repeat cannot resolve the call.
 //   - an error marked by [NotSent], or with a method NotSent() bool that returns true, as
@@ -64,12 +64,12 @@
 // request except a GET or a HEAD, and for a function that has run in Breaker.Do without any HTTP request.
 //
 // Suppose that a function POSTs an invoice, and that its GET of the PDF then fails. If the GET met
-// an open breaker, the ledger recovers as after a lost answer. After a 404, it asks WasItDone, or
+// an open breaker, the ledger recovers as after a lost response. After a 404, it asks WasItDone, or
 // else an operator. The ledger does not see a key in a request's body, so give each request with an
 // effect its own step, and fetch the PDF outside the call.
 //
 // Without idempotency keys, the POST for an OAuth token also counts as a possible effect. An open
-// breaker after it then makes a dead letter call_unknown of each message. Fetch the token before
+// breaker after it then makes a call_unknown dead letter of each message. Fetch the token before
 // [Ledger.Do], or keep it fresh in the background.
 //
 // The ledger learns a request's method from package httpbreaker, or from HTTP/2. If another client speaks
@@ -91,7 +91,7 @@
 //   - An operator: Do returns [handler.ErrCallUnknown], and the operator runs
 //     semel calls resolve.
 //
-// An answer proves something about its own attempt only, and nothing about an earlier one. So if the
+// A response proves something about its own attempt only, and nothing about an earlier one. So if the
 // provider redirects, refuses the repeat or sends a stored error, the ledger asks the provider or an
 // operator whether the call was done. It also asks the provider after a 409 to a repeat.
 // Before it asks, the ledger waits until the last attempt's timeout and [Config.Grace] have passed.
@@ -99,13 +99,13 @@
 //
 // # Refused repeats
 //
-// Suppose that an answer was lost, and the provider answers the repeat with 422. That can mean
+// Suppose that a response was lost, and the provider responds to the repeat with 422. That can mean
 // "invalid request", or "already done". So the ledger keeps the key and asks WasItDone. If the lost
 // attempt may still be running, it first waits for one [Config.Lease] and repeats the call once
 // more.
 //
 // After Yes, the call is done. Otherwise it gets the state in this table. An unknown call makes its
-// message a dead letter call_unknown.
+// message a call_unknown dead letter.
 //
 //	Error of the call                             No       Unclear  no WasItDone
 //	permanent, after an unknown outcome           failed   unknown  unknown
@@ -119,9 +119,9 @@
 // the ledger needs the transport or Check of package httpbreaker.
 //
 // Some providers store a 500 and return it for every repeat of that key, without marking it as
-// stored. That says nothing about their health. So while the breaker is closed, a 500 in answer to
+// stored. That says nothing about their health. So while the breaker is closed, a 500 in response to
 // a repeat does not count towards opening it. Otherwise one message could stop all calls. The
-// message uses its attempts instead, and ends as a dead letter exhausted, which is safe to replay.
+// message uses its attempts instead, and ends as an exhausted dead letter, which is safe to replay.
 // That can also happen in a real outage with only one or two messages. Only the first request of each
 // call counts then, and the breaker needs three failures to open.
 //
@@ -133,7 +133,7 @@
 //
 //   - 20 tries and 2 minutes: InFlight, or a 500 that is not marked as stored while the breaker is
 //     open.
-//   - 20 tries and 1 hour: a timeout, a reset, 5xx or a 429 that is no rate limit, through a
+//   - 20 tries and 1 hour: a timeout, a reset, 5xx or a 429 that is not a rate limit, through a
 //     breaker.
 //   - 20 tries: a refusal that a breaker counts as a failure.
 //   - 24 hours since the last try: the call was sent, and WasItDone keeps returning InFlight or a
@@ -147,7 +147,7 @@
 //
 // If package httpbreaker holds back the first request of a call, the call waits in one of two ways:
 //
-//   - In a line, if its message can join one. The provider must have idempotency keys, or
+//   - In a breaker's backlog, if its message can join one. The provider must have idempotency keys, or
 //     [Options.RateLimitMeansNotDone] must be set. The request fails at once, and the context of your
 //     [Func] ends. Any error except [handler.ErrCallUnknown] then means that nothing was done. The
 //     function runs again later, as after a 429. A later request can wait in this way too, if all
@@ -155,7 +155,7 @@
 //   - Otherwise the request sleeps in its worker, and the function continues afterwards. Without
 //     idempotency keys and WasItDone, the call is ready during that sleep, so a crash needs no operator.
 //
-// A line is the queue of stored messages that wait for one breaker, without occupying a worker.
+// A breaker's backlog is the queue of stored messages that wait for one breaker, without occupying a worker.
 //
 // The ledger sees only HTTP requests with the function's context. Give any other effect its own step.
 //
@@ -178,10 +178,10 @@
 // Nor does the ledger stop the resends of a Base that you give to httpbreaker. Without keys, that Base must not
 // retry, and must speak only HTTP/1.1 before Go 1.27.
 //
-// If a provider refuses a duplicate, set [Options.IsDuplicate], or return the result from its answer.
+// If a provider refuses a duplicate, set [Options.IsDuplicate], or return the result from its response.
 //
 // Without httpbreaker.Check, give your errors the methods Replayed() bool, HTTPStatusCode() int and
-// ResponseBody() []byte. The ledger reads the provider's answer through them.
+// ResponseBody() []byte. The ledger reads the provider's response through them.
 //
 // # Providers that do not speak HTTP
 //
@@ -198,7 +198,7 @@
 // that id. To redo a completed call, cancel it at the provider and send a new message.
 //
 // An edited payload keeps its id. If an operator corrects an amount after its call is done, the
-// handler gets the new amount together with the provider's answer to the old one.
+// handler gets the new amount together with the provider's response to the old one.
 //
 // # A message that is skipped after its call
 //
@@ -206,16 +206,16 @@
 // made its call, and a version guard then skips version 1.
 //
 // Middleware can skip a message after its call, and an operator can discard or remove it. The call
-// then becomes unknown, whether it was answered or not, and no purge deletes it. The console, the
-// metrics and semel check -max-unknown-calls report it, and semel calls show prints its answer. If
-// an operator reopens a discarded letter, its replay gets the stored answer.
+// then becomes unknown, whether it got a response or not, and no purge deletes it. The console, the
+// metrics and semel check -max-unknown-calls report it, and semel calls show prints its result. If
+// an operator reopens a discarded dead letter, its replay gets the stored result.
 //
 // Middleware must skip with [handler.Skip]. If it only returns nil, the message counts as
-// processed, and an answered call may go unreported. An answered call also goes unreported if its
+// processed, and a call with a response may go unreported. Such a call also goes unreported if its
 // message is never delivered again.
 //
-// The inbox's ordering ViaInbox keeps a newer version of the same key from overtaking the message.
-// The ordering Strict is enough for stored messages and for an ordered source, but not if several
+// The inbox's ViaInbox ordering keeps a newer version of the same key from overtaking the message.
+// Strict ordering is enough for stored messages and for an ordered source, but not if several
 // processes call Process.
 //
 // # Two messages with one id
@@ -230,8 +230,8 @@
 // Do returns the error of the call with its marks. The ledger marks its own
 // errors as follows:
 //
-//   - [handler.InFlight]: another worker holds the lease. The message waits and
-//     spends no attempt.
+//   - [handler.InFlight]: another worker holds the lease. The message waits, which
+//     does not count as an attempt.
 //   - An outage: a statement of the ledger failed, or a synchronous
 //     standby did not confirm the call's record.
 //   - [handler.Permanent]: an operator must resolve the call.
@@ -251,11 +251,11 @@
 //
 // If the primary fails between the intent and the request, the call can stay started although
 // nothing was sent. It is also started if a failover removes a result or a refusal. The ledger
-// resolves such a call as it does after a lost answer.
+// resolves such a call as it does after a lost response.
 //
 // # Limits
 //
-// If a provider has no idempotency keys and cannot be asked, every lost answer
+// If a provider has no idempotency keys and cannot be asked, every lost response
 // needs an operator. A call that outlasts its context by more than
 // [Config.Grace] may overlap the next attempt. Calls are kept as long as their
 // messages. A message that arrives after its record was purged makes its calls

@@ -95,7 +95,7 @@ type Options struct {
 	// If IsDuplicate is nil, a refusal of the first attempt means that nothing was done.
 	IsDuplicate func(err error) bool
 
-	// RateLimitMeansNotDone states that the provider does nothing for a request that it answers
+	// RateLimitMeansNotDone states that the provider does nothing for a request that it refuses
 	// with 429. That includes each other form of a rate limit in package httpbreaker. The call then
 	// stays as it was before that request, so an earlier unknown outcome stays unknown.
 	//

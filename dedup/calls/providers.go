@@ -15,7 +15,7 @@ import (
 // Stripe returns the options for Stripe's API v1: keys last 24 hours, and the error
 // type idempotency_error reports a used key. Send the key as Idempotency-Key.
 //
-// Stripe answers a used key with 400, or 409 while in progress. It marks stored replies, also a
+// Stripe responds to a used key with 400, or 409 while in progress. It marks stored replies, also a
 // 500. Its rate limiters refuse a request before it runs, so [Options.RateLimitMeansNotDone] is set.
 //
 // Source: https://docs.stripe.com/error-low-level, 2026-12-25.
@@ -36,7 +36,7 @@ func Adyen() Options {
 // PayPal returns the options for PayPal's Orders API v2: keys last 6 hours. Send the
 // key as PayPal-Request-Id. For the Vault API, set KeyTTL to 3 hours.
 //
-// PayPal answers a used key with 422 ORDER_ALREADY_CAPTURED or DUPLICATE_INVOICE_ID, or 409 while
+// PayPal responds to a used key with 422 ORDER_ALREADY_CAPTURED or DUPLICATE_INVOICE_ID, or 409 while
 // in progress. These codes come from third-party clients. It is not known whether PayPal marks
 // stored replies.
 //
@@ -48,7 +48,7 @@ func PayPal() Options {
 // Mollie returns the options for Mollie: keys last 1 hour. Send the key as
 // Idempotency-Key.
 //
-// Mollie answers a used key with 400 for other parameters, or 409 while in progress. It marks
+// Mollie responds to a used key with 400 for other parameters, or 409 while in progress. It marks
 // stored replies.
 //
 // Source: https://docs.mollie.com/overview/api-idempotency, 2026-12-25.

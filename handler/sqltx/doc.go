@@ -37,12 +37,12 @@
 //
 // # Ignored errors
 //
-// If a handler ignores a failed statement, the engine commits nothing. That includes a statement that
+// If a handler ignores a failed statement, Semel commits nothing. That includes a statement that
 // [From] or [Run] has refused. There are two exceptions.
 //
 // The first is a rollback to a savepoint, as in GORM's Transaction: the handler's other
-// writes are committed. But after a deadlock or a serialization failure, the engine runs the
-// handler again. A successful savepoint keeps its locks until the engine commits, so code that
+// writes are committed. But after a deadlock or a serialization failure, Semel runs the
+// handler again. A successful savepoint keeps its locks until Semel commits, so code that
 // ran as separate transactions can now deadlock.
 //
 // The second is a call that database/sql rejects without calling its driver:
@@ -51,6 +51,6 @@
 //   - The *sql.Stmt is closed, or belongs to another *sql.DB.
 //   - The name of a sql.NamedArg is invalid.
 //
-// The engine cannot see these errors. Unless the handler returns them, its other
+// Semel cannot see these errors. Unless the handler returns them, its other
 // writes are committed.
 package sqltx

@@ -146,7 +146,7 @@ type ErasedRows struct {
 // Check [Erased.Complete] as well as the error. If payloads are encrypted, pass their codec to
 // [Store.WithCodec].
 //
-// It deletes no row, so a copy of a message stays a duplicate for as long as before. A dead letter
+// It deletes no row, so a redelivery of a message stays a duplicate for as long as before. A dead letter
 // can no longer be reopened, and the result of a call gives calls.ErrNotKept. A repeated API request
 // gets its original status without headers or body. It gets 422 if its body differs from that of the first
 // request, even if idempotency.Config.Fingerprint would have recognised it as a repeat.

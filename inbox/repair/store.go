@@ -36,7 +36,7 @@ func (s Store) WithCodec(codec handler.Codec) Store {
 // that blocks its key keeps its place, and any other goes to the end of its key. If the message is queued
 // already, Replay does nothing. The audit records by as the operator's name.
 //
-// The error wraps inbox.ErrNoDeadLetter or inbox.ErrRedacted if the letter cannot be replayed.
+// The error wraps inbox.ErrNoDeadLetter or inbox.ErrRedacted if the dead letter cannot be replayed.
 func (s Store) Replay(ctx context.Context, db DB, id int64, by string) error {
 	return inboxstore.New(s.schema).Replay(ctx, db, id, by)
 }

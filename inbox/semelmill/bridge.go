@@ -49,8 +49,8 @@ func New(cfg Config) *Bridge {
 // Middleware is a [message.HandlerMiddleware] for exactly one handler. Two handlers would skip each
 // other's messages as duplicates, so [Bridge.Run] then returns an error.
 //
-// Handlers that compete for one queue must share one consumer, or a copy takes effect again in another of
-// them. Call Middleware once, and pass its result to each call of the router's AddHandler.
+// Handlers that compete for one queue must share one consumer, or a duplicate is processed again in
+// another of them. Call Middleware once, and pass its result to each call of the router's AddHandler.
 //
 // It returns nil once the message is settled: handled, a duplicate, stored for a later retry, or a dead
 // letter. So earlier middleware never sees an error of the handler. During an outage or a pause it holds
@@ -159,7 +159,7 @@ func (b *Bridge) Handle(ctx context.Context, msg *handler.Message) error {
 //
 // When ctx ends, it takes no further delivery, and held messages go back to their subscriber. Handlers that run
 // or wait for a worker get [Config.DrainTimeout], and are then cancelled with [inbox.ErrDraining], which
-// spends no attempt. Run waits for them, and returns nil.
+// does not count as an attempt. Run waits for them, and returns nil.
 //
 // It returns an error for an invalid setting, for a second call, if the middleware wraps two handlers, and
 // if the handler of in belongs to another bridge.

@@ -29,7 +29,8 @@ type Delivery struct {
 	// Key orders the messages of one entity: see [handler.Message.Key].
 	Key []byte
 
-	// Time is the broker's time. Without it, a copy that is older than the purge takes effect again.
+	// Time is the broker's time. Without it, a duplicate that is older than the purge is processed
+	// again.
 	Time time.Time
 
 	// Redelivered reports that a crashed process may have held the message. Without it, a message that

@@ -22,11 +22,11 @@
 // # Ids
 //
 // A message's id is its UUID. Without one, the id comes from the metadata, by the rules of
-// [handler.Message.ReadHeaders]. Without either, the message becomes a dead letter bad_id, unless the
+// [handler.Message.ReadHeaders]. Without either, the message becomes a bad_id dead letter, unless the
 // inbox has a Config.ID. The fingerprint covers only the payload: the message has no Type.
 //
 // # Not guaranteed
 //
 // The subscriber stays Watermill's. So Semel cannot renew a lease or stop fetching, reports no backlog,
-// and does not move Kafka's offsets back after the database has lost commits.
+// and does not rewind Kafka's offsets after the database has lost commits.
 package semelmill

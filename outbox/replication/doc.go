@@ -20,8 +20,9 @@
 // # Requirements
 //
 // The server needs wal_level = logical, or from PostgreSQL 19 on at least replica. The role
-// needs the attribute REPLICATION. The engine creates a publication of the outbox's inserts. If the
-// role may not do that, the relay logs the necessary statements, and which roles can run them.
+// needs the REPLICATION attribute. The engine creates a publication of the outbox's inserts. If the
+// role lacks permission to do that, the relay logs the necessary statements, and which roles can run
+// them.
 //
 // Each relay uses one more connection and a temporary slot, which ends with that
 // connection. A relay takes no slot unless two slots and two WAL senders remain

@@ -24,7 +24,7 @@ var queryFiles embed.FS
 // use. It has no state, so relays can share it.
 type Engine struct {
 	// Conn configures the replication connection. Set it if the relay's pool goes
-	// through a pooler, or if its role may not replicate. It must come from
+	// through a pooler, or if its role lacks permission to replicate. It must come from
 	// [pgx.ParseConfig] and lead to the pool's database. Defaults to the settings of
 	// the pool, including BeforeConnect. A pool from pgxpool.New2 cannot provide
 	// them, so its relay logs a warning and polls unless Conn is set.

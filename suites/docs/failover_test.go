@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/outbox"
 )
 
-// Checks "Lost commits" in docs/operating/failover.md. After a restore and a rewind,
+// Checks "Lost database commits" in docs/operating/failover.md. After a restore and a rewind,
 // lost messages are handled and the others are duplicates. Events are published
 // again under the same ids.
 func TestLostCommits(t *testing.T) {

@@ -82,7 +82,7 @@ func (h history) suspectsStoredReply() bool {
 
 // inheritsStoredReply reports whether a replica that starts during the episode can take a held message's 500
 // for a stored reply. It does so if no other message of that line can run, and the message then uses attempts.
-// That is likely only if each account has one key. See "A line on several replicas" in package httpbreaker.
+// That is likely only if each account has one key. See "A backlog on several replicas" in package httpbreaker.
 func (h history) inheritsStoredReply() bool {
 	return h.suspectsStoredReply() && h.Replicas > h.Partitions && h.Keys == h.Accounts
 }

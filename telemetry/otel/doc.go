@@ -34,7 +34,7 @@
 // caller of Process or Store has a span, or [Config.NewTraces] is set. The destination of an event is
 // its aggregate type.
 //
-//   - A duplicate has a process span without children. The attribute semel.outcome names each outcome.
+//   - A duplicate has a process span without children. The semel.outcome attribute names each outcome.
 //   - A failed attempt adds the span event attempt_failed, and a dead letter adds dead_lettered.
 //     The error.type of a dead letter is its reason.
 //   - A stored webhook, a retry from the inbox or a replay has a new process span, with semel.message.stored.
@@ -55,7 +55,7 @@
 // W3C header is missing, that traceparent takes its place.
 //
 // Spans carry a message's id, type, correlation id and size. They never carry its payload,
-// key or headers, or the text of an error. The attribute error.type is panic, permanent,
+// key or headers, or the text of an error. The error.type attribute is panic, permanent,
 // unavailable, timeout, canceled, database or _OTHER.
 //
 // # Metrics

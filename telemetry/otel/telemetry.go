@@ -80,6 +80,6 @@ func (t *Telemetry) AddRelay(r *outbox.Relay) { t.process.AddRelay(r) }
 // are ignored.
 func (t *Telemetry) AddBreaker(b *breaker.Breaker) { t.process.AddBreaker(b) }
 
-// AddBreakers exports a changing set of breakers: pass the method Stats of an
+// AddBreakers exports a changing set of breakers: pass the Stats method of an
 // httpbreaker.Transport, once. Each collection calls stats, which must return soon.
 func (t *Telemetry) AddBreakers(stats func() []breaker.Stats) { t.process.AddBreakers(stats) }

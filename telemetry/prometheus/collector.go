@@ -80,7 +80,7 @@ func (c *Collector) AddRelay(r *outbox.Relay) { c.process.AddRelay(r) }
 // are ignored.
 func (c *Collector) AddBreaker(b *breaker.Breaker) { c.process.AddBreaker(b) }
 
-// AddBreakers exports a changing set of breakers: pass the method Stats of an
+// AddBreakers exports a changing set of breakers: pass the Stats method of an
 // httpbreaker.Transport, once. Each scrape calls stats, which must return soon.
 func (c *Collector) AddBreakers(stats func() []breaker.Stats) { c.process.AddBreakers(stats) }
 

@@ -72,7 +72,7 @@
 // (for a retry) or quarantined.
 //
 // A message with the outcome stored counts again with its final outcome. The duration includes
-// quick attempts and COMMIT, and is not measured for [inbox.Inbox.Store]. When a breaker opens, the engine
+// quick attempts and COMMIT, and is not measured for [inbox.Inbox.Store]. When a breaker opens, Semel
 // may refund failed attempts: it no longer counts those that the outage explains. A counter cannot fall, so
 // the counter of failed attempts keeps its value until the new failures exceed the refunded ones.
 //
@@ -91,12 +91,12 @@
 // has no other series.
 //
 // An event is pending until its row is marked as published. If Debezium publishes the events,
-// mark them, or the alert SemelEventsNotPublished fires.
+// mark them, or the SemelEventsNotPublished alert fires.
 //
 // # Concerns
 //
-// The metric semel_concerns has a series for each problem that the console shows as needing a
-// person, and that fails "semel check". Its subject is a consumer's name, or "outbox". The series
+// The semel_concerns metric has a series for each problem that the console shows as requiring action,
+// and that fails "semel check". Its subject is a consumer's name, or "outbox". The series
 // ends with the problem. If semel_backlog_up{table="concerns"} is 0, concerns may be missing.
 //
 // A consumer has no semel_backlog_consumer_up if it is retired, records no activity, or never

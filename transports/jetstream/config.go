@@ -36,7 +36,7 @@ type SourceConfig struct {
 
 	// FallBackToPosition sets Origin.Position, by which the inbox identifies a message without an id.
 	// The position is the stream, the sequence number and the time of storing. A producer's retry has a new
-	// one, and takes effect again. By default, a message without an id becomes a dead letter.
+	// one, and is processed again. By default, a message without an id becomes a dead letter.
 	FallBackToPosition bool
 
 	// Prefetch is the maximum number of messages that the source holds, from 1 to 10,000. The consumer's

@@ -31,11 +31,11 @@
 // This format will not change. The data of a NATS message is the payload. A nil payload arrives as an empty one.
 // Each header of [handler.Message.WriteHeaders] becomes a NATS header, unless NATS would change it or act on it.
 //
-// The header semel-headers holds those others, as a URL query such as "a=1&b=x+y". They include binary values,
+// The semel-headers header holds those others, as a URL query such as "a=1&b=x+y". They include binary values,
 // the name Status, and all names that begin with "Nats-". A name without "=" has a nil value. Headers of one name
 // keep their order. [handler.Header.Tag] is not sent. The source leaves an unreadable semel-headers as it is.
 //
-// The message's id is in the header message-id. Nats-Msg-Id has "semel-" and a hash of subject, headers and
+// The message's id is in the message-id header. Nats-Msg-Id has "semel-" and a hash of subject, headers and
 // payload. A stream drops every repeat of that header, so the plain id would lose a message that goes to two
 // subjects, or that reuses an id.
 package jetstream

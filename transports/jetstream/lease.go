@@ -15,7 +15,7 @@ const linger = 20 * time.Millisecond
 
 var errIgnored = errors.New("the server has ignored the acknowledgement for a whole AckWait")
 
-// The bodies of the answers to a message.
+// The bodies of the replies to a message.
 const (
 	renewal         = "+WPI"
 	acknowledgement = "+ACK"

@@ -70,7 +70,7 @@ func (p *Publisher) KeepsOrder() bool { return true }
 
 // Publish sends msgs, and waits for the stream's confirmations until ctx ends. If ctx has no deadline,
 // it waits 5 seconds for each. A new connection can outlast ctx by the client's [nats.Timeout] for each server.
-// A write to a silent server can outlast it by [nats.FlusherTimeout], here 5 seconds.
+// A write to an unresponsive server can outlast it by [nats.FlusherTimeout], here 5 seconds.
 //
 // A message waits for the confirmation of its key's previous one, and fails if that has failed.
 // So each message of a key takes a round trip.
@@ -82,7 +82,7 @@ func (p *Publisher) KeepsOrder() bool { return true }
 // headers are too large for the server or the stream, and then wraps [handler.ErrPayloadTooLarge].
 //
 // A missing connection and an invalid config are marked by [handler.BrokerDown], so a relay's events wait.
-// So is a subject for which no stream answers. With SubjectOf the message may have caused that, so it is only
+// So is a subject for which no stream responds. With SubjectOf the message may have caused that, so it is only
 // [handler.Unavailable], like a timeout, a forbidden subject and a full stream.
 func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
 	if len(msgs) == 0 {

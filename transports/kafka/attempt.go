@@ -14,10 +14,10 @@ const minDeliveryTimeout = time.Second
 // itself. With these options:
 //
 //   - The client's retries end within the attempt. Otherwise it could write a
-//     record later, in addition to the next attempt's copy.
+//     record later, in addition to the next attempt's record.
 //   - The client finds a recovered broker within one attempt. With its
 //     defaults it looks for the broker less often, so one more attempt fails
-//     and leaves a copy of the record in the topic.
+//     and leaves a duplicate of the record in the topic.
 //   - The client does not linger, because the caller sends a whole batch and
 //     waits.
 func WithinAttempt(attempt time.Duration) []kgo.Opt {

@@ -34,7 +34,7 @@ type Buckets struct {
 	Count int
 
 	// Of returns the bucket of a message, from 0 to Count-1. It must return the same bucket for
-	// all copies of a message and all messages of a key, in every process and for ever. Semel
+	// all deliveries of a message and all messages of a key, in every process and for ever. Semel
 	// cannot detect a changed function, which loses or doubles messages.
 	//
 	// Of runs for every record of the topic, so it must be quick. It must neither change nor keep

@@ -19,7 +19,7 @@ const (
 // SourceConfig configures a [Source]. Group and Topics are required.
 type SourceConfig struct {
 	// Group is the consumer group. All processes of one consumer share it.
-	// To notice lost commits, the source also uses a group with the suffix ".semel".
+	// To notice lost database commits, the source also uses a group with the suffix ".semel".
 	Group string
 
 	// Topics are the topics to consume.

@@ -9,7 +9,7 @@
 //	relay := semel.Relay{Publisher: publisher.Route(outbox.AggregateType)}
 //
 // Here, in is an inbox.Inbox. Source and publisher own their clients, and a semel.Service
-// closes both. Package semel shows a whole service. A record's id is its header message-id,
+// closes both. Package semel shows a whole service. A record's id is its message-id header,
 // or one of the alternatives in [handler.Message.ReadHeaders].
 //
 // # Guarantees of the source
@@ -27,7 +27,7 @@
 //
 // The source commits every half second, at the end of an assignment, and when
 // half a window is ready to commit. It sends one commit at a time. It commits a
-// lower offset only to read a partition again: after lost commits, in a log that ends
+// lower offset only to read a partition again: after lost database commits, in a log that ends
 // before the committed offset, or in a recreated topic. The sections below describe these cases.
 //
 // # Not guaranteed
@@ -37,7 +37,7 @@
 // If the topic's retention deletes records before they are fetched, they are
 // lost. The source continues at the oldest remaining record, logs an error, and
 // counts the loss (SourceStats.RecordsLost). If the inbox keeps its offsets, as
-// described under Lost commits, semel check also reports their place until an
+// described under Lost database commits, semel check also reports their place until an
 // operator runs semel recover -accept. The count is an upper bound, because an
 // offset may hold no message, or a message for another database (see [Buckets]). The source
 // does not report records that are skipped because the group's offsets were moved, or
@@ -67,10 +67,11 @@
 //   - The database does not know the former topic's cluster. The source then logs an error.
 //
 // A copy of a topic looks recreated if it keeps the cluster's id and the commits' metadata, but not
-// the records' times and offsets. Its records without an id would take effect again, so set the group's offsets with Kafka's tools.
+// the records' times and offsets. Its records without an id would be processed again, so set the group's offsets with Kafka's
+// tools.
 //
-// The check for a deleted topic's commit needs topic ids and the table partition_offsets. It does not
-// need the second group that Lost commits describes. If the source cannot make the check, as in shadow
+// The check for a deleted topic's commit needs topic ids and the partition_offsets table. It does not
+// need the second group that Lost database commits describes. If the source cannot make the check, as in shadow
 // mode or without an inbox, it skips the new topic's records before the committed offset. To prevent
 // this, stop the group before you delete its topic.
 //
@@ -91,7 +92,7 @@
 // assumes equal windows in all processes. Metadata from another client marks no
 // records.
 //
-// # Lost commits
+// # Lost database commits
 //
 // A failover or a restore can remove commits from an inbox's database. To notice
 // that, the source writes each offset to that database before it commits it. It
@@ -99,7 +100,7 @@
 // ".semel". With ACLs, the client needs Read on both groups.
 //
 // If the database is behind that group, all sources of the group stop delivering,
-// and keep their partitions. They go back to the gap after semel recover -yes, or
+// and keep their partitions. They rewind to the gap after semel recover -yes, or
 // at once with SourceConfig.AutoRecover.
 //
 // While the database is unavailable, the committed offset stays at the last written
@@ -162,18 +163,18 @@
 //
 // The start at the first record is committed on assignment if the partition is empty, and by
 // default also if the source is paused. That commit says "semel running", so it names the consumer.
-// Otherwise, or if the leaders do not answer within 2 seconds, the first fetch commits that start.
+// Otherwise, or if the leaders do not respond within 2 seconds, the first fetch commits that start.
 //
 // If that option is not set, Run refuses a topic whose first record is over an hour old, unless the
 // group has offsets of it in Kafka or in the inbox's database. Other code may have handled those records
-// already. A source checks this once, before it joins. If Kafka or the database does not answer within
+// already. A source checks this once, before it joins. If Kafka or the database does not respond within
 // 10 seconds, or a permission is missing, it warns and joins.
 //
 // The start applies again when Kafka has deleted the commits of an unused group
 // (offsets.retention.minutes, 7 days). A start at the end would then skip the backlog, so
 // the source continues at the offset in the inbox's database instead, and warns. The new
-// partitions wait for that database. This needs topic ids and the table partition_offsets, as
-// described under Lost commits. If the log does not have the stored offset, the source logs
+// partitions wait for that database. This needs topic ids and the partition_offsets table, as
+// described under Lost database commits. If the log does not have the stored offset, the source logs
 // an error, and starts at the end.
 //
 // A kgo.LookbackOffset in a partition that has records is an exception. That start is known, and

@@ -152,7 +152,7 @@ func (p *Publisher) Close() error {
 //
 // If ctx ends first, the message may still be written, for example after the
 // delay of a quota. A retry with the same id, key, type and payload then waits
-// for that record's confirmation, and writes no copy. If the publisher has sent
+// for that record's confirmation, and writes no duplicate. If the publisher has sent
 // another record of the key since, the retry is written again, so that it comes last.
 func (p *Publisher) Publish(ctx context.Context, msgs []*handler.Message) []error {
 	producer, err := p.clients.producerFor(ctx)

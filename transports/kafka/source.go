@@ -80,7 +80,7 @@ type Source struct {
 //   - a connection timeout of 10 seconds
 //
 // The session timeout is the client's, 45 seconds. The partitions of a killed member wait that long.
-// With a shorter one, a single silent connection can remove a healthy member from its group.
+// With a shorter one, a single unresponsive connection can remove a healthy member from its group.
 //
 // The source overrides options for the group, topics, commits and rebalance
 // callbacks. It rejects automatic commits, BlockRebalanceOnPoll, ConsumeRegex

@@ -19,7 +19,7 @@ type SourceStats struct {
 
 	RecordsLost    int64 // deleted by the topic's retention before they were fetched
 	Rewinds        int64 // times a partition was read from its start, because its log was rewound or its topic recreated
-	CommitFailures int64 // refused or unanswered commits; all were retried
+	CommitFailures int64 // offset commits refused or without a response; all were retried
 
 	LastError   error // most recent error, even if resolved
 	LastErrorAt time.Time

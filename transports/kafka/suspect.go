@@ -12,7 +12,7 @@ import (
 
 // Owner states. A partition's owner, the process that reads it, stores one in the metadata of each commit.
 //
-// Only ownerRunning makes records suspect. Missing or unknown metadata is no
+// Only ownerRunning makes records suspect. Missing or unknown metadata is not
 // evidence of a crash: a group also has it after it migrates to Semel, or after a tool sets its offsets. If
 // such metadata made records suspect, the inbox would then run a whole window of them serially. The window
 // limits the records that are fetched but not committed.

@@ -28,7 +28,7 @@
 //
 //   - Order between competing consumers, or after a redelivery, unless the
 //     queue is consumed in order (see below).
-//   - Exactly one delivery. The inbox ("the engine" below) recognises duplicates by their id.
+//   - Exactly one delivery. The inbox recognises duplicates by their id.
 //   - Repeated names in another client's header table. The client library uses
 //     a map and keeps only the last value.
 //
@@ -41,7 +41,7 @@
 //
 // A source or publisher starts with the first node. After each failure it tries
 // the next one, and it stays with a node that works. A node that accepts a
-// connection and never answers costs one ConnectTimeout. TLS verifies each node
+// connection and never responds costs one ConnectTimeout. TLS verifies each node
 // under its own host name, unless the configuration sets a server name.
 //
 // A host without a port has the default port. Whole URLs need the same virtual
@@ -50,7 +50,7 @@
 // Each whole URL has its own query, and an IPv6 address needs brackets. If a single URL is refused,
 // percent-encode the commas in its password or virtual host. The log names the node in use.
 //
-// A frozen node accepts connections and never answers. A connection leaves it after 1.5 times the
+// A frozen node accepts connections and never responds. A connection leaves it after 1.5 times the
 // heartbeat, so after 15 s by default. A publisher that waits for a confirm leaves it after
 // RequestTimeout. Until the other nodes declare the frozen node down, they may keep a consumer that was
 // connected to it, and that consumer's messages. That takes RabbitMQ's net_ticktime, by default about a minute.
@@ -63,8 +63,8 @@
 // into properties. Priority, expiration and user id are dropped.
 //
 // The property timestamp must be in seconds. One outside the years 1971 to 2999 is ignored, such as
-// 0 or a value in milliseconds. Nested tables and arrays arrive as JSON. If you forward the header
-// semel-amqp-types, the publisher restores their types.
+// 0 or a value in milliseconds. Nested tables and arrays arrive as JSON. If you forward the semel-amqp-types
+// header, the publisher restores their types.
 //
 // # Two ids
 //
@@ -72,8 +72,8 @@
 // recorded, the consumer looks up A too:
 //
 //   - If A is not recorded, or is recorded with other content, the message runs.
-//   - If A is recorded with the same content, or a fingerprint is unknown, the message becomes a
-//     dead letter ambiguous_id.
+//   - If A is recorded with the same content, or a fingerprint is unknown, the message becomes an ambiguous_id
+//     dead letter.
 //   - The message also becomes such a dead letter if the ledger has a call under A, but A has no outcome
 //     yet. Check that call first, because a replay calls again under a new key. The consumer finds the
 //     call only if the ledger is in the consumer's schema, and the consumer's role may read the ledger.
@@ -83,8 +83,7 @@
 // superseded and the text "alias of B". The message whose own id is A may still arrive later:
 //
 //   - If its content differs from that of B, it runs, and its record replaces the alias.
-//   - If its content is that of B, or a fingerprint is unknown, it becomes a dead letter
-//     ambiguous_id.
+//   - If its content is that of B, or a fingerprint is unknown, it becomes an ambiguous_id dead letter.
 //   - If a third message is already recorded under A, the late message becomes a mismatch. If the late
 //     message has the content of B, its replay is a duplicate.
 //
@@ -98,7 +97,7 @@
 // The client library cannot read a table or array of more than 8,192 elements, or
 // more than 32 levels of them. Such a message closes the connection, and the source
 // logs that as an error. The source then lowers its prefetch to 1, until a message arrives that
-// is no redelivery. Each further reconnect then returns only the unreadable message. So a quorum
+// is not a redelivery. Each further reconnect then returns only the unreadable message. So a quorum
 // queue drops or dead-letters only that message at its delivery limit, and delivers the others.
 // On a classic queue, the message blocks the queue until an operator removes it.
 //
@@ -109,7 +108,7 @@
 //
 // A quorum queue drops a message that was returned too often: 20 times by
 // default from RabbitMQ 4.0. A pause therefore holds the prefetched messages
-// ([SourceConfig.HoldTime]), and the engine stores a message after ten returns
+// ([SourceConfig.HoldTime]), and Semel stores a message after ten returns
 // ([SourceConfig.StoreAfter]). Storing needs the database, so give such a queue
 // a dead letter exchange or no limit. A stream is refused ([ErrStream]).
 //
@@ -119,10 +118,10 @@
 // hold expires, the source closes its channel, which returns all its messages. A classic queue has
 // no limit, so it gets its messages back as soon as the pause begins.
 //
-// The engine stores a message near the limit even during the outage of a dependency in
+// Semel stores a message near the limit even during the outage of a dependency in
 // inbox.Config.Gates. Later messages of its key follow it into the inbox, where BestEffort keeps their
 // order only within one running process. A full inbox prevents the storing. A message that was running
-// during a crash must first run alone. Until then, the engine stores neither it nor the later messages
+// during a crash must first run alone. Until then, Semel stores neither it nor the later messages
 // of its key.
 //
 // # The consumer timeout

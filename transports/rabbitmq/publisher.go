@@ -130,7 +130,7 @@ func describe(config PublisherConfig, exchange string) described {
 // not sent.
 //
 // If ctx ends first, the broker may still store a message. A retry with the same
-// id, key, type and payload then waits for that confirm, and sends no copy.
+// id, key, type and payload then waits for that confirm, and sends no duplicate.
 //
 // A queue that confirms nothing, such as a quorum queue without a majority, delays all messages for
 // RequestTimeout. From then on its exchange and routing key get one message at a time, and others pass.

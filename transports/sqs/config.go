@@ -44,8 +44,8 @@ type SourceConfig struct {
 	// Its detail becomes the payload. Its id, detail-type, source and time apply unless
 	// headers give these fields. The headers eventbridge-account, eventbridge-region, eventbridge-resource and
 	// eventbridge-replay-name hold its account, region, resources and replay-name. Further fields are dropped.
-	// A producer that puts an event again gets a new id. A replay from an archive, or a copy in another region,
-	// may get one too.
+	// A producer that puts an event again gets a new id. A replay from an archive, or a copy in another
+	// region, may get one too.
 	//
 	// The rule must pass on the whole event, without an input path or transformer. A body that is
 	// not such an event stays unchanged.
@@ -53,7 +53,7 @@ type SourceConfig struct {
 
 	// FallBackToMessageID identifies a message that has no other id by SQS's MessageId.
 	// A redrive from a dead-letter queue changes that id, and so does a producer's retry.
-	// Such a copy takes effect again. By default, a message without an id becomes a dead letter.
+	// Such a duplicate is processed again. By default, a message without an id becomes a dead letter.
 	FallBackToMessageID bool
 
 	// Prefetch is the maximum number of messages that the source holds, from 1 to 10,000.

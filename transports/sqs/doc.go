@@ -24,7 +24,7 @@
 // # Wire format
 //
 // This format will not change. The body is the payload, if that is text which SQS accepts.
-// Otherwise the attribute semel-body says how to read it:
+// Otherwise the semel-body attribute says how to read it:
 //
 //	base64  The body is the payload in standard Base64, with padding.
 //	empty   The payload is empty. The body is "-", because SQS needs one.
@@ -34,7 +34,7 @@
 // ten, and these come first: message-id, message-type, message-key, content-type,
 // content-encoding and traceparent.
 //
-// The attribute semel-headers holds all further headers, as a URL query such as "a=1&b=x+y".
+// The semel-headers attribute holds all further headers, as a URL query such as "a=1&b=x+y".
 // It also holds repeated headers, and those whose name or value SQS could refuse.
 // A name without "=" has a nil value. Headers of one name keep their order. [handler.Header.Tag] is not sent.
 //
@@ -56,7 +56,7 @@
 //	sqs-trace-header         AWSTraceHeader, of X-Ray
 //	eventbridge-replay-name  replay-name, with UnwrapEventBridge
 //
-// Handlers and dead letters have them. They can differ between copies, so publishers leave them out,
+// Handlers and dead letters have them. They can differ between deliveries, so publishers leave them out,
 // and the inbox hides them from Config.ID, Config.Fingerprint, Config.Key and version guards.
 // In particular, a FIFO queue's MessageDeduplicationId is never the message's id, so the message
 // still needs an id of its own.
@@ -66,5 +66,5 @@
 // Let a producer of CloudEvents name its attributes with an underscore: ce_specversion, ce_id,
 // ce_source and ce_type. That id wins over those of AWS, and the message gets its type. With a
 // hyphen, as in ce-id, an id of AWS wins, and the source warns. A change between the two forms
-// gives the events other ids, so an event that is sent in both forms takes effect twice.
+// gives the events other ids, so an event that is sent in both forms is processed twice.
 package sqs

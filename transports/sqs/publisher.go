@@ -60,7 +60,7 @@ func NewPublisher(client *awssqs.Client, config PublisherConfig) *Publisher {
 // but only a FIFO queue delivers them so.
 func (p *Publisher) KeepsOrder() bool { return true }
 
-// Publish sends msgs in batches of up to ten, and waits for the answers until ctx ends.
+// Publish sends msgs in batches of up to ten, and waits for the responses until ctx ends.
 //
 // A message waits for the confirmation of its key's previous one, and fails if that has failed.
 // If both were in one batch, SQS could accept the later message and refuse the earlier one. So each message

@@ -102,7 +102,7 @@ func (s *Source) Run(ctx context.Context, sink handler.Sink) error {
 
 // KeepsOrder implements [handler.OrderedSource]. It returns nil for a FIFO queue.
 //
-// A message's key is its header message-key, or else its message group. Producers must
+// A message's key is its message-key header, or else its message group. Producers must
 // send all messages of one key to one group. A message that moves to the queue's
 // dead-letter queue, or expires, no longer holds up its group.
 func (s *Source) KeepsOrder() error {

@@ -25,7 +25,7 @@ type SinkConfig struct {
 	Settle bool
 
 	// Limit is the number of deliveries in flight at which Deliver blocks, as a
-	// full engine does. Zero means no limit.
+	// full inbox does. Zero means no limit.
 	Limit int
 
 	// Deadline bounds every wait. Defaults to a minute.

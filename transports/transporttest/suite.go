@@ -136,9 +136,9 @@ type Features struct {
 	// Deduplicates: the broker confirms and drops a message that is identical to an earlier one.
 	Deduplicates bool
 
-	// Duplicates: the broker sometimes delivers a copy of a message that is in flight or settled.
-	// Each subtest then overlooks one copy, and one more for every ten messages. That can hide a
-	// single lost acknowledgement, so leave it unset on an emulator that makes no copies.
+	// Duplicates: the broker sometimes delivers a duplicate of a message that is in flight or settled.
+	// Each subtest then overlooks one duplicate, and one more for every ten messages. That can hide a
+	// single lost acknowledgement, so leave it unset on an emulator that makes no duplicates.
 	Duplicates bool
 
 	// TrimsHeaders: a header's value may lose its leading and trailing white space.

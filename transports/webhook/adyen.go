@@ -39,11 +39,12 @@ const (
 // eventCode, and the time eventDate. The key is originalReference, or else pspReference,
 // so a refund is ordered with its payment. Use no version guard: each event is a change.
 //
-// Compared between copies: the signed fields, because eventDate and others differ between copies.
+// Compared between deliveries: the signed fields, because eventDate and others differ between
+// deliveries.
 //
 // [Preset.Sign] adds the signature to each item, and reformats the body.
 //
-// A copy gets status 200 and the body "[accepted]", as the first request does. The same id with
+// A duplicate gets status 200 and the body "[accepted]", as the first request does. The same id with
 // other signed content, such as another amount, is a mismatch.
 //
 // Adyen joins the fields with colons, and signs the result. The fields "a:b" and "c" would thus have the
@@ -140,7 +141,7 @@ func adyenEvents(r *Request) (events []Event) {
 	return events
 }
 
-// AdyenPlatform is the preset of Adyen's webhooks with the header HmacSignature: those of
+// AdyenPlatform is the preset of Adyen's webhooks with the HmacSignature header: those of
 // platforms, management and tokens. A secret is an HMAC key in hex.
 //
 // The trap: data.id names a transfer, not a notification. Every status of the transfer has it.
@@ -158,10 +159,10 @@ func adyenEvents(r *Request) (events []Event) {
 // bank details of a payment it is pspReference, and for a merchant merchantId. A webhook that names none
 // of these entities has no key, so it has no order unless [Config.Key] is set.
 //
-// Compared between copies: the member data, or all of the body if the id is its hash.
+// Compared between deliveries: the member data, or all of the body if the id is its hash.
 //
-// Open point: it is not known whether the body of a copy is identical. If not, a webhook whose id
-// is a hash runs twice. Let its handler store a state, which is safe to repeat.
+// Open point: it is not known whether the body of a resent webhook is identical. If not, a webhook whose
+// id is a hash runs twice. Let its handler store a state, which is safe to repeat.
 //
 // Source: the specifications of the webhooks in github.com/Adyen/adyen-openapi.
 func AdyenPlatform(secrets ...string) Preset {

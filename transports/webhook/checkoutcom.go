@@ -18,10 +18,10 @@ import "net/http"
 // Use no version guard. Each event describes one change, so a guard would skip a
 // partial refund that a later one has overtaken.
 //
-// Compared between copies: all of the body.
+// Compared between deliveries: all of the body.
 //
 // Checkout.com retries for 30 hours and allows manual resends for 90 days, so the
-// preset asks for a retention of 92 days. Its time limit for an answer is unknown.
+// preset asks for a retention of 92 days. Its time limit for a response is unknown.
 //
 // Source: checkout.com/docs/workflows/set-up-your-webhook-receiver.
 func CheckoutCom(secrets ...string) Preset {

@@ -67,7 +67,7 @@ type Request struct {
 
 // Event is one notification in a request. Only ID is required.
 type Event struct {
-	// ID is equal in all copies of this notification, and in no other notification.
+	// ID is equal in all deliveries of this notification, and in no other notification.
 	// The id of a payment is not enough, because its refund often has the same.
 	// An event without an ID becomes a dead letter.
 	ID string
@@ -85,7 +85,7 @@ type Event struct {
 	Payload     []byte
 	ContentType string
 
-	// Stable is the content that is equal in all copies. A copy with other content is a
+	// Stable is the content that is equal in all deliveries. A delivery with other content is a
 	// mismatch. Defaults to Payload.
 	Stable []byte
 }

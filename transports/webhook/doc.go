@@ -46,9 +46,9 @@
 // one, in order. The response has status 200 only if all are settled. After a
 // 503, the events that were already stored are duplicates.
 //
-// An event without an id becomes a dead letter, and the others still run. If the inbox has the ordering
-// inbox.Strict or inbox.ViaInbox, that letter blocks the later events of its key. A dead letter needs a
-// transaction of its own.
+// An event without an id becomes a dead letter, and the others still run. If the inbox has
+// inbox.Strict or inbox.ViaInbox ordering, that dead letter blocks the later events of its key. A dead letter
+// needs a transaction of its own.
 // Keep the inbox's MaxStoredPerKey above the number of events in a request, or that request may
 // never fit.
 //
@@ -131,7 +131,8 @@
 //	no connection            the endpoint is unavailable
 //	timeout or disconnect    failed
 //
-// If a breaker in [PublisherConfig.Transport] holds a request back, the event waits and spends no attempt.
+// If a breaker in [PublisherConfig.Transport] holds a request back, the event waits, which does not count as
+// an attempt.
 //
 // Package httpbreaker lists the forms of Retry-After, and the headers of a quota that can replace it.
 //
@@ -141,14 +142,14 @@
 // the endpoint thus blocks only its aggregate and reaches an operator.
 //
 // After three different events fail in a row, the endpoint counts as
-// unavailable and events spend no attempts. A Retry-After then pauses all
+// unavailable and failures do not count as attempts. A Retry-After then pauses all
 // sending, for up to five minutes. A relay next tries events of other
-// aggregates. If the endpoint confirms one, the events that keep failing spend
+// aggregates. If the endpoint confirms one, the events that keep failing use up their
 // attempts and end in quarantine. Their Retry-After then delays only themselves.
 //
 // If the receiver rejects every event with 401 or 403, as after a change of its secret, only the first
 // four of those events go to quarantine. After five rejections in a row, the publisher logs the problem
-// and sends one trial request every 30 seconds. The other events wait.
+// and sends one probe request every 30 seconds. The other events wait.
 // A 403 may concern only one account, so a relay first tries each other aggregate once.
 //
 // The publisher never resends a request; retries are up to the caller of
@@ -186,8 +187,8 @@
 //   - For how long can an operator resend an event? GoCardless, Mollie next-gen, PayPal and Square
 //     do not say. Their presets assume 90 days, the longest time that others state. After the
 //     retention, a resend runs again.
-//   - Is a copy identical? That is open for Checkout.com, GoCardless, Mollie next-gen, PayPal,
-//     Razorpay and Square. A copy that differs becomes a dead letter with the reason mismatch.
+//   - Is a resent webhook identical? That is open for Checkout.com, GoCardless, Mollie next-gen, PayPal,
+//     Razorpay and Square. One that differs becomes a mismatch dead letter.
 //   - Does a retry of Braintree keep its timestamp? If not, the example of [Custom] takes it for a
 //     new notification.
 package webhook

@@ -36,8 +36,8 @@ var errNoField = errors.New("form must be valid and have exactly one payload fie
 // Without a repository or an organization, the key names the installation, Marketplace account,
 // sponsorship, security advisory or user who revoked an authorization, as in "installation:42".
 //
-// Compared between copies: all of the body. GitHub sends one event to several apps or hooks under one
-// id, with different bodies. The first to arrive is handled, and the others are duplicates
+// Compared between deliveries: all of the body. GitHub sends one event to several apps or hooks under
+// one id, with different bodies. The first to arrive is handled, and the others are duplicates
 // ([handler.Message.Variant]). To handle the event for each app, give each its own
 // [Config.Endpoint].
 //

@@ -17,7 +17,7 @@ import (
 // the id of that resource in links. The event of an export has no such link, and so no key.
 // Use no version guard: each event is a change.
 //
-// Compared between copies: all of the event.
+// Compared between deliveries: all of the event.
 //
 // GoCardless retries 8 times. It states no limit for manual resends, so the
 // preset asks for a retention of 92 days.

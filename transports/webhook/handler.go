@@ -20,7 +20,7 @@ import (
 // not resend it. Store must return when ctx ends. It must pass ctx on to the inbox, as must
 // [Config.Accept], because ctx carries the retention that the preset needs.
 //
-// If a Storer also has the method StoreAll of an inbox, the events of a request with
+// If a Storer also has the StoreAll method of an inbox, the events of a request with
 // several go there together. A type that embeds an inbox must override both methods.
 type Storer interface {
 	Store(ctx context.Context, msg *handler.Message) (handler.Outcome, error)

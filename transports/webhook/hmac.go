@@ -103,7 +103,7 @@ type HMACConfig struct {
 // Signed: the parts in [HMACConfig.Template]. Without {id}, an id header can be
 // forged. Without {timestamp}, the age of a request is not checked.
 //
-// Compared between copies: all of the body.
+// Compared between deliveries: all of the body.
 func HMAC(cfg HMACConfig) Preset {
 	cfg = cfg.withDefaults()
 	s := &hmacScheme{cfg: cfg}

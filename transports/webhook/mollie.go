@@ -24,7 +24,7 @@ const mollieHeader = "X-Mollie-Signature"
 //
 // The message: id, type, key and time are id, type, entityId and createdAt.
 //
-// Compared between copies: all of the body.
+// Compared between deliveries: all of the body.
 //
 // Mollie retries for 26 hours. It states no limit for manual resends, so the
 // preset asks for a retention of 92 days.

@@ -12,10 +12,10 @@ import (
 //
 // The message: id, type, key and time are event_id, event_type, data.id and occurred_at.
 //
-// Compared between copies: everything but notification_id, because one event can have several
+// Compared between deliveries: everything but notification_id, because one event can have several
 // notifications.
 //
-// Paddle waits 5 seconds for an answer, so [Config.Timeout] defaults to 3 seconds.
+// Paddle waits 5 seconds for a response, so [Config.Timeout] defaults to 3 seconds.
 // It allows replays for 90 days, so a consumer with the default retention keeps its
 // records for 92 days.
 func Paddle(secrets ...string) Preset {

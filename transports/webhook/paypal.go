@@ -51,7 +51,7 @@ type PayPalConfig struct {
 // gives your webhook. Pass several while you replace a webhook.
 //
 // Signed: the transmission's id and time, the webhook id, and a CRC-32 of the body.
-// A CRC-32 is no cryptographic hash: an attacker who captures a request can change its
+// A CRC-32 is not a cryptographic hash: an attacker who captures a request can change its
 // body. So fetch the resource from PayPal before a decision about money. The age of a
 // request is not checked, because a retry may keep the time of the first attempt.
 //
@@ -62,7 +62,7 @@ type PayPalConfig struct {
 // Without resource.id, the key is the id of the dispute, invoice, payout batch, payout item,
 // merchant or managed account. A reversed approval has the key of its order.
 //
-// Compared between copies: all of the body.
+// Compared between deliveries: all of the body.
 //
 // Each request names its certificate's URL. The preset fetches only from
 // https://api.paypal.com/v1/notifications/certs/ and the same directory of api-m.paypal.com.
@@ -75,7 +75,7 @@ type PayPalConfig struct {
 // certificate. To prevent that, mount the handler at a path that cannot be guessed.
 //
 // PayPal retries for 3 days. It states no limit for manual resends, so the
-// preset asks for a retention of 92 days. Its time limit for an answer is unknown.
+// preset asks for a retention of 92 days. Its time limit for a response is unknown.
 //
 // A URL that is not PayPal's, or a certificate that fails a check, gets status 401 "certificate is
 // not trusted", and the log names the check. The preset keeps up to 8 certificates.

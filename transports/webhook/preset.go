@@ -22,8 +22,8 @@ import (
 //
 //   - Signed: the parts of a request that the signature covers. Trust no others.
 //   - The message: the provider's fields that become id, type, key and time.
-//   - Compared between copies: the content that must be the same when an id arrives again.
-//     If it differs, the copy is a mismatch. See [handler.Message.Stable].
+//   - Compared between deliveries: the content that must be the same when an id arrives again.
+//     If it differs, the message is a mismatch. See [handler.Message.Stable].
 //   - The trap: a property of the provider that a handwritten receiver often misses.
 type Preset struct {
 	scheme scheme
@@ -137,7 +137,7 @@ type event struct {
 // Name returns the provider's name, which is the default of [Config.Endpoint].
 func (p Preset) Name() string { return p.traits.name }
 
-// Fingerprint returns the part of the payload that is identical in every copy
+// Fingerprint returns the part of the payload that is identical in every delivery
 // of a message. That is the whole payload, unless the preset says otherwise. A
 // [Handler] passes it to the inbox as [handler.Message.Stable]. Set
 // inbox.Config.Fingerprint only to compare something else.

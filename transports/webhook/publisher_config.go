@@ -49,7 +49,8 @@ type PublisherConfig struct {
 
 	// Transport sends the requests. Set it to use a proxy or custom certificates.
 	// It must not follow redirects or resend requests. Defaults to a transport
-	// that uses ConnectTimeout, and closes idle and silent connections as package httpbreaker describes.
+	// that uses ConnectTimeout, and closes idle and unresponsive connections as package httpbreaker
+	// describes.
 	Transport http.RoundTripper
 
 	// Clock returns the time to sign. Defaults to [time.Now].

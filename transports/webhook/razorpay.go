@@ -13,9 +13,9 @@ import "time"
 // entity in the payload. The payment's id does not identify a notification: the payment's failure, its
 // capture and its refunds all have it.
 //
-// Compared between copies: all of the body.
+// Compared between deliveries: all of the body.
 //
-// Razorpay waits 5 seconds for an answer, so [Config.Timeout] defaults to 3 seconds.
+// Razorpay waits 5 seconds for a response, so [Config.Timeout] defaults to 3 seconds.
 // It replays events for 15 days, so the preset asks for a retention of 17 days.
 //
 // Sources: razorpay/razorpay-go, and the folder webhooks of razorpay/markdown-docs.

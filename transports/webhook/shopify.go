@@ -13,7 +13,7 @@ import (
 //
 // The message: id, type and time are the headers X-Shopify-Webhook-Id, X-Shopify-Topic and
 // X-Shopify-Triggered-At. The key is the shop, the topic's resource and the body's id, as in
-// "one.myshopify.com/orders/42". The message keeps the header x-shopify-shop-domain.
+// "one.myshopify.com/orders/42". The message keeps the x-shopify-shop-domain header.
 // X-Shopify-Event-Id does not identify a notification: several subscriptions share it, with different bodies.
 //
 // If the body has no id, the key ends with the entity's other ids, as in ".../inventory_levels/ITEM/LOCATION".
@@ -24,9 +24,9 @@ import (
 // fulfillment orders. With a key, a version guard could skip such an event, which no later event replaces.
 // If you use no guard, [Config.Key] can order them.
 //
-// Compared between copies: all of the body.
+// Compared between deliveries: all of the body.
 //
-// Shopify waits 5 seconds for an answer, so [Config.Timeout] defaults to 3 seconds.
+// Shopify waits 5 seconds for a response, so [Config.Timeout] defaults to 3 seconds.
 // It retries for 4 hours, which the default retention covers.
 // A product can have 2,048 variants, so [Config.MaxBody] defaults to 25 MB.
 //

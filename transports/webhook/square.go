@@ -15,9 +15,9 @@ import (
 // data.id does not identify a notification: all events of one payment share it.
 // A refund has its own key, so it is not ordered with its payment.
 //
-// Compared between copies: all of the body.
+// Compared between deliveries: all of the body.
 //
-// Square waits 10 seconds for an answer, which suits the default of [Config.Timeout].
+// Square waits 10 seconds for a response, which suits the default of [Config.Timeout].
 // It retries for at most 3 days. It states no limit for manual resends, so the
 // preset asks for a retention of 92 days.
 //

@@ -41,7 +41,7 @@ const (
 // package documentation. There is no version. If your sender names its entities
 // elsewhere, set [Config.Key], or its events have no order.
 //
-// Compared between copies: all of the body.
+// Compared between deliveries: all of the body.
 //
 // Svix keeps a message for 90 days and can resend it, so the preset asks for a retention of 92 days.
 func StandardWebhooks(secrets ...string) Preset {

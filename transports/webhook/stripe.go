@@ -29,9 +29,9 @@ const stripeHeader = "Stripe-Signature"
 // and the customer, as in "cash_balance:cus_1". Other objects without an id have no key: an
 // upcoming invoice, a triggered alert, and the balance and the settings of your own account.
 //
-// Compared between copies: everything but pending_webhooks, which counts the endpoints that have not
-// answered yet. See [Preset.Fingerprint]. During an API version upgrade, Stripe sends
-// each event in two shapes. The first to arrive is handled, and the copy with another
+// Compared between deliveries: everything but pending_webhooks, which counts the endpoints that have
+// not responded yet. See [Preset.Fingerprint]. During an API version upgrade, Stripe sends
+// each event in two shapes. The first to arrive is handled, and the one with another
 // api_version is a duplicate ([handler.Message.Variant]), whatever its content. The contents are
 // compared as usual if both events have the same api_version, if one of the two versions is unknown,
 // or if you set a custom fingerprint.
@@ -64,7 +64,7 @@ func Stripe(secrets ...string) Preset { return stripePreset(stripe{}, secrets) }
 // Stripe also sends the test events of connected accounts to a platform's live endpoint. Both presets
 // drop them, unless [Config.StripeSandbox] is set.
 //
-// Its name is also "stripe", so a change from [Stripe] keeps the message ids, and copies are still
+// Its name is also "stripe", so a change from [Stripe] keeps the message ids, and duplicates are still
 // recognised. A version guard starts anew for the changed keys. So after that change, one late
 // event of each object can still run.
 func StripeConnect(secrets ...string) Preset { return stripePreset(stripe{connect: true}, secrets) }
