@@ -18,17 +18,17 @@ import (
 
 func auditCommands() []command {
 	return []command{
-		{name: "list", synopsis: " [flags]", summary: "List decisions, newest first.", declare: auditList},
-		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old decisions.", note: asApplication, declare: auditPurge},
+		{name: "list", synopsis: " [flags]", summary: "List operator actions, newest first.", declare: auditList},
+		{name: "purge", synopsis: " -older AGE -yes [flags]", summary: "Delete old audit records.", note: asApplication, declare: auditPurge},
 	}
 }
 
 func auditList(c *invocation) runFunc {
 	c.needsDatabase()
 	f := audit.Filter{}
-	message := c.flags.String("message", "", "only decisions on the message with this `id`")
-	c.flags.StringVar(&f.EventID, "event", "", "only decisions on the event with this `id`")
-	c.flags.StringVar(&f.Consumer, "consumer", "", "only decisions on the consumer with this `name`, and on its messages")
+	message := c.flags.String("message", "", "only actions on the message with this `id`")
+	c.flags.StringVar(&f.EventID, "event", "", "only actions on the event with this `id`")
+	c.flags.StringVar(&f.Consumer, "consumer", "", "only actions on the consumer with this `name`, and on its messages")
 	each := c.flags.Bool("each", false, "print a row for each message of an action on many, as -json does")
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
@@ -55,7 +55,7 @@ func auditList(c *invocation) runFunc {
 					err = printDecisions(c.stdout, series)
 				}
 				if err == nil && next != 0 && series[len(series)-1].Count > 1 { // the last row's ID does not lead there
-					fmt.Fprintf(c.stdout, "\nolder decisions: add -before %d\n", next)
+					fmt.Fprintf(c.stdout, "\nolder actions: add -before %d\n", next)
 				}
 				return err
 			}
@@ -73,7 +73,7 @@ func auditList(c *invocation) runFunc {
 
 func printDecisions(w io.Writer, series []audit.Series) error {
 	if len(series) == 0 {
-		fmt.Fprintln(w, "no decisions")
+		fmt.Fprintln(w, "no operator actions")
 		return nil
 	}
 	t := output.NewTable(w, "ID", "TIME", "BY", "ACTION", "ON", "CONSUMER", "DETAIL")
@@ -103,7 +103,7 @@ func subjectOf(d *audit.Series) string {
 	case d.Action == actions.OutboxMove:
 		return "the outbox"
 	case concernsLoss(&d.Decision):
-		return "lost commits"
+		return "lost database commits"
 	case d.Action == audit.Pause || d.Action == audit.Resume || d.Action == audit.Retire || d.Action == audit.Split:
 		return "the consumer"
 	}
@@ -139,7 +139,7 @@ func decisionObject(d *audit.Decision) output.Object {
 func auditPurge(c *invocation) runFunc {
 	c.needsDatabase()
 	p := &purge{batch: 1} // only to pass p.check: the store chooses its own batch size
-	c.flags.Var((*age)(&p.older), "older", "delete decisions older than this `age`: 400d")
+	c.flags.Var((*age)(&p.older), "older", "delete audit records older than this `age`: 400d")
 	confirmed := c.confirmFlags("age")
 	return func(ctx context.Context) error {
 		if err := p.check(c); err != nil {
@@ -147,9 +147,9 @@ func auditPurge(c *invocation) runFunc {
 		}
 		p.yes, p.asJSON = confirmed.yes, confirmed.asJSON
 		return c.withSchema(ctx, func(conn *pgx.Conn) error {
-			will := fmt.Sprintf("delete the decisions that were made more than %s ago\n", output.Age(p.older))
+			will := fmt.Sprintf("delete the audit records that were written more than %s ago\n", output.Age(p.older))
 			return p.run(c, will, func(line *output.Progress) ([]tally, error) {
-				line.Begin("deleting decisions")
+				line.Begin("deleting audit records")
 				deleted, err := audit.NewStore(c.schema).Purge(ctx, conn, p.older)
 				return []tally{{"deleted", deleted}}, err
 			})

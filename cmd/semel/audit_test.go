@@ -50,7 +50,7 @@ func TestAudit_CommandsRecordTheirDecisions(t *testing.T) {
 	readOnly := withSettings(t, s.db, "default_transaction_read_only=on")
 	r := semel(t, readOnly.URL, "dlq", "show", "1", "-schema", s.db.Schema)
 	require.Zero(t, r.code)
-	require.Contains(t, r.stderr, "this look at a payload is not recorded")
+	require.Contains(t, r.stderr, "this payload view was not recorded in the audit log")
 
 	s.exec(t, `UPDATE decisions SET decided_at = now() - interval '2 days' WHERE action <> 'look'`)
 	require.Contains(t, mustRun(t, s.db, "audit", "purge", "-older", "1d", "-yes"), "\n7 deleted\n")

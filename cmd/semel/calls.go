@@ -97,7 +97,7 @@ func withCalls(ctx context.Context, c *invocation, consumer string, do func(conn
 }
 
 func printCalls(w io.Writer, records []callstore.Record) error {
-	t := output.NewTable(w, "CONSUMER", "MESSAGE", "STEP", "STATE", "GENERATION", "ATTEMPTS", "SENT FIRST", "LETTER", "ERROR")
+	t := output.NewTable(w, "CONSUMER", "MESSAGE", "STEP", "STATE", "GENERATION", "ATTEMPTS", "FIRST SENT", "DEAD LETTER", "ERROR")
 	for i := range records {
 		r := &records[i]
 		sent, letter := "", ""
@@ -187,7 +187,7 @@ func printCall(w io.Writer, r *callstore.Record, jsonPath string) {
 	field := output.Fields(w)
 	field("consumer", nameOr(r.Consumer, r.ConsumerID))
 	field("message", r.Message)
-	field("claimed as", r.MessageID.String()) // the UUID that stands for the message's id in the tables
+	field("dedup id", r.MessageID.String()) // the UUID that stands for the message's id in the tables
 	field("step", r.Step)
 	field("state", callState(r))
 	field("generation", strconv.Itoa(r.Generation))
@@ -223,7 +223,7 @@ func callTimes(r *callstore.Record) []namedTime {
 	return []namedTime{
 		{"written", "created_at", r.CreatedAt},
 		{"changed", "updated_at", r.UpdatedAt},
-		{"sent first", "sent_first_at", r.SentFirst},
+		{"first sent", "sent_first_at", r.SentFirst},
 		{"deadline", "deadline", r.Deadline},
 		{"leased until", "lease_until", r.LeaseUntil},
 	}

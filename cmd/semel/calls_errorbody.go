@@ -55,7 +55,7 @@ func printErrorBody(w io.Writer, r *callstore.Record, jsonPath string) {
 	if body.At.IsZero() {
 		return
 	}
-	fmt.Fprintf(w, "\nprovider's reason for the call %q, at %s", r.Step, output.Time(body.At))
+	fmt.Fprintf(w, "\nprovider's error response to the call %q, at %s", r.Step, output.Time(body.At))
 	if body.Encoded {
 		fmt.Fprintf(w, ", is encoded: %d bytes under key id %q; a console with the codec shows it\n", len(body.Bytes), body.KeyID)
 		return

@@ -26,7 +26,7 @@ func TestCalls_ErrorBody(t *testing.T) {
 
 	for _, args := range views {
 		text := mustRun(t, db, args...)
-		require.Contains(t, text, `provider's reason for the call "create-invoice", at 2026-03-01 12:00:00Z`)
+		require.Contains(t, text, `provider's error response to the call "create-invoice", at 2026-03-01 12:00:00Z`)
 		require.Contains(t, text, "VAT number has e")
 		require.NotContains(t, text, "\x1b")
 		require.Contains(t, mustRun(t, db, append(args, "-json")...), `"error_body": "`+reason)
@@ -35,7 +35,7 @@ func TestCalls_ErrorBody(t *testing.T) {
 	require.NoError(t, db.Pool.QueryRow(t.Context(), `SELECT count(*) FROM decisions WHERE detail LIKE 'provider%'`).Scan(&looks))
 	require.Positive(t, looks)
 	require.NotContains(t, mustRun(t, db, "calls", "list", "-json"), reason)
-	require.NotContains(t, mustRun(t, db, "dlq", "show", "2"), "provider's reason", "a mismatch is another message")
+	require.NotContains(t, mustRun(t, db, "dlq", "show", "2"), "provider's error response", "a mismatch is another message")
 
 	exec(`UPDATE calls SET error_body_codec = 'key-1'`)
 	for _, args := range views {

@@ -94,7 +94,7 @@ func (g *callGroup) load(ctx context.Context, c *invocation, conn *pgx.Conn) (re
 			return nil, false, err
 		}
 		if i+1 < len(refs) && refs[i+1].MessageID == ref.MessageID {
-			return nil, false, c.usage("message %.255q waits for several calls: choose one with -step, such as %s", display.Escape(r.Message), display.Escape(ref.Step))
+			return nil, false, c.usage("message %.255q is waiting for several calls: choose one with -step, such as %s", display.Escape(r.Message), display.Escape(ref.Step))
 		}
 		records = append(records, withoutBodies(r))
 	}
@@ -112,7 +112,7 @@ func (g *callGroup) find(ctx context.Context, conn *pgx.Conn, schemaName string)
 		case err != nil:
 			return nil, err
 		case len(ids) == 0 && f.After == 0:
-			return nil, fmt.Errorf("no open dead letter with the reason call_unknown matches group %s", f.Group)
+			return nil, fmt.Errorf("no open dead letter with reason call_unknown matches group %s", f.Group)
 		case len(ids) == 0:
 			return refs, nil
 		}

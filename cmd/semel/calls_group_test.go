@@ -98,7 +98,7 @@ func TestCalls_ResolveGroupOfAnotherReason(t *testing.T) {
 	r := l.resolve(t, l.firstGroup(t))
 
 	require.Equal(t, 1, r.code)
-	require.Contains(t, r.stderr, "no open dead letter with the reason call_unknown")
+	require.Contains(t, r.stderr, "no open dead letter with reason call_unknown")
 	require.Empty(t, r.stdout)
 }
 
@@ -158,7 +158,7 @@ func TestCalls_ResolveGroupWithCallInProgress(t *testing.T) {
 	r := l.resolve(t, l.preview(t), "-yes")
 
 	require.Equal(t, 1, r.code)
-	require.Contains(t, r.stdout, "2 of 3 marked as not done\nevt_1 charge is unknown, in progress: decide after")
+	require.Contains(t, r.stdout, "2 of 3 marked as not done\nevt_1 charge is unknown, in progress: resolve it after")
 	require.NotContains(t, r.stdout, "replay")
 }
 
@@ -172,7 +172,7 @@ func TestCalls_ResolveGroupWithSeveralSteps(t *testing.T) {
 
 	r := l.resolve(t, l.group)
 	require.Equal(t, 2, r.code)
-	require.Contains(t, r.stderr, `message "evt_2" waits for several calls`)
+	require.Contains(t, r.stderr, `message "evt_2" is waiting for several calls`)
 
 	r = l.resolve(t, l.preview(t, "-step", "charge"), "-step", "charge", "-yes")
 	require.Zero(t, r.code, r.stderr)

@@ -32,7 +32,7 @@ You can resolve a call that has an unknown outcome and is not in progress, or on
 that is done without a result. The message continues when its dead letter is
 replayed.
 
-With -group, one answer applies to all unknown calls of a group of dead letters,
+With -group, one outcome applies to all unknown calls of a group of dead letters,
 up to 1,000 in one run. First run the command without -yes. The preview ends with
 a longer value for -group, which stands for exactly the calls shown. -yes needs
 that value, so that it resolves no call that has joined the group since.`
@@ -46,7 +46,7 @@ func callsResolve(c *invocation) runFunc {
 	consumer := c.flags.String("consumer", "", "`name` of the consumer whose messages made the calls")
 	var group callGroup
 	c.flags.Var(&group, "group", "the unknown calls of the dead letters of this `group`, see \"semel dlq groups\"")
-	step := c.flags.String("step", "", "only the call of this `step`; needed if a message waits for several")
+	step := c.flags.String("step", "", "only the call of this `step`; needed if a message is waiting for several")
 	done := c.flags.Bool("done", false, "the provider executed the call")
 	notDone := c.flags.Bool("not-done", false, "the provider did not execute the call and will not")
 	retry := c.flags.Bool("retry", false, "repeat the call under the same key")
@@ -116,7 +116,7 @@ func resolveNamed(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 			return err
 		}
 		if len(records) > 1 {
-			return c.usage("message %.255q waits for several calls: choose one with -step: %s", display.Escape(message), steps(records))
+			return c.usage("message %.255q is waiting for several calls: choose one with -step: %s", display.Escape(message), steps(records))
 		}
 
 		// Exactly one record is left, because callsOf fails if it finds none.
@@ -190,10 +190,10 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 		}
 		p.why[id] = whyNotResolved(now)
 		if now.Attempts != id.Attempts && !isKnown(now) {
-			p.why[id] = "it was sent again meanwhile: look it up at the provider again"
+			p.why[id] = "it has been resent in the meantime: look it up at the provider again"
 		}
 		if confirmed.asJSON && now.UnderWay {
-			return now.State.String() + ", under way", nil // not callState's wording: scripts may compare this text
+			return now.State.String() + ", in progress", nil // not callState's wording: scripts may compare this text
 		}
 		return callState(now), nil
 	}
@@ -234,7 +234,7 @@ func whyNotResolved(r *callstore.Record) string {
 	end := actions.UnderWayUntil(r)
 	switch {
 	case r.UnderWay && !end.IsZero():
-		return "decide after " + output.Time(end)
+		return "resolve it after " + output.Time(end)
 	case r.State == callstore.Done && r.Error != "":
 		return "only -done can give it a result"
 	case actions.LacksResult(r):
@@ -242,7 +242,7 @@ func whyNotResolved(r *callstore.Record) string {
 	case r.State == callstore.Failed || r.State == callstore.Ready:
 		return "the call is repeated on the next attempt of its message" + by
 	}
-	return "there is nothing to decide" + by
+	return "there is nothing to resolve" + by
 }
 
 // printNextStep explains how the message of a resolved call continues.

@@ -74,7 +74,7 @@ func TestCalls_DistantLease(t *testing.T) {
 	require.NoError(t, err)
 	r := semel(t, db.URL, "calls", "resolve", "-consumer", "billing", "evt_2", "-not-done", "-yes", "-schema", db.Schema)
 	require.Equal(t, 1, r.code)
-	require.Regexp(t, `decide after 20[2-9]\d-`, r.stdout, "its last attempt may be in progress")
+	require.Regexp(t, `resolve it after 20[2-9]\d-`, r.stdout, "its last attempt may be in progress")
 	_, err = db.Pool.Exec(t.Context(), `UPDATE calls SET deadline = '9999-01-01Z' WHERE message_text = 'evt_2'`)
 	require.NoError(t, err)
 	require.Contains(t, mustRun(t, db, "calls", "resolve", "-consumer", "billing", "evt_2", "-not-done", "-yes"), "1 of 1 marked as not done")
@@ -214,7 +214,7 @@ func TestCalls_NotFound(t *testing.T) {
 	}
 	r := semel(t, db.URL, "calls", "resolve", "-consumer", "billing", "evt_7", "-retry", "-yes", "-schema", db.Schema)
 	require.Equal(t, 2, r.code)
-	require.Contains(t, r.stderr, `message "evt_7" waits for several calls: choose one with -step: send-mail, create-invoice`)
+	require.Contains(t, r.stderr, `message "evt_7" is waiting for several calls: choose one with -step: send-mail, create-invoice`)
 	r = semel(t, db.URL, "check", "-max-unknown-calls", "2", "-schema", db.Schema)
 	require.Equal(t, 2, r.code)
 	require.Equal(t, "OVER unknown calls 3, limit 2\n", r.stdout)

@@ -140,12 +140,12 @@ func printComparisons(w io.Writer, results []comparison, asJSON bool) (over erro
 	return over
 }
 
-const checkNote = "Without a limit, it judges all concerns, as the console and the alerts do: failing and stopped consumers, " +
+const checkNote = "Without a limit, it evaluates all issues, as the console and the alerts do: failing and stopped consumers, " +
 	"dead letters, blocked keys, unpublished events and more. With limits, it compares only those."
 
 // errUnjudged means that a part of the state could not be read, so a problem may be hidden. Both
 // semel check and semel status return it.
-var errUnjudged = errors.New("not everything could be checked: see the concerns marked \"unknown\"")
+var errUnjudged = errors.New("not everything could be checked: see the issues marked \"unknown\"")
 
 // checkConcerns is semel check without limits. It prints all concerns, and returns the result of verdictOn.
 func checkConcerns(ctx context.Context, c *invocation, asJSON bool) error {
@@ -165,7 +165,7 @@ func checkConcerns(ctx context.Context, c *invocation, asJSON bool) error {
 		printConcern(c.stdout, &concerns[i])
 	}
 	if verdict == nil {
-		fmt.Fprintln(c.stdout, "nothing needs a person")
+		fmt.Fprintln(c.stdout, "no action required")
 	}
 	return verdict
 }
@@ -186,8 +186,8 @@ func verdictOn(concerns []health.Concern) error {
 }
 
 func printConcern(w io.Writer, found *health.Concern) {
-	const indent = len("NEEDS A PERSON  ")
-	label := map[health.Severity]string{health.NeedsPerson: "NEEDS A PERSON", health.Unknown: "unknown", health.Recovering: "can wait"}
+	const indent = len("ACTION REQUIRED  ")
+	label := map[health.Severity]string{health.NeedsPerson: "ACTION REQUIRED", health.Unknown: "unknown", health.Recovering: "can wait"}
 	detail := func(name, text string) {
 		fmt.Fprint(w, output.Wrapped(fmt.Sprintf("%*s%-7s", indent, "", name+":"), text))
 	}

@@ -34,7 +34,7 @@ func TestCheck_Scenes(t *testing.T) {
 			findings := unwrapped(doctor(t, db, nil).stdout)
 
 			require.Equal(t, []int{wantCode, wantCode}, []int{text.code, asJSON.code}, text.stderr)
-			require.Equal(t, wantCode == 0, strings.Contains(text.stdout, "nothing needs a person"))
+			require.Equal(t, wantCode == 0, strings.Contains(text.stdout, "no action required"))
 			require.Equal(t, scene.Kinds, neededKinds(t, asJSON.stdout))
 			require.Equal(t, len(scene.Kinds), strings.Count(findings, "warning concern"), findings)
 			for _, kind := range scene.Kinds {
@@ -85,7 +85,7 @@ func TestCheck_UnreadablePartDoesNotPass(t *testing.T) {
 
 	require.Equal(t, 1, r.code)
 	require.Contains(t, unwrapped(r.stdout), "unknown the records of lost database commits cannot be read")
-	require.NotContains(t, r.stdout, "nothing needs a person")
+	require.NotContains(t, r.stdout, "no action required")
 	require.Contains(t, unwrapped(doctor(t, db, nil).stdout), "not checked concern unreadable")
 }
 
@@ -138,7 +138,7 @@ func TestConsumer_Retire(t *testing.T) {
 	require.Equal(t, 2, run("check").code)
 
 	require.Contains(t, mustRun(t, db, "consumer", "retire", "shipping", "-yes", "-by", "ann"), `retired "shipping"`)
-	require.Equal(t, "nothing needs a person\n", mustRun(t, db, "check"))
+	require.Equal(t, "no action required\n", mustRun(t, db, "check"))
 	require.Regexp(t, `ann +retire +the consumer +shipping`, mustRun(t, db, "audit", "list"))
 
 	_, err = db.Pool.Exec(t.Context(), `UPDATE activity_processes SET stopped_at = NULL, seen_at = now() + interval '1 h'`)

@@ -18,13 +18,13 @@ import (
 const consoleNote = `Without a login, the console listens only on loopback. Its printed address contains a
 secret token, which changes with each start: anyone who has it can act under your name.
 For a team, give -users, or -user-header with -trusted-proxies.
-The audit then records the signed-in name. The console speaks plain HTTP: let a proxy
-end TLS, and give its address as -public-url.
+The audit log then records the signed-in name. The console speaks plain HTTP: let a proxy
+terminate TLS, and give its address as -public-url.
 
 A change of the -users file takes effect at once. Sessions are kept in memory: run one
 replica, or let the proxy send each browser to the same one.
 
-Decisions need the application privileges, and those on events the relay privileges
+Actions need the application privileges, and actions on events need the relay privileges
 ("semel migrate grants"). With -read-only the operator privileges are enough.`
 
 // serveConsole serves the operator's page until its context ends.
@@ -90,13 +90,13 @@ type entranceFlags struct {
 func declareEntrance(c *invocation) *entranceFlags {
 	f := &entranceFlags{by: c.byFlag()}
 	c.flags.StringVar(&f.listen, "listen", "127.0.0.1:8642", "`address` to listen on, beyond loopback only with a login; port 0 chooses a free one")
-	c.flags.StringVar(&f.publicURL, "public-url", "", "the console's `URL` in the browser, if a proxy stands before it; needs a login")
+	c.flags.StringVar(&f.publicURL, "public-url", "", "the console's `URL` in the browser, if it is behind a proxy; needs a login")
 	c.flags.StringVar(&f.users, "users", "", "login with the names and password hashes in this `file`; see \"semel passwd\"")
 	c.flags.StringVar(&f.header, "user-header", "", "login at a proxy, which sends the user's name in this `header`")
-	c.flags.Func("trusted-proxies", "comma-separated IP `addresses` and networks whose -user-header is believed", appendItems(&f.proxies))
-	c.flags.Func("may-act", "comma-separated `names` from -user-header that may act, or * for all (default none: all only view)", appendItems(&f.actors))
-	c.flags.BoolVar(&f.readOnly, "read-only", false, "allow no decisions and show no payloads")
-	c.flags.BoolVar(&f.noPayloads, "no-payloads", false, "show no payloads")
+	c.flags.Func("trusted-proxies", "comma-separated IP `addresses` and networks whose -user-header is trusted", appendItems(&f.proxies))
+	c.flags.Func("may-act", "comma-separated `names` from -user-header that may act, or * for all (default none: everyone is read-only)", appendItems(&f.actors))
+	c.flags.BoolVar(&f.readOnly, "read-only", false, "disable all actions and hide payloads")
+	c.flags.BoolVar(&f.noPayloads, "no-payloads", false, "hide payloads")
 	return f
 }
 
@@ -200,7 +200,7 @@ func (f *entranceFlags) checkCombination(c *invocation) error {
 	case f.users != "" && f.header != "":
 		return c.usage("give either -users or -user-header")
 	case f.hasLogin() && given["by"]:
-		return c.usage("-by does not go with a login: the audit records the name of the signed-in user")
+		return c.usage("-by cannot be combined with a login: the audit log records the name of the signed-in user")
 	case f.header == "" && (given["trusted-proxies"] || given["may-act"]):
 		return c.usage("-trusted-proxies and -may-act need -user-header")
 	case f.header != "" && len(f.proxies) == 0:
@@ -232,7 +232,7 @@ func (f *entranceFlags) localOperator(c *invocation) (console.Access, error) {
 		return console.Access{}, err
 	}
 	if name == "" && !f.readOnly {
-		return console.Access{}, c.usage("your login is unknown: give -by, the name to record with decisions")
+		return console.Access{}, c.usage("your login is unknown: give -by, the name to record in the audit log")
 	}
 	return console.Access{Name: name, View: true, Decide: true, Payloads: true}, nil
 }

@@ -182,7 +182,7 @@ func TestConsole_Sessions(t *testing.T) {
 	require.Contains(t, production.send("", nil), "<bdi>ann</bdi>")
 
 	require.NoError(t, os.WriteFile(users, []byte("#"+line), 0o600))
-	testkit.Await(t, "a read of the file of users", func() bool { return production.log.Has("lists no user") })
+	testkit.Await(t, "a read of the users file", func() bool { return production.log.Has("lists no users") })
 	require.NoError(t, os.WriteFile(users, []byte(line), 0o600))
 	require.Contains(t, production.send("", nil), "Your session has ended")
 }

@@ -27,12 +27,12 @@ func consumerCommands() []command {
 			exits: exitCodes{zero: "the consumer is paused, or was already", one: "-yes is missing, or the command failed"}, declare: consumerPause,
 		},
 		{
-			name: "resume", synopsis: " NAME -yes [flags]", summary: "End the pause of a consumer.", note: resumeNote,
+			name: "resume", synopsis: " NAME -yes [flags]", summary: "Resume a paused consumer.", note: resumeNote,
 			exits: exitCodes{zero: "the consumer is resumed, or was not paused", one: "-yes is missing, or the command failed"}, declare: consumerResume,
 		},
 		{
-			name: "retire", synopsis: " NAME -yes [flags]", summary: "End the warning about a consumer that need not run any more.", note: retireNote,
-			exits: exitCodes{zero: "the consumer is retired", one: "-yes is missing, the consumer runs, or the command failed"}, declare: consumerRetire,
+			name: "retire", synopsis: " NAME -yes [flags]", summary: "Stop reporting a consumer that is no longer expected to run.", note: retireNote,
+			exits: exitCodes{zero: "the consumer is retired", one: "-yes is missing, the consumer is running, or the command failed"}, declare: consumerRetire,
 		},
 		{
 			name: "split", synopsis: " NAME -keep RANGE -clone DATABASE -yes [flags]", summary: "Divide a consumer's buckets between its database and a clone.", note: splitNote,
@@ -129,7 +129,7 @@ func consumerObject(s consumerpause.State) output.Object {
 	return o
 }
 
-const pauseNote = "Within a few seconds, no process of the consumer starts a handler. Running handlers finish, no attempt is spent, " +
+const pauseNote = "Within a few seconds, no process of the consumer starts a handler. Running handlers finish, no attempts are used up, " +
 	"and webhooks are still stored.\n\n" + asApplication
 
 const resumeNote = "Each resume delays the purge of the consumer's records for 6 hours, even if it was not paused. " +
@@ -153,7 +153,7 @@ type applyPause func(*pgx.Conn, consumerpause.Store) (_ consumerpause.State, cha
 
 func consumerPause(c *invocation) runFunc {
 	p := declarePauseChange(c, "pause", true)
-	why := c.flags.String("why", "", "the `reason`, for the next operator and for the audit")
+	why := c.flags.String("why", "", "the `reason`, for the next operator and for the audit log")
 	return func(ctx context.Context) error {
 		if err := p.check(); err != nil {
 			return err
@@ -263,7 +263,7 @@ func (p *pauseChange) result(state consumerpause.State, changed bool) string {
 	if !changed {
 		did = fmt.Sprintf("%q is not paused by an operator: if a restore has removed a pause, its processes now continue", p.consumer)
 	}
-	return did + "\nafter this resume, it purges no records until " + output.Time(state.CaughtUpAt())
+	return did + "\nafter this resume, it will not purge records until " + output.Time(state.CaughtUpAt())
 }
 
 // pauseText completes the sentence "The consumer is ...".
@@ -281,10 +281,10 @@ func pauseText(s consumerpause.State) string {
 	return display.Escape(text)
 }
 
-const retireNote = "A stopped consumer needs a person until it runs again or is retired. Retire one that was removed, " +
-	"or that now runs with ActivityOff. This deletes nothing, and its dead letters, stored messages and due timers still need a person. " +
+const retireNote = "A stopped consumer is reported as an issue until it runs again or is retired. Retire one that was removed, " +
+	"or that now runs with ActivityOff. This deletes nothing, and its dead letters, stored messages and due timers are still reported. " +
 	"Give a renamed consumer its old name back instead. " +
-	"If it runs again, it is watched again.\n\n" + asApplication
+	"If it runs again, it is monitored again.\n\n" + asApplication
 
 func consumerRetire(c *invocation) runFunc {
 	c.needsDatabase()
@@ -337,10 +337,10 @@ func retireConsumer(ctx context.Context, c *invocation, conn *pgx.Conn, name, by
 		}
 		return result
 	}
-	fmt.Fprintf(c.stdout, "%s %q: it need not run, and is watched again if it does\n", verb, name)
+	fmt.Fprintf(c.stdout, "%s %q: it is no longer expected to run, and is monitored again if it does\n", verb, name)
 	if stored > 0 {
 		fmt.Fprintf(c.stdout, "no process will handle its %s: see \"semel inbox list\"\n", display.Count(stored, "stored message"))
-		fmt.Fprintln(c.stdout, `once due, they need a person; to drop them, run "semel inbox remove -all -timers" with -consumer`)
+		fmt.Fprintln(c.stdout, `once due, they are reported as an issue; to drop them, run "semel inbox remove -all -timers" with -consumer`)
 	}
 	return result
 }

@@ -22,7 +22,7 @@ func noteHalts(ctx context.Context, c *invocation, conn *pgx.Conn, consumer stri
 func printHalts(w io.Writer, state *health.State, consumer string) {
 	for _, of := range state.Consumers {
 		if halt := of.Halt(); halt != "" && of.Stored.Total() > 0 && (consumer == "" || consumer == of.Name) {
-			fmt.Fprintf(w, "%q is %s: its messages wait until it runs again\n", of.Name, halt)
+			fmt.Fprintf(w, "%q is %s: its messages will wait until it is running again\n", of.Name, halt)
 		}
 	}
 }

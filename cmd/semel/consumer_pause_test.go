@@ -51,7 +51,7 @@ func TestConsumer_ReplayNamesThePause(t *testing.T) {
 	require.NoError(t, err)
 
 	require.Contains(t, transcript(t, db, "dlq replay -consumer shipping -yes"),
-		"replays for \"shipping\" wait, because it is paused since 2026-03-01 10:00:00Z by ann\n")
+		"replays for \"shipping\" will wait, because it is paused since 2026-03-01 10:00:00Z by ann\n")
 }
 
 // The replay of a group said that it waits for any paused consumer, also for an unrelated one.
@@ -86,7 +86,7 @@ func TestConsumer_ResumeWithoutAPause(t *testing.T) {
 
 	require.NotContains(t, preview+report, "nothing to do")
 	require.Contains(t, preview, "delay its purge for 6 hours")
-	require.Regexp(t, `(?s)is not paused.*purges no records until \S+ `+valueOf(t, db, purgeAt), report)
+	require.Regexp(t, `(?s)is not paused.*will not purge records until \S+ `+valueOf(t, db, purgeAt), report)
 	object := mustRun(t, db, "consumer", "resume", "shipping", "-yes", "-json")
 	require.Regexp(t, `"no_purge_until": "\S+T`+valueOf(t, db, purgeAt), object)
 }

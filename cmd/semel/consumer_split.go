@@ -138,7 +138,7 @@ func (s *splitCommand) print(req actions.Split, plan actions.SplitPlan, changed 
 	fmt.Fprintf(s.stdout, "%s %q: buckets %s in the database, and %s in the clone\n", verb, req.Consumer, req.Keep, plan.Rest)
 	for _, group := range plan.Groups {
 		group = display.Escape(group)
-		fmt.Fprintf(s.stdout, "the groups %s and %s continue where %s has stopped\n", req.Keep.Group(group), plan.Rest.Group(group), plan.Whole.Group(group))
+		fmt.Fprintf(s.stdout, "the groups %s and %s continue where %s stopped\n", req.Keep.Group(group), plan.Rest.Group(group), plan.Whole.Group(group))
 	}
 	if len(plan.Unsplit) > 0 {
 		fmt.Fprintln(s.stdout, "also split these Kafka consumers before you start any process:", display.Escape(strings.Join(plan.Unsplit, ", ")))

@@ -46,7 +46,7 @@ func (c *invocation) config() (config *pgxpool.Config, from string, err error) {
 	case dsn == "":
 		return nil, from, c.usage("no database: set $DATABASE_URL or give -database, for example postgres://user@localhost:5432/name")
 	case strings.HasPrefix(dsn, "jdbc:"):
-		return nil, from, c.usage("read the connection string in %s: it is for Java: remove jdbc: and the parameters that only its driver knows", from)
+		return nil, from, c.usage("read the connection string in %s: it is a JDBC URL: remove jdbc: and the parameters that only its driver knows", from)
 	}
 	config, err = pgxpool.ParseConfig(dsn)
 	if err != nil || input.IsMisreadDatabase(&config.ConnConfig.Config) { // omit err, which may quote a password

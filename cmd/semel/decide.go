@@ -178,7 +178,7 @@ const gone = "gone"
 var errNotConfirmed = errors.New("nothing was done: add -yes to do it")
 
 func (c *invocation) byFlag() *string {
-	return c.flags.String("by", "", "operator `name` to record with the decision (default your login and this host)")
+	return c.flags.String("by", "", "operator `name` to record in the audit log (default your login and this host)")
 }
 
 // operatorName validates -by and returns the name to record with a decision.
@@ -187,7 +187,7 @@ func (c *invocation) operatorName(by string) (string, error) {
 		return systemLogin(), nil
 	}
 	if dlqstore.CheckOwner(by) != nil {
-		return "", c.usage("-by %.80q: a name is text without control characters, of at most %d bytes", by, dlqstore.MaxOwnerBytes)
+		return "", c.usage("-by %.80q: a name must be text without control characters, of at most %d bytes", by, dlqstore.MaxOwnerBytes)
 	}
 	return by, nil
 }
@@ -212,6 +212,6 @@ func systemLogin() string {
 // standby. The command still shows the payload, because the database role could read it with SQL too.
 func warnUnrecorded(c *invocation, err error) {
 	if err != nil {
-		fmt.Fprintf(c.stderr, "this look at a payload is not recorded: %s\n", display.Escape(err.Error()))
+		fmt.Fprintf(c.stderr, "this payload view was not recorded in the audit log: %s\n", display.Escape(err.Error()))
 	}
 }

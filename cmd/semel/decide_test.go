@@ -25,7 +25,7 @@ func TestDecide_Overtaken(t *testing.T) {
 		{
 			name: "CallIsSentAgain", stage: stageUnknownCall, command: "calls resolve -consumer shipping a1 -not-done -yes",
 			meanwhile: `UPDATE calls SET attempts = attempts + 1`,
-			want:      "it was sent again meanwhile",
+			want:      "it has been resent in the meantime",
 		},
 		{
 			name: "LetterIsReplayed", stage: stageLetters, command: "dlq discard 1 -yes",
@@ -35,12 +35,12 @@ func TestDecide_Overtaken(t *testing.T) {
 		{
 			name: "LetterFailsAgain", stage: stageLetters, command: "dlq replay 1 -yes",
 			meanwhile: `UPDATE dead_letters SET attempts = attempts + 1`,
-			want:      "a replay has failed meanwhile",
+			want:      "a replay failed in the meantime",
 		},
 		{
 			name: "JobIsStopped", stage: stageJob, command: "dlq resume 1 -yes",
 			meanwhile: `UPDATE dead_letter_jobs SET state = 'stopped', cause = 'operator', ended_at = now()`,
-			want:      "job 1 was stopped meanwhile",
+			want:      "job 1 was stopped in the meantime",
 		},
 		{
 			name: "ConsumerGoesBack", command: "recover -consumer shipping -accept",

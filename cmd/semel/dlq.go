@@ -154,7 +154,7 @@ func (c letterColumns) print(w io.Writer, letters []dlq.Letter) error {
 func (c letterColumns) titles() []string {
 	titles := []string{"ID", "REASON", "ERROR", "CONSUMER", "MESSAGE", "STATE", "OWNER", "LAST FAILED"}
 	if c.wide {
-		titles = []string{"ID", "CONSUMER", "REASON", "STATE", "OWNER", "COPIES", "ATTEMPTS", "LAST FAILED", "TYPE", "MESSAGE", "ERROR"}
+		titles = []string{"ID", "CONSUMER", "REASON", "STATE", "OWNER", "DELIVERIES", "ATTEMPTS", "LAST FAILED", "TYPE", "MESSAGE", "ERROR"}
 	}
 	if c.key {
 		titles = append(titles, "KEY")
@@ -259,7 +259,7 @@ func printLetter(w io.Writer, l *dlq.Letter) {
 	field("state", string(l.State))
 	field("outcome", outcomeText(l.Outcome))
 	field("owner", l.Owner)
-	field("copies", strconv.FormatInt(l.Count, 10))
+	field("deliveries", strconv.FormatInt(l.Count, 10))
 	field("attempts", strconv.Itoa(l.Attempts))
 	field("first failed", output.Time(l.FirstFailedAt))
 	field("last failed", output.Time(l.LastFailedAt))

@@ -42,7 +42,7 @@ func dlqReplay(c *invocation) runFunc {
 		case r.Try < 0 || r.TryWait <= 0:
 			return c.usage("-try must not be negative, and -try-wait must be positive")
 		case r.Try > 0 && len(c.args) > 0:
-			return c.usage("-try is for dead letters that flags choose, such as -group")
+			return c.usage("-try is only for dead letters selected by flags, such as -group")
 		}
 		if err := checkBulk(ctx, c, r); err != nil {
 			return err
@@ -115,7 +115,7 @@ func printWaiting(w io.Writer, consumer string) {
 func dlqDiscard(c *invocation) runFunc {
 	c.takesArguments()
 	r := declareBulk(c, dlqjobs.Discard, 0)
-	c.flags.StringVar(&r.Note, "why", "", "the `reason`, which the audit keeps as a note")
+	c.flags.StringVar(&r.Note, "why", "", "the `reason`, which the audit log keeps as a note")
 	return func(ctx context.Context) error {
 		if err := audit.CheckNote(r.Note); err != nil {
 			return c.usage("-why: %s", err)
@@ -279,7 +279,7 @@ func applyToLetter(ctx context.Context, conn *pgx.Conn, store dlqstore.Store, id
 	if now, err := store.Load(ctx, conn, id); err == nil {
 		why = whyNot(now)
 		if now.State == dlq.Open && now.Attempts != l.Attempts {
-			why = "a replay has failed meanwhile"
+			why = "a replay failed in the meantime"
 		}
 	}
 	return why, actions.ErrUnchanged

@@ -48,7 +48,7 @@ func dlqEdit(c *invocation) runFunc {
 		if err != nil {
 			return err
 		}
-		p := proposal[int64]{will: fmt.Sprintf("replace the payload by %d bytes, keep the original, and replay under the same id and key", len(payload)), did: "edited and queued for replay"}
+		p := proposal[int64]{will: fmt.Sprintf("replace the payload with %d bytes, keep the original, and replay under the same id and key", len(payload)), did: "edited and queued for replay"}
 
 		// applies tells the preview whether the edit would change the letter, and prints the warnings.
 		applies := func(conn *pgx.Conn, l *dlq.Letter) (bool, error) {

@@ -20,7 +20,7 @@ func TestDLQ_Edit(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "fixed.json")
 	require.NoError(t, os.WriteFile(file, []byte(`{"id": 2}`), 0o600))
 
-	require.Contains(t, s.semel(t, "dlq", "edit", "1", "-payload", file).stdout, "would replace the payload by 9 bytes, keep the original, and replay under the same id and key")
+	require.Contains(t, s.semel(t, "dlq", "edit", "1", "-payload", file).stdout, "would replace the payload with 9 bytes, keep the original, and replay under the same id and key")
 	require.Equal(t, `{"id": 1}`, string(s.letter(t, 1).Message.Payload))
 	require.Contains(t, mustRun(t, asRole(t, s.db, "-application"), "dlq", "edit", "1", "-payload", file, "-by", "ann", "-yes"), "1 of 1 edited and queued")
 

@@ -105,7 +105,7 @@ func catchUpGroups(ctx context.Context, stderr io.Writer, conn *pgx.Conn, store 
 	line := output.NewProgress(stderr)
 	defer line.Clear()
 	return store.CatchUp(ctx, conn, func(left int64) {
-		line.Print(fmt.Sprintf("grouping old dead letters, once: at most %d left", left))
+		line.Print(fmt.Sprintf("grouping old dead letters (needed only once): at most %d left", left))
 	})
 }
 
@@ -134,11 +134,11 @@ func printGroups(w io.Writer, groups *dlqstore.Groups) {
 func trendOf(g *dlqstore.Group, now time.Time) string {
 	switch {
 	case health.HasRate(g):
-		return fmt.Sprintf("%.1f more a minute", g.PerMinute)
+		return fmt.Sprintf("+%.1f/min", g.PerMinute)
 	case now.Sub(g.Last) < recentFor:
 		return "recent"
 	}
-	return "ended"
+	return "quiet"
 }
 
 func printGroup(w io.Writer, g *dlqstore.Group, now time.Time) {

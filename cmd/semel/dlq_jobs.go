@@ -101,7 +101,7 @@ func dlqResume(c *invocation) runFunc {
 			}
 			err = actions.NewStore(c.schema).ResumeJob(ctx, conn, &job, by)
 			if errors.Is(err, actions.ErrUnchanged) {
-				return fmt.Errorf("job %d was stopped meanwhile, and stays stopped: see \"semel dlq jobs\"", id)
+				return fmt.Errorf("job %d was stopped in the meantime, and stays stopped: see \"semel dlq jobs\"", id)
 			}
 			if err != nil {
 				return err
@@ -145,7 +145,7 @@ func jobState(j *dlqjobs.Job) string {
 	case j.State == dlqjobs.Stopped:
 		return "stopped: " + string(j.Cause)
 	case isAbandoned(j):
-		return "running, no process"
+		return "interrupted"
 	}
 	return string(j.State)
 }
@@ -202,7 +202,7 @@ const stopTimeout = 10 * time.Second
 func replayCodes() exitCodes {
 	return exitCodes{
 		zero: "all chosen dead letters were changed; a replayed message can still fail again",
-		one:  "-yes is missing, a dead letter was not changed, the job has stopped or met too many failures, or the command failed",
+		one:  "-yes is missing, a dead letter was not changed, the job stopped or had too many failures, or the command failed",
 	}
 }
 
@@ -323,10 +323,10 @@ func whyRefused(ctx context.Context, c *invocation, conn *pgx.Conn, id int64, ex
 			return whyNot(l)
 		}
 	}
-	return "it was redacted, purged or decided meanwhile"
+	return "it was redacted, purged, replayed or discarded in the meantime"
 }
 
-var errDieAgain = errors.New("the replayed messages die again")
+var errDieAgain = errors.New("too many replayed messages were dead-lettered again")
 
 // whyStopped returns the reason why a job has stopped, with the command that continues it if letters
 // remain. It returns nil for a job that ended well.
@@ -362,7 +362,7 @@ func notePauses(ctx context.Context, c *invocation, conn *pgx.Conn, consumer str
 	states, _ := consumerpause.NewStore(c.schema).List(ctx, conn)
 	for _, s := range states {
 		if s.Paused() && (consumer == "" || consumer == s.Consumer) {
-			fmt.Fprintf(c.stderr, "replays for %q wait, because it is %s\n", s.Consumer, pauseText(s))
+			fmt.Fprintf(c.stderr, "replays for %q will wait, because it is %s\n", s.Consumer, pauseText(s))
 		}
 	}
 }

@@ -105,7 +105,7 @@ func TestDLQ_ReplayMany(t *testing.T) {
 	stop := s.startWorker(t)
 	r = s.semel(t, "dlq", "replay", "-consumer", "shipping", "-rate", "3/s", "-stop-after", "3", "-yes")
 	require.Equal(t, 1, r.code)
-	require.Contains(t, r.stderr, "the replayed messages die again")
+	require.Contains(t, r.stderr, "too many replayed messages were dead-lettered again")
 	open, err := dlq.NewStore(s.db.Schema).Count(t.Context(), s.db.Pool, dlq.Filter{State: dlq.Open})
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, open, int64(3))

@@ -38,7 +38,7 @@ func TestDLQ_ReplayOfMismatchesWarns(t *testing.T) {
 	db := plantLetters(t, 2, "mismatch")
 
 	for _, command := range []string{"dlq replay 1", "dlq replay -consumer shipping -try 1"} {
-		require.Contains(t, transcript(t, db, command), "warning: a replay may repeat an effect", command)
+		require.Contains(t, transcript(t, db, command), "warning: a replay may process a message twice", command)
 	}
 	require.NotContains(t, mustRun(t, db, "dlq", "groups"), "dlq replay")
 }
@@ -147,7 +147,7 @@ func TestStatus_AgreesWithTheOverview(t *testing.T) {
 	status := mustRun(t, db, "status")
 
 	require.Contains(t, page.Body.String(), "3 problems need a person")
-	require.Contains(t, status, "3 concerns need a person")
+	require.Contains(t, status, "3 issues require action")
 	for _, text := range []string{html.UnescapeString(page.Body.String()), status} {
 		require.Equal(t, []string{"error C", "error A", "error B"}, regexp.MustCompile(`error [ABC]`).FindAllString(text, 3))
 	}

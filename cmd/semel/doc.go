@@ -45,13 +45,13 @@
 //
 //   - attempts: all failed attempts, including those of replays. For a parked message,
 //     "semel inbox list" shows too few.
-//   - copies: how often the message has arrived. Semel counts that only for mismatch and bad_id.
-//   - claimed as: the UUID under which the tables have the message's id.
+//   - deliveries: how often the message has arrived. Semel counts that only for mismatch and bad_id.
+//   - dedup id: the UUID under which the tables store the message's id.
 //   - errors, outermost first: the last attempt's error, and the errors that it wraps.
 //
 // "semel dlq list" is ordered by ID, so a failed replay does not move a letter. In "semel dlq groups",
 // a group has a rate if it grows by more than one letter a minute, and got a new letter in the last minute.
-// Any other group is "recent" if one of its letters has failed in the last five minutes, and otherwise "ended".
+// Any other group is "recent" if one of its letters has failed in the last five minutes, and otherwise "quiet".
 //
 // "semel dlq edit" warns of an empty payload, of invalid JSON in a JSON message, and of a call that
 // the message has already completed, because a replay does not repeat that call with the new payload.

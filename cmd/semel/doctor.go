@@ -57,7 +57,7 @@ type doctorCommand struct {
 func examine(c *invocation) runFunc {
 	d := &doctorCommand{invocation: c}
 	c.needsDatabase()
-	c.flags.StringVar(&d.consumer, "consumer", "", "only the consumer of this `name`, which need not have started yet (default all)")
+	c.flags.StringVar(&d.consumer, "consumer", "", "only the consumer with this `name`, which need not have started yet (default all)")
 	c.flags.Var(&d.retention, "retention", "assume this retention `age`, such as 14d (default the retention that each consumer recorded at startup)")
 	c.flags.Func("other-database", "connection `string` of another database of this service, to check that each bucket has one owner and that no call keys clash; repeat it for each", func(value string) error {
 		d.otherDatabases = append(d.otherDatabases, value)
@@ -267,7 +267,7 @@ func (d *doctorCommand) examineKafka(ctx context.Context, client *kgo.Client, co
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {
 		advice := cmp.Or(kafkaconn.Advice(err), "check that the brokers are running and that -kafka names them")
-		return []doctor.Finding{doctor.CheckFailed("topic", "", fmt.Errorf("ask Kafka at %s: %w", d.cluster, err), advice)}
+		return []doctor.Finding{doctor.CheckFailed("topic", "", fmt.Errorf("query Kafka at %s: %w", d.cluster, err), advice)}
 	}
 	admin := kadm.NewClient(client)
 	if d.topics != "" {

@@ -215,7 +215,7 @@ func TestDoctor_KafkaUnavailable(t *testing.T) {
 
 	r := doctor(t, db, nil, "-kafka", "127.0.0.1:1", "-topics", "payments") // port 1 is closed
 	require.Equal(t, 1, r.code, r.stdout)
-	require.Contains(t, oneSpaced(r.stdout), "not checked topic: ask Kafka at 127.0.0.1:1: ")
+	require.Contains(t, oneSpaced(r.stdout), "not checked topic: query Kafka at 127.0.0.1:1: ")
 	require.Contains(t, r.stdout, "commits are flushed to the server's disk")
 }
 

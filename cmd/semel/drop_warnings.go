@@ -25,7 +25,7 @@ func (d dropWarnings) add(consumer string, msg *handler.Message) {
 }
 
 // mayRepeat is the one warning for the preview of a replay.
-const mayRepeat = "a replay may repeat an effect, even if a try succeeds: decide on each letter, see \"semel dlq show\""
+const mayRepeat = "a replay may process a message twice, even if -try succeeds: review each dead letter, see \"semel dlq show\""
 
 func (d dropWarnings) addReplay(l *dlq.Letter) {
 	if actions.MayRepeat(l.Reason) {

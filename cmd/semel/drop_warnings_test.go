@@ -25,7 +25,7 @@ func (s *shop) setTimers(t *testing.T, timers ...inbox.Timer) {
 func TestPreviews_WarnOfASeries(t *testing.T) {
 	t.Parallel()
 
-	const named, run, clock = "its series ends", "the period of a dropped run", "forgets its last period"
+	const named, run, clock = "its series ends", "the period of a dropped run", "drops the record of its last period"
 	s := newShop(t)
 	s.setTimers(t, inbox.Timer{Name: "renew:ann", Key: []byte("ann")}, inbox.Timer{ID: "shipping@2026-03-01T02:00:00Z", Key: []byte("shipping")},
 		inbox.Timer{Name: "semel.schedule", After: time.Hour}, inbox.Timer{ID: "expire:7", After: time.Hour})

@@ -18,16 +18,16 @@ import (
 // semel erase removes one person's data. It searches Semel's tables for the person's keys and texts, and blanks
 // the content of the matching rows. [repair.Erased] explains the lists of its report.
 
-const eraseNote = `An erasure cannot be undone: read the preview first. It blanks finished rows and deletes none, so copies stay duplicates.
+const eraseNote = `An erasure cannot be undone: read the preview first. It blanks finished rows and deletes none, so duplicates are still skipped.
 A key such as cus_1 is also searched as a text. A plain word or number inside a text is only reported.
 A text matches whole words: cus_1 does not match cus_10 or cus_1-2. Case matters, except in an email address, a full name or a UUID.
 Consumers may keep running; -yes then waits 13 to 35 s for the activity in their memory. Run the command again after an interruption.
-The database role must own the tables. The audit records the counts, but no key or text.`
+The database role must own the tables. The audit log records the counts, but no key or text.`
 
 var (
 	// errRowsLeft and errKept end an erasure whose report is printed. They only choose the exit code.
 	errRowsLeft = errors.New("rows are unfinished, doubtful or unsearched")
-	errKept     = errors.New("columns that stay still match")
+	errKept     = errors.New("matches remain in columns that are never erased")
 )
 
 func eraseCodes() exitCodes {
@@ -140,7 +140,7 @@ func erasedSections(f *confirmation, e *repair.Erased) []erasedSection {
 		},
 		{"unfinished", "not erased, because they are unfinished", "Then erase again.", e.Unfinished},
 		{"unsearched", "not searched", unsearched, e.Unsearched},
-		{"kept", "kept, because Semel needs these columns", "They go when their rows are purged: see docs/operating/personal-data.md.", e.Kept},
+		{"kept", "kept, because Semel needs these columns", "They are deleted when their rows are purged: see docs/operating/personal-data.md.", e.Kept},
 		{"similar", "left unchanged, because the word may mean another person", "If such a word means the same person, add it with -text.", e.Similar},
 		{"excluded", "left unchanged, because -only excludes them", "If they are about the same person, add their names with -only.", e.Excluded},
 	}

@@ -14,8 +14,8 @@ import (
 type section string
 
 const (
-	looking   section = "Find out what happens"
-	repairing section = "Decide and repair"
+	looking   section = "Inspect"
+	repairing section = "Manage and repair"
 	settingUp section = "Set up and run"
 )
 
@@ -38,7 +38,7 @@ func monitorCodes(zero, two string) exitCodes {
 
 // serverCodes returns the exit codes of a command that runs until it is interrupted.
 func serverCodes() exitCodes {
-	return exitCodes{zero: "it has shut down after SIGINT or SIGTERM", one: "it could not start, or an error has stopped it"}
+	return exitCodes{zero: "it shut down after SIGINT or SIGTERM", one: "it could not start, or an error stopped it"}
 }
 
 func (e exitCodes) print(w io.Writer) {

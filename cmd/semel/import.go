@@ -123,7 +123,7 @@ func printImport(w io.Writer, f *confirmation, r idimport.Report, notes []string
 	}
 	fmt.Fprintf(w, "%d rows read\n%d %s\n", r.Rows, r.New, verb)
 	for _, t := range []tally{
-		{"already on record", r.Recorded},
+		{"already recorded", r.Recorded},
 		{"stored message or dead letter", r.Unsettled},
 		{"repeated id", r.Repeated},
 		{"NULL", r.Null},

@@ -179,7 +179,7 @@ func TestImport_ResumesBehindPgBouncer(t *testing.T) {
 	args := importArgs(db, "-yes", "-batch", "2")
 
 	require.Contains(t, semel(t, through.URL, args...).stderr, "import stopped after 2 of 5 ids")
-	require.Contains(t, mustRun(t, through, args...), "3 imported\n2 skipped: already on record\n")
+	require.Contains(t, mustRun(t, through, args...), "3 imported\n2 skipped: already recorded\n")
 }
 
 // A consumer claims two ids in the opposite order to the import. Neither side fails.
@@ -205,7 +205,7 @@ func TestImport_BesideConsumer(t *testing.T) {
 	}))
 
 	require.NoError(t, cmd.Wait(), &out)
-	require.Contains(t, out.String(), "1 imported\n2 skipped: already on record\n")
+	require.Contains(t, out.String(), "1 imported\n2 skipped: already recorded\n")
 }
 
 func TestImport_Refused(t *testing.T) {

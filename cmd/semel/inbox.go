@@ -27,8 +27,8 @@ import (
 func inboxCommands() []command {
 	return []command{
 		{name: "status", synopsis: " [flags]", summary: "Count stored messages by consumer and state.", declare: inboxStatus},
-		{name: "groups", synopsis: " [flags]", summary: "Group the messages that wait for a retry by cause.", declare: inboxGroups},
-		{name: "accounts", synopsis: " [-consumer NAME [ACCOUNT]] [flags]", summary: "List the accounts for which messages wait, or the messages of one.", note: accountsNote, declare: inboxAccounts},
+		{name: "groups", synopsis: " [flags]", summary: "Group the messages that are waiting for a retry by cause.", declare: inboxGroups},
+		{name: "accounts", synopsis: " [-consumer NAME [ACCOUNT]] [flags]", summary: "List the accounts with waiting messages, or the messages of one account.", note: accountsNote, declare: inboxAccounts},
 		{name: "list", synopsis: " [flags]", summary: "List stored messages, oldest first.", declare: inboxList},
 		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show one stored message with its payload.", declare: inboxShow},
 		{name: "run-now", synopsis: " (-group GROUP | -consumer NAME ID... | -seq N) -yes [flags]", summary: "Make delayed messages or timers ready immediately.", note: asApplication, declare: inboxRunNow},
@@ -166,7 +166,7 @@ func inboxList(c *invocation) runFunc {
 }
 
 func printStored(w io.Writer, records []inboxstore.Record) error {
-	t := output.NewTable(w, "SEQ", "CONSUMER", "STATE", "READY", "KEY", "TYPE", "MESSAGE", "ATTEMPTS", "LETTER", "ERROR")
+	t := output.NewTable(w, "SEQ", "CONSUMER", "STATE", "READY", "KEY", "TYPE", "MESSAGE", "ATTEMPTS", "DEAD LETTER", "ERROR")
 	for i := range records {
 		r := &records[i]
 		ready, letter := "", ""
@@ -247,7 +247,7 @@ func loadStored(ctx context.Context, conn *pgx.Conn, store inboxstore.Store, con
 func inboxShow(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
-	consumer := c.flags.String("consumer", "", "`name` of the consumer that the message waits for")
+	consumer := c.flags.String("consumer", "", "`name` of the consumer that the message belongs to")
 	seq := c.flags.Int64("seq", 0, "the sequence `number` of the message, instead of consumer and id")
 	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
 	return func(ctx context.Context) error {
@@ -286,7 +286,7 @@ func printWholeStored(out io.Writer, w *inboxstore.Whole) error {
 	field("consumer", nameOr(w.Consumer, w.ConsumerID))
 	field("state", string(w.State))
 	if !w.WaitsSince.IsZero() {
-		field("line", waitText(w.WaitsFor, w.WaitsSince))
+		field("backlog", waitText(w.WaitsFor, w.WaitsSince))
 	}
 	for _, at := range storedTimes(&w.Record) {
 		if !at.time.IsZero() {

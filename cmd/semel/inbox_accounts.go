@@ -20,8 +20,8 @@ import (
 // its rate limit. A waiter is a message of a line that is the first of its key.
 
 const accountsNote = `An account is the name of a circuit breaker, so it can also be a whole provider. It is down while
-that breaker is open, and otherwise limited. Its state is unknown unless a process of its consumer reports.
-A consumer that waits as a whole, as behind a gate, has no lines: "semel status" shows it.`
+that breaker is open, and otherwise rate limited. Its state is unknown unless a process of its consumer is reporting.
+If a whole consumer is waiting, for example on Config.Gates, that is not listed: "semel status" shows it.`
 
 func inboxAccounts(c *invocation) runFunc {
 	c.needsDatabase()
@@ -56,7 +56,7 @@ func inboxAccounts(c *invocation) runFunc {
 			state.Consumers = slices.DeleteFunc(state.Consumers, func(of *health.Consumer) bool { return *consumer != "" && of.Name != *consumer })
 			for _, of := range state.Consumers {
 				if of.WaitsAsAWhole() && !*asJSON { // it has an outage that may hold up more than one line
-					fmt.Fprintf(c.stdout, "%q waits as a whole, which is not counted here: see semel status\n", of.Name)
+					fmt.Fprintf(c.stdout, "all of %q is waiting, which is not counted here: see semel status\n", of.Name)
 				}
 			}
 			if !*asJSON {
@@ -100,7 +100,7 @@ func printAccounts(w io.Writer, state *health.State, limit int, asJSON bool) err
 		putCount(o, "total", total)
 		return output.JSON(w, o)
 	case len(shown) == 0:
-		fmt.Fprintln(w, "no message waits for an account")
+		fmt.Fprintln(w, "no messages are waiting for any account")
 		return nil
 	}
 	t := output.NewTable(w, "CONSUMER", "ACCOUNT", "STATE", "WAITING", "TREND", "LONGEST WAIT")
@@ -134,10 +134,10 @@ func printWaiters(w io.Writer, waiters []health.Waiter, limit int, asJSON bool) 
 	case asJSON:
 		return output.JSON(w, output.Objects(waiters, waiterObject))
 	case len(waiters) == 0:
-		fmt.Fprintln(w, "no message is in the line of this account")
+		fmt.Fprintln(w, "no messages are waiting for this account")
 		return nil
 	}
-	t := output.NewTable(w, "MESSAGE", "KEY", "TYPE", "WAITS SINCE", "BEHIND IT")
+	t := output.NewTable(w, "MESSAGE", "KEY", "TYPE", "WAITING SINCE", "BEHIND IT")
 	for _, m := range waiters {
 		t.Row(m.ID, string(m.Key), m.Type, output.Time(m.Since), m.Behind)
 	}

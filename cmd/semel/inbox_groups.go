@@ -48,7 +48,7 @@ func inboxGroups(c *invocation) runFunc {
 				return output.JSON(c.stdout, output.Object{"groups": output.Objects(shown, waitingObject), "total_groups": len(survey.Groups), "at_least": survey.Partial})
 			}
 			if len(shown) == 0 {
-				fmt.Fprintln(c.stdout, "no matching message waits for a retry")
+				fmt.Fprintln(c.stdout, "no matching messages are waiting for a retry")
 			}
 			for i := range shown {
 				printWaitingGroup(c.stdout, &shown[i])

@@ -15,7 +15,7 @@ func TestInboxGroups_RunNow(t *testing.T) {
 	services.Slow(t)
 
 	s := newShop(t)
-	require.Equal(t, "no matching message waits for a retry\n", mustRun(t, s.db, "inbox", "groups"))
+	require.Equal(t, "no matching messages are waiting for a retry\n", mustRun(t, s.db, "inbox", "groups"))
 	for _, id := range []string{"1", "2", "3", "4"} {
 		s.send(t, handler.Stored, "late", "d"+id)
 		s.exec(t, `UPDATE inbox_messages SET key_hash = NULL`) // the next message does not wait behind it

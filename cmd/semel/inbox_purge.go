@@ -160,7 +160,7 @@ func warnOfProviders(ctx context.Context, c *invocation, conn *pgx.Conn, consume
 	all, err := doctor.ReadProviderRetentions(ctx, conn, c.schema)
 	for _, p := range all {
 		if older < p.Needed && (consumer == "" || consumer == p.Consumer) {
-			fmt.Fprintf(c.stderr, "warning: the webhook provider of consumer %q needs its records for %s: with -older %s, a late copy takes effect again\n",
+			fmt.Fprintf(c.stderr, "warning: the webhook provider of consumer %q needs its records for %s: with -older %s, a late duplicate is processed again\n",
 				p.Consumer, output.Age(p.Needed), output.Age(older))
 		}
 	}

@@ -15,14 +15,14 @@ import (
 )
 
 const aboutRemove = `Each message is kept as a discarded dead letter: "semel dlq replay -reopen" brings it back.
-Its id stays on record, so a later copy is a duplicate. The next message of its key may run.
+Its id stays recorded, so a redelivery is skipped as a duplicate. The next message of its key may run.
 `
 
 func inboxRemove(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
 	f := inboxstore.Filter{Limit: bulkPage}
-	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages wait for")
+	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages belong to")
 	c.flags.StringVar(&f.Type, "type", "", "its messages of this `type`, instead of ids")
 	key := c.flags.String("key", "", "its messages of this `key`, instead of ids")
 	all := c.flags.Bool("all", false, "all its messages except scheduled timers, instead of ids")

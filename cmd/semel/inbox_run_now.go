@@ -21,7 +21,7 @@ func inboxRunNow(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
 	var f retrying.Filter
-	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages wait for")
+	c.flags.StringVar(&f.Consumer, "consumer", "", "`name` of the consumer that the messages belong to")
 	group := c.flags.String("group", "", "all delayed messages of this `group`, see \"semel inbox groups\"")
 	searchFlag(c, &f)
 	seqs, byFlag, confirmed := seqFlag(c), c.byFlag(), c.confirmFlags("messages")
@@ -63,7 +63,7 @@ func runMessagesNow(ctx context.Context, c *invocation, consumer string, argumen
 	}
 	p := proposal[string]{
 		noun: "messages", will: "make ready", did: "made ready", chosen: ids, why: make(map[string]string),
-		unchanged: "it only waits for a running consumer",
+		unchanged: "it is only waiting for a running consumer",
 	}
 	for _, seq := range seqs {
 		p.chosen = append(p.chosen, fmt.Sprint("seq ", seq))
@@ -102,15 +102,15 @@ func runMessagesNow(ctx context.Context, c *invocation, consumer string, argumen
 func whyNotNow(r *inboxstore.RunNowResult) string {
 	switch {
 	case r.State == "": // the message is no longer in the inbox
-		return "it was handled meanwhile"
+		return "it was handled in the meantime"
 	case r.State == inboxstore.StateTaken:
 		return "a worker holds its lease"
 	case r.State == inboxstore.StateParked:
-		return fmt.Sprintf("it is dead: semel dlq replay %d, or discard; for call_unknown, first use semel calls resolve", r.DeadLetterID)
+		return fmt.Sprintf("it is dead-lettered: semel dlq replay %d, or discard; for call_unknown, first use semel calls resolve", r.DeadLetterID)
 	case r.State == inboxstore.StateBehind && r.First != nil:
-		return fmt.Sprintf("it waits for message %s of its key, at seq %d, which is %s", cmp.Or(r.First.Message.ID, "(no id)"), r.First.Seq, r.First.State)
+		return fmt.Sprintf("it is waiting for message %s of its key, at seq %d, which is %s", cmp.Or(r.First.Message.ID, "(no id)"), r.First.Seq, r.First.State)
 	case r.State == inboxstore.StateBehind:
-		return "it waits for earlier messages with the same key"
+		return "it is waiting for earlier messages with the same key"
 	}
 	return ""
 }

@@ -20,8 +20,8 @@ func printWaitsForBreakers(w io.Writer, o *health.Overview) error {
 			continue
 		}
 		fmt.Fprintln(w)
-		t := output.NewTable(w, "CONSUMER", "WAITS FOR", "MESSAGES", "LONGEST WAIT SINCE")
-		t.Fit(output.Shares{"CONSUMER": 1, "WAITS FOR": 2})
+		t := output.NewTable(w, "CONSUMER", "WAITING FOR", "MESSAGES", "LONGEST WAIT SINCE")
+		t.Fit(output.Shares{"CONSUMER": 1, "WAITING FOR": 2})
 		for _, l := range shown {
 			t.Row(c.Name, l.Breaker, l.Messages, output.Time(l.Since))
 		}
@@ -29,7 +29,7 @@ func printWaitsForBreakers(w io.Writer, o *health.Overview) error {
 			return err
 		}
 		if len(shown) < len(c.Lines.List) {
-			fmt.Fprintf(w, "these are the longest waits among %s breakers: semel inbox accounts lists the others\n", c.Lines.Count())
+			fmt.Fprintf(w, "longest waits among %s breakers: semel inbox accounts lists the others\n", c.Lines.Count())
 		}
 	}
 	return nil
@@ -63,7 +63,7 @@ func putWait(out output.Object, breaker string, since time.Time) {
 }
 
 func waitText(breaker string, since time.Time) string {
-	return fmt.Sprintf("waits for %q since %s", breaker, output.Time(since))
+	return fmt.Sprintf("waiting for %q since %s", breaker, output.Time(since))
 }
 
 // waitsForItsTurn reports whether a message is delayed in a line. It runs when its turn comes, so its

@@ -55,9 +55,9 @@ func TestLines_WhoWaitsForWhat(t *testing.T) {
 			db := pgtest.New(t)
 			provider := scenes.NewProvider(t, httpbreaker.Config{})
 			scenes.HoldOrders(t, db, provider.Consumer(t, db, inbox.Config{Ordering: ordering, Held: inbox.HeldInInbox}))
-			const waits = `waits for "acct_7" since 2`
+			const waits = `waiting for "acct_7" since 2`
 
-			require.Regexp(t, `(?s)nothing needs a person.*running, some messages waiting.*\nshipping +acct_7 +12 +2`, mustRun(t, db, "status"))
+			require.Regexp(t, `(?s)no action required.*running, some messages waiting.*\nshipping +acct_7 +12 +2`, mustRun(t, db, "status"))
 			lines := linesOf(t, db)
 			require.Len(t, lines, 1)
 			require.Equal(t, shownWait{"acct_7", lines[0].Since, 12}, lines[0])
@@ -70,7 +70,7 @@ func TestLines_WhoWaitsForWhat(t *testing.T) {
 			require.Contains(t, mustRun(t, db, "show", "evt-12", "-json"), `"waits_for": "acct_7"`)
 			require.Contains(t, mustRun(t, db, "inbox", "show", "-consumer", "shipping", "evt-5"), waits)
 			require.NotContains(t, mustRun(t, db, "show", "evt-13", "-json"), "waits_for")
-			require.Contains(t, mustRun(t, db, "inbox", "groups"), "no matching message waits for a retry")
+			require.Contains(t, mustRun(t, db, "inbox", "groups"), "no matching messages are waiting for a retry")
 			require.Contains(t, mustRun(t, db, "inbox", "status", "-json"), `"next_due": null`)
 		})
 	}
@@ -105,7 +105,7 @@ func TestLines_Actions(t *testing.T) {
 			awaitOutput(t, db, "in its turn", "inbox", "list", "-key", "order-9")
 			require.Equal(t, before, text(place))
 			follower := runNow("evt-12")
-			require.Contains(t, follower.stdout+follower.stderr, "it waits for message evt-1 of its key")
+			require.Contains(t, follower.stdout+follower.stderr, "it is waiting for message evt-1 of its key")
 
 			mustRun(t, db, "consumer", "pause", "shipping", "-why", "test", "-yes")
 			testkit.Await(t, "the pause", func() bool { return len(in.Stats().PausedBy) > 0 && in.Stats().Running == 0 })
@@ -227,8 +227,8 @@ func TestLines_NamesAreText(t *testing.T) {
 	lines := linesOf(t, db)
 	require.Len(t, lines, 25)
 	require.Equal(t, name, lines[0].For)
-	require.Contains(t, mustRun(t, db, "status"), "the longest waits among 25 breakers")
-	require.Contains(t, mustRun(t, db, "show", "2"), `waits for "" since`)
+	require.Contains(t, mustRun(t, db, "status"), "longest waits among 25 breakers")
+	require.Contains(t, mustRun(t, db, "show", "2"), `waiting for "" since`)
 }
 
 func TestInbox_Accounts(t *testing.T) {
@@ -236,7 +236,7 @@ func TestInbox_Accounts(t *testing.T) {
 	services.Slow(t)
 
 	s := newShop(t)
-	require.Equal(t, "no message waits for an account\n", mustRun(t, s.db, "inbox", "accounts", "-over", "1h"))
+	require.Equal(t, "no messages are waiting for any account\n", mustRun(t, s.db, "inbox", "accounts", "-over", "1h"))
 	scenes.OneLimitedAccount(t, s.db)
 
 	awaitOutput(t, s.db, " limited ", "inbox", "accounts", "-over", "0")

@@ -22,7 +22,7 @@ func printMessage(w io.Writer, m *handler.Message, claimedAs string) {
 	o := &m.Origin
 	field := output.Fields(w)
 	field("message", m.ID)
-	field("claimed as", claimedAs)
+	field("dedup id", claimedAs)
 	field("timer name", timerName(m))
 	field("type", m.Type)
 	field("key", string(m.Key))

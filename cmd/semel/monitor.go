@@ -100,7 +100,7 @@ func (m *monitor) start(ctx context.Context, c *invocation) (stop func(), err er
 	var served sync.WaitGroup
 	served.Go(func() {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			m.logger.ErrorContext(ctx, "probes and metrics are no longer served", slog.Any("error", err))
+			m.logger.ErrorContext(ctx, "stopped serving probes and metrics", slog.Any("error", err))
 		}
 	})
 	return func() {
@@ -185,9 +185,9 @@ func (m *monitor) check(ctx context.Context, w *watched) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil && !m.unready:
-		m.logger.WarnContext(ctx, "command is not ready", slog.Any("error", err))
+		m.logger.WarnContext(ctx, "process is not ready: readiness check failed", slog.Any("error", err))
 	case err == nil && m.unready:
-		m.logger.InfoContext(ctx, "command is ready again")
+		m.logger.InfoContext(ctx, "process is ready again")
 	}
 	m.unready = err != nil
 	return err

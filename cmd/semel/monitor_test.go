@@ -135,7 +135,7 @@ func TestMonitor_DatabaseOutage(t *testing.T) {
 			require.NotContains(t, m.await(t, "/metrics", http.StatusOK, `semel_backlog_up{table="outbox"} 0`), "semel_backlog_events")
 			status, _ := m.get(t, "/healthz")
 			require.Equal(t, http.StatusOK, status)
-			testkit.Await(t, "the reason is logged", func() bool { return log.Has("command is not ready") })
+			testkit.Await(t, "the reason is logged", func() bool { return log.Has("process is not ready: readiness check failed") })
 
 			proxy.Refuse(false)
 

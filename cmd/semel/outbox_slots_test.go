@@ -79,7 +79,7 @@ func TestSlots_WithoutTheOutbox(t *testing.T) {
 	warning := "slot " + db.Name + ": its publication is missing"
 	doctor := func() string { return semel(t, db.URL, "doctor").stdout }
 	status := func() string { return mustRun(t, db.DB, "outbox", "status") }
-	require.Contains(t, status(), "nothing is published, unless Debezium reads a slot below")
+	require.Contains(t, status(), "nothing is being published, unless Debezium is reading a slot below")
 
 	db.Exec(t, `DROP PUBLICATION warehouse`)
 	require.Contains(t, doctor(), warning)
@@ -88,7 +88,7 @@ func TestSlots_WithoutTheOutbox(t *testing.T) {
 
 	db.Exec(t, `CREATE PUBLICATION warehouse FOR TABLE semel.calls`)
 	require.NotContains(t, doctor(), "slot "+db.Name, "another tool reads another table")
-	require.Contains(t, status(), "no relay is running: nothing is published\n")
+	require.Contains(t, status(), "no relay is running: nothing is being published\n")
 
 	db.SetStart(t)
 	require.Contains(t, doctor(), warning, "the slot was set up for the outbox")

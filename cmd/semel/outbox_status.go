@@ -81,10 +81,10 @@ func printOutboxStatus(w io.Writer, st *outboxstore.Status, slots []outboxstore.
 	fmt.Fprintln(w)
 	switch {
 	case len(st.Relays) == 0 && slices.ContainsFunc(slots, mayPublish):
-		fmt.Fprintln(w, "no relay is running: nothing is published, unless Debezium reads a slot below")
+		fmt.Fprintln(w, "no relay is running: nothing is being published, unless Debezium is reading a slot below")
 		fmt.Fprintln(w, "with Debezium, events stay pending until semel check or semel outbox purge runs with -published-by")
 	case len(st.Relays) == 0:
-		fmt.Fprintln(w, "no relay is running: nothing is published")
+		fmt.Fprintln(w, "no relay is running: nothing is being published")
 	default:
 		t := output.NewTable(w, "RELAY", "SHARDS", "SINCE")
 		for _, r := range st.Relays {
@@ -94,7 +94,7 @@ func printOutboxStatus(w io.Writer, st *outboxstore.Status, slots []outboxstore.
 			return err
 		}
 		if st.UnownedShards > 0 {
-			fmt.Fprintf(w, "\n%d of 256 shards have no relay: their events wait\n", st.UnownedShards)
+			fmt.Fprintf(w, "\n%d of 256 shards have no relay: their events are not being published\n", st.UnownedShards)
 		}
 	}
 	if err := printSlots(w, slots); err != nil {

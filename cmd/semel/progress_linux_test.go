@@ -136,7 +136,7 @@ func TestProgress_InTerminal(t *testing.T) {
 		"reading the table, total unknown", "1 rows read, total unknown", full+"3 of 3 ids done")
 	requireFrames(strings.Fields("inbox purge -older 14d -yes"), "^will delete .*\n1 deleted\n$", full+"1 records deleted")
 	requireFrames(strings.Fields("dlq purge -older 14d -yes"), "\n0 deleted\n0 redacted\n$", "0 dead letters purged, total unknown")
-	requireFrames(strings.Fields("audit purge -older 14d -yes"), "\n0 deleted\n$", "deleting decisions, total unknown")
+	requireFrames(strings.Fields("audit purge -older 14d -yes"), "\n0 deleted\n$", "deleting audit records, total unknown")
 	requireFrames(append(strings.Fields("outbox purge -older 1h -batch 2 -yes -archive"), dir), "\n3 deleted\n$", full+"2 events archived") // the last, smaller file follows the scan
 	requireFrames(append([]string{"outbox", "restore"}, archiveOf(t, dir)...), "^(.* restored, 0 already present\n){2}$",
 		full+"2 of 2 files verified", "  0% [....................] 0 of 2 files restored", full+"2 of 2 files restored")

@@ -21,8 +21,8 @@ import (
 // again, or "go back" to. For other sources it is a span of time, whose messages must be sent again. A topic
 // is "in doubt" if it has a new id, and so may have been recreated. See [lostcommits.State].
 
-const recoverNote = `Consumers notice a loss when they run on the new or restored database. Start them first.
-The command also lists the records that Kafka has deleted unread. Only -accept closes their loss.
+const recoverNote = `Consumers detect a loss when they run on the new or restored database. Start them first.
+The command also lists the records that Kafka deleted before they were consumed. Only -accept closes their loss.
 Without -yes or -accept, the command only shows the losses.
 With them, the database role needs the application privileges ("semel migrate grants").`
 
@@ -41,15 +41,15 @@ type recoverCommand struct {
 func recoverLosses(c *invocation) runFunc {
 	r := &recoverCommand{invocation: c}
 	c.needsDatabase()
-	c.flags.StringVar(&r.consumer, "consumer", "", "only the losses of the consumer of this `name` (default all)")
-	c.flags.StringVar(&r.topic, "topic", "", "answer for the topic of this `name`, which has a new id: -yes if it was recreated, or else -accept")
-	c.flags.BoolVar(&r.yes, "yes", false, "rewind the Kafka consumers, so that they read the lost records again")
-	c.flags.BoolVar(&r.accept, "accept", false, "close the losses without going back: messages that are not sent again stay lost")
+	c.flags.StringVar(&r.consumer, "consumer", "", "only the losses of the consumer with this `name` (default all)")
+	c.flags.StringVar(&r.topic, "topic", "", "decide for the topic with this `name`, whose ID has changed: -yes if it was recreated, or else -accept")
+	c.flags.BoolVar(&r.yes, "yes", false, "rewind the Kafka consumers, so that they reprocess the lost records")
+	c.flags.BoolVar(&r.accept, "accept", false, "close the losses without rewinding: messages that are not resent stay lost")
 	c.flags.BoolVar(&r.asJSON, "json", false, "print JSON")
 	by := c.byFlag()
 	return func(ctx context.Context) error {
 		if r.yes && r.accept {
-			return c.usage("-yes and -accept are mutually exclusive: -yes goes back, and -accept continues without going back")
+			return c.usage("-yes and -accept are mutually exclusive: -yes rewinds, and -accept continues without rewinding")
 		}
 		if c.givenFlags()["consumer"] && r.consumer == "" { // probably an unset shell variable
 			return c.usage("-consumer is empty: omit it to choose all consumers")
@@ -154,40 +154,41 @@ func (r *recoverCommand) answer() lostcommits.Decision {
 func (r *recoverCommand) explainUnchanged(open []lostcommits.Loss) error {
 	switch {
 	case len(inState(open, lostcommits.Paused)) > 0:
-		return errors.New("nothing was done: add -yes to go back, or -accept to continue without the lost messages")
+		return errors.New("nothing was done: add -yes to rewind and reprocess, or -accept to continue without the lost messages")
 	case len(inState(open, lostcommits.TopicInDoubt)) > 0:
 		return errors.New("nothing was done: name the topic with -topic, and add -yes if it was recreated, or -accept if it has kept its records")
 	case len(inState(open, lostcommits.Resend, lostcommits.Deleted)) > 0:
-		return errors.New("nothing was done: these sources cannot go back; use -accept when their messages have been sent again")
+		return errors.New("nothing was done: these sources cannot be rewound; use -accept once their messages have been resent")
 	case r.accept && len(open) > 0:
-		return errors.New("nothing was done: the consumers already go back; to close a loss that cannot be read to its end, name its consumer with -consumer")
+		return errors.New("nothing was done: the consumers are already reprocessing; to close a loss that cannot be read to its end, name its consumer with -consumer")
 	}
 	return nil
 }
 
 // The fixed paragraphs of semel recover.
 const (
-	noLossText = `no open loss
+	noLossText = `no unresolved losses
 
-Only a running consumer can notice a loss. If none has run since the failover or restore, start
+Only a running consumer can detect a loss. If none has run since the failover or restore, start
 the consumers and run this command again.
 `
 	unnoticedText = `
-A consumer of RabbitMQ or webhooks notices a loss only if its process kept running. If it was
-restarted in between, have its messages sent again from the time of the loss.
+A consumer of RabbitMQ or webhooks detects a loss only if its process kept running. If it was
+restarted in between, resend its messages from the time of the loss.
 `
 	repeatWarning = `
-warning: the handlers run again. Events and calls of the lost transactions will be made again,
+warning: the handlers will run again. Events and calls of the lost transactions will be made again,
 although they may have been published or sent already. The events get new ids, unless the handler
-sets them. The calls keep their keys.
+sets them. The calls keep their idempotency keys.
 `
 	acceptOrderText = `
-Each -accept closes one kind of a consumer's losses: first deleted records, then spans of time,
-then paused gaps.
+Each -accept closes one kind of a consumer's losses: first deleted records, then time ranges,
+then the offset gaps for which it is paused.
 `
-	topicInDoubtText = `paused until you decide. If the topic was recreated, these records are unread, and -yes reads them.
-If it has kept its records, use -accept: with -yes, those without an id would take effect twice.`
-	followText = "Running consumers follow without a restart. A consumer that does not run follows when it starts.\n"
+	topicInDoubtText = `paused until you decide. If the topic was recreated, these records have not been consumed,
+and -yes consumes them. If it has kept its records, use -accept: with -yes, those without an id
+would be processed twice.`
+	followText = "Running consumers apply this without a restart. A stopped consumer applies it when it starts.\n"
 )
 
 // print shows the losses that stay open, and the effects of the decisions. open has the losses as this run
@@ -203,21 +204,21 @@ func (r *recoverCommand) print(open, decided []lostcommits.Loss, pauses []consum
 	// Records that Kafka has deleted and a topic with a new id are losses too, but no commit was lost for them.
 	commits := slices.DeleteFunc(slices.Clone(open), func(l lostcommits.Loss) bool { return l.Deleted || l.NewTopicID })
 	if len(commits) > 0 {
-		fmt.Fprintf(r.stdout, "the database has lost commits since %s\n", output.Time(earliestLoss(commits).Since))
+		fmt.Fprintf(r.stdout, "the database lost transactions committed since %s\n", output.Time(earliestLoss(commits).Since))
 	}
 	if slices.ContainsFunc(open, func(l lostcommits.Loss) bool { return l.NewTopicID }) {
-		fmt.Fprintln(r.stdout, "a Kafka topic has a new id, and may have been recreated")
+		fmt.Fprintln(r.stdout, "a Kafka topic's ID changed, so the topic may have been recreated")
 	}
 	if len(inState(open, lostcommits.Deleted)) > 0 {
-		fmt.Fprintln(r.stdout, "Kafka has deleted records before they were read")
+		fmt.Fprintln(r.stdout, "Kafka deleted records before they were consumed")
 	}
 	left := r.stillOpen(open, decided)
 	err := errors.Join(
-		r.printGaps("paused until you decide; -yes reads these records again:", inState(left, lostcommits.Paused)),
+		r.printGaps("paused until you decide; -yes reprocesses these records:", inState(left, lostcommits.Paused)),
 		r.printGaps(topicInDoubtText, inState(left, lostcommits.TopicInDoubt)),
-		r.printGaps("going back to read these records again:", inState(left, lostcommits.GoingBack)),
+		r.printGaps("rewinding to reprocess these records:", inState(left, lostcommits.GoingBack)),
 		r.printSpans(inState(left, lostcommits.Resend)),
-		r.printGaps("deleted by Kafka; have these records sent again:", inState(left, lostcommits.Deleted)),
+		r.printGaps("deleted by Kafka; resend these records:", inState(left, lostcommits.Deleted)),
 	)
 	if _, leavesOthers := acceptedFirst(open); leavesOthers {
 		fmt.Fprint(r.stdout, acceptOrderText)
@@ -275,7 +276,7 @@ func (r *recoverCommand) printSpans(losses []lostcommits.Loss) error {
 	if len(losses) == 0 {
 		return nil
 	}
-	fmt.Fprint(r.stdout, "\ncannot go back; have the messages of these times sent again:\n")
+	fmt.Fprint(r.stdout, "\ncannot be rewound; resend the messages from these time ranges:\n")
 	t := output.NewTable(r.stdout, "CONSUMER", "FROM", "TO")
 	for _, s := range lostcommits.Summarize(losses) {
 		t.Row(s.Consumer, output.Time(s.Since), output.Time(s.Until))
@@ -294,17 +295,17 @@ func (r *recoverCommand) printNext(open, decided []lostcommits.Loss) {
 		name, records := s.Consumer, display.Count(s.Left, "record")
 		switch {
 		case r.yes:
-			fmt.Fprintf(r.stdout, "%q goes back, reads %s again and continues in order\n", name, records)
+			fmt.Fprintf(r.stdout, "%q will rewind, reprocess %s and continue in order\n", name, records)
 		case s.State == lostcommits.Resend:
 			fmt.Fprintf(r.stdout, "%q: the loss from %s to %s is closed\n", name, output.Time(s.Since), output.Time(s.Until))
 		case s.State == lostcommits.TopicInDoubt:
-			fmt.Fprintf(r.stdout, "%q continues at its committed offsets\n", name)
+			fmt.Fprintf(r.stdout, "%q will continue at its committed offsets\n", name)
 		case s.State == lostcommits.Deleted:
-			fmt.Fprintf(r.stdout, "%q: the loss of up to %s that Kafka has deleted is closed\n", name, records)
+			fmt.Fprintf(r.stdout, "%q: the loss of up to %s that Kafka deleted is closed\n", name, records)
 		case s.State == lostcommits.GoingBack:
-			fmt.Fprintf(r.stdout, "%q: the gap is closed with %s left. A consumer that has already gone back keeps reading; otherwise their effects stay lost\n", name, records)
+			fmt.Fprintf(r.stdout, "%q: the gap is closed with %s left. A consumer that has already rewound keeps reading; otherwise their writes stay lost\n", name, records)
 		default:
-			fmt.Fprintf(r.stdout, "%q continues without going back: the effects of up to %s stay lost\n", name, records)
+			fmt.Fprintf(r.stdout, "%q will continue without rewinding: the writes of up to %s stay lost\n", name, records)
 		}
 	}
 	if len(inState(open, lostcommits.GoingBack))+len(inState(decided, lostcommits.Paused, lostcommits.TopicInDoubt)) > 0 {
@@ -319,7 +320,7 @@ func (r *recoverCommand) printPauses(gaps []lostcommits.Loss, pauses []consumerp
 		hasGap := slices.ContainsFunc(gaps, func(l lostcommits.Loss) bool { return l.Consumer == pause.Consumer })
 		if hasGap && pause.Paused() {
 			fmt.Fprintf(r.stdout, "\n%q is %s\n", pause.Consumer, pauseText(pause))
-			fmt.Fprintln(r.stdout, `Its recovery waits for the end of an operator's pause: run "semel consumer resume" with its name.`)
+			fmt.Fprintln(r.stdout, `Its recovery is on hold while an operator has it paused: run "semel consumer resume NAME".`)
 		}
 	}
 }

@@ -186,7 +186,7 @@ func TestRecover_NamesTheOperatorsPause(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	const waits = "waits for the end of an operator's pause"
+	const waits = "is on hold while an operator has it paused"
 	const paused = "is paused by an operator; once resumed, it will reprocess"
 	db := withLosses(t)
 	mustRun(t, db, "consumer", "pause", "shipping", "-by", "ann", "-yes")

@@ -47,7 +47,7 @@ func relay(c *invocation) runFunc {
 	c.flags.IntVar(&cfg.MaxBlocked, "max-blocked", 1000, "how many aggregates may wait behind a failed event before their aggregate type stops")
 	lease := c.flags.Duration("lease", 0, "how long the shards of a killed relay stay reserved (default 12s; 1m under overload, or if an attempt may exceed 5s; at least two attempts)")
 	c.flags.DurationVar(&cfg.AttemptTimeout, "attempt-timeout", 0, "how long one attempt to publish may take; at most half of -lease (default 5s; HTTP: 25s)")
-	fromLog := c.flags.Bool("replication", false, "follow PostgreSQL's log by logical replication, and poll only while it is unavailable")
+	fromLog := c.flags.Bool("replication", false, "stream the WAL by logical replication, and poll only while it is unavailable")
 	retention := age(7 * 24 * time.Hour)
 	c.flags.Var(&retention, "retention", "purge events published more than this `age` ago: 36h, 14d; 0 keeps everything")
 	monitor := declareMonitor(c)

@@ -57,7 +57,7 @@ func declareProducer(c *invocation) *producerFlags {
 	c.flags.StringVar(&f.prefix, "topic-prefix", "", "Kafka: `text` before the aggregate type in a topic's name")
 	c.flags.StringVar(&f.compression, "kafka-compression", "", "Kafka: compress with this `codec`: none, gzip, snappy, lz4 or zstd (default snappy)")
 	c.offer("kafka-compression", slices.Sorted(maps.Keys(compressions))...)
-	c.flags.IntVar(&f.batchBytes, "kafka-batch-bytes", 0, "Kafka: the most `bytes` of a batch, and so of an event (default batches of 1 MB; an event of up to 32 MB is sent alone)")
+	c.flags.IntVar(&f.batchBytes, "kafka-batch-bytes", 0, "Kafka: maximum `bytes` of a batch, and so of an event (default batches of 1 MB; an event of up to 32 MB is sent alone)")
 	return f
 }
 

@@ -34,7 +34,7 @@ func showStory(c *invocation) runFunc {
 	c.needsDatabase()
 	c.takesArguments()
 	asJSON := c.flags.Bool("json", false, "print JSON; binary data as base64")
-	details := c.flags.Bool("details", false, "print each step also in a terminal, where more than "+strconv.Itoa(maxDetailed)+" messages get one row each")
+	details := c.flags.Bool("details", false, "print each step even in a terminal, where more than "+strconv.Itoa(maxDetailed)+" messages get one row each")
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {
 			return c.usage("%s needs one argument, an id or a key, but got %d", c.path, len(c.args))
@@ -164,18 +164,18 @@ func printStory(w io.Writer, s *history.Story) {
 		separator = "\n"
 	}
 	for _, r := range s.Requests {
-		heading("request %s at %s: answered with %s", r.Key, r.API, fmt.Sprint(r.Status))
+		heading("request %s at %s: responded with %s", r.Key, r.API, fmt.Sprint(r.Status))
 		printRequest(w, r)
 	}
 	for _, m := range s.Messages {
 		heading("message %s at %s: %s", messageName(&m), strconv.Quote(m.Consumer), messageOutcome(&m))
 		printNames(w, "type", m.Type, "key", m.Key, "correlation id", m.CorrelationID, "a timer of", m.SetBy)
 		if m.Mismatch {
-			printNames(w, "claimed as", m.ClaimedAs)
+			printNames(w, "dedup id", m.ClaimedAs)
 		}
 		printSteps(w, m.Steps, m.Calls)
 		for _, l := range m.Letters {
-			printNames(w, "dead letter", fmt.Sprintf("%d is %s", l.ID, l.State), "owner", l.Owner, "decided by", l.DecidedBy, "copies", fmt.Sprint(l.Copies), "from", l.Origin)
+			printNames(w, "dead letter", fmt.Sprintf("%d is %s", l.ID, l.State), "owner", l.Owner, "decided by", l.DecidedBy, "deliveries", fmt.Sprint(l.Copies), "from", l.Origin)
 		}
 		for _, c := range m.Calls {
 			printNames(w, "call", c.Step+" is "+c.State, "attempts", fmt.Sprint(c.Attempts), "key", c.IdempotencyKey, "resolved by", c.ResolvedBy)
@@ -217,7 +217,7 @@ func printNames(w io.Writer, pairs ...string) {
 // messageName tells a mismatch from the first message with its id.
 func messageName(m *history.Message) string {
 	if m.Mismatch {
-		return m.ID + " (other content)"
+		return m.ID + " (different content)"
 	}
 	return m.ID
 }
@@ -237,16 +237,16 @@ func messageOutcome(m *history.Message) string {
 func messageState(m *history.Message) string {
 	switch m.State {
 	case "dead":
-		return "dead, waits for an operator"
+		return "dead-lettered, action required"
 	case "ready":
-		return "waits for a worker"
+		return "waiting for a worker"
 	case "taken":
 		return "in progress"
 	case "delayed":
 		if !m.WaitsSince.IsZero() {
 			return waitText(m.WaitsFor, m.WaitsSince)
 		}
-		return "waits for its next attempt at " + output.Time(m.ReadyAt)
+		return "waiting for its next attempt at " + output.Time(m.ReadyAt)
 	case "scheduled":
 		return "scheduled for " + output.Time(m.ReadyAt)
 	case "behind":
@@ -254,7 +254,7 @@ func messageState(m *history.Message) string {
 		if !m.WaitsSince.IsZero() {
 			return waitText(m.WaitsFor, m.WaitsSince) + ", behind " + first
 		}
-		return "waits behind " + first
+		return "waiting behind " + first
 	case "failing":
 		return "failed, and has no outcome yet"
 	}
@@ -268,9 +268,9 @@ func deadTimersText(ids []string) string {
 	case 0:
 		return ""
 	case 1:
-		return ", but its timer " + ids[0] + " is dead"
+		return ", but its timer " + ids[0] + " is dead-lettered"
 	}
-	return ", but several of its timers are dead"
+	return ", but several of its timers are dead-lettered"
 }
 
 func eventState(e *history.Event) string {
@@ -278,9 +278,9 @@ func eventState(e *history.Event) string {
 	case "pending":
 		return "not published yet"
 	case "waiting":
-		return fmt.Sprintf("waits for a retry at %s after %s: %s", output.Time(e.NextAttemptAt), display.Count(int64(e.Attempts), "failed attempt"), e.Error)
+		return fmt.Sprintf("waiting for a retry at %s after %s: %s", output.Time(e.NextAttemptAt), display.Count(int64(e.Attempts), "failed attempt"), e.Error)
 	case "quarantined":
-		return "quarantined, waits for an operator"
+		return "quarantined, action required"
 	}
 	return e.State
 }
@@ -346,9 +346,9 @@ func stepText(s history.Step) string {
 		return "began to fail, " + display.Count(s.Attempt, "failed attempt") + " in all"
 	case history.Duplicate:
 		if s.Detail == "mismatch" {
-			return "its id came again with other content, which did not run (mismatch)"
+			return "its id arrived again with different content, which was not processed (mismatch)"
 		}
-		return cleanf("came again (%s)", s.Detail)
+		return cleanf("arrived again (%s)", s.Detail)
 	case history.Called:
 		return cleanf("call %s", s.Detail)
 	case history.Handled:

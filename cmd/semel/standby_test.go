@@ -92,7 +92,7 @@ func TestSynchronousStandby(t *testing.T) {
 		require.Contains(t, oneSpaced(semel(t, pair.URL(), "doctor").stdout), "problem failover: no synchronous standby is connected")
 		args := []string{"import", "-from", "old", "-id", "id", "-consumer", "shipping", "-yes"}
 
-		for _, want := range []string{"1 imported", "1 skipped: already on record"} {
+		for _, want := range []string{"1 imported", "1 skipped: already recorded"} {
 			r := cancellingWaits(t, pair, args...)
 			require.Contains(t, r.stdout, want, r.stderr)
 			require.Equal(t, 1, r.code)

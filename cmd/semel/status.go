@@ -22,11 +22,11 @@ import (
 // Package health reads the state of an installation in parts, such as the dead letters or the events, and
 // each part can fail alone. The overview adds the concerns: the problems found in that state.
 
-const statusNote = "It shows the overview of the console: concerns, causes of dead letters, running jobs, consumers and unpublished events. " +
-	"For an exit code that tells whether a person is needed, use \"semel check\". For the settings, use \"semel doctor\"."
+const statusNote = "It shows the same overview as the console: issues, causes of dead letters, running jobs, consumers and unpublished events. " +
+	"For an exit code that tells whether action is required, use \"semel check\". For the settings, use \"semel doctor\"."
 
 func statusCodes() exitCodes {
-	return exitCodes{zero: "everything was read, also if a concern needs a person", one: "a part could not be read, or the command failed"}
+	return exitCodes{zero: "everything was read, even if an issue requires action", one: "a part could not be read, or the command failed"}
 }
 
 // overviewTimeout bounds the read of the state, so that the command also answers while a table is locked.
@@ -134,13 +134,13 @@ func headline(o *health.Overview, problems []health.Problem) string {
 	}
 	switch {
 	case needed == 1:
-		return "1 concern needs a person"
+		return "1 issue requires action"
 	case needed > 1:
-		return fmt.Sprintf("%d concerns need a person", needed)
+		return fmt.Sprintf("%d issues require action", needed)
 	case len(o.Unread) > 0:
 		return "not everything could be checked"
 	}
-	return "nothing needs a person"
+	return "no action required"
 }
 
 // printCauses prints the groups of open dead letters; see dlq_groups.go.
@@ -201,7 +201,7 @@ func printBacklog(w io.Writer, o *health.Overview) error {
 		return err
 	}
 	if len(st.Relays) == 0 {
-		fmt.Fprintln(w, "no Semel relay runs")
+		fmt.Fprintln(w, "no Semel relay is running")
 		return nil
 	}
 	names := make([]string, len(st.Relays))

@@ -33,7 +33,7 @@ const (
 )
 
 // addTexts is the advice for the calls whose key is unknown, see unknownKey.
-const addTexts = "An older release has made these calls, so no key finds them. Add the person's data that a result may hold with -text."
+const addTexts = "An older release made these calls, so no key finds them. Add the person's data that a result may hold with -text."
 
 // Report is the result of [Run]. Package repair documents its fields.
 type Report struct {

@@ -122,7 +122,7 @@ const (
 	// never is the condition of a table whose rows leave it when they are finished.
 	never = "false"
 
-	finishMessage = `Their message still runs or needs a decision: see "semel show ID" and "semel calls list".`
+	finishMessage = `Their message is still running or requires action: see "semel show ID" and "semel calls list".`
 )
 
 // tables lists the tables in the order in which they are read. That order follows a message: a timer becomes
@@ -324,7 +324,7 @@ func smallTables() []table {
 		{
 			name: "dead_letter_jobs", primaryKey: byNumber, owner: "t.filter ->> 'Consumer'", example: "t.id",
 			columns:  append(labels("decided_by", "stopped_by", "owner"), text("filter").replacedBy("'{}'")),
-			finished: "t.state = 'done'", advice: `Let these jobs end: see "semel dlq jobs".`,
+			finished: "t.state = 'done'", advice: `Let these jobs finish: see "semel dlq jobs".`,
 		},
 		{name: "consumers", primaryKey: []string{"id int"}, owner: "t.name", columns: append(labels("name", "settings", "paused_by"), text("pause_reason"))},
 		{

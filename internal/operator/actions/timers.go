@@ -17,9 +17,9 @@ func DropWarning(consumer string, msg *handler.Message) string {
 	switch name := producers.TimerName(msg.ID); {
 	case msg.Origin.Transport != producers.Timer: // only timers have further consequences
 	case name == producers.Clock: // the timer that starts the runs of a schedule
-		return "A schedule forgets its last period with its timer. If the schedule has a further time, a process starts a new series, and no run covers the time before."
+		return "Dropping a schedule's timer also drops the record of its last period. If the schedule has a next run time, a process starts a new series, and no run covers the time before it."
 	case name != "":
-		return "A named timer that does not run sets no next timer. If it recurs, its series ends until your program sets that name again."
+		return "A named timer that is dropped cannot set its next timer. If it recurs, its series ends until your program sets that name again."
 	case producers.IsRunID(consumer, msg.ID):
 		return "No later run of a schedule covers the period of a dropped run."
 	}

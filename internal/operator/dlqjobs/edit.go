@@ -127,7 +127,7 @@ func (s Store) whyNotOpen(ctx context.Context, db inboxstore.DB, id int64) error
 	case !l.RedactedAt.IsZero():
 		return inboxstore.ErrRedacted
 	}
-	return fmt.Errorf("%w: a concurrent replay failed meanwhile", inboxstore.ErrNoDeadLetter)
+	return fmt.Errorf("%w: a concurrent replay failed in the meantime", inboxstore.ErrNoDeadLetter)
 }
 
 // Edits returns the edits of a dead letter, oldest first. The first one holds the

@@ -24,7 +24,7 @@ func (f *finder) readDecisions(ctx context.Context) error {
 	var event, row int // the event's position in ids, and the decision's number at that event, both from 1
 	return f.each(ctx, f.sql("event_decisions"), []any{ids, maxPerMessage + 1}, append([]any{&event, &row}, targets...), func() {
 		if row > maxPerMessage {
-			f.limit("An event has more than %d decisions: the rest is left out.", maxPerMessage)
+			f.limit("An event has more than %d decisions: the rest are not shown.", maxPerMessage)
 			return
 		}
 		e := &f.story.Events[event-1]
@@ -41,7 +41,7 @@ func (f *finder) addDecision(t *trail, s Step) {
 		}
 	}
 	if s.Letter != 0 && (s.Detail == "replay" || s.Detail == "reopen") {
-		f.limit("Dead letter %d is purged or left out. If it was a mismatch, its handling is missing here, and the first handling has its time.", s.Letter)
+		f.limit("Dead letter %d was purged or is not shown. If it was a mismatch, its processing is missing here, and its time is shown for the first message with this id.", s.Letter)
 	}
 	t.Steps = append(t.Steps, s)
 }

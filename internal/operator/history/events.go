@@ -23,7 +23,7 @@ const (
 // the ids of their messages with [finder.consider], so that a later stage reads those messages.
 func (f *finder) matchEvents(ctx context.Context) error {
 	if !f.readsOutbox {
-		f.limit("Events are missing: the database role may not read the outbox.")
+		f.limit("Events are missing: the database role lacks permission to read the outbox.")
 		return nil
 	}
 	if f.text == "" { // Find leaves text empty if the searched id has bytes that no text column can hold
@@ -81,7 +81,7 @@ func (f *finder) readEvents(ctx context.Context, ids, causes []string) error {
 		switch {
 		case slices.ContainsFunc(f.story.Events, func(known Event) bool { return known.ID == e.ID }): // the story has it already
 		case len(f.story.Events) == maxEvents:
-			f.limit("More events match: the story has at most %d.", maxEvents)
+			f.limit("More events match: at most %d are shown.", maxEvents)
 		default:
 			f.story.Events = append(f.story.Events, withSteps(e))
 		}

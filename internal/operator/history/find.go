@@ -124,7 +124,7 @@ func (f *finder) matchMessages(ctx context.Context) error {
 	return f.each(ctx, f.sql("match_messages"), args, []any{&id, &cut}, func() {
 		f.candidates, f.byKey = append(f.candidates, id), true
 		if cut {
-			f.limit("More messages match: the story has at most %d.", maxMessages)
+			f.limit("More messages match: at most %d are shown.", maxMessages)
 		}
 	})
 }
@@ -159,7 +159,7 @@ func (f *finder) readCandidates(ctx context.Context) error {
 	}
 	cut, err := f.readTrails(ctx, ids, maxMessages)
 	if cut {
-		f.limit("More messages match: the story has at most %d.", maxMessages)
+		f.limit("More messages match: at most %d are shown.", maxMessages)
 	}
 	return err
 }
@@ -208,8 +208,8 @@ func (f *finder) noteSearchByKey() {
 	byEvent := slices.ContainsFunc(f.story.Events, func(e Event) bool { return e.AggregateID == f.text || e.CorrelationID == f.text })
 	isID := slices.ContainsFunc(f.found, func(t *trail) bool { return t.hasID(f.text) })
 	if (f.byKey || byEvent) && !isID {
-		f.limit("There may be more: a key or a correlation id misses messages that succeeded at once, unless their consumer has ActivityAll. " +
-			"A key does find those with a call, until that is purged.")
+		f.limit("There may be more: a search by key or correlation id can miss messages that succeeded on their first attempt, unless their consumer has ActivityAll. " +
+			"A search by key does find those that made a call, until the call is purged.")
 	}
 }
 

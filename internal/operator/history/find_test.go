@@ -225,19 +225,19 @@ func TestFind_SaysWhenItCuts(t *testing.T) {
 	hot := b.find(t, "hot")
 	require.Len(t, hot.Messages, 100)
 	require.Equal(t, "evt_150", hot.Messages[99].ID)
-	require.Equal(t, []string{"More messages match: the story has at most 100."}, cuts(hot))
+	require.Equal(t, []string{"More messages match: at most 100 are shown."}, cuts(hot))
 	require.Empty(t, cuts(b.find(t, "hundred")))
 
 	retried := b.find(t, "evt_retried")
 	require.Equal(t, "failing", retried.Messages[0].State)
 	require.Len(t, retried.Messages[0].Steps, 200)
 	require.Equal(t, 250, retried.Messages[0].Steps[199].Attempt)
-	require.Equal(t, []string{"A message has more than 200 attempts and copies: the rest is left out."}, cuts(retried))
+	require.Equal(t, []string{"A message has more than 200 attempts and duplicates: the rest are not shown."}, cuts(retried))
 
 	for _, id := range []string{"busy", "evt_cause"} {
 		s := b.find(t, id)
 		require.Len(t, s.Events, 100)
-		require.Equal(t, []string{"More events match: the story has at most 100."}, cuts(s))
+		require.Equal(t, []string{"More events match: at most 100 are shown."}, cuts(s))
 	}
 }
 
@@ -260,7 +260,7 @@ func TestFind_WithoutAccessToTheOutbox(t *testing.T) {
 
 	require.NoError(t, err)
 	require.Equal(t, []string{"ledger evt_1 processed"}, states(s))
-	require.Equal(t, []string{"Events are missing: the database role may not read the outbox."}, cuts(s))
+	require.Equal(t, []string{"Events are missing: the database role lacks permission to read the outbox."}, cuts(s))
 }
 
 func TestFind_BadQuery(t *testing.T) {

@@ -55,7 +55,7 @@ func (f *finder) withFirstMessages(ctx context.Context, trails []*trail) ([]*tra
 // inbox row here.
 func (f *finder) withMismatches(ctx context.Context, trails, mismatches []*trail) ([]*trail, error) {
 	if room := maxMismatches - f.mismatches; len(mismatches) > room {
-		f.limit("More messages have reused an id with other content: the story has at most %d.", maxMismatches)
+		f.limit("More messages have reused an id with different content: at most %d are shown.", maxMismatches)
 		isOpen := func(m *trail) bool { return m.Letters[0].State == "open" }
 		open := slices.DeleteFunc(slices.Clone(mismatches), func(m *trail) bool { return !isOpen(m) })
 		mismatches = append(slices.DeleteFunc(mismatches, isOpen), open...)[:room] // prefer those that may have had an effect

@@ -67,7 +67,7 @@ func TestFind_ReplayedMismatch(t *testing.T) {
 
 		b.exec(t, `INSERT INTO decisions (action, consumer_id, message_id, dead_letter_id) SELECT 'replay', consumer_id, message_id, id FROM dead_letters;
 			DELETE FROM dead_letters`)
-		require.Contains(t, fmt.Sprint(b.find(t, "evt_1").Limits), "Dead letter 1 is purged")
+		require.Contains(t, fmt.Sprint(b.find(t, "evt_1").Limits), "Dead letter 1 was purged")
 	}
 }
 
@@ -107,5 +107,5 @@ func TestFind_ManyMismatches(t *testing.T) {
 
 	require.Len(t, s.Messages, 101)
 	require.Equal(t, []string{"ledger evt_1 processed", "ledger evt_1 processed", "ledger evt_1 dead"}, states(s)[:3])
-	require.Contains(t, fmt.Sprint(s.Limits), "reused an id with other content: the story has at most 100")
+	require.Contains(t, fmt.Sprint(s.Limits), "reused an id with different content: at most 100 are shown")
 }

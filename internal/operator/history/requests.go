@@ -30,7 +30,7 @@ type Request struct {
 // idempotency key. There can be several, because many accounts may use one key.
 func (f *finder) readRequests(ctx context.Context) error {
 	if !f.readsResponses {
-		f.limit("Requests are missing: the database role may not read their responses.")
+		f.limit("Requests are missing: the database role lacks permission to read their responses.")
 		return nil
 	}
 	r := Request{Key: f.text}
@@ -38,7 +38,7 @@ func (f *finder) readRequests(ctx context.Context) error {
 	targets := []any{&r.API, pgscan.Bytes(&scope), &r.Route, &r.Status, &r.Size, &r.KeyID, utc{&r.CreatedAt}, utc{&r.KeepUntil}}
 	err := f.each(ctx, f.sql("requests"), []any{f.text, maxRequests + 1}, targets, func() {
 		if len(f.story.Requests) == maxRequests {
-			f.limit("More requests match: the story has at most %d.", maxRequests)
+			f.limit("More requests match: at most %d are shown.", maxRequests)
 			return
 		}
 		r.Scope = string(scope)

@@ -56,7 +56,7 @@ func TestFind_SaysWhenRequestsAreMissing(t *testing.T) {
 	s, err := b.store.Find(t.Context(), tx, "1")
 	require.NoError(t, err)
 	require.Len(t, s.Requests, 100)
-	require.Equal(t, []string{"More requests match: the story has at most 100."}, cuts(s))
+	require.Equal(t, []string{"More requests match: at most 100 are shown."}, cuts(s))
 
 	_, err = tx.Exec(t.Context(), strings.ReplaceAll(`
 		CREATE ROLE NAME; GRANT USAGE ON SCHEMA NAME TO NAME; GRANT SELECT ON ALL TABLES IN SCHEMA NAME TO NAME;
@@ -64,5 +64,5 @@ func TestFind_SaysWhenRequestsAreMissing(t *testing.T) {
 	require.NoError(t, err)
 	s, err = b.store.Find(t.Context(), tx, "1")
 	require.NoError(t, err)
-	require.Equal(t, []string{"Requests are missing: the database role may not read their responses."}, cuts(s))
+	require.Equal(t, []string{"Requests are missing: the database role lacks permission to read their responses."}, cuts(s))
 }

@@ -16,7 +16,7 @@ import (
 // or a busy key would leave no room for a dead timer.
 const maxTimers = 100
 
-const tooManyTimers = "The messages have set more timers: the story follows at most %d, dead ones first."
+const tooManyTimers = "The messages have set more timers: at most %d are shown, dead-lettered ones first."
 
 // matchTimerName tries the search text as a timer's name. A later stage reads the ids in f.candidates.
 func (f *finder) matchTimerName(ctx context.Context) error {
@@ -133,7 +133,7 @@ func (f *finder) noteUntracedTimers(ctx context.Context) error {
 	var id, correlation string
 	return f.each(ctx, f.sql("untraced_timer"), []any{f.found[i].processedAt}, []any{&id, &correlation}, func() {
 		f.limit("If this message has set a timer that has run, the jobs of that timer are missing here: search for its correlation id. "+
-			"Some jobs, which may be unrelated, have died since, such as %q with the correlation id %q.", id, correlation)
+			"Some jobs, which may be unrelated, have been dead-lettered since, such as %q with the correlation id %q.", id, correlation)
 	})
 }
 

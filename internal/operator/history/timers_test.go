@@ -17,7 +17,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-const tooManyTimers = "The messages have set more timers: the story follows at most 100, dead ones first."
+const tooManyTimers = "The messages have set more timers: at most 100 are shown, dead-lettered ones first."
 
 // sets returns a handler that sets timers for the consumer billing.
 func (b *testBundle) sets(timers ...inbox.Timer) handler.Func {

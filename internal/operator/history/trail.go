@@ -137,7 +137,7 @@ func (f *finder) eachOfTrails(ctx context.Context, trails []*trail, sql, rows st
 	var message, row int
 	return f.each(ctx, sql, []any{consumers, ids, maxPerMessage + 1}, append([]any{&message, &row}, targets...), func() {
 		if row > maxPerMessage {
-			f.limit("A message has more than %d %s: the rest is left out.", maxPerMessage, rows)
+			f.limit("A message has more than %d %s: the rest are not shown.", maxPerMessage, rows)
 			return
 		}
 		add(trails[message-1])
@@ -175,7 +175,7 @@ func (f *finder) readActivity(ctx context.Context, trails []*trail) error {
 	var outcome string
 	var l label
 	targets := []any{utc{&s.At}, &outcome, &s.Attempt, &s.Error, &s.Process}
-	return f.eachOfTrails(ctx, trails, f.sql("activity"), "attempts and copies", append(targets, l.targets()...), func(t *trail) {
+	return f.eachOfTrails(ctx, trails, f.sql("activity"), "attempts and duplicates", append(targets, l.targets()...), func(t *trail) {
 		if outcome != "mismatch" { // that row has the type and the key of another message
 			t.learn(l)
 		}

@@ -81,7 +81,7 @@ func (f *Form) Wrap(next http.Handler) http.Handler {
 		}
 		all, ok := f.file.current(r.Context())
 		if !ok {
-			page{Title: "The sign-in is unavailable", Text: "The users file cannot be loaded. The console's log has the cause."}.show(w, http.StatusServiceUnavailable)
+			page{Title: "Sign-in is unavailable", Text: "The users file cannot be loaded. The console's log has the cause."}.show(w, http.StatusServiceUnavailable)
 			return
 		}
 		u, signedIn := f.userOf(r, all)
@@ -124,7 +124,7 @@ func (f *Form) invite(w http.ResponseWriter, r *http.Request) {
 	}
 	text := ""
 	if len(f.cookies(r, sessionCookie)) > 0 {
-		text = "Your session has ended. If this happens right after a sign-in, the proxy may alternate between several consoles."
+		text = "Your session has ended. If this happens right after a sign-in, the proxy may be alternating between several consoles."
 	}
 	f.ask(w, http.StatusUnauthorized, text, fields{Next: web.Segment(r) + "?" + r.URL.RawQuery})
 }
@@ -143,7 +143,7 @@ func (f *Form) signIn(w http.ResponseWriter, r *http.Request, all users) {
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	if r.ParseForm() != nil {
-		f.ask(w, http.StatusBadRequest, "The form cannot be read.", fields{})
+		f.ask(w, http.StatusBadRequest, "The form could not be read.", fields{})
 		return
 	}
 	form := fields{Name: strings.TrimSpace(r.PostForm.Get("name")), Next: r.PostForm.Get("next")}

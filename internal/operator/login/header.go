@@ -48,7 +48,7 @@ func CheckHeaderName(name string) error {
 		return errors.New("not the name of a header, such as X-Forwarded-User")
 	}
 	if slices.Contains([]string{"Authorization", "Proxy-Authorization", "Cookie"}, http.CanonicalHeaderKey(name)) {
-		return errors.New("this header holds a secret, which the audit would record as a name")
+		return errors.New("this header holds a secret, which the audit log would record as a name")
 	}
 	return nil
 }

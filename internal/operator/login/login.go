@@ -38,7 +38,7 @@ func checkName(name string) error {
 	case name == "":
 		return errors.New("the name is empty")
 	case dlqstore.CheckOwner(name) != nil:
-		return fmt.Errorf("a name is UTF-8 of at most %d bytes, without control characters or surrounding spaces", dlqstore.MaxOwnerBytes)
+		return fmt.Errorf("a name must be UTF-8 of at most %d bytes, without control characters or surrounding spaces", dlqstore.MaxOwnerBytes)
 	}
 	return nil
 }

@@ -91,7 +91,7 @@ func parseUsers(content string) (users, error) {
 		}
 	}
 	if len(all) == 0 && firstErr == nil {
-		return nil, errors.New("it lists no user: add a line from semel passwd")
+		return nil, errors.New("it lists no users: add a line from semel passwd")
 	}
 	return all, firstErr
 }

@@ -38,7 +38,7 @@ func TestUsers_Refused(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct{ name, content, want string }{
-		{"OnlyComments", "#" + annLine, "lists no user"},
+		{"OnlyComments", "#" + annLine, "lists no users"},
 		{"FirstOfTwoMistakes", annLine + "\r\nben\ncleo\n", "line 3: expected name:hash:role"},
 		{"MD5", annLine + "ben:$apr1$secret$oFXzEUEtqUw3nU6AtYGKD.", "line 2: the second field is not a bcrypt hash"},
 		{"SHA", "ben:{SHA}secretiq8FBorTWAZ0jy6g129A=", "line 1: the second field is not a bcrypt hash"},

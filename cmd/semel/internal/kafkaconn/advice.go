@@ -38,7 +38,7 @@ func Advice(err error) string {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return "renew or correct the broker's certificate, or check this machine's clock"
 	case isTLSAlert(err):
-		return "the broker refuses the TLS connection: give -kafka-cert a valid client certificate from a CA that it trusts"
+		return "the broker refused the TLS connection: give -kafka-cert a valid client certificate from a CA that it trusts"
 	case errors.As(err, new(tls.RecordHeaderError)), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		// A refused certificate can end here too, because the broker's reset can arrive before its TLS alert.
 		return "if the brokers are running, check that -kafka-tls, -kafka-cert and -kafka-login match their port"

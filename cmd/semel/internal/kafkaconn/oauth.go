@@ -176,7 +176,7 @@ func describeTokenError(err error) string {
 	}
 	refusal, ok := errors.AsType[*oauth2.RetrieveError](err)
 	if !ok {
-		return "the answer has no access token: check the URL"
+		return "the response has no access token: check the URL"
 	}
 	status := refusal.Response.StatusCode
 	switch code := refusal.ErrorCode; {
@@ -185,7 +185,7 @@ func describeTokenError(err error) string {
 	case code == "unauthorized_client", code == "unsupported_grant_type":
 		return fmt.Sprintf("status %d, %s: check the client's secret, and allow it the grant client_credentials", status, code)
 	case code == "invalid_client", status == http.StatusUnauthorized:
-		return fmt.Sprintf("status %d: the credentials are refused: check $%s and the client secret", status, oauthIDVariable)
+		return fmt.Sprintf("status %d: the credentials were rejected: check $%s and the client secret", status, oauthIDVariable)
 	case code == "access_denied":
 		return fmt.Sprintf("status %d, %s: check -kafka-oauth-audience, and the client's access to that audience", status, code)
 	case status/100 == 3:

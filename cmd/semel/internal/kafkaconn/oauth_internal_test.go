@@ -130,12 +130,12 @@ func TestOAuth_EndpointFails(t *testing.T) { //nolint:paralleltest // sets varia
 	var followed atomic.Bool
 	elsewhere := serveTokens(t, func(http.ResponseWriter, *http.Request) { followed.Store(true) })
 	for want, h := range map[string]http.HandlerFunc{
-		"redirects are not followed":     http.RedirectHandler(elsewhere, http.StatusTemporaryRedirect).ServeHTTP,
-		"check $KAFKA_OAUTH_CLIENT_ID":   answerJSON(http.StatusBadRequest, `{"error": "invalid_client", "error_description": "hunter2"}`),
-		"check -kafka-oauth-scopes":      answerJSON(http.StatusBadRequest, `{"error": "invalid_scope"}`),
-		"status 500":                     answerJSON(http.StatusInternalServerError, `{"error": "hunter2"}`),
-		"the answer has no access token": answerJSON(http.StatusOK, `<html>hunter2`),
-		"EOF":                            func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"redirects are not followed":       http.RedirectHandler(elsewhere, http.StatusTemporaryRedirect).ServeHTTP,
+		"check $KAFKA_OAUTH_CLIENT_ID":     answerJSON(http.StatusBadRequest, `{"error": "invalid_client", "error_description": "hunter2"}`),
+		"check -kafka-oauth-scopes":        answerJSON(http.StatusBadRequest, `{"error": "invalid_scope"}`),
+		"status 500":                       answerJSON(http.StatusInternalServerError, `{"error": "hunter2"}`),
+		"the response has no access token": answerJSON(http.StatusOK, `<html>hunter2`),
+		"EOF":                              func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
 	} {
 		_, err := tokenEndpoint{url: serveTokens(t, h) + "?hunter2", clientID: "relay"}.request(t.Context())
 
