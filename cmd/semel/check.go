@@ -189,9 +189,9 @@ func printConcern(w io.Writer, found *health.Concern) {
 	const indent = len("ACTION REQUIRED  ")
 	label := map[health.Severity]string{health.NeedsPerson: "ACTION REQUIRED", health.Unknown: "unknown", health.Recovering: "can wait"}
 	detail := func(name, text string) {
-		fmt.Fprint(w, output.Wrapped(fmt.Sprintf("%*s%-7s", indent, "", name+":"), text))
+		output.Wrap(w, fmt.Sprintf("%*s%-7s", indent, "", name+":"), text)
 	}
-	fmt.Fprint(w, output.Wrapped(fmt.Sprintf("%-*s", indent, label[found.Severity]), found.Summary))
+	output.Wrap(w, fmt.Sprintf("%-*s", indent, label[found.Severity]), found.Summary)
 	// Held means that messages wait for an account's circuit breaker or rate limit. Its Since is not the start
 	// of the concern, because it advances as the oldest messages are handled.
 	if found.Kind == health.Held {

@@ -122,22 +122,24 @@ func jobAndOperator(c *invocation, name string) (id int64, by string, err error)
 }
 
 func printJobs(w io.Writer, asJSON bool, jobs ...dlqjobs.Job) error {
-	objects := make([]output.Object, len(jobs))
-	t := output.NewTable(w, "JOB", "ACTION", "STATE", "STARTED", "HANDLED", "FAILED", "FILTER", "BY", "CREATED")
-	t.Fit(output.Shares{"STATE": 3, "FILTER": 3, "BY": 1})
-	for i := range jobs {
-		j := &jobs[i]
-		objects[i] = jobObject(j)
-		t.Row(j.ID, j.Action, jobState(j), fmt.Sprintf("%d/%d", j.Started, j.Total), j.Handled, j.Failed(), filterText(&j.Filter), j.By, output.Time(j.CreatedAt))
-	}
 	switch {
 	case asJSON:
-		return output.JSON(w, objects)
+		return output.JSON(w, output.Objects(jobs, func(j dlqjobs.Job) output.Object { return jobObject(&j) }))
 	case len(jobs) == 0:
 		fmt.Fprintln(w, "no jobs")
 		return nil
 	}
-	return t.Flush()
+	return jobsTable(w, jobs).Flush()
+}
+
+func jobsTable(w io.Writer, jobs []dlqjobs.Job) *output.Table {
+	t := output.NewTable(w, "JOB", "ACTION", "STATE", "STARTED", "HANDLED", "FAILED", "FILTER", "BY", "CREATED")
+	t.Fit(output.Shares{"STATE": 3, "FILTER": 3, "BY": 1})
+	for i := range jobs {
+		j := &jobs[i]
+		t.Row(j.ID, j.Action, jobState(j), fmt.Sprintf("%d/%d", j.Started, j.Total), j.Handled, j.Failed(), filterText(&j.Filter), j.By, output.Time(j.CreatedAt))
+	}
+	return t
 }
 
 func jobState(j *dlqjobs.Job) string {

@@ -329,12 +329,12 @@ func (d *doctorCommand) print(findings []doctor.Finding) {
 		if f.Consumer != "" {
 			head += fmt.Sprintf(", consumer %q", f.Consumer)
 		}
-		fmt.Fprint(d.stdout, output.Wrapped(fmt.Sprintf("%-*s", findingIndent, f.Level), head+": "+f.Found))
+		output.Wrap(d.stdout, fmt.Sprintf("%-*s", findingIndent, f.Level), head+": "+f.Found)
 		if f.Why != "" {
-			fmt.Fprint(d.stdout, output.Wrapped(fmt.Sprintf("%*s", adviceIndent, "why: "), f.Why))
+			output.Wrap(d.stdout, fmt.Sprintf("%*s", adviceIndent, "why: "), f.Why)
 		}
 		if f.Do != "" {
-			fmt.Fprint(d.stdout, output.Wrapped(fmt.Sprintf("%*s", adviceIndent, "do:  "), f.Do))
+			output.Wrap(d.stdout, fmt.Sprintf("%*s", adviceIndent, "do:  "), f.Do)
 		}
 	}
 	fmt.Fprintf(d.stdout, "\n%s, %s, %d not checked, %d ok\n", display.Count(doctor.Count(findings, doctor.Problem), "problem"),

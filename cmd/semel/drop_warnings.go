@@ -39,6 +39,6 @@ func (d dropWarnings) print(w io.Writer) {
 		if warning == mayRepeat {
 			noun = "dead letter"
 		}
-		fmt.Fprint(w, output.Wrapped("warning: ", fmt.Sprintf("%s (%s)", warning, display.Count(d[warning], noun))))
+		output.Wrap(w, "warning: ", fmt.Sprintf("%s (%s)", warning, display.Count(d[warning], noun)))
 	}
 }

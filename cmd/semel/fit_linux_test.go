@@ -155,3 +155,33 @@ func TestShow_ManyMessagesInATerminal(t *testing.T) {
 	require.NotContains(t, table, "\x1b")
 	require.Equal(t, mustRun(t, s.db, "show", "cus_1"), onScreen("show", "cus_1", "-details"), "a pipe keeps the released form")
 }
+
+// An operator opens semel status in a terminal of 80 columns, during an incident that fills every section.
+// No line is wider, because the terminal would break it inside a word. A pipe keeps all columns.
+func TestStatus_FitsANarrowTerminal(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	db := badDay(t)
+	_, err := db.Pool.Exec(t.Context(), `
+		INSERT INTO dead_letter_jobs (action, filter, filter_hash, selection_hash, decided_by, owner, rate, max_failures, try, try_wait, trying)
+		VALUES ('replay', '{"consumer": "shipping"}', '', '', 'annabelle@laptop', '', 1, 1, 0, '1 minute', false);
+		INSERT INTO dead_letters (consumer_id, message_id, reason, errors)
+		VALUES (consumer_id('shipping'), gen_random_uuid(), 'permanent', ARRAY[repeat('語語 ', 40)]);
+		INSERT INTO relays (id, name, alive_until)
+		SELECT gen_random_uuid(), 'shop-7d9f8b6c5d-x2k4p/' || n, 'infinity' FROM generate_series(1, 6) AS n;
+		SELECT outbox_write('com.example.shop.orders.fulfilment.shipment', '1', 'Packed', '{}')`)
+	require.NoError(t, err)
+
+	term := semelInTerminal(t, db, "xterm", 80, "status")
+
+	require.Zero(t, term.wait(), term.screen())
+	screen := term.screen()
+	for line := range strings.SplitSeq(screen, "\n") {
+		require.LessOrEqual(t, utf8.RuneCountInString(line)+strings.Count(line, "語"), 80, line)
+	}
+	require.Contains(t, unwrapped(screen), "then use semel dlq replay or semel dlq discard")
+	require.Regexp(t, `\n1 +replay +running`, screen)
+	require.Equal(t, 6, strings.Count(screen, "shop-7d9f8b6c5d-x2k4p/"))
+	require.Regexp(t, `(?s)annabelle@laptop.*fulfilment\.shipment.*\n6 running relays: (\S+ ){5}\S+\n`, mustRun(t, db, "status"))
+}

@@ -57,6 +57,7 @@ func printKinds(w io.Writer, st *outboxstore.Status) error {
 		fmt.Fprintln(w, "no unpublished events")
 	} else {
 		t := output.NewTable(w, "AGGREGATE TYPE", "PENDING", "WAITING", "QUARANTINED", "OLDEST")
+		t.Fit(output.Shares{"AGGREGATE TYPE": 1})
 		for _, k := range st.Kinds {
 			oldest := ""
 			if k.Oldest > 0 {

@@ -113,7 +113,9 @@ func printOverview(w io.Writer, o *health.Overview, jobs []dlqjobs.Job) error {
 	}
 	if len(jobs) > 0 {
 		fmt.Fprintln(w)
-		if err := printJobs(w, false, jobs...); err != nil {
+		t := jobsTable(w, jobs)
+		t.OmitIfNarrow("BY", "CREATED") // semel dlq jobs has them
+		if err := t.Flush(); err != nil {
 			return err
 		}
 	}
@@ -208,7 +210,12 @@ func printBacklog(w io.Writer, o *health.Overview) error {
 	for i, r := range st.Relays {
 		names[i] = r.Name
 	}
-	output.Line(w, "%s: %s", display.Count(int64(len(names)), "running relay"), strings.Join(names, ", "))
+	label, list := display.Count(int64(len(names)), "running relay")+": ", strings.Join(names, ", ")
+	if output.IsTerminal(w) {
+		output.Wrap(w, label, list)
+	} else {
+		output.Line(w, "%s%s", label, list)
+	}
 	return nil
 }
 

@@ -36,6 +36,9 @@ type Table struct {
 
 	// shares is nil unless the table is fitted, which means that [Table.Fit] was called.
 	shares Shares
+
+	// optional holds the titles that were given to [Table.OmitIfNarrow].
+	optional []string
 }
 
 // Shares maps the titles of columns to weights. If the screen is too narrow for a table, these columns divide
@@ -51,6 +54,9 @@ func NewTable(w io.Writer, titles ...string) *Table {
 // Fit limits the table to the width of a terminal. If its cells would become unreadable, each row
 // wraps into as few lines as possible. Call it before [Table.Row].
 func (t *Table) Fit(shares Shares) { t.shares = shares }
+
+// OmitIfNarrow names the columns that a fitted table leaves out if the terminal is too narrow for it.
+func (t *Table) OmitIfNarrow(titles ...string) { t.optional = titles }
 
 // Row adds a row, which must have one cell for each title. It formats cells as [fmt.Sprint] does.
 func (t *Table) Row(cells ...any) {
@@ -84,7 +90,7 @@ func (t *Table) Flush() error {
 	widths := t.widths(screen)
 	mustFit := t.onScreen && t.shares != nil
 	if mustFit && lineWidth(widths) > screen {
-		t.dropEmptyColumns()
+		t.dropSpareColumns()
 		for room := screen; ; room += screen { // allow a row one more line of the screen, until it fits
 			widths = t.widths(screen)
 			if t.narrow(widths, room) {
@@ -129,11 +135,12 @@ func lineWidth(widths []int) int {
 	return total
 }
 
-// dropEmptyColumns removes the columns that have a share and no value.
-func (t *Table) dropEmptyColumns() {
+// dropSpareColumns removes the optional columns, and those that have a share and no value.
+func (t *Table) dropSpareColumns() {
 	for i := len(t.rows[0]) - 1; i >= 0; i-- {
 		hasValue := slices.ContainsFunc(t.rows[1:], func(row []string) bool { return row[i] != emptyCell })
-		if hasValue || t.shares[t.rows[0][i]] == 0 {
+		title := t.rows[0][i]
+		if (hasValue || t.shares[title] == 0) && !slices.Contains(t.optional, title) {
 			continue
 		}
 		for n, row := range t.rows {

@@ -75,18 +75,18 @@ func Age(d time.Duration) string {
 	return d.Truncate(time.Second).String()
 }
 
-// wrapWidth is the length of a wrapped line.
-const wrapWidth = 100
+// maxWrapWidth is the length of a wrapped line in a pipe or on a wide terminal.
+const maxWrapWidth = 100
 
-// Wrapped breaks text into lines between its words. The first line begins with first, and the others are
-// indented by the length of first.
-func Wrapped(first, text string) string {
-	var b strings.Builder
+// Wrap prints text in lines that fit the terminal, and breaks it only between words. The first line begins
+// with first, and the others are indented by the length of first.
+func Wrap(w io.Writer, first, text string) {
+	width := min(screenWidth(w), maxWrapWidth)
 	indent := strings.Repeat(" ", len(first))
 	line := first
 	for word := range strings.FieldsSeq(display.Escape(text)) {
-		if line != first && line != indent && len([]rune(line))+1+len([]rune(word)) > wrapWidth {
-			b.WriteString(line + "\n")
+		if line != first && line != indent && textWidth(line)+1+textWidth(word) > width {
+			fmt.Fprintln(w, line)
 			line = indent
 		}
 		if line != first && line != indent {
@@ -94,5 +94,5 @@ func Wrapped(first, text string) string {
 		}
 		line += word
 	}
-	return b.String() + line + "\n"
+	fmt.Fprintln(w, line)
 }
