@@ -33,7 +33,7 @@ func TestProviderRetention_Warnings(t *testing.T) {
 	require.Empty(t, purge("-older", "14d", "-consumer", "shipping", "-yes"))
 	require.Empty(t, purge("-older", "32d", "-yes"))
 
-	require.Regexp(t, `warning +webhook retention, consumer "payments": its webhook provider requires ids to be kept for 32d`, doctor())
+	require.Regexp(t, `warning +webhook retention, consumer "payments": its webhook provider requires ids to be kept for 32d`, unwrapped(doctor()))
 	require.Regexp(t, `ok +webhook retention, consumer "payments"`, doctor("-retention", "32d"))
 	require.NotContains(t, doctor("-consumer", "shipping"), "webhook retention")
 }

@@ -37,7 +37,7 @@ func TestCheck_StoppedAggregateType(t *testing.T) {
 	}
 
 	testkit.Await(t, "a failed check", exitsWith(2))
-	require.Regexp(t, `no new events of "?order`, unwrapped(r.stdout))
+	require.Regexp(t, `stopped publishing new events of "?order`, unwrapped(r.stdout))
 	require.Contains(t, r.stdout, "-max-blocked")
 
 	_, err = db.Pool.Exec(t.Context(), `UPDATE outbox SET discarded_at = now()`)
