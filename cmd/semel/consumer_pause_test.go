@@ -68,7 +68,7 @@ func TestConsumer_ReplayOfAGroupNamesOnlyItsPause(t *testing.T) {
 
 	got := transcript(t, db, "dlq replay -group "+groups.List[0].ID+" -yes")
 
-	require.Contains(t, got, "replays for \"shipping\" wait")
+	require.Contains(t, got, "replays for \"shipping\" will wait")
 	require.NotContains(t, got, "billing")
 }
 

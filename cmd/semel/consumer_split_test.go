@@ -107,7 +107,7 @@ func TestConsumerSplit(t *testing.T) {
 	require.Contains(t, s.split("0-3/8", "-clone", clone.URL, "-yes").stderr, "interrupted")
 	require.Contains(t, bucketFindings(t, s.db, clone), `problem buckets 4-7/8, consumer "shipping": these buckets have several owners`)
 	valueOf(t, s.db, `DROP FUNCTION fail CASCADE`)
-	require.Contains(t, s.split("0-3/8", "-clone", clone.URL, "-yes").stdout, "the groups shop.0-3of8 and shop.4-7of8 continue where shop has stopped")
+	require.Contains(t, s.split("0-3/8", "-clone", clone.URL, "-yes").stdout, "the groups shop.0-3of8 and shop.4-7of8 continue where shop stopped")
 	again := s.split("0-3/8", "-clone", clone.URL, "-yes")
 	require.Zero(t, again.code, again.stderr)
 	require.Contains(t, again.stdout, "nothing to do")

@@ -141,7 +141,7 @@ func TestRecover_RecordsItsDecisions(t *testing.T) {
 	mustRun(t, application, "recover", "-accept", "-by", "ben")
 
 	list := mustRun(t, operator, "audit", "list")
-	require.Regexp(t, `(?s)(ben +accept_loss +lost commits +billing .*){2}(ann +go_back +lost commits +shipping .*){2}`, list)
+	require.Regexp(t, `(?s)(ben +accept_loss +lost database commits +billing .*){2}(ann +go_back +lost database commits +shipping .*){2}`, list)
 	objects := mustRun(t, operator, "audit", "list", "-json")
 	require.Contains(t, objects, `"detail": "group shop, topic orders, partition 0, offsets 100-139"`)
 	require.Contains(t, objects, `"consumer": "billing"`)
@@ -246,7 +246,7 @@ func TestRecover_GoesBackToLostCommitsFirst(t *testing.T) {
 	_, err := db.Pool.Exec(t.Context(), `UPDATE losses SET new_topic_id = true WHERE partition = 0`)
 	require.NoError(t, err)
 
-	require.Contains(t, mustRun(t, db, "recover", "-yes"), "reads 1 record again")
+	require.Contains(t, mustRun(t, db, "recover", "-yes"), "reprocess 1 record and")
 	require.Equal(t, 2, strings.Count(transcript(t, db, "recover -yes", "recover -topic other -yes"), "nothing was done"))
-	require.Contains(t, mustRun(t, db, "recover", "-topic", "orders", "-yes"), "reads 40 records again")
+	require.Contains(t, mustRun(t, db, "recover", "-topic", "orders", "-yes"), "reprocess 40 records and")
 }

@@ -46,7 +46,7 @@ func TestShow_ReplayedMismatch(t *testing.T) {
 
 	text := mustRun(t, operator, "show", "evt-1")
 	require.Regexp(t, `(?s)^message evt-1 at "shipping": processed\n.*call create-invoice: done\n +time not stored +processed\n.*`+
-		`message evt-1 \(other content\) at "shipping": processed\n.*create-invoice: not-done\n.*Z  processed\n.*call create-invoice is done, attempts 2`, text)
+		`message evt-1 \(different content\) at "shipping": processed\n.*create-invoice: not-done\n.*Z  processed\n.*call create-invoice is done, attempts 2`, text)
 	asJSON := mustRun(t, operator, "show", "evt-1", "-json")
 	require.Contains(t, asJSON, `"mismatch": true`)
 	require.NotContains(t, text+asJSON, "secret")
