@@ -19,7 +19,7 @@ To remove a user, delete every line of that name.`
 // passwd prints a line for the console's file of users.
 func passwd(c *invocation) runFunc {
 	c.takesArguments()
-	role := c.flags.String("role", login.View, "the user's `role`: view, or act to also make changes and view payloads")
+	role := c.flags.String("role", login.View, "the user's `role`: view, or act to also perform actions and view payloads")
 	c.offer("role", login.View, login.Act)
 	return func(ctx context.Context) error {
 		if len(c.args) != 1 {
