@@ -432,7 +432,7 @@ func TestStalled_ManyInARow(t *testing.T) {
 	}
 	runWith(t, in, msgs...)
 
-	awaitLog(`intake paused" consumer=shipping error="commit: ERROR: tablespace is full`)
+	awaitLog(`intake paused until one succeeds, for at most 2 minutes" consumer=shipping error="commit: ERROR: tablespace is full`)
 	require.Eventually(t, func() bool { return in.Stats().Paused }, deadline, tick)
 	repair()
 

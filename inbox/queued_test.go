@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 	"github.com/semel-go/semel/outbox"
+	"github.com/semel-go/semel/schema"
 )
 
 type queueFunc = func(context.Context, *pgx.Batch, *handler.Message) error
@@ -128,7 +129,7 @@ func TestQueued_SameResultsAsSingleRuns(t *testing.T) {
 	}
 	panics := func(context.Context, *pgx.Batch, *handler.Message) error { panic("bug") }
 	event := func(ctx context.Context, b *pgx.Batch, _ *handler.Message) error {
-		return outbox.Queue(ctx, b, outbox.Event{AggregateType: "order", AggregateID: "1", Type: "OrderPaid"})
+		return outbox.NewWriter(schema.Default).Queue(ctx, b, outbox.Event{AggregateType: "order", AggregateID: "1", Type: "OrderPaid"})
 	}
 	runQueuedCases(t, "cache_statement", map[string]queuedCase{
 		"Fails":               retried(queueFails(refused), "refused"),

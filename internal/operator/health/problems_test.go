@@ -27,7 +27,7 @@ func TestProblems_LettersOfALastingRejection(t *testing.T) {
 
 	require.Len(t, problems, 1)
 	require.Contains(t, problems[0].Summary, "4 open dead letters")
-	require.Contains(t, problems[0].Summary, "payments.example still rejects its credentials")
+	require.Contains(t, problems[0].Summary, "payments.example is still rejecting its credentials")
 }
 
 // A consumer was retired while its messages had been failing for minutes. They still need a person, but no
