@@ -83,7 +83,7 @@ func TestCrash_StoredMessageKillsTheProcess(t *testing.T) {
 			require.Len(t, letters, 1)
 			require.Equal(t, dlq.Crashed, letters[0].Reason)
 			require.Equal(t, fmt.Sprint("evt_", killer), letters[0].Message.ID)
-			require.Contains(t, letters[0].Errors[0], "while this message was running (3 times)")
+			require.Contains(t, letters[0].Errors[0], "while it was handling this message (3 times)")
 			if tt.strict { // the key continues after an operator's decision
 				require.Equal(t, behind+1, b.InboxRows(t))
 				require.NoError(t, inboxstore.New(b.Schema).Discard(t.Context(), b.Pool, letters[0].ID, "ann"))

@@ -345,7 +345,7 @@ func (m *inflight) updateRow(ctx context.Context, action policy.Action) {
 	// The policy refunds attempts when their breaker opens, because the dependency has then caused them.
 	if action.Refunded > 0 && m.Failures.Attempts < m.Row.Attempts {
 		if err := m.in.rows.SetAttempts(ctx, m.in.watched, m.Row, m.Failures.Attempts); err != nil && ctx.Err() == nil {
-			m.log().WarnContext(ctx, "could not lower a message's stored attempt count yet: its failures were caused by a dependency outage", slog.Any("error", err))
+			m.log().WarnContext(ctx, "a message's failures were caused by a dependency outage, but its stored attempt count could not be lowered yet", slog.Any("error", err))
 		}
 	}
 

@@ -566,7 +566,7 @@ func TestStore_DecisionIsOvertaken(t *testing.T) {
 		err := c.store.Reopen(t.Context(), overtaken{c.Pool, reopenAndHandle}, c.id, "ann")
 
 		require.ErrorIs(t, err, inbox.ErrNoDeadLetter)
-		require.EqualError(t, err, "reopen dead letter 1: no such dead letter to replay: its message is already handled")
+		require.EqualError(t, err, "reopen dead letter 1: no such dead letter to replay: the dead letter's message was already handled")
 		require.Zero(t, c.InboxRows(t))
 	})
 

@@ -48,7 +48,7 @@ const (
 //
 // Do not return this error from the handler of a message that has the timer's key. The timer may be
 // waiting behind that message, so every retry would fail in the same way.
-var ErrTimerDue = errors.New("the timer is already due, or its id is used: a new timer needs a different id or name")
+var ErrTimerDue = errors.New("the timer is already due, or its id is already in use: a new timer needs a different id or name")
 
 // Timer is a message that a consumer handles later, once. Its handler sees the origin
 // "timer". Without a key, OccurredAt is the time when it was set. The message does not have

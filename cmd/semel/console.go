@@ -184,7 +184,7 @@ func (f *entranceFlags) entrance(ctx context.Context, c *invocation, logger *slo
 
 	shared := !isLocal || f.publicURL != "" // other machines may reach the console
 	if shared && !public.Secure() {
-		logger.WarnContext(ctx, "console is reached over plain HTTP: passwords, sessions and payloads are not encrypted", slog.String("listen", address))
+		logger.WarnContext(ctx, "console is being served over plain HTTP: passwords, sessions and payloads are not encrypted", slog.String("listen", address))
 	}
 	return e, nil
 }

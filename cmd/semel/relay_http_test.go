@@ -330,7 +330,7 @@ func TestRelay_HTTP_SecretChanged(t *testing.T) {
 
 	wrong := startRelay(t, db, []string{"WEBHOOK_SECRET=" + anotherSecret}, "-http", e.URL)
 	require.Eventually(t, func() bool {
-		return strings.Contains(wrong.stderr.String(), "endpoint rejects every request: credentials refused")
+		return strings.Contains(wrong.stderr.String(), "destination endpoint is rejecting every request of the relay: credentials refused")
 	}, deadline, 10*time.Millisecond, wrong.stderr)
 	wrong.stop(t, syscall.SIGTERM)
 	quarantined, sent := counts()

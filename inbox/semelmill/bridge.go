@@ -85,7 +85,7 @@ func (b *Bridge) deliver(m *message.Message) error {
 	ctx, msg := m.Context(), b.received(m)
 	if b.awaitRun(ctx) && b.run.settle(ctx, msg) {
 		if isClosed(m.Acked()) {
-			b.cfg.Logger.ErrorContext(ctx, "another middleware acknowledges messages before Semel has finished them", idOf(msg))
+			b.cfg.Logger.ErrorContext(ctx, "another middleware acknowledges messages before Semel has finished processing them", idOf(msg))
 		}
 		return nil
 	}

@@ -142,7 +142,7 @@ func TestPublisher_FailureStopsItsKey(t *testing.T) {
 
 	require.Error(t, results[0])
 	require.NoError(t, results[1])
-	require.ErrorContains(t, results[2], "an earlier message of its key failed")
+	require.ErrorContains(t, results[2], "an earlier message with the same key failed")
 	require.EqualValues(t, 1, b.stream(t).State.Msgs)
 }
 

@@ -97,7 +97,7 @@ func TestCrash_MessageKillsTheProcess(t *testing.T) {
 			b.requireOneEffectEach(t, neighbours)
 			letters := b.allLetters(t)
 			require.Len(t, letters, 1)
-			requireReason(t, letters[0], dlq.Crashed, "the process died repeatedly while this message was running")
+			requireReason(t, letters[0], dlq.Crashed, "the process died repeatedly while it was handling this message")
 			require.Equal(t, all[killer].ID, letters[0].Message.ID)
 			require.Equal(t, all[killer].Payload, letters[0].Message.Payload)
 			surrogate := letters[0].MessageID != dedup.MessageID(all[killer].ID)

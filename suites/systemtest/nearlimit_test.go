@@ -118,7 +118,7 @@ func TestNearLimit_CrashIsFound(t *testing.T) {
 
 	alive.Finish(t)
 	require.LessOrEqual(t, deaths, 3)
-	requireReason(t, b.allLetters(t)[0], dlq.Crashed, "the process died repeatedly while this message was running")
+	requireReason(t, b.allLetters(t)[0], dlq.Crashed, "the process died repeatedly while it was handling this message")
 }
 
 // A dependency stays unavailable while hold after hold expires. The messages

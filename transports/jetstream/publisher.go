@@ -27,7 +27,7 @@ const (
 )
 
 var (
-	errBehindFailed = errors.New("an earlier message of its key failed")
+	errBehindFailed = errors.New("an earlier message with the same key failed")
 
 	// A cluster of nats-server 2.10 notes a Nats-Msg-Id before it stores or refuses the message. Until its
 	// duplicate window ends, it then answers each retry as a duplicate with the sequence number 0.

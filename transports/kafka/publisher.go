@@ -37,7 +37,7 @@ var (
 // ErrBehindFailed is returned for a message that was not sent because an
 // earlier message in the call failed. Both have the same key. The
 // error is not permanent.
-var ErrBehindFailed = errors.New("an earlier message of its key failed")
+var ErrBehindFailed = errors.New("an earlier message with the same key failed")
 
 // Publisher publishes messages to Kafka. Create one with [OpenPublisher], or with [NewPublisher]
 // for a client of your own. It is safe for concurrent use.

@@ -19,7 +19,7 @@ var _ handler.OrderedPublisher = (*Publisher)(nil)
 // maxRequests limits the concurrent requests of one Publish. The SDK keeps as many idle connections by default.
 const maxRequests = 10
 
-var errBehindFailed = errors.New("an earlier message of its key failed")
+var errBehindFailed = errors.New("an earlier message with the same key failed")
 
 // Publisher sends messages to queues that exist. Create it with [NewPublisher]. It needs the
 // permission sqs:SendMessage, and is safe for concurrent use. The package comment has the wire format.

@@ -21,7 +21,7 @@ var _ handler.LimitedPublisher = (*Publisher)(nil)
 
 // ErrBehindFailed is the error of a message that was not sent because an earlier one of
 // its key in the same call failed. It is not permanent.
-var ErrBehindFailed = errors.New("an earlier message of its key failed")
+var ErrBehindFailed = errors.New("an earlier message with the same key failed")
 
 // Publisher posts messages to one endpoint, with Standard Webhooks signatures.
 // Create one with [NewPublisher]. It is safe for concurrent use.

@@ -138,7 +138,7 @@ func (p *Publisher) refusal(id string, err *httpbreaker.StatusError) error {
 		return handler.Permanent(err)
 	}
 	if inARow == maxRefusals+1 {
-		p.cfg.Logger.Error("endpoint rejects every request: credentials refused", slog.String("endpoint", p.to.redacted), slog.Any("error", err))
+		p.cfg.Logger.Error("destination endpoint is rejecting every request of the relay: credentials refused", slog.String("endpoint", p.to.redacted), slog.Any("error", err))
 	}
 	return handler.Unavailable(relayhint.WithSymptom(err.StatusCode, fmt.Errorf("%w: %w", err, errCheckSecret)))
 }

@@ -113,7 +113,7 @@ func (p *Poller) deliver(ctx context.Context, row *stored.Row, letter *dlq.Lette
 	msg, letter, err := p.queue.read(ctx, row, letter)
 	if err != nil && ctx.Err() == nil {
 		if p.logged.Due() {
-			p.queue.Logger.WarnContext(ctx, "stored messages cannot be read: retrying", slog.Any("error", err))
+			p.queue.Logger.WarnContext(ctx, "could not query the inbox for stored messages: retrying", slog.Any("error", err))
 		}
 		p.queue.postponeUnreadable(ctx, row, err)
 		p.finish(row, nil)

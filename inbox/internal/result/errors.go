@@ -26,7 +26,7 @@ var (
 var (
 	ErrUnusableID  = errors.New("cannot determine the message id") // The cause always follows this text.
 	ErrAmbiguousID = errors.New("ambiguous message id")
-	ErrCrashed     = errors.New("the process died repeatedly while this message was running")
+	ErrCrashed     = errors.New("the process died repeatedly while it was handling this message")
 )
 
 // ErrUnprepared is the error of a result of the kind [Unprepared]: the handler has asked for work that must

@@ -46,7 +46,7 @@ var (
 	ErrChanged = errors.New("a concurrent replay or operator action changed a dead letter")
 
 	// ErrHandled is returned by [Store.Reopen] when the message is no longer on record as skipped.
-	ErrHandled = errors.New("its message is already handled")
+	ErrHandled = errors.New("the dead letter's message was already handled")
 )
 
 // ClaimError marks an error of the claims, the only step that waits for a running handler.

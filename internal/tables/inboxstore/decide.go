@@ -201,7 +201,7 @@ func inDecisionTx(ctx context.Context, db DB, f func(pgx.Tx) error) error {
 		return fmt.Errorf("%w: a concurrent replay or operator action changed it", ErrNoDeadLetter)
 	}
 	if errors.Is(err, deadletters.ErrHandled) {
-		return fmt.Errorf("%w: its message is already handled", ErrNoDeadLetter)
+		return fmt.Errorf("%w: the dead letter's message was already handled", ErrNoDeadLetter)
 	}
 	if claim, ok := errors.AsType[*deadletters.ClaimError](err); ok && sqlstate.Is(claim.Err, sqlstate.LockTimeout) {
 		return fmt.Errorf("its message is being handled; try again later: %w", claim.Err)

@@ -89,7 +89,7 @@ func (r *recorder) markRows(ctx context.Context, events []*event, grants *lease.
 	}
 	if stale > 0 {
 		r.counters.stale.Add(stale)
-		r.log.WarnContext(ctx, "relay published stale events: lease expired or events already finished, duplicates with the same ids are possible",
+		r.log.WarnContext(ctx, "relay published stale events: its lease had expired, or they were already published or discarded; consumers may get duplicates with the same ids",
 			slog.Int64("events", stale))
 	}
 	return nil

@@ -85,7 +85,7 @@ func (t *table) checkSequence(ctx context.Context) error {
 	err := t.db.pool.QueryRow(reading, t.sql("sequence")).Scan(&drawn, &highest)
 	switch {
 	case err != nil && reading.Err() != nil && ctx.Err() == nil: // Dead rows can make the query too slow.
-		t.log.WarnContext(ctx, "could not check the outbox sequence in time: relay is skipping that check")
+		t.log.WarnContext(ctx, "the check of the outbox table's PostgreSQL sequence timed out: relay is continuing without it; if the database was restored or moved, run semel doctor")
 		return nil
 	case err != nil:
 		return fmt.Errorf("check the sequence of the outbox: %w", err)
