@@ -36,13 +36,13 @@ func TestAccounts_FindAndOpen(t *testing.T) {
 	b.hold(t, 2, accounts...)
 	ann := b.visit(t, "ann")
 
-	list := ann.get("").follow("59 more").says(http.StatusOK, "wait for 62 accounts")
+	list := ann.get("").follow("59 more").says(http.StatusOK, "are waiting for 62 accounts")
 	list.omits("Previous accounts").follow("More of the 62").says(http.StatusOK, "acct_159").follow("Previous accounts").says(http.StatusOK, "acct_100")
 	ann.get("accounts?skip=100").follow("Previous accounts").says(http.StatusOK, "acct_159")
-	list.follow("“”").says(http.StatusOK, "Messages wait for “”")
+	list.follow("“”").says(http.StatusOK, "Messages are waiting for “”")
 	found := ann.get("message?q=IMG").follow("1 account")
-	require.NotContains(t, found.html+found.follow(markup).says(http.StatusOK, "Waiting2", "No report says").html, "<img")
-	ann.get("account?consumer=shipping&name=gone").says(http.StatusOK, "No message is in the line of “gone”")
+	require.NotContains(t, found.html+found.follow(markup).says(http.StatusOK, "Waiting2", "No process has reported").html, "<img")
+	ann.get("account?consumer=shipping&name=gone").says(http.StatusOK, "No messages are waiting for “gone”")
 	ann.get("account").says(http.StatusNotFound)
 }
 
@@ -70,7 +70,7 @@ func TestAccounts_SoleMessage(t *testing.T) {
 	}
 }
 
-// A line grew from 109 to 671 under the heading "Recovers without you", and its start moved.
+// A line grew from 109 to 671 under the heading "No action required yet", and its start moved.
 func TestAccounts_Growth(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -81,5 +81,5 @@ func TestAccounts_Growth(t *testing.T) {
 
 	b.hold(t, 671-109, "acct_7")
 
-	require.NotContains(t, overview.await("“acct_7”: grew by 562 in").says(http.StatusOK, calm).html, "Recovers without you")
+	require.NotContains(t, overview.await("“acct_7”: grew by 562 in").says(http.StatusOK, calm).html, "No action required yet")
 }

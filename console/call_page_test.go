@@ -29,11 +29,11 @@ func TestCallPage_ResponseAfterwards(t *testing.T) {
 	b.LoseAnswer(t, 1)
 	b.Work(t)
 	early := b.visit(t, "ben").call("evt-1")
-	ann := b.visit(t, "ann").call("evt-1").press("Decide", "found", "done").await("is done, without a response")
+	ann := b.visit(t, "ann").call("evt-1").press("Resolve", "found", "done").await("is done, without a response")
 	late := b.visit(t, "ben").get("call?" + ann.url.RawQuery)
 	b.Fixed.Store(true)
 
-	early.press("Decide", "found", "done", "result", "R-0").says(http.StatusConflict, "ann decided first", "R-0")
+	early.press("Resolve", "found", "done", "result", "R-0").says(http.StatusConflict, "ann decided first", "R-0")
 	ann.press("Add the response").says(http.StatusBadRequest, "Paste the provider's response")
 	done := ann.press("Add the response", "result", "R-1").says(http.StatusOK)
 	late.press("Add the response", "result", "R-2").says(http.StatusConflict, "ann decided first")
@@ -57,11 +57,11 @@ func TestCallPage_DecisionOnTheCallOfAMismatch(t *testing.T) {
 	b.Exec(t, `UPDATE calls SET deadline = now()`)
 	ann, stale := b.visit(t, "ann"), b.visit(t, "ben").call("evt-1")
 
-	decided := ann.call("evt-1").press("Decide", "found", "not-done")
+	decided := ann.call("evt-1").press("Resolve", "found", "not-done")
 
-	ann.get(first).says(http.StatusOK, "is done").omits("decided on the call")
-	decided.says(http.StatusOK, "ann decided on the call", "the provider did not carry it out")
-	stale.press("Decide", "found", "retry").says(http.StatusConflict, "ann decided first")
+	ann.get(first).says(http.StatusOK, "is done").omits("resolved the call")
+	decided.says(http.StatusOK, "ann resolved the call", "the provider did not carry it out")
+	stale.press("Resolve", "found", "retry").says(http.StatusConflict, "ann decided first")
 }
 
 // The pages of a call and an event show no stored content to any role, and only a role that may decide can act.
@@ -75,11 +75,11 @@ func TestCallAndEventPages_Rights(t *testing.T) {
 	event := "event?id=" + b.Quarantine(t, "order-1", "too large")
 	call := "call?" + b.visit(t, "ann").call("evt-1").url.RawQuery
 
-	for path, label := range map[string]string{call: "Decide on 1 call", event: "Try 1 event"} {
+	for path, label := range map[string]string{call: "Resolve 1 call", event: "Retry 1 event"} {
 		b.visit(t, "guest").get(path).says(http.StatusForbidden)
-		viewer := b.visit(t, "viewer").get(path).says(http.StatusOK, "You may look, but not decide")
+		viewer := b.visit(t, "viewer").get(path).says(http.StatusOK, "You have read-only access")
 		require.Contains(t, viewer.html, "disabled>"+label)
-		viewer.press(label, "found", "retry").says(http.StatusForbidden, "You may not do this")
+		viewer.press(label, "found", "retry").says(http.StatusForbidden, "You do not have permission to do this")
 		require.NotContains(t, viewer.html+b.visit(t, "ann").get(path).html, "secret")
 		decided := b.visit(t, "decider").get(path).press(label, "found", "retry").says(http.StatusOK, "decider")
 		require.NotContains(t, decided.html, "secret")
@@ -101,9 +101,9 @@ func TestCallPage_UnderWay(t *testing.T) {
 	ann := b.visit(t, "ann")
 
 	b.Exec(t, `UPDATE calls SET lease_until = now() + interval '1 hour', lease_owner = gen_random_uuid()`)
-	require.Contains(t, ann.call("evt-1").says(http.StatusOK, "may still be running").html, "disabled>Decide")
+	require.Contains(t, ann.call("evt-1").says(http.StatusOK, "may still be running").html, "disabled>Resolve")
 	b.Exec(t, `UPDATE calls SET lease_until = '9999-01-01'`)
-	require.NotContains(t, ann.call("evt-1").html, "disabled>Decide")
+	require.NotContains(t, ann.call("evt-1").html, "disabled>Resolve")
 }
 
 // More calls and events need a decision than the lists can page through. The last page says how to reach the
@@ -127,6 +127,6 @@ func TestLists_BeyondTheLastPage(t *testing.T) {
 		require.NotContains(t, last.html, links[0])
 		require.Equal(t, "skip=9950", last.follow(links[1]).url.RawQuery)
 	}
-	ann.get(oldest).says(http.StatusOK, "Decide on 1 call")
-	ann.get("event?id="+newest).says(http.StatusOK, "Try 1 event")
+	ann.get(oldest).says(http.StatusOK, "Resolve 1 call")
+	ann.get("event?id="+newest).says(http.StatusOK, "Retry 1 event")
 }

@@ -131,7 +131,7 @@ func callsOf(ref callstore.Ref) subject {
 func checkResolution(res callstore.Resolution, seen actions.Seen) string {
 	switch {
 	case res.Decision != callstore.WasDone && res.Decision != callstore.NotDone && res.Decision != callstore.Retry:
-		return "Choose one of the three answers."
+		return "Choose one of the three options."
 	case res.Result != nil && res.Decision != callstore.WasDone:
 		return "You pasted a response, but did not choose that the provider carried out the call. Correct one of them."
 	case res.Result == nil && seen.Done:

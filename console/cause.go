@@ -236,8 +236,8 @@ func (s *snapshot) restartBefore(consumer string, t time.Time) *restart {
 func reasonText(reason dlq.Reason) string {
 	return cmp.Or(map[dlq.Reason]string{
 		dlq.Exhausted: "all attempts failed", dlq.Permanent: "error without automatic retry", dlq.Undecodable: "cannot be decoded",
-		dlq.UnknownType: "unknown type", dlq.Mismatch: "other content", dlq.TooOld: "too old", dlq.Crashed: "crashes the process",
-		dlq.TooLarge: "too large", dlq.BadID: "no usable id", dlq.CallUnknown: "call unknown", dlq.AmbiguousID: "ambiguous id",
+		dlq.UnknownType: "unknown type", dlq.Mismatch: "different content", dlq.TooOld: "too old", dlq.Crashed: "process died repeatedly",
+		dlq.TooLarge: "too large", dlq.BadID: "no usable id", dlq.CallUnknown: "unknown call outcome", dlq.AmbiguousID: "ambiguous id",
 		dlq.Removed: "removed by an operator",
 	}[reason], string(reason))
 }

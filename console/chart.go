@@ -88,7 +88,7 @@ func (a axis) Grid() string {
 type series struct {
 	values []int64
 
-	// Unit is the text after the largest value on the chart's scale, such as "a minute".
+	// Unit is the text after the largest value on the chart's scale, such as "per minute".
 	Unit string
 }
 

@@ -35,7 +35,7 @@ func TestCharts_Range(t *testing.T) {
 	usual := heading.FindString(ann.get("").says(http.StatusOK, "last 6 hours").html)
 
 	for name, want := range map[string]int{"15 minutes": 1, "1 hour": 1, "6 hours": 2, "24 hours": 3, "7 days": 4} {
-		p := ann.cause().follow(name).says(http.StatusOK, "5 messages have died")
+		p := ann.cause().follow(name).says(http.StatusOK, "5 messages have been dead-lettered")
 
 		require.Equal(t, want, bars(p), name)
 		require.Equal(t, want, bars(p.follow("Reload")), name)
@@ -106,7 +106,7 @@ func TestCharts_RatesOfAConsumer(t *testing.T) {
 	charts := bigChart.FindAllStringSubmatch(p.html, -1)
 	require.Len(t, charts, 2)
 	require.Equal(t, 6, strings.Count(charts[1][0], "v-34h"))
-	p.says(http.StatusOK, "Handled: 2 a minute", "Failed attempts: 18 a minute", "Duplicates: 0 a minute none reported in the last 15 minutes")
+	p.says(http.StatusOK, "Handled: 2 per minute", "Failed attempts: 18 per minute", "Duplicates: 0 per minute none reported in the last 15 minutes")
 }
 
 // After one choice of a range, no page could fit its charts again.
@@ -131,7 +131,7 @@ func TestCharts_BacklogWithParkedMessages(t *testing.T) {
 
 	b := setup(t)
 	b.Exec(t, failingMinutes+`; UPDATE activity_figures SET waiting = 7; UPDATE consumers SET paused_at = now()`)
-	p := b.visit(t, "ann").get("").says(http.StatusOK, "peak: 7 waiting in all")
+	p := b.visit(t, "ann").get("").says(http.StatusOK, "peak: 7 waiting in total")
 
 	b.Exec(t, `INSERT INTO dead_letters (consumer_id, message_id, reason) VALUES (consumer_id('shipping'), gen_random_uuid(), 'permanent');
 		INSERT INTO inbox_messages (consumer_id, message_id, key, parked_at, dead_letter_id)

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,9 +33,14 @@ type row struct {
 // NeedsPerson reports whether a person must act.
 func (r *row) NeedsPerson() bool { return r.Severity == health.NeedsPerson }
 
-// Title is the concern's summary, as a sentence with the console's quotation marks around the consumer.
+// Title is the concern's summary, as a sentence with the console's quotation marks around the names of the
+// consumer and its accounts.
 func (r *row) Title() string {
-	title := strings.Replace(r.Summary, strconv.Quote(r.Consumer), "“"+r.Consumer+"”", 1)
+	quotes := []string{strconv.Quote(r.Consumer), "“" + r.Consumer + "”"}
+	for _, line := range r.Lines.Named() {
+		quotes = append(quotes, fmt.Sprintf("%.255q", line.Breaker), "“"+clip(maxName, line.Breaker)+"”")
+	}
+	title := strings.NewReplacer(quotes...).Replace(r.Summary)
 	if r.Halted && r.Kind != health.Rejected && !strings.HasPrefix(title, "“") { // a rejection's summary begins with a name
 		return strings.ToUpper(title[:1]) + title[1:]
 	}

@@ -28,10 +28,10 @@ func TestOverview_Scenes(t *testing.T) {
 
 	first := map[string]string{
 		"EveryMessageFails":     "Messages of “shipping” keep failing",
-		"StoppedSinceYesterday": "“shipping” does not run",
-		"FailingEvents":         "The relay fails to publish 30 events",
-		"OneBlockingKey":        "“shipping”: key account-7 holds up 50 messages",
-		"OneLimitedAccount":     "Messages of “shipping” wait for “acct_7”",
+		"StoppedSinceYesterday": "“shipping” is not running",
+		"FailingEvents":         "The relay is failing to publish 30 events",
+		"OneBlockingKey":        "“shipping”: key account-7 is blocking 50 messages",
+		"OneLimitedAccount":     "Messages of “shipping” are waiting for “acct_7”",
 		"MessagesHaveNoKey":     "“shipping” is receiving only messages without a key, so Strict ordering has no effect",
 		"MessagesHaveNoType":    "“shipping” is skipping messages that have no type",
 		"EveryWebhookRefused":   "“shipping” is rejecting every request to endpoint stripe",
@@ -44,14 +44,14 @@ func TestOverview_Scenes(t *testing.T) {
 			scene.Stage(t, b.DB)
 			ann := b.visit(t, "ann")
 
-			page := ann.get("").await("Figures of").says(http.StatusOK, scene.Shows...)
+			page := ann.get("").await("Figures as of").says(http.StatusOK, scene.Shows...)
 
 			require.Equal(t, first[scene.Name], textOf(firstRow.FindString(page.html)))
 			require.Contains(t, textOf(heading.FindString(page.html)), first[scene.Name])
 			require.Equal(t, len(scene.Kinds) == 0, regexp.MustCompile(calm).MatchString(page.html))
 			if scene.Name == "FailingEvents" {
-				outbox := ann.get("outbox").says(http.StatusOK, append(scene.Shows, "30 fail with an error", "Outbox 31")...)
-				require.NotContains(t, outbox.html, "is late")
+				outbox := ann.get("outbox").says(http.StatusOK, append(scene.Shows, "30 are failing with an error", "Outbox 31")...)
+				require.NotContains(t, outbox.html, "is lagging")
 			}
 		})
 	}
@@ -80,10 +80,10 @@ func TestOverview_OneStory(t *testing.T) {
 
 	titles := rowTitle.FindAllString(p.html, -1)
 	require.Len(t, titles, 5)
-	for i, want := range []string{"“shipping” refuses", "“shipping”: key", "No Semel relay runs", "The relay has given up", "“mail” is still paused"} {
+	for i, want := range []string{"“shipping” rejected", "“shipping”: key", "No Semel relay is running", "The relay has given up", "“mail” is still paused"} {
 		require.Contains(t, textOf(titles[i]), want)
 	}
-	require.Equal(t, textOf(titles[0])+". 2 messages are dead.", textOf(heading.FindString(p.html)))
+	require.Equal(t, textOf(titles[0])+". 2 messages are dead-lettered.", textOf(heading.FindString(p.html)))
 }
 
 // Messages died after their quick attempts, so none was stored as failing. The row's count was "unknown".
@@ -93,7 +93,7 @@ func TestOverview_FailuresWithoutStoredMessages(t *testing.T) {
 	b := setup(t)
 	b.Exec(t, failingMinutes)
 
-	b.visit(t, "ann").get("").says(http.StatusOK, "keep failing", "18 failed attempts a minute", "peak: 18 a minute")
+	b.visit(t, "ann").get("").says(http.StatusOK, "keep failing", "18 failed attempts per minute", "peak: 18 per minute")
 }
 
 func TestOverview_Retire(t *testing.T) {
@@ -109,7 +109,7 @@ func TestOverview_Retire(t *testing.T) {
 
 	ann.get("decisions").says(http.StatusOK, "annretired the consumershipping")
 	b.Exec(t, `UPDATE activity_processes SET stopped_at = NULL, seen_at = now() + interval '1 h'`)
-	stale.press("Retire “shipping”").says(http.StatusConflict, "the consumer runs")
+	stale.press("Retire “shipping”").says(http.StatusConflict, "the consumer is running")
 }
 
 // A concern without a template of its own had no title.
@@ -155,8 +155,8 @@ func TestOverview_RejectionKeepsItsRank(t *testing.T) {
 
 	titles := rowTitle.FindAllString(p.html, -1)
 	require.Len(t, titles, 2)
-	require.Contains(t, textOf(titles[0]), "smtp.example rejects our credentials")
-	p.says(http.StatusOK, "still rejected", "replay the dead ones")
+	require.Contains(t, textOf(titles[0]), "smtp.example is rejecting our credentials")
+	p.says(http.StatusOK, "still rejected", "replay the dead letters")
 }
 
 // A dead letter of an earlier rejection was still open when a new rejection began. Both had one row,
@@ -169,8 +169,8 @@ func TestOverview_RejectionBesideAnOldLetter(t *testing.T) {
 		afterLetter string
 		wantTitles  []string
 	}{
-		{afterLetter: "14 min", wantTitles: []string{"smtp.example rejects our credentials"}},
-		{afterLetter: "16 min", wantTitles: []string{"smtp.example rejects our credentials", "a service rejects our credentials"}},
+		{afterLetter: "14 min", wantTitles: []string{"smtp.example is rejecting our credentials"}},
+		{afterLetter: "16 min", wantTitles: []string{"smtp.example is rejecting our credentials", "a service rejected our credentials"}},
 	} {
 		b := setup(t)
 		b.Exec(t, rejectedForTwoHours)

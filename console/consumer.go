@@ -61,7 +61,7 @@ func (c *consumer) backlogUnit() string {
 	if c.Stored.Parked > 0 {
 		return "waiting or dead"
 	}
-	return "waiting in all"
+	return "waiting in total"
 }
 
 // readConsumers returns all consumers, those with the most dead letters first.
@@ -86,9 +86,9 @@ func (h *Handler) readConsumers(ctx context.Context, s *snapshot, o *health.Over
 		if c == nil {
 			continue
 		}
-		c.HandledChart.raise(s.Axis, m.At, m.Handled, "a minute")
-		c.FailedChart.raise(s.Axis, m.At, m.FailedAttempts, "a minute")
-		c.DuplicatesChart.raise(s.Axis, m.At, m.Duplicates, "a minute")
+		c.HandledChart.raise(s.Axis, m.At, m.Handled, "per minute")
+		c.FailedChart.raise(s.Axis, m.At, m.FailedAttempts, "per minute")
+		c.DuplicatesChart.raise(s.Axis, m.At, m.Duplicates, "per minute")
 		// Waiting and InBroker are -1 if they are unknown.
 		c.BacklogChart.raise(s.Axis, m.At, max(m.Waiting, 0)+max(m.InBroker, 0), c.backlogUnit())
 	}
@@ -154,14 +154,14 @@ func (h *Handler) retireConsumer(ctx context.Context, r *request) error {
 		return err
 	}
 	if r.Snapshot != nil && r.Snapshot.Consumer(name).IsRetired() {
-		return &problem{Status: http.StatusConflict, Title: "Nothing changed: the consumer is already retired", Text: "It was retired after your page was sent.", Next: "./"}
+		return &problem{Status: http.StatusConflict, Title: "Nothing changed: the consumer is already retired", Text: "It was retired after you loaded the page.", Next: "./"}
 	}
 	err = h.actions.Retire(ctx, h.pool, name, r.Access.Name)
 	switch {
 	case errors.Is(err, consumerpause.ErrNoConsumer):
 		return invalid("The form does not name a consumer.")
 	case errors.Is(err, actions.ErrRunning):
-		return &problem{Status: http.StatusConflict, Title: "Nothing changed: the consumer runs", Text: "Only a stopped consumer can be retired.", Next: "./"}
+		return &problem{Status: http.StatusConflict, Title: "Nothing changed: the consumer is running", Text: "Only a stopped consumer can be retired.", Next: "./"}
 	case err != nil:
 		return err
 	}

@@ -43,7 +43,7 @@ func TestLetter_Advice(t *testing.T) {
 		want   []string
 	}{
 		{reason: "mismatch", want: []string{"If the first is right, discard.", "The first content stays in effect."}},
-		{reason: "permanent", want: []string{"error without automatic retry", "does not happen"}},
+		{reason: "permanent", want: []string{"error without automatic retry", "will not happen"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.reason, func(t *testing.T) {
@@ -66,9 +66,9 @@ func TestEvent_Decisions(t *testing.T) {
 	b := setup(t)
 	retried, discarded := b.Quarantine(t, "order-1", "too large"), b.Quarantine(t, "order-2", "too large")
 	ann := b.visit(t, "ann").get("outbox").says(http.StatusOK, "given up on 2 events")
-	ben := b.visit(t, "ben").get("outbox").follow("order-1").says(http.StatusOK, "is in quarantine", "1 event waits behind it")
+	ben := b.visit(t, "ben").get("outbox").follow("order-1").says(http.StatusOK, "is in quarantine", "1 event is waiting behind it")
 
-	next := ann.follow("order-1").press("Try 1 event").says(http.StatusOK, "ann sent the event for another try", "is waiting for a retry")
+	next := ann.follow("order-1").press("Retry 1 event").says(http.StatusOK, "ann retried the event", "is waiting for a retry")
 	ben.press("Discard 1 event").says(http.StatusConflict, "ann decided first").follow("current state").says(http.StatusOK, "is waiting for a retry")
 	next.follow("Back to the outbox").follow("order-2").press("Discard 1 event").says(http.StatusOK, "ann discarded the event").
 		follow(discarded).says(http.StatusOK, "was discarded")
@@ -96,16 +96,16 @@ func TestCall_Decisions(t *testing.T) {
 
 			b := setup(t)
 			b.LoseAnswer(t, 1)
-			b.visit(t, "ann").get("message?letter=1").says(http.StatusOK, "Decide under Calls.")
+			b.visit(t, "ann").get("message?letter=1").says(http.StatusOK, "Resolve the outcome under Calls.")
 			b.Fixed.Store(true)
 			b.Work(t)
 			ann, ben := b.visit(t, "ann").get("").follow("1 call with unknown outcome").follow("evt-1"), b.visit(t, "ben").call("evt-1")
 
-			ann.says(http.StatusOK, "You need no command").press("Decide").says(http.StatusBadRequest, "Choose one")
-			refused := ann.press("Decide", "found", "retry", "result", "R-1").says(http.StatusBadRequest, "You pasted a response")
+			ann.says(http.StatusOK, "without a command").press("Resolve").says(http.StatusBadRequest, "Choose one")
+			refused := ann.press("Resolve", "found", "retry", "result", "R-1").says(http.StatusBadRequest, "You pasted a response")
 			require.Equal(t, "R-1", textField.FindStringSubmatch(refused.html)[1])
-			ann.press("Decide", "found", tt.found, "result", tt.result).says(http.StatusOK, "ann decided on the call")
-			ben.press("Decide", "found", "not-done").says(http.StatusConflict, "ann decided first")
+			ann.press("Resolve", "found", tt.found, "result", tt.result).says(http.StatusOK, "ann resolved the call")
+			ben.press("Resolve", "found", "not-done").says(http.StatusConflict, "ann decided first")
 
 			b.Await(t, 1, `SELECT count(*) FROM effects`)
 			require.EqualValues(t, tt.wantGeneration, b.Count(t, `SELECT generation FROM calls WHERE result = $1 AND resolved_by = 'ann'`, []byte(tt.wantResult)))
@@ -133,7 +133,7 @@ func TestCall_BeforeAReplay(t *testing.T) {
 	ann := b.visit(t, "ann")
 
 	ann.get("").says(http.StatusOK, "If its call has an unknown outcome, a replay fails again.")
-	ann.get("message?letter=1").says(http.StatusOK, "waits for a person to decide on the call of")
+	ann.get("message?letter=1").says(http.StatusOK, "is waiting for an operator to resolve the call of")
 }
 
 // A newer version superseded a message whose call had no answer. The page said that no call needs a person.
@@ -146,7 +146,7 @@ func TestCall_OfASupersededMessage(t *testing.T) {
 
 	page := b.visit(t, "ann").get("").follow("1 call with unknown outcome").follow("evt-1").says(http.StatusOK, "does not run again")
 
-	page.press("Decide", "found", "done").says(http.StatusOK, "ann decided on the call").follow("Back to the calls").says(http.StatusOK, "No call has an unknown outcome")
+	page.press("Resolve", "found", "done").says(http.StatusOK, "ann resolved the call").follow("Back to the calls").says(http.StatusOK, "No call has an unknown outcome")
 }
 
 // An answer about the first request says nothing about a second one.
@@ -158,12 +158,12 @@ func TestCall_NewRequestNeedsNewAnswer(t *testing.T) {
 	b.LoseAnswer(t, 1)
 	b.Work(t)
 	ben := b.visit(t, "ben").call("evt-1")
-	b.visit(t, "ann").call("evt-1").press("Decide", "found", "not-done").says(http.StatusOK)
+	b.visit(t, "ann").call("evt-1").press("Resolve", "found", "not-done").says(http.StatusOK)
 	b.Await(t, 2, `SELECT attempts FROM calls WHERE state = 4`)
 	b.Exec(t, `UPDATE calls SET deadline = now()`)
 
-	ben.press("Decide", "found", "not-done").says(http.StatusConflict)
-	ben.press("Decide", "found", "not-done", "result", "R-1").says(http.StatusConflict, "R-1")
+	ben.press("Resolve", "found", "not-done").says(http.StatusConflict)
+	ben.press("Resolve", "found", "not-done", "result", "R-1").says(http.StatusConflict, "R-1")
 
 	require.EqualValues(t, 4, b.Count(t, `SELECT state FROM calls`))
 }

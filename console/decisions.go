@@ -55,7 +55,7 @@ func (h *Handler) lastDecision(ctx context.Context, of subject) (*audit.Decision
 func (r *request) note() (string, error) {
 	note := strings.TrimSpace(r.value("why"))
 	if audit.CheckNote(note) != nil {
-		return "", invalid("A note is text of at most " + number(audit.MaxNote) + " characters.")
+		return "", invalid("A note must be text of at most " + number(audit.MaxNote) + " characters.")
 	}
 	return note, nil
 }

@@ -18,10 +18,10 @@
 //
 // The headline of the overview names the most urgent concern. In a consumer's row, an operator can
 // pause or retire it. On the page of a dead letter, "Show payload" leads to the editor. If a
-// provider has refused a call, "Show reason" has its answer.
+// provider has refused a call, "Show response" displays its error response.
 //
-// The page Accounts lists each account for which messages wait: whether it is rate-limited or down,
-// and whether its backlog grows. That trend compares two of the console's own readings, so it
+// The page Accounts lists each account with waiting messages: whether it is rate limited or down,
+// and whether its backlog is growing. That trend compares two of the console's own readings, so it
 // appears a few seconds after the first visit.
 //
 // The page Timers finds a timer by its exact name, id or key. If the service has set the timer again
@@ -34,8 +34,8 @@
 //
 // # Limits of the pages
 //
-// The overview shows a short outage, fresh failures and duplicates under "Recovers without you".
-// If an outage or a failure lasts, it moves to "Needs a person", as a pause does after
+// The overview shows a short outage, fresh failures and duplicates under "No action required yet".
+// If an outage or a failure lasts, it moves to "Action required", as a pause does after
 // an hour. If a table is listed under "Could not be checked", the page may miss a problem in it.
 //
 // A page updates itself, except for a part in which the operator uses a form or has selected text. A note
@@ -44,9 +44,9 @@
 //
 // The pages work without JavaScript. Only a running consumer counts the messages in its broker.
 // Without such a count a page says "unknown", and for a stopped consumer it shows the last count.
-// Lost commits are shown, but only the command semel recover repairs them.
+// Lost database commits are shown, but only the command semel recover repairs them.
 //
-// A button acts only on the messages that its page counted, not on those that died or failed later.
+// A button acts only on the messages that its page counted, not on those that failed or were dead-lettered later.
 // "Run now" also leaves out messages that a worker holds, and records a decision for each message.
 // In a large inbox it continues in the background. If the console restarts meanwhile, press it again.
 //

@@ -37,15 +37,15 @@ func (h *Handler) errorBodyPage(ctx context.Context, r *request) error {
 	call, err := h.calls.Load(ctx, h.pool, ref)
 	switch {
 	case errors.Is(err, callstore.ErrNotFound), err == nil && call.ErrorBody.At.IsZero():
-		return &problem{Status: http.StatusGone, Title: "The provider's reason was deleted", Text: "The call has succeeded since, or its retention has ended."}
+		return &problem{Status: http.StatusGone, Title: "The provider's error response was deleted", Text: "The call has succeeded since, or its retention has ended."}
 	case err != nil:
 		return err
 	case call.ErrorBody.Encoded:
-		return &problem{Status: http.StatusConflict, Title: "The provider's reason is encoded", Text: "This console has no codec that decodes it."}
+		return &problem{Status: http.StatusConflict, Title: "The provider's error response is encoded", Text: "This console has no codec that decodes it."}
 	}
 	if err := h.actions.LookAtErrorBody(ctx, h.pool, ref, r.Access.Name); err != nil {
 		return err
 	}
-	r.Section, r.Title = "calls", "The provider's reason"
+	r.Section, r.Title = "calls", "The provider's error response"
 	return r.show("errorbody", errorBodyView{frame: r.frame, Call: call, Body: contentOf(call.ErrorBody.Bytes)})
 }

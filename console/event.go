@@ -67,7 +67,7 @@ func (h *Handler) decideEvent(ctx context.Context, r *request) error {
 	if do := r.value("do"); do == "discard" {
 		apply = h.actions.DiscardEvent
 	} else if do != "retry" {
-		return invalid("The form names no action.")
+		return invalid("The form does not name an action.")
 	}
 	err = apply(ctx, h.pool, id, r.Access.Name, &actions.Seen{Attempts: attempts})
 	if errors.Is(err, actions.ErrUnchanged) {

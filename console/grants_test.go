@@ -58,8 +58,8 @@ func TestHandler_Privileges(t *testing.T) {
 	ann.get("waiting").press("Run 1 now").says(http.StatusOK, "1 message was made ready")
 	editor.press("Replay 1 corrected", "payload", `"corrected"`).says(http.StatusOK)
 	ann.cause().press("Discard 2", "confirm", "2").await("2 messages discarded")
-	ann.call("evt-4").press("Decide", "found", "retry").says(http.StatusOK)
+	ann.call("evt-4").press("Resolve", "found", "retry").says(http.StatusOK)
 
 	grant(schema.Relay)
-	ann.get("outbox").follow("OrderPacked").press("Try 1 event").says(http.StatusOK)
+	ann.get("outbox").follow("OrderPacked").press("Retry 1 event").says(http.StatusOK)
 }

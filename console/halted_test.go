@@ -51,7 +51,11 @@ func TestPages_NameAHaltedConsumer(t *testing.T) {
 					p.says(http.StatusOK).omits("Its messages wait until")
 					continue
 				}
-				p.says(http.StatusOK, tt.want).omits("tests it", "keeps testing", "Recovers without you", "tries", "is retrying", "again, now", "run in their turn")
+				p.says(http.StatusOK, tt.want).omits("tests it", "keeps testing", "No action required yet", "tries", "is retrying", "again, now", "continue as")
+			}
+			if tt.want != "" {
+				// The title of a row has the console's quotation marks around each name.
+				pages[1].says(http.StatusOK, "Messages of “shipping” are waiting for “acct_7”, and the consumer "+tt.want).omits(`"acct_7"`)
 			}
 		})
 	}

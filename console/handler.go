@@ -211,7 +211,7 @@ func (h *Handler) serve(r *request, segment string) error {
 		r.w.Header().Set("Allow", method)
 		return &problem{Status: http.StatusMethodNotAllowed, Title: "Nothing changed", Text: "This address works only from a link or a button of the console."}
 	case !allowed:
-		return &problem{Status: http.StatusForbidden, Title: "You may not do this", Text: "Nothing changed. Ask the person on call, or the owner of this service."}
+		return &problem{Status: http.StatusForbidden, Title: "You do not have permission to do this", Text: "Nothing changed. Ask the person on call, or the owner of this service."}
 	}
 	if err := schema.CheckName(h.cfg.Schema); err != nil {
 		return err
@@ -250,7 +250,7 @@ func (h *Handler) confirm(ctx context.Context, server durable.Server) error {
 	if err := h.barrier.Wait(ctx, server); err != nil {
 		return &problem{
 			Status: http.StatusServiceUnavailable, Title: "A failover can still undo this action",
-			Text: "The standby of the database has not confirmed it. Look at it again when the database has recovered.",
+			Text: "The standby of the database has not confirmed it. Check it again when the database has recovered.",
 		}
 	}
 	return nil
@@ -264,13 +264,13 @@ func (h *Handler) checkForm(r *request) error {
 	r.http.Body = http.MaxBytesReader(r.w, r.http.Body, maxForm)
 	if err := r.http.ParseForm(); err != nil {
 		if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-			return &problem{Status: http.StatusRequestEntityTooLarge, Title: "Nothing changed: the form is too large", Text: "Use the command semel for large payloads."}
+			return &problem{Status: http.StatusRequestEntityTooLarge, Title: "Nothing changed: the form is too large", Text: "Use the semel command for large payloads."}
 		}
-		return invalid("The form cannot be read.")
+		return invalid("The form could not be read.")
 	}
 	if !hasToken(r.http, r.Access.Name) {
 		h.cfg.Logger.WarnContext(r.http.Context(), "console refused a form without a valid token", slog.String("operator", r.Access.Name))
-		text := "It is from another site or an earlier session, or the browser refuses cookies. Load the page again, then repeat the action."
+		text := "It is from another site or an earlier session, or the browser is blocking cookies. Load the page again, then repeat the action."
 		if h.public.Secure() {
 			text += " The cookie needs HTTPS, because the public address is " + h.public.String() + "."
 		}

@@ -30,11 +30,11 @@ func TestHandler_ClosedByDefault(t *testing.T) {
 
 	for _, v := range []*visitor{visit(t, closed+"/ann/"), b.visit(t, "guest")} {
 		for _, path := range pages {
-			p := v.get(path).says(http.StatusForbidden, "You may not see this page")
+			p := v.get(path).says(http.StatusForbidden, "You do not have permission to see this page")
 			require.NotContains(t, p.html, "shipping")
 		}
 		for _, path := range actions {
-			v.do(http.MethodPost, v.base+path, nil).says(http.StatusForbidden, "You may not see this page")
+			v.do(http.MethodPost, v.base+path, nil).says(http.StatusForbidden, "You do not have permission to see this page")
 		}
 		require.Equal(t, http.StatusOK, v.get("style.css").status)
 	}
@@ -55,14 +55,14 @@ func TestHandler_Rights(t *testing.T) {
 	}
 
 	for _, v := range []*visitor{b.visit(t, "viewer"), visit(t, nameless+"/")} {
-		p := v.get("message?letter=1").says(http.StatusOK, "You may look, but not decide", "You may not see payloads")
+		p := v.get("message?letter=1").says(http.StatusOK, "You have read-only access", "You do not have permission to see payloads")
 		require.Contains(t, p.html, "disabled>Replay 1 message")
 		for _, path := range actions {
-			send(v, path).says(http.StatusForbidden, "You may not do this")
+			send(v, path).says(http.StatusForbidden, "You do not have permission to do this")
 		}
 	}
 	for _, path := range []string{"payload", "download", "edit", "error-body"} {
-		send(b.visit(t, "decider"), path).says(http.StatusForbidden, "You may not do this")
+		send(b.visit(t, "decider"), path).says(http.StatusForbidden, "You do not have permission to do this")
 	}
 	require.Zero(t, b.Count(t, `SELECT count(*) FROM decisions`))
 	send(b.visit(t, "decider"), "decide-letter").says(http.StatusOK, "decider replayed it")

@@ -72,7 +72,7 @@ func TestHistory_ReplayedMismatch(t *testing.T) {
 	b := setup(t)
 	b.reuseID(t)
 	viewer := b.visit(t, "viewer")
-	before := viewer.get("message?q=evt-1").says(http.StatusOK, "received other content under a known id")
+	before := viewer.get("message?q=evt-1").says(http.StatusOK, "received different content under a known id")
 	times, _ := before.historyRows("handled")
 	require.Regexp(t, `^[\d:]+$`, strings.Join(times, " "))
 
@@ -86,8 +86,8 @@ func TestHistory_ReplayedMismatch(t *testing.T) {
 		_, made := p.historyRows("the call create-invoice is done")
 		require.Len(t, made, 2)
 		for _, pair := range [][]string{rows, made} {
-			require.NotContains(t, pair[0], "other content")
-			require.Contains(t, pair[1], "other content")
+			require.NotContains(t, pair[0], "different content")
+			require.Contains(t, pair[1], "different content")
 		}
 		require.NotContains(t, p.html, "secret")
 	}
@@ -108,7 +108,7 @@ func TestHistory_UnknownCallOfAMismatch(t *testing.T) {
 
 	for _, id := range []string{"evt-1", claimedAs} {
 		p := b.visit(t, "ann").get("message?q="+id).says(http.StatusOK, "2 messages", "gave up again")
-		require.Regexp(t, `href="call\?consumer=-?\d+&amp;message=`+claimedAs+`&amp;step=create-invoice">decide on the call`, p.html)
+		require.Regexp(t, `href="call\?consumer=-?\d+&amp;message=`+claimedAs+`&amp;step=create-invoice">resolve the call`, p.html)
 	}
 
 	b.decideUnknownCall(t, callstore.NotDone)
@@ -116,7 +116,7 @@ func TestHistory_UnknownCallOfAMismatch(t *testing.T) {
 	b.Await(t, 2, `SELECT count(*) FROM effects`)
 	_, rows := b.visit(t, "ann").get("message?q=evt-1").historyRows("ann decided that the call create-invoice was not done")
 	require.Len(t, rows, 1)
-	require.Contains(t, rows[0], "other content")
+	require.Contains(t, rows[0], "different content")
 }
 
 // Each decision on a call reads differently. Once the call is decided, the history no longer asks for that.
@@ -126,7 +126,7 @@ func TestHistory_DecisionOnACall(t *testing.T) {
 	for decision, want := range map[callstore.Decision][]string{
 		callstore.WasDone: {"ann decided that the call create-invoice was done", "is done, as an operator decided"},
 		callstore.NotDone: {"ann decided that the call create-invoice was not done", "was not done, as an operator decided"},
-		callstore.Retry:   {"ann allowed a retry of the call create-invoice under the same key", "waits to be sent"},
+		callstore.Retry:   {"ann allowed a retry of the call create-invoice with the same key", "is waiting to be sent"},
 	} {
 		t.Run(string(decision), func(t *testing.T) {
 			t.Parallel()
@@ -138,7 +138,7 @@ func TestHistory_DecisionOnACall(t *testing.T) {
 
 			p := b.visit(t, "ann").get("message?q=evt-1").says(http.StatusOK, want...).says(http.StatusOK, "to replay or discard")
 
-			require.NotContains(t, p.html, "decide on the call")
+			require.NotContains(t, p.html, "resolve the call")
 		})
 	}
 }
@@ -160,7 +160,7 @@ func TestHistory_RetriedEvent(t *testing.T) {
 	require.Len(t, rows, 4)
 	require.Equal(t, "–", times[1])
 	require.Regexp(t, `1 failed attempt.*record too large.*any quarantine`, rows[1])
-	require.Regexp(t, `ann sent the event for another try.*`+id, rows[2])
+	require.Regexp(t, `ann retried the event.*`+id, rows[2])
 }
 
 // Two messages of one key have the same type, so each row names its message. A decision shows its text.

@@ -40,8 +40,8 @@ func (h *Handler) startJob(ctx context.Context, r *request) error {
 		}
 	case errors.Is(err, dlqjobs.ErrEmpty):
 		return &problem{
-			Status: http.StatusConflict, Title: "Nothing changed: another decision was faster", Next: link("cause", "id", selection.Filter.Group),
-			Text: "These messages were replayed or discarded after your page was sent.",
+			Status: http.StatusConflict, Title: "Nothing changed: another action came first", Next: link("cause", "id", selection.Filter.Group),
+			Text: "These messages were replayed or discarded after you loaded the page.",
 		}
 	case err != nil:
 		return err
@@ -57,7 +57,7 @@ func jobConfig(r *request, n int64) (dlqjobs.Config, error) {
 	case "replay":
 		rate, err := r.id("rate") // id also reads numbers that are no ids, and returns 0 if the field is missing
 		if err != nil || rate > maxRate {
-			return cfg, invalid("The speed must be a number of at most " + number(maxRate) + " a second.")
+			return cfg, invalid("The speed must be a number of at most " + number(maxRate) + " per second.")
 		}
 		cfg.Action, cfg.Rate, cfg.MaxFailures = dlqjobs.Replay, float64(rate), maxFailures
 	case "discard":
@@ -70,10 +70,10 @@ func jobConfig(r *request, n int64) (dlqjobs.Config, error) {
 	case "assign":
 		cfg.Action, cfg.Owner = dlqjobs.Assign, strings.TrimSpace(r.value("owner"))
 		if dlqstore.CheckOwner(cfg.Owner) != nil {
-			return cfg, invalid(fmt.Sprintf("A name is text without control characters, of at most %d bytes.", dlqstore.MaxOwnerBytes))
+			return cfg, invalid(fmt.Sprintf("A name must be text without control characters, of at most %d bytes.", dlqstore.MaxOwnerBytes))
 		}
 	default:
-		return cfg, invalid("The form names no action.")
+		return cfg, invalid("The form does not name an action.")
 	}
 	return cfg, nil
 }
@@ -111,12 +111,12 @@ func (h *Handler) continueJob(ctx context.Context, r *request) error {
 	case errors.Is(err, actions.ErrUnchanged):
 		return &problem{
 			Status: http.StatusConflict, Title: "Nothing changed: your page was out of date", Next: link("job", "id", job.ID),
-			Text: "The job was continued or stopped after your page was sent.",
+			Text: "The job was continued or stopped after you loaded the page.",
 		}
 	case errors.Is(err, dlqjobs.ErrStarted):
 		return &problem{
-			Status: http.StatusConflict, Title: "Nothing changed: another job was faster", Next: link("cause", "id", job.Filter.Group),
-			Text: "A newer job works on the same messages.",
+			Status: http.StatusConflict, Title: "Nothing changed: another job started first", Next: link("cause", "id", job.Filter.Group),
+			Text: "A newer job is working on the same messages.",
 		}
 	case err != nil:
 		return err

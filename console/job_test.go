@@ -15,7 +15,7 @@ const openLetters = `SELECT count(*) FROM dead_letters WHERE state = 'open'`
 
 func (v *visitor) cause() *page {
 	v.t.Helper()
-	return v.get("").follow("Look at this cause")
+	return v.get("").follow("View this cause")
 }
 
 func TestJob_TryThenRest(t *testing.T) {
@@ -116,6 +116,6 @@ func TestJob_StopAndContinueOnAnotherReplica(t *testing.T) {
 	b.Fixed.Store(true)
 	b.Work(t)
 
-	job.do(http.MethodGet, job.url.String(), nil).says(http.StatusOK, "Running, but no process").press("Continue").await("60 of 60 were handled")
+	job.do(http.MethodGet, job.url.String(), nil).says(http.StatusOK, "Interrupted:").press("Continue").await("60 of 60 were handled")
 	require.EqualValues(t, 60, b.Count(t, `SELECT count(*) FROM effects`))
 }

@@ -158,7 +158,7 @@ func TestJob_SaysWhereItsLettersAre(t *testing.T) {
 		b.Work(t)
 		job := b.visit(t, "ann").cause().press("Replay 5").await("5 of 5 failed again")
 
-		job.await("5 dead").says(http.StatusOK, "no carrier for").omits("the old error").follow("5 dead").says(http.StatusOK, "5 messages have died")
+		job.await("5 dead").says(http.StatusOK, "no carrier for").omits("the old error").follow("5 dead").says(http.StatusOK, "5 messages have been dead-lettered")
 	})
 }
 

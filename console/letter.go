@@ -112,7 +112,7 @@ func (h *Handler) decideLetter(ctx context.Context, r *request) error {
 		"reopen":  func(db inboxstore.DB) error { return h.inbox.Reopen(ctx, db, l.ID, r.Access.Name) },
 	}[r.value("do")]
 	if !ok {
-		return invalid("The form names no action.")
+		return invalid("The form does not name an action.")
 	}
 	l, err = h.letterOf(ctx, r)
 	if err != nil {

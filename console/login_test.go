@@ -132,7 +132,7 @@ func TestLogin_ViewerSeesNoPayloadAndChangesNothingOnAnyRoute(t *testing.T) {
 			links := map[string]bool{}
 			for route, method := range everyRoute(t, b.handler) {
 				if method == http.MethodPost {
-					vera.do(method, b.url+route+anyObject, valid).says(http.StatusForbidden, "You may not do this")
+					vera.do(method, b.url+route+anyObject, valid).says(http.StatusForbidden, "You do not have permission to do this")
 					vera.get(route + anyObject + "&" + valid.Encode()).says(http.StatusMethodNotAllowed)
 					continue
 				}

@@ -14,7 +14,7 @@ func TestOverview_Losses(t *testing.T) {
 	services.Slow(t)
 
 	const (
-		alarm = "The database has lost commits"
+		alarm = "Database commits were lost"
 		span  = `INSERT INTO losses (consumer_id, source, lost_since, lost_until) VALUES (consumer_id('mail'), '', '2020-03-01 10:00:05Z', '2020-03-01 10:02:00Z');`
 		gap   = span + `UPDATE losses SET topic = 'orders', topic_id = 'a', partition = 0, from_offset = 100, to_offset = 140;`
 		pause = `INSERT INTO activity_processes (id, consumer_id, name, started_at, seen_at) VALUES (gen_random_uuid(), consumer_id('mail'), 'host/1', now(), now());
@@ -25,13 +25,13 @@ func TestOverview_Losses(t *testing.T) {
 		want      []string
 		unwanted  string
 	}{
-		{name: "Gap", sql: gap + pause, want: []string{alarm, "up to 40 Kafka records are gone, from 1 Mar 2020, 10:00:05 on", "paused: database commits lost"}},
+		{name: "Gap", sql: gap + pause, want: []string{alarm, "up to 40 Kafka records were lost, starting at 1 Mar 2020, 10:00:05", "paused: database commits lost"}},
 		{name: "GapWithoutActivity", sql: gap, want: []string{alarm, "paused: database commits lost"}},
-		{name: "OnlyThePause", sql: pause, want: []string{alarm, "“mail” has paused: the database has lost its commits"}},
-		{name: "GoingBack", sql: gap + pause + `UPDATE losses SET decision = 'go_back'`, want: []string{calm, "“mail” goes back to lost commits"}},
+		{name: "OnlyThePause", sql: pause, want: []string{alarm, "“mail” is paused: the database lost transactions that it had committed"}},
+		{name: "GoingBack", sql: gap + pause + `UPDATE losses SET decision = 'go_back'`, want: []string{calm, "“mail” is reprocessing records whose database commits were lost"}},
 		{
 			name: "GoingBackInAPause", sql: gap + `UPDATE losses SET decision = 'go_back'; UPDATE consumers SET paused_at = now(), paused_by = 'ann'`,
-			want: []string{"The recovery of “mail” waits until an operator resumes it"}, unwanted: "Recovers without you",
+			want: []string{"The recovery of “mail” is waiting for an operator to resume it"}, unwanted: "No action required yet",
 		},
 		{name: "Span", sql: span, want: []string{alarm, "from 1 Mar 2020, 10:00:05 to 1 Mar 2020, 10:02:00 UTC", "maildatabase commits lost"}},
 		{

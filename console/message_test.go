@@ -28,7 +28,7 @@ func TestMessage_Timer(t *testing.T) {
 	ann := b.visit(t, "ann")
 
 	ann.get("message?q=renew:7").says(http.StatusOK, "renew is scheduled", "Id renew:7#", "key cus_7, a timer of evt_1").
-		follow("evt_1").says(http.StatusOK, "evt_1: “shipping” waits")
+		follow("evt_1").says(http.StatusOK, "evt_1: “shipping” is waiting")
 
 	b.Exec(t, `UPDATE timers SET due_at = now()`)
 	b.Work(t)
@@ -50,7 +50,7 @@ func TestMessage_StateOfACall(t *testing.T) {
 	b.LoseAnswer(t, 1)
 	for state, want := range map[callstore.State][2]string{
 		callstore.Done: {"", "is done"}, callstore.Failed: {"bad", "has failed"}, callstore.Unknown: {"now", "has an unknown outcome"},
-		callstore.Started: {"wait", "has no result yet"}, callstore.Ready: {"wait", "waits to be sent"},
+		callstore.Started: {"wait", "has no result yet"}, callstore.Ready: {"wait", "is waiting to be sent"},
 	} {
 		b.Exec(t, `UPDATE calls SET state = $1`, int(state))
 

@@ -45,7 +45,7 @@ func (h *Handler) overviewPage(ctx context.Context, r *request) error {
 		v.Handled.AtLeast = v.Handled.AtLeast || c.Handled.Unknown && !c.IsRetired()
 	}
 	if s.HasLosses {
-		r.Title = "Lost commits"
+		r.Title = "Lost database commits"
 	}
 	if r.Failure != "" { // the last read of the database failed, so s is from an earlier one
 		r.Title = "No current figures"

@@ -16,7 +16,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
-const calm = "Nothing needs a person"
+const calm = "Nothing requires action"
 
 func TestOverview_Causes(t *testing.T) {
 	t.Parallel()
@@ -32,8 +32,8 @@ func TestOverview_Causes(t *testing.T) {
 	other.Type = "order.cancelled"
 	b.Kill(t, other)
 
-	ann.get("").says(http.StatusOK, "“shipping” fails on order.paid. 3 messages are dead.", "75% of all 4 dead messages", "“shipping” fails on order.cancelled").
-		follow("Look at this cause").says(http.StatusOK, "3 messages have died", "no carrier for order-3", "Fix the cause first", "Also dead in “shipping”: order.cancelled")
+	ann.get("").says(http.StatusOK, "“shipping” fails on order.paid. 3 messages are dead-lettered.", "75% of all 4 dead letters", "“shipping” fails on order.cancelled").
+		follow("View this cause").says(http.StatusOK, "3 messages have been dead-lettered", "no carrier for order-3", "Fix the cause first", "Also dead-lettered in “shipping”: order.cancelled")
 }
 
 // The page said "fails on messages without a type", as if the missing type were the cause.
@@ -46,7 +46,7 @@ func TestOverview_CauseWithoutAType(t *testing.T) {
 	b.Kill(t, msg)
 
 	overview := b.visit(t, "ann").get("").says(http.StatusOK, "“shipping” fails on a message")
-	cause := overview.follow("Look at this cause").says(http.StatusOK, "its effect does not happen")
+	cause := overview.follow("View this cause").says(http.StatusOK, "its effect will not happen")
 
 	require.NotContains(t, textOf(overview.html+cause.html), "without a type")
 }
@@ -58,10 +58,10 @@ func TestOverview_OneLetterHasNoRate(t *testing.T) {
 	b := setup(t)
 	b.KillOrders(t, 1, 1)
 
-	overview := b.visit(t, "ann").get("").says(http.StatusOK, "1 message is dead")
-	cause := overview.follow("Look at this cause")
+	overview := b.visit(t, "ann").get("").says(http.StatusOK, "1 message is dead-lettered")
+	cause := overview.follow("View this cause")
 
-	require.NotRegexp(t, `(more|1 message|about 1) a minute`, textOf(overview.html+cause.html))
+	require.NotRegexp(t, `(more|1 message|about 1) per minute`, textOf(overview.html+cause.html))
 }
 
 // 30 letters died, and two minutes later a try of five failed. The pages said that the
@@ -75,13 +75,13 @@ func TestOverview_FailedTryIsNoGrowth(t *testing.T) {
 	b.Exec(t, `UPDATE dead_letters SET created_at = created_at - interval '2 min', last_failed_at = last_failed_at - interval '2 min'`)
 	b.Work(t)
 	ann := b.visit(t, "ann")
-	ann.get("").follow("Look at this cause").press("Replay 5 messages")
+	ann.get("").follow("View this cause").press("Replay 5 messages")
 	b.Await(t, 5, `SELECT count(*) FROM dead_letters WHERE state = 'open' AND last_failed_at > created_at + interval '1 min'`)
 
-	overview := ann.get("").says(http.StatusOK, "30 messages are dead", "none since")
-	cause := overview.follow("Look at this cause").says(http.StatusOK, "Fix the cause first")
+	overview := ann.get("").says(http.StatusOK, "30 messages are dead-lettered", "none since")
+	cause := overview.follow("View this cause").says(http.StatusOK, "Fix the cause first")
 
-	require.NotRegexp(t, `(adds \d+ messages?|more|about \d+) a minute`, textOf(overview.html+cause.html))
+	require.NotRegexp(t, `(is adding \d+ messages?|more|about \d+) per minute`, textOf(overview.html+cause.html))
 	newestFirst := deathsOn(t, ann.get("dead"))
 	slices.Reverse(newestFirst)
 	for _, oldestFirst := range [][]time.Duration{deathsOn(t, cause), newestFirst} {
@@ -126,27 +126,27 @@ func TestOverview_Concerns(t *testing.T) {
 		wantCalm        bool
 	}{
 		{name: "Runs", sql: process, want: "mailrunning", wantCalm: true},
-		{name: "Stopped", sql: process + `UPDATE activity_processes SET seen_at = now() - interval '5 min'`, want: "“mail” does not run"},
-		{name: "Outage", sql: pause + `'gate', 'refused' FROM activity_processes`, want: "“mail” waits for smtp.example", wantCalm: true},
-		{name: "LongOutage", sql: pause + `'gate', '' FROM activity_processes; UPDATE activity_pauses SET began_at = now() - interval '1 h'`, want: "The outage does not end"},
+		{name: "Stopped", sql: process + `UPDATE activity_processes SET seen_at = now() - interval '5 min'`, want: "“mail” is not running"},
+		{name: "Outage", sql: pause + `'gate', 'refused' FROM activity_processes`, want: "“mail” is waiting for smtp.example", wantCalm: true},
+		{name: "LongOutage", sql: pause + `'gate', '' FROM activity_processes; UPDATE activity_pauses SET began_at = now() - interval '1 h'`, want: "The outage is ongoing"},
 		{name: "ForgottenPause", sql: `UPDATE consumers SET paused_at = now() - interval '2 h'`, want: "“mail” is still paused"},
 		{name: "FreshPause", sql: `UPDATE consumers SET paused_at = now()`, want: "Paused by an operator", wantCalm: true},
 		{name: "NoWorker", sql: ready, want: "“mail” is possibly not running"},
-		{name: "SlowWorkers", sql: process + ready, want: "Its workers do not keep up"},
+		{name: "SlowWorkers", sql: process + ready, want: "Its workers are not keeping up"},
 		{name: "NeverReported", want: "not reportingunknown unknown", wantCalm: true},
-		{name: "Credentials", sql: pause + `'gate', 'status 401' FROM activity_processes`, want: "smtp.example rejects our credentials"},
-		{name: "Stalled", sql: pause + `'stalled', '' FROM activity_processes`, want: "its messages make no progress"},
-		{name: "TooOld", sql: pause + `'too_old', '' FROM activity_processes`, want: "it receives very old messages"},
-		{name: "NoRelay", sql: event + aged, want: "No Semel relay runs: events are not marked as published"},
-		{name: "Debezium", sql: event + aged, want: "If Debezium publishes this outbox, start no relay"},
-		{name: "Late", sql: event + relay + aged, want: "Events are published late"},
-		{name: "NewEvent", sql: event + relay, want: "1 relay runs", wantCalm: true},
+		{name: "Credentials", sql: pause + `'gate', 'status 401' FROM activity_processes`, want: "smtp.example is rejecting our credentials"},
+		{name: "Stalled", sql: pause + `'stalled', '' FROM activity_processes`, want: "its messages are not making progress"},
+		{name: "TooOld", sql: pause + `'too_old', '' FROM activity_processes`, want: "it received many messages older than its deduplication records"},
+		{name: "NoRelay", sql: event + aged, want: "No Semel relay is running: events are not marked as published"},
+		{name: "Debezium", sql: event + aged, want: "If Debezium publishes this outbox, do not start a relay"},
+		{name: "Late", sql: event + relay + aged, want: "Events are being published late"},
+		{name: "NewEvent", sql: event + relay, want: "1 relay is running", wantCalm: true},
 		{
-			name: "Duplicates", want: "“mail” receives duplicates", wantCalm: true,
+			name: "Duplicates", want: "“mail” is receiving duplicates", wantCalm: true,
 			sql: `INSERT INTO activity_figures (consumer_id, minute, duplicates) VALUES (consumer_id('mail'), date_trunc('minute', now()), 4100)`,
 		},
 		{
-			name: "Retrying", want: "“mail” tries failed messages again mailbox full", wantCalm: true,
+			name: "Retrying", want: "“mail” is retrying failed messages mailbox full", wantCalm: true,
 			sql: `INSERT INTO inbox_messages (consumer_id, message_id, ready_at, errors) VALUES (consumer_id('mail'), gen_random_uuid(), now() + interval '1 h', '{mailbox full}')`,
 		},
 	}
@@ -156,7 +156,7 @@ func TestOverview_Concerns(t *testing.T) {
 
 			b := setup(t)
 			b.Exec(t, `INSERT INTO consumers (id, name) VALUES (consumer_id('mail'), 'mail');`+tt.sql)
-			verdict := "1 problem needs a person"
+			verdict := "1 problem requires action"
 			if tt.wantCalm {
 				verdict = calm
 			}
@@ -207,7 +207,7 @@ func TestOverview_ErrorIsNotCalm(t *testing.T) {
 	require.Contains(t, old.html, ` stale"`)
 	for _, v := range []*visitor{ann, visit(t, unmigrated+"/ann/")} {
 		for _, path := range pages {
-			p := v.get(path).says(http.StatusServiceUnavailable, "The database does not answer as expected")
+			p := v.get(path).says(http.StatusServiceUnavailable, "The database is not responding as expected")
 			require.NotRegexp(t, "<h1[^>]*>(Nothing|No message|No call|No event|No decision|No open)", p.html)
 		}
 	}

@@ -62,7 +62,7 @@ func (h *Handler) pauseConsumer(ctx context.Context, r *request) error {
 	}
 	reason := strings.TrimSpace(r.value("why"))
 	if consumerpause.CheckReason(reason) != nil {
-		return invalid("A reason is text of at most " + number(consumerpause.MaxReason) + " characters.")
+		return invalid("A reason must be text of at most " + number(consumerpause.MaxReason) + " characters.")
 	}
 	state, changed, err := h.pauses.Pause(ctx, h.pool, v.State.Consumer, r.Access.Name, reason)
 	switch {
@@ -93,7 +93,7 @@ func (h *Handler) resumeConsumer(ctx context.Context, r *request) error {
 	case !changed:
 		return &problem{
 			Status: http.StatusConflict, Title: "Nothing changed: the consumer is not paused",
-			Text: "The pause ended after your page was sent.", Next: link("pause", "consumer", state.Consumer),
+			Text: "The pause ended after you loaded the page.", Next: link("pause", "consumer", state.Consumer),
 		}
 	}
 	return r.done(link("pause", "consumer", v.State.Consumer))
@@ -103,7 +103,7 @@ func (h *Handler) resumeConsumer(ctx context.Context, r *request) error {
 func pausedMeanwhile(r *request, state consumerpause.State) *problem {
 	return &problem{
 		Status: http.StatusConflict, Title: "Nothing changed: " + clip(maxName, cmp.Or(state.By, "an operator")) + " decided first",
-		Text: fmt.Sprintf("The consumer was paused at %s, after your page was sent.", r.Second(state.Since)),
+		Text: fmt.Sprintf("The consumer was paused at %s, after you loaded the page.", r.Second(state.Since)),
 		Next: link("pause", "consumer", state.Consumer),
 	}
 }

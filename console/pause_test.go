@@ -47,11 +47,11 @@ func TestPause_Refused(t *testing.T) {
 	form.press("Pause", "why", strings.Repeat("x", 1001)).says(http.StatusBadRequest, "at most 1,000 characters")
 	form.press("Pause", "token", "").says(http.StatusForbidden, "the form is not valid")
 	require.NotContains(t, viewer.get("").html, "pause?")
-	viewer.get("pause?consumer=shipping").press("Pause").says(http.StatusForbidden, "You may not do this")
+	viewer.get("pause?consumer=shipping").press("Pause").says(http.StatusForbidden, "You do not have permission to do this")
 	require.Zero(t, b.Count(t, pausedConsumers))
 
 	form.press("Pause")
-	viewer.get("").follow("Show the pause").press("Resume").says(http.StatusForbidden, "You may not do this")
+	viewer.get("").follow("Show the pause").press("Resume").says(http.StatusForbidden, "You do not have permission to do this")
 	require.EqualValues(t, 1, b.Count(t, pausedConsumers))
 }
 

@@ -37,7 +37,7 @@ func foreignForm(text string) *problem {
 }
 
 func notSignedIn(name string) *problem {
-	p := &problem{Status: http.StatusForbidden, Title: "You may not see this page", Text: "The owner of this service decides who may look."}
+	p := &problem{Status: http.StatusForbidden, Title: "You do not have permission to see this page", Text: "The owner of this service decides who has access."}
 	if name != "" {
 		p.Text = "You are signed in as " + clip(maxName, name) + ". " + p.Text
 	}
@@ -53,7 +53,7 @@ func (h *Handler) overtaken(ctx context.Context, of subject, next string) error 
 	}
 	p := &problem{
 		Status: http.StatusConflict, Title: "Nothing changed: your page was out of date", Faster: last, Next: next,
-		Text: "Look at the current state before you decide again.",
+		Text: "Check the current state before you decide again.",
 	}
 	if last != nil && last.By != "" {
 		p.Title = "Nothing changed: " + clip(maxName, last.By) + " decided first"
@@ -70,9 +70,9 @@ func (h *Handler) fail(r *request, err error) {
 			h.cfg.Logger.WarnContext(ctx, "console request failed", slog.String("error", describe(err)))
 		}
 		r.Failure = describe(err)
-		p = &problem{Status: http.StatusServiceUnavailable, Title: "This page cannot be shown", Text: "Messages may need a person although none is listed here."}
+		p = &problem{Status: http.StatusServiceUnavailable, Title: "This page cannot be shown", Text: "Action may be required even though nothing is listed here."}
 		if r.http.Method == http.MethodPost {
-			p.Title, p.Text = "The action may not have been carried out", "Look at the current state before you repeat it."
+			p.Title, p.Text = "The action might not have been carried out", "Check the current state before you repeat it."
 		}
 	} else {
 		r.Refresh = 0 // a refusal does not reload itself, whereas the page of an unexpected error may

@@ -18,7 +18,7 @@ func TestMessage_Request(t *testing.T) {
 
 	p := b.visit(t, "ann").get("message?q=8e03978e")
 
-	p.says(http.StatusOK, "Found: 1 request", "shop answered POST /orders of the account <i>bob</i> with 201")
+	p.says(http.StatusOK, "Found: 1 request", "shop responded to POST /orders of the account <i>bob</i> with 201")
 	require.NotContains(t, p.html, "<i>bob")
 	require.NotContains(t, p.html, "secret")
 }

@@ -28,7 +28,7 @@ const (
 func (r *request) search() (string, error) {
 	text := strings.TrimSpace(r.value("search"))
 	if retrying.CheckSearch(text) != nil {
-		return "", invalid(fmt.Sprintf("A search is text of at most %d characters.", retrying.MaxSearch))
+		return "", invalid(fmt.Sprintf("A search must be text of at most %d characters.", retrying.MaxSearch))
 	}
 	return text, nil
 }

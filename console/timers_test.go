@@ -84,14 +84,15 @@ func TestTimers_PagesWithEqualTimes(t *testing.T) {
 func TestTimers_Decide(t *testing.T) {
 	t.Parallel()
 
-	for button, done := range map[string]string{"Run 1 timer": "ann let the message run at once", "Remove 1 timer": "ann discarded the message"} {
+	for button, done := range map[string]string{"Run 1 timer": "ann triggered an immediate run of the message", "Remove 1 timer": "ann discarded the message"} {
 		t.Run(button, func(t *testing.T) {
 			t.Parallel()
 
 			b, renewal := setup(t), inbox.Timer{Name: "renew:7", Key: []byte("cus_7"), At: time.Now().Add(time.Hour)}
 			b.setTimers(t, renewal, inbox.Timer{ID: "remind:7", Key: []byte("cus_7"), After: time.Hour})
 			preview := func(operator string) *page {
-				return b.visit(t, operator).get("timers").follow("renew:7").says(http.StatusOK, "its series ends")
+				return b.visit(t, operator).get("timers").follow("renew:7").says(http.StatusOK, "its series ends",
+					"the timer is due immediately, but does not run while “shipping” is paused or not running")
 			}
 			scheduled := func() int64 { return b.Count(t, `SELECT count(*) FROM timers WHERE due_at > now()`) }
 

@@ -192,7 +192,7 @@ func (h *Handler) runNow(ctx context.Context, r *request) error {
 		result, err = h.waiting.RunNow(ctx, h.pool, selection, by, nil)
 		h.snapshots.expire()
 		if err != nil {
-			h.cfg.Logger.WarnContext(ctx, "console could not run a whole group now", slog.String("error", describe(err)))
+			h.cfg.Logger.WarnContext(ctx, "console could not retry a group of delayed messages", slog.String("error", describe(err)))
 		}
 		ended <- err
 	})

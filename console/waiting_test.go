@@ -64,17 +64,17 @@ func TestWaiting_RunNow(t *testing.T) {
 	}
 	b.Exec(t, `UPDATE inbox_messages SET ready_at = now() + seq * interval '1 hour' WHERE ready_at IS NOT NULL`) // jitter may choose a short pause
 
-	p := b.visit(t, "ann").get("").follow("Waiting").says(http.StatusOK, "6 messages wait for a retry, from 3 causes", "“billing” fails on order.paid",
+	p := b.visit(t, "ann").get("").follow("Waiting").says(http.StatusOK, "6 messages are waiting for a retry, from 3 causes", "“billing” fails on order.paid",
 		"<b>no tariff</b> for *", "panics in console_test.packParcel", "panics in console_test.printLabel")
 	require.NotContains(t, p.html, "secret")
-	p.follow("order-1").says(http.StatusOK, "evt-1", "still waits")
-	p.follow("More messages").says(http.StatusOK, "4 messages wait for a retry, from 1 cause", "order-4")
-	p.get("waiting?consumer=shipping").says(http.StatusOK, "No message of “shipping” waits")
-	b.visit(t, "viewer").get("waiting").says(http.StatusOK, "You may look, but not decide").press("Run 4 now").says(http.StatusForbidden)
+	p.follow("order-1").says(http.StatusOK, "evt-1", "is still waiting")
+	p.follow("More messages").says(http.StatusOK, "4 messages are waiting for a retry, from 1 cause", "order-4")
+	p.get("waiting?consumer=shipping").says(http.StatusOK, "No message of “shipping” is waiting")
+	b.visit(t, "viewer").get("waiting").says(http.StatusOK, "You have read-only access").press("Run 4 now").says(http.StatusForbidden)
 	p.press("Run 4 now", "token", "wrong").says(http.StatusForbidden)
 	p.press("Run 4 now", "at", "soon").says(http.StatusBadRequest)
 
-	p.get("waiting?search=EVT-2").says(http.StatusOK, "1 message waits").press("Run 1 now").says(http.StatusOK, "1 message was made ready", "3 delayed, the others ready")
+	p.get("waiting?search=EVT-2").says(http.StatusOK, "1 message is waiting").press("Run 1 now").says(http.StatusOK, "1 message was made ready", "3 delayed, the others ready")
 	p.press("Run 4 now").says(http.StatusOK, "3 messages were made ready")
 	p.press("Run 4 now").says(http.StatusOK, "0 messages were made ready")
 
@@ -85,8 +85,8 @@ func TestWaiting_RunNow(t *testing.T) {
 	b.Await(t, 5, `SELECT count(*) FROM effects`)
 	require.EqualValues(t, 1, b.Count(t, `SELECT count(*) FROM effects AS a, effects AS z WHERE a.id = 'evt-1' AND z.id = 'evt-5'
 		AND convert_from(a.payload, 'UTF8')::timestamptz < convert_from(z.payload, 'UTF8')::timestamptz`))
-	p.get("waiting").says(http.StatusOK, "2 messages wait for a retry, from 2 causes")
-	p.get("decisions").says(http.StatusOK, "annlet 4 messages run at once")
+	p.get("waiting").says(http.StatusOK, "2 messages are waiting for a retry, from 2 causes")
+	p.get("decisions").says(http.StatusOK, "anntriggered an immediate run of 4 messages")
 }
 
 func TestWaiting_RunNowOutlastsItsRequest(t *testing.T) {
@@ -117,7 +117,7 @@ func TestWaiting_SearchGivesUp(t *testing.T) {
 	b.Exec(t, `CREATE OR REPLACE FUNCTION error_cause(errors text[]) RETURNS text LANGUAGE sql AS $$ SELECT '' FROM pg_sleep(3600) $$`)
 	b.handler.SearchFor(50 * time.Millisecond)
 
-	b.visit(t, "ann").get("waiting?search=carrier").says(http.StatusOK, "The search gave up", "it is unknown whether")
+	b.visit(t, "ann").get("waiting?search=carrier").says(http.StatusOK, "The search stopped", "to search them all")
 }
 
 func TestDead_Search(t *testing.T) {
@@ -139,10 +139,10 @@ func TestDead_Search(t *testing.T) {
 	search("gRÖße: 100%").says(http.StatusOK, "More than 50 dead letters have", "m2080").follow("Older").says(http.StatusOK, "2 older dead letters have", "m40")
 	search("100_kg").says(http.StatusOK, "No dead letter has")
 	ann.get("dead?reason=permanent&search=carrier").says(http.StatusOK, "No dead letter has")
-	search("\x00").says(http.StatusBadRequest, "A search is text")
+	search("\x00").says(http.StatusBadRequest, "A search must be text")
 
 	b.handler.SearchFor(0)
-	search("carrier").says(http.StatusOK, "The search gave up after 2,000 dead letters").follow("Continue the search").says(http.StatusOK, "2 older dead letters have")
+	search("carrier").says(http.StatusOK, "The search stopped after 2,000 dead letters").follow("Continue the search").says(http.StatusOK, "2 older dead letters have")
 }
 
 // With the default settings, no record holds the key of a handled message. The page then said that it never arrived.
@@ -198,7 +198,7 @@ func TestWaiting_TimersAreScheduled(t *testing.T) {
 	ann := b.visit(t, "ann")
 
 	ann.get("").await("1 scheduled")
-	ann.get("waiting").says(http.StatusOK, "No message waits for a retry", "Scheduled", "0000 0 1")
+	ann.get("waiting").says(http.StatusOK, "No message is waiting for a retry", "Scheduled", "0000 0 1")
 	ann.get("message?q=expire-7").says(http.StatusOK, "is scheduled for")
 }
 
@@ -216,10 +216,10 @@ func TestWaiting_Lines(t *testing.T) {
 		INSERT INTO inbox_messages (consumer_id, message_id, message_text, key_hash) VALUES (consumer_id('billing'), message_id('next'), 'next', 25)`)
 	ann := b.visit(t, "ann")
 
-	overview := ann.get("").await("Figures of").says(http.StatusOK, calm, "wait for “<img>25”, “<img>24”, “<img>23” and 22 more", "26 waiting")
-	waiting := overview.follow("Waiting").says(http.StatusOK, "Messages wait for a breaker", "“<img>25”billing unknown2", "“<img>16”", "More of the 25")
-	first := ann.get("message?q=evt_25").says(http.StatusOK, "waits for “<img>25” since")
-	next := ann.get("message?q=next").says(http.StatusOK, "Their key waits for “<img>25”")
+	overview := ann.get("").await("Figures as of").says(http.StatusOK, calm, "are waiting for “<img>25”, “<img>24”, “<img>23” and 22 more", "26 waiting")
+	waiting := overview.follow("Waiting").says(http.StatusOK, "Messages are waiting for a breaker", "“<img>25”billing unknown2", "“<img>16”", "More of the 25")
+	first := ann.get("message?q=evt_25").says(http.StatusOK, "has been waiting for “<img>25” since")
+	next := ann.get("message?q=next").says(http.StatusOK, "Their key is waiting for “<img>25”")
 
 	require.NotContains(t, textOf(waiting.html), "“<img>15”")
 	for _, p := range []*page{overview, waiting, first, next} {

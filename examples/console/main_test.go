@@ -38,7 +38,7 @@ func TestRun(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, errors.Join(schema.Check(ctx, conn, printed[2]), conn.Close(ctx)))
 
-	for page, want := range map[string]string{"": "are dead", "waiting": "Run 24 now", "accounts": "2 are down", "timers": "renew:cus_1", "message?q=cus_1": "15 messages"} {
+	for page, want := range map[string]string{"": "are dead-lettered", "waiting": "Run 24 now", "accounts": "2 are down", "timers": "renew:cus_1", "message?q=cus_1": "15 messages"} {
 		testkit.Await(t, want, func() bool {
 			req, err := http.NewRequestWithContext(ctx, http.MethodGet, address+page, nil)
 			require.NoError(t, err)

@@ -33,9 +33,9 @@ func useConsole(t *testing.T, address string, actions []string) {
 	defer b.client.CloseIdleConnections()
 
 	// The overview may show figures from a moment ago.
-	testkit.Await(t, "an overview that needs a person", func() bool {
+	testkit.Await(t, "an overview that requires action", func() bool {
 		b.load(t, http.MethodGet, address, nil)
-		return strings.Contains(b.page, "Needs a person")
+		return strings.Contains(b.page, "Action required")
 	})
 	for _, action := range actions {
 		b.click(t, boldText.FindStringSubmatch(action)[1], strings.Join(codeSpans(action), ""))
