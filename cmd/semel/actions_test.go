@@ -70,7 +70,7 @@ func actionsOfBoth(correctedFile string) []twoWays {
 		return twoWays{
 			name, stageUnknownCall,
 			[]string{"calls resolve -consumer shipping a1 -yes -" + found, "dlq replay 1 -yes"},
-			[]form{{call, "decide-call", "Decide", "found=" + found}},
+			[]form{{call, "decide-call", "Resolve", "found=" + found}},
 			[]string{"resolve_call: charge: " + found, "replay"},
 		}
 	}
@@ -97,7 +97,7 @@ func actionsOfBoth(correctedFile string) []twoWays {
 		{"StopJob", stageJob, []string{"dlq stop 1"}, []form{{"job?id=1", "stop-job", "Stop", ""}}, []string{"stop_job"}},
 		{"ResumeJob", stageStoppedJob, []string{"dlq resume 1 -yes"}, []form{{"job?id=1", "continue-job", "Continue", ""}}, []string{"continue_job", "discard", "discard"}},
 		{"RunGroupNow", stageDelayed, []string{"inbox run-now -group GROUP -yes"}, []form{{"waiting", "run-now", "Run", ""}}, []string{"run_now: group GROUP"}},
-		{"RetryEvent", stageEvents, []string{"outbox retry -yes " + eventID(3)}, []form{{event, "decide-event", "Try", ""}}, []string{"retry_event"}},
+		{"RetryEvent", stageEvents, []string{"outbox retry -yes " + eventID(3)}, []form{{event, "decide-event", "Retry", ""}}, []string{"retry_event"}},
 		{"DiscardEvent", stageEvents, []string{"outbox discard -yes " + eventID(3)}, []form{{event, "decide-event", "Discard", ""}}, []string{"discard_event"}},
 		{"Pause", stageLetters, []string{"consumer pause shipping -why deploy -yes"}, []form{{"pause?consumer=shipping", "pause-consumer", "Pause", "why=deploy"}}, []string{"pause: deploy"}},
 		{"Resume", stagePaused, []string{"consumer resume shipping -yes"}, []form{{"pause?consumer=shipping", "resume-consumer", "Resume", ""}}, []string{"resume"}},

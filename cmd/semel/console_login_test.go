@@ -74,7 +74,7 @@ func (v *consoleVisitor) send(path string, form url.Values, header ...string) st
 func (v *consoleVisitor) may(action string, header ...string) bool {
 	v.t.Helper()
 	body := v.send(action, url.Values{}, header...)
-	require.Regexp(v.t, "You may not do this|the form is not valid", body)
+	require.Regexp(v.t, "You do not have permission to do this|the form is not valid", body)
 	return strings.Contains(body, "the form is not valid")
 }
 

@@ -44,7 +44,7 @@ func TestConsole(t *testing.T) {
 	}
 	for _, action := range []string{"decide-letter", "decide-call", "decide-event", "payload", "error-body", "edit"} {
 		_, body := send(http.MethodPost, action, "")
-		require.Contains(t, body, "You may not do this")
+		require.Contains(t, body, "You do not have permission to do this")
 	}
 
 	require.NoError(t, cmd.Process.Signal(os.Interrupt))
