@@ -47,7 +47,7 @@
 //     includes a timeout and a shutdown.
 //
 // The ledger keeps the first 4 KB of the body of the provider's last error: see "Error bodies". The
-// commands semel dlq show and semel calls show display it, and so does "Show reason" in the
+// commands semel dlq show and semel calls show display it, and so does "Show response" in the
 // console. The ledger also stores up to 2,000 bytes of an error's text.
 //
 // After an error marked by [handler.InFlight], the call stays started and its message waits.
