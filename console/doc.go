@@ -46,7 +46,7 @@
 // Without such a count a page says "unknown", and for a stopped consumer it shows the last count.
 // Lost database commits are shown, but only the command semel recover repairs them.
 //
-// A button acts only on the messages that its page counted, not on those that failed or were dead-lettered later.
+// A button acts only on the messages that its page counted, not on those that failed later.
 // "Run now" also leaves out messages that a worker holds, and records a decision for each message.
 // In a large inbox it continues in the background. If the console restarts meanwhile, press it again.
 //
