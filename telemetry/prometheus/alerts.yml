@@ -1,7 +1,7 @@
 # Alert rules for Semel. Load this file with rule_files. The rules assume one database for each job.
 # Each runbook_url leads to the steps for its alert. Replace the start of that address if you host the manual yourself.
 groups:
-  # Semel decides what needs a person, so these alerts agree with the console and with "semel check".
+  # Semel decides what requires action, so these alerts agree with the console and with "semel check".
   - name: semel
     interval: 30s
     rules:
