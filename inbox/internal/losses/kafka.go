@@ -13,8 +13,8 @@ import (
 // A checkpoint, or mark, is the copy in Kafka of an offset that the database has. errUnproven is the cause of
 // the alarm for a checkpoint that was written for another database, if this one has no row for the partition
 // in partition_offsets. The tracker then cannot tell whether the effects of the earlier records are here.
-var errUnproven = errors.New("its checkpoints were written for another database, and partition_offsets was not copied: " +
-	"check that no effect is missing, then restart the consumer")
+var errUnproven = errors.New("its checkpoints were written for a different database, and partition_offsets was not copied: " +
+	"check that no writes are missing, then restart the consumer")
 
 // Tracker keeps the offsets of a Kafka source in the database, and reports the losses of
 // its group. The source itself stops delivering.
