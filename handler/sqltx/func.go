@@ -14,7 +14,7 @@ import (
 // ErrEngineOwnsTx is returned by Commit and Rollback of a handler's transaction.
 // After either call, database/sql rejects all statements, so some of the handler's writes may be missing.
 // The attempt therefore fails even if the handler ignores this error, as in "defer tx.Rollback()".
-var ErrEngineOwnsTx = errors.New("Semel ends this transaction when the handler returns: do not call or defer Commit or Rollback")
+var ErrEngineOwnsTx = errors.New("do not call or defer Commit or Rollback: Semel ends this transaction when the handler returns")
 
 var errStillInUse = errors.New("a goroutine still used the transaction when the handler returned: wait for it in the handler")
 

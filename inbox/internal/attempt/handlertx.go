@@ -41,12 +41,12 @@ type handlerTx struct {
 
 // Commit returns an error, because only the engine may end the transaction.
 func (*handlerTx) Commit(context.Context) error {
-	return errors.New("Semel commits this transaction when the handler returns nil: do not call Commit")
+	return errors.New("do not call Commit: Semel commits this transaction when the handler returns nil")
 }
 
 // Rollback returns an error, because only the engine may end the transaction.
 func (*handlerTx) Rollback(context.Context) error {
-	return errors.New("Semel rolls this transaction back when the handler returns an error: do not call Rollback")
+	return errors.New("do not call Rollback: Semel rolls this transaction back when the handler returns an error")
 }
 
 // Begin implements [pgx.Tx].

@@ -17,7 +17,7 @@ var (
 	ErrDraining       = errors.New("consumer is draining")
 	ErrHandlerTimeout = errors.New("handler timeout")
 	ErrTxBroken       = errors.New("transaction cannot commit")
-	ErrTxEnded        = errors.New("Semel's transaction was ended by the handler")
+	ErrTxEnded        = errors.New("the message's transaction was ended by the handler")
 	ErrFull           = errors.New("inbox is full")
 	ErrTooOld         = errors.New("message is older than the deduplication records")
 )
