@@ -89,7 +89,7 @@ func plants() map[string]Plant {
 
 		"guard-lets-older-run": {{"dedup/guard.go", "return true, v.below, nil", "return false, v.below, nil"}},
 		"no-intent": {
-			{"dedup/calls/try.go", "type try struct {", "type try struct { tx Querier"},
+			{"dedup/calls/try.go", "type try struct {", "type try struct { tx callstore.Querier"},
 			{"dedup/calls/do.go", "if err := l.acquire(ctx, t);", `tx, err := l.pool.Begin(ctx)
 				if err != nil {
 					return nil, err
@@ -103,7 +103,7 @@ func plants() map[string]Plant {
 				conn, err := l.pool.Acquire(ctx)`},
 		},
 		"new-key-per-attempt": {{"dedup/calls/write.go", "(row rowState, attempt int, err error) {", `(row rowState, attempt int, err error) {
-			if t.before.state != Failed {
+			if t.before.state != callstore.Failed {
 				t.call.Key += fmt.Sprint("-", t.call.Attempt)
 			}`}},
 		"refusal-after-unknown": {{"dedup/calls/answer.go", "return t.before.isUnresolved() &&", "return false && t.before.isUnresolved() &&"}},
