@@ -175,7 +175,7 @@ func consoleView(t *testing.T, pages monitored) (v view) {
 	t.Helper()
 	_, overview := pages.get(t, "")
 	_, waiting := pages.get(t, "waiting")
-	v.needsPerson = !strings.Contains(overview, "Nothing needs a person")
+	v.needsPerson = !strings.Contains(overview, "Nothing requires action")
 	for _, cells := range rowsOf(overview, "Consumers") {
 		v.consumer = cells[0] + ", " + cells[2]
 		v.add("dead", number(t, cells[3]))
