@@ -81,7 +81,7 @@ func TestLines_LookupBeforeALimit(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	const backlog = 300
+	const backlog = 100
 	for _, place := range []string{"WithoutTheLedger", "BeforeTheCall", "InsideTheCall"} {
 		t.Run(place, func(t *testing.T) {
 			t.Parallel()
@@ -101,8 +101,13 @@ func TestLines_LookupBeforeALimit(t *testing.T) {
 					_ = resp.Body.Close()
 				}
 			}
+			var slept atomic.Int64
 			r := b.startPreparing(t, 4, func(ctx context.Context, msg *handler.Message) (err error) {
-				pay := post(transport, "http://"+msg.ID)
+				pay := func(ctx context.Context, key string) ([]byte, error) {
+					// The request uses neither the network nor the database, and the account asks for a second.
+					defer time.AfterFunc(time.Second/2, func() { slept.Add(1) }).Stop()
+					return post(transport, "http://"+msg.ID)(ctx, key)
+				}
 				lookUpAndPay := func(ctx context.Context, key string) ([]byte, error) {
 					lookUp(ctx)
 					return pay(ctx, key)
@@ -121,8 +126,8 @@ func TestLines_LookupBeforeALimit(t *testing.T) {
 
 			r.send(t, append(b.payments("troubled", backlog, 0), b.payments("healthy", wave, wave)...))
 
-			// In the workers, the backlog would sleep for about two minutes.
-			testkit.AwaitCount(t, "the healthy payments", wave, func() int { return b.paid(t, "healthy") })
+			awaitHealthy(t, wave, func() int { return b.paid(t, "healthy") }, func() int { return int(r.Stats().Stored) })
+			require.Less(t, slept.Load(), int64(backlog/10), "requests that slept in a worker") // a busy machine delays a few
 		})
 	}
 }
