@@ -193,7 +193,7 @@ func resolveCalls(ctx context.Context, c *invocation, conn *pgx.Conn, store call
 			p.why[id] = "it has been resent in the meantime: look it up at the provider again"
 		}
 		if confirmed.asJSON && now.UnderWay {
-			return now.State.String() + ", in progress", nil // not callState's wording: scripts may compare this text
+			return now.State.String() + ", under way", nil // not callState's wording: scripts may compare this text
 		}
 		return callState(now), nil
 	}

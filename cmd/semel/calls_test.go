@@ -75,6 +75,8 @@ func TestCalls_DistantLease(t *testing.T) {
 	r := semel(t, db.URL, "calls", "resolve", "-consumer", "billing", "evt_2", "-not-done", "-yes", "-schema", db.Schema)
 	require.Equal(t, 1, r.code)
 	require.Regexp(t, `resolve it after 20[2-9]\d-`, r.stdout, "its last attempt may be in progress")
+	r = semel(t, db.URL, "calls", "resolve", "-consumer", "billing", "evt_2", "-not-done", "-yes", "-json", "-schema", db.Schema)
+	require.Contains(t, r.stdout, `"state": "started, under way"`, "scripts compare the value in JSON, so it keeps its words")
 	_, err = db.Pool.Exec(t.Context(), `UPDATE calls SET deadline = '9999-01-01Z' WHERE message_text = 'evt_2'`)
 	require.NoError(t, err)
 	require.Contains(t, mustRun(t, db, "calls", "resolve", "-consumer", "billing", "evt_2", "-not-done", "-yes"), "1 of 1 marked as not done")
