@@ -1,5 +1,5 @@
 // Package console serves the operator's page. It shows the causes of dead
-// letters, the story of one message, the outbox and the calls with an unknown
+// letters, the history of one message, the outbox and the calls with an unknown
 // outcome. An operator can replay, edit and discard messages there.
 //
 //	page := console.New(pool, console.Config{
