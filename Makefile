@@ -325,9 +325,9 @@ soak: export SEMEL_TEST_ALL := 1
 soak: services-up
 	@$(with_services) SEMEL_TEST_OUTAGE=60s SEMEL_TEST_CHURN=2m scripts/gotest.sh ./suites/systemtest -count=1 -timeout 1h \
 		-run '^Test(Outage|Churn)_'
-	@$(with_services) SEMEL_TEST_PUBLISHED=5000000 scripts/gotest.sh ./outbox/... -count=1 -timeout 1h \
+	@$(with_services) SEMEL_TEST_PUBLISHED=5000000 scripts/gotest.sh './outbox/internal/relay ./internal/operator/outboxstore' -count=1 -timeout 1h \
 		-run '^TestPlans_(BesidePublishedRows|OfTheStore)$$'
-	@$(with_services) SEMEL_TEST_WAITING=1000000 SEMEL_TEST_BEHIND=10000 scripts/gotest.sh ./inbox/... -count=1 -timeout 1h \
+	@$(with_services) SEMEL_TEST_WAITING=1000000 SEMEL_TEST_BEHIND=10000 scripts/gotest.sh './inbox ./internal/tables/stored' -count=1 -timeout 1h \
 		-run '^Test(Plans_BesideWaitingRows|Plans_BlockedKeys|Work_ManyWaitForTheirNextAttempt|Strict_ManyBehind)$$'
 	@$(with_services) SEMEL_TEST_MODEL=300 scripts/gotest.sh ./suites/inboxmodel -count=1 -timeout 1h -run '^TestModel$$'
 	@$(with_services) go -C suites run ./soak -for '$(SOAK_FOR)' -rate '$(SOAK_RATE)' -plant '$(PLANT)'
