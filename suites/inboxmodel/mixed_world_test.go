@@ -399,7 +399,7 @@ func (w *world) settle(ctx context.Context) error {
 		return err
 	}
 	w.outages.Wait()
-	type progress struct{ acknowledged, due int64 }
+	type progress struct{ acknowledged, due, records int64 }
 	var last progress
 	for moved, expired := time.Now(), time.Now(); time.Since(moved) < stallTimeout; time.Sleep(tick) {
 		if err := w.replaceCrashed(); err != nil {
@@ -412,7 +412,7 @@ func (w *world) settle(ctx context.Context) error {
 			}
 			expired = time.Now()
 		}
-		now := progress{acknowledged: w.acknowledged.Load()}
+		now := progress{acknowledged: w.acknowledged.Load(), records: last.records}
 		if w.isAcknowledged(ctx) {
 			if err := w.pool.QueryRow(ctx, countDue).Scan(&now.due); err != nil {
 				return err
@@ -420,6 +420,10 @@ func (w *world) settle(ctx context.Context) error {
 			if now.due == 0 {
 				w.seen.calm(began)
 				return nil
+			}
+		} else if time.Since(moved) > stallTimeout/2 { // a long call of ProcessBatch acknowledges nothing before its end
+			if err := w.pool.QueryRow(ctx, `SELECT count(*) FROM processed_messages`).Scan(&now.records); err != nil {
+				return err
 			}
 		}
 		if now != last {
