@@ -156,7 +156,7 @@ func TestOverview_Concerns(t *testing.T) {
 
 			b := setup(t)
 			b.Exec(t, `INSERT INTO consumers (id, name) VALUES (consumer_id('mail'), 'mail');`+tt.sql)
-			verdict := "1 problem requires action"
+			verdict := "1 issue requires action"
 			if tt.wantCalm {
 				verdict = calm
 			}

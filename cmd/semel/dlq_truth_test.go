@@ -146,7 +146,7 @@ func TestStatus_AgreesWithTheOverview(t *testing.T) {
 
 	status := mustRun(t, db, "status")
 
-	require.Contains(t, page.Body.String(), "3 problems require action")
+	require.Contains(t, page.Body.String(), "3 issues require action")
 	require.Contains(t, status, "3 issues require action")
 	for _, text := range []string{html.UnescapeString(page.Body.String()), status} {
 		require.Equal(t, []string{"error C", "error A", "error B"}, regexp.MustCompile(`error [ABC]`).FindAllString(text, 3))
