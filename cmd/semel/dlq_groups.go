@@ -58,8 +58,10 @@ func dlqGroups(c *invocation) runFunc {
 	return func(ctx context.Context) error {
 		f.Group, f.Reason = firstOf(c.args), dlq.Reason(*reason)
 		switch {
-		case len(c.args) > 1 || len(c.args) == 1 && !groupID.MatchString(f.Group):
-			return c.usage("%s takes at most one argument: %s", c.path, errBadGroup)
+		case len(c.args) > 1:
+			return c.usage("%s takes at most one group", c.path)
+		case len(c.args) == 1 && !groupID.MatchString(f.Group):
+			return c.usage("%s", errBadGroup)
 		case f.Limit < 1:
 			return c.usage("-limit must be at least 1")
 		}

@@ -38,7 +38,7 @@ func TestDoctor_SharedPool(t *testing.T) {
 		require.NoError(t, err)
 		start(in)
 	}
-	const warning = `(?s)warning +pool.*4 workers of this consumer and of\s+"shipping"\s+share\s+a\s+pool\s+of\s+4.*pool_max_conns=6`
+	const warning = `(?s)warning +pool.*a pool of 4 connections serves 4\s+workers\s+of\s+this\s+consumer\s+and\s+of\s+"shipping".*pool_max_conns=6`
 	pool := db.NewPool(t, 4)
 
 	byHand("billing", pool, 0)

@@ -88,15 +88,14 @@ func (c Consumer) workersFit() Finding {
 	if len(others) > 0 {
 		whose = " of this consumer and of " + display.Names(others)
 	}
+	f.Found = fmt.Sprintf("a pool of %s serves %s%s", display.Count(size, "connection"), display.Count(workers, "worker"), whose)
 	if workers <= size-engineConns {
-		f.Found = fmt.Sprintf("%d workers%s have a pool of %d connections", workers, whose, size)
 		if c.Settings.Workers > workers {
 			f.Found = fmt.Sprintf("%d workers take turns on a pool of %d connections", c.Settings.Workers, size)
 		}
 		return f
 	}
 	f.Level = Warning
-	f.Found = fmt.Sprintf("%d workers%s share a pool of %d connections", workers, whose, size)
 	f.Why = "writes of dead letters, retries and leases, and any relay on this pool, must wait for a handler to release a connection"
 	f.Do = fmt.Sprintf("set pool_max_conns=%d in the pool's connection string, or fewer Config.Workers", workers+engineConns)
 

@@ -28,10 +28,10 @@ func TestServer_Pools(t *testing.T) {
 		want      []doctor.Level
 		found     string // in the last one
 	}{
-		{name: "Fits", server: roomy, consumers: []doctor.Consumer{pool("shipping", 8, 10)}, want: []doctor.Level{ok}, found: "8 workers have a pool of 10 connections"},
+		{name: "Fits", server: roomy, consumers: []doctor.Consumer{pool("shipping", 8, 10)}, want: []doctor.Level{ok}, found: "a pool of 10 connections serves 8 workers"},
 		{name: "Unknown", server: roomy, consumers: []doctor.Consumer{{Name: "shipping"}}, want: []doctor.Level{}},
 		{name: "MoreWorkersThanConnections", server: roomy, consumers: []doctor.Consumer{pool("shipping", 200, 10)}, want: []doctor.Level{ok}, found: "200 workers take turns on a pool of 10 connections"},
-		{name: "OneConnection", server: roomy, consumers: []doctor.Consumer{pool("shipping", 1, 1)}, want: []doctor.Level{warning}, found: "1 workers share a pool of 1 connections"},
+		{name: "OneConnection", server: roomy, consumers: []doctor.Consumer{pool("shipping", 1, 1)}, want: []doctor.Level{warning}, found: "a pool of 1 connection serves 1 worker"},
 		{
 			name: "NoRoom", server: roomy, consumers: []doctor.Consumer{pool("shipping", 8, 98)}, want: []doctor.Level{ok, problem},
 			found: "its pool can open up to 98 connections; max_connections leaves 97",
