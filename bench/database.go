@@ -92,6 +92,8 @@ func (db *database) fill(ctx context.Context) error {
 		handwritten.Table,
 		handwritten.OutboxTable,
 		handwritten.WebhookTable,
+		handwritten.RequestTable,
+		handwritten.LedgerTable,
 		`CREATE TABLE postings (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, account int NOT NULL, kind text NOT NULL, balance_before bigint NOT NULL)`,
 		`CREATE TABLE accounts (id int PRIMARY KEY, balance bigint NOT NULL)`,
 		fmt.Sprintf(`INSERT INTO accounts SELECT n, 0 FROM generate_series(1, %d) AS n`, accounts),

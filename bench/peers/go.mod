@@ -5,6 +5,9 @@ go 1.26.0
 replace (
 	github.com/semel-go/semel => ../..
 	github.com/semel-go/semel/bench => ..
+	github.com/semel-go/semel/handler/gormtx => ../../handler/gormtx
+	github.com/semel-go/semel/handler/sqlxtx => ../../handler/sqlxtx
+	github.com/semel-go/semel/inbox/semelmill => ../../inbox/semelmill
 )
 
 require (
@@ -13,10 +16,14 @@ require (
 	github.com/dbos-inc/dbos-transact-golang v1.9.0
 	github.com/google/uuid v1.6.0
 	github.com/jackc/pgx/v5 v5.14.1
+	github.com/jmoiron/sqlx v1.4.0
 	github.com/riverqueue/river v0.51.2
 	github.com/riverqueue/river/riverdriver/riverpgxv5 v0.51.2
-	github.com/semel-go/semel v0.0.0
+	github.com/semel-go/semel v1.999.0 // above each version that a public module requires: see RELEASING.md
 	github.com/semel-go/semel/bench v0.0.0
+	github.com/semel-go/semel/handler/gormtx v0.0.0
+	github.com/semel-go/semel/handler/sqlxtx v0.0.0
+	github.com/semel-go/semel/inbox/semelmill v0.0.0
 	github.com/stretchr/testify v1.12.1
 	golang.org/x/sync v0.25.0
 	gorm.io/driver/postgres v1.6.3
@@ -36,6 +43,7 @@ require (
 	github.com/lithammer/shortuuid/v3 v3.0.7 // indirect
 	github.com/oklog/ulid v1.3.1 // indirect
 	github.com/pkg/errors v0.9.1 // indirect
+	github.com/rabbitmq/amqp091-go v1.16.0 // indirect
 	github.com/riverqueue/river/riverdriver v0.51.2 // indirect
 	github.com/riverqueue/river/rivershared v0.51.2 // indirect
 	github.com/riverqueue/river/rivertype v0.51.2 // indirect

@@ -45,7 +45,7 @@ func handwrittenPipeline() side {
 	return s
 }
 
-func startHandwritten(update func(context.Context, pgx.Tx, []payment) error) func(context.Context, *database) (deliverFunc, error) {
+func startHandwritten(update func(context.Context, pgx.Tx, []payment) error) startFunc {
 	return func(ctx context.Context, db *database) (deliverFunc, error) {
 		_, err := db.pool.Exec(ctx, createHandled)
 		return func(ctx context.Context, payments []payment) error {

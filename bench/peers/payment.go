@@ -1,10 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 
 	"github.com/google/uuid"
 )
@@ -24,18 +24,16 @@ type payment struct {
 	Payload json.RawMessage `json:"payload"`
 }
 
-// newPayments returns n payments to random accounts of a partition. Partitions share no
+// newPayments returns n payments of size bytes, to random accounts of a partition. Partitions share no
 // accounts, as in a keyed topic. Otherwise the batches of Watermill would deadlock.
-func newPayments(partition, n int) []payment {
-	padding := strings.Repeat("x", payloadBytes-len(`{"reference":""}`)-len(uuid.Nil.String()))
+func newPayments(partition, n, size int) []payment {
 	payments := make([]payment, n)
 	for i := range payments {
-		id := uuid.Must(uuid.NewV7()).String()
-		payments[i] = payment{
-			ID:      id,
-			Account: rand.IntN(accounts/partitions)*partitions + partition,
-			Payload: fmt.Appendf(nil, `{"reference":"%s%s"}`, id, padding),
-		}
+		id, account := uuid.Must(uuid.NewV7()).String(), rand.IntN(accounts/partitions)*partitions+partition
+		payload := bytes.Repeat([]byte("x"), size)
+		copy(payload, fmt.Sprintf(`{"account":%d,"reference":"%s`, account, id))
+		copy(payload[size-2:], `"}`)
+		payments[i] = payment{ID: id, Account: account, Payload: payload}
 	}
 	return payments
 }

@@ -31,6 +31,9 @@ func TestRun_MeasuresEverySide(t *testing.T) {
 	} {
 		require.Regexp(t, `(?m)^BENCH peers\.`+peer+` [\d.]+ \(.*\[semel\.`+match+` [1-9]`, out.String())
 	}
+	for _, adapter := range []string{"gorm_300", "sqlx_100k", "router_300"} {
+		require.Regexp(t, `(?m)^BENCH plain\.`+adapter+` [\d.]+ \(.*\[semel\.`+adapter+` [1-9]`, out.String())
+	}
 }
 
 func TestRun_BadInput(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 
 func (b bench) printSetup(w io.Writer, server string, sides []side) {
 	fmt.Fprintf(w, "%s; %s, %d cores; %s\n\n", server, runtime.Version(), runtime.NumCPU(), withVersion("github.com/jackc/pgx/v5"))
-	fmt.Fprintf(w, "Each message has %d bytes and updates the balance of one of %d accounts.\n", payloadBytes, accounts)
+	fmt.Fprintf(w, "Each message updates the balance of one of %d accounts.\n", accounts)
 	fmt.Fprintf(w, "%d partitions with separate accounts deliver from memory, without a broker.\n", partitions)
 	fmt.Fprintf(w, "Each round has new tables and %d connections. Its untimed warm-up delivers %d messages twice.\n", connections, partitions*warmUpMessages)
 	fmt.Fprintf(w, "Rounds: %d of %s (%s for sides that only give context), timed until the last effect is committed.\n", b.rounds, b.duration, b.duration/2)
@@ -28,7 +28,7 @@ func (b bench) printSetup(w io.Writer, server string, sides []side) {
 		for _, module := range s.modules {
 			fmt.Fprintf(w, "  module:   %s\n", withVersion(module))
 		}
-		fmt.Fprintf(w, "  settings: %s\n  timed:    %s\n  load:     %d per call", s.settings, s.timed, s.poll)
+		fmt.Fprintf(w, "  settings: %s\n  timed:    %s\n  load:     %d per call, of %d bytes", s.settings, s.timed, s.poll, s.messageBytes())
 		if s.backlog > 0 && !s.storesFirst {
 			fmt.Fprintf(w, ", paused above a backlog of %d", s.backlog)
 		}

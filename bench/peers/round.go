@@ -186,7 +186,7 @@ func (l *load) sendUntil(ctx context.Context, partition int, deadline time.Time)
 }
 
 func (l *load) next(partition, n int) []payment {
-	payments := newPayments(partition, n)
+	payments := newPayments(partition, n, l.side.messageBytes())
 	for _, p := range payments {
 		l.expected[p.Account]++
 	}

@@ -27,11 +27,7 @@ func semelSingle() side {
 		timed:    "claim the id, update, commit",
 		poll:     1,
 		start: func(ctx context.Context, db *database) (deliverFunc, error) {
-			in, err := newInbox(ctx, db, book, 1)
-			return oneByOne(func(ctx context.Context, p payment) error {
-				_, err := in.Process(ctx, semelMessage(p))
-				return err
-			}), err
+			return processEach(ctx, db, book)
 		},
 	}
 }
@@ -81,7 +77,16 @@ func semelStored(perCall, perTransaction int) side {
 	}
 }
 
-func startProcessBatch(h handler.Func) func(context.Context, *database) (deliverFunc, error) {
+// processEach passes each payment to the Process of an inbox with the handler h.
+func processEach(ctx context.Context, db *database, h handler.Func) (deliverFunc, error) {
+	in, err := newInbox(ctx, db, h, 1)
+	return oneByOne(func(ctx context.Context, p payment) error {
+		_, err := in.Process(ctx, semelMessage(p))
+		return err
+	}), err
+}
+
+func startProcessBatch(h handler.Func) startFunc {
 	return func(ctx context.Context, db *database) (deliverFunc, error) {
 		in, err := newInbox(ctx, db, h, maxBatch)
 		return func(ctx context.Context, payments []payment) error {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"os"
@@ -19,6 +20,8 @@ type side struct {
 
 	// poll is the number of messages in one call of deliver.
 	poll int
+	// payload is the size of a message in bytes. Zero means payloadBytes.
+	payload int
 	// backlog is the number of stored messages at which delivery to a queue pauses.
 	backlog int
 	// storesFirst makes the side store all messages of a round before its workers start, and untimed.
@@ -32,8 +35,12 @@ type side struct {
 	goal goal.Goal
 
 	// start creates the side's tables. It starts the side's workers, or sets [database.work].
-	start func(ctx context.Context, db *database) (deliverFunc, error)
+	start startFunc
 }
+
+func (s side) messageBytes() int { return cmp.Or(s.payload, payloadBytes) }
+
+type startFunc func(ctx context.Context, db *database) (deliverFunc, error)
 
 // deliverFunc handles or stores payments of one partition. Partitions call it concurrently.
 type deliverFunc func(ctx context.Context, payments []payment) error
@@ -41,14 +48,14 @@ type deliverFunc func(ctx context.Context, payments []payment) error
 // allSides lists the sides in the order of a cycle. Each peer stands beside its match,
 // so that the two rounds of a ratio are close in time.
 func allSides() []side {
-	return []side{
+	return append([]side{
 		handwritten(1), semelSingle(), gormSide(),
 		semelStored(1, 1), dbosSide(),
 		semelStored(maxBatch, 1), riverSide(),
 		semelStored(maxBatch, maxBatch), watermillSide(),
 		handlingOnly(semelStored(maxBatch, maxBatch), goal.None()), handlingOnly(watermillSide(), goal.AtLeast(1.7).Published(12_800.0/19_400)),
 		semelBatch(), semelBatchFunc(), semelQueued(), handwrittenPipeline(),
-	}
+	}, adapterSides()...)
 }
 
 // handlingOnly returns s without its storing in the timed work.
