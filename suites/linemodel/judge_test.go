@@ -69,11 +69,22 @@ func (j judge) rejectedRuns() int {
 	}
 }
 
+// runsBeforeTrials allows for spare replicas that empty a line before the breaker of a partition's replica has closed.
+// The next message of each key then runs there once, and is rejected. Trials get half of the workers and no
+// preference (ADR 32), so each round of them may wait behind a message of every key.
+func (j judge) runsBeforeTrials() int {
+	if j.isRateLimit() || j.Replicas == j.Partitions {
+		return 0
+	}
+	atOnce := max(j.Workers/2, 1)
+	return (j.Troubled + atOnce - 1) / atOnce * j.troubledKeys()
+}
+
 // chanceRepeats allows for the mails of those runs, and for undone batches. A batch repeats the
 // requests of the messages before its failure, and it may hold a message of every key.
 func (j judge) chanceRepeats() (n int) {
 	if j.SendsMail {
-		n += j.rejectedRuns()
+		n += j.rejectedRuns() + j.runsBeforeTrials()
 	}
 	if j.MaxBatch > 1 {
 		n += j.Keys * j.requestsPerMessage()
