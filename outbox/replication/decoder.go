@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -54,14 +55,42 @@ func (d *decoder) decode(data []byte) (pglogrepl.LSN, error) {
 	if err != nil || data[0] != pglogrepl.XLogDataByteID || len(wal.WALData) == 0 {
 		return 0, errMalformed
 	}
-	if pglogrepl.MessageType(wal.WALData[0]) == pglogrepl.MessageTypeInsert && (d.inStream || d.unlisted) {
-		return 0, nil // The relay finds this transaction's events in the table, so parsing is not needed.
+	// pglogrepl allocates whatever length a row or a truncation states, so it gets none of them unchecked.
+	switch pglogrepl.MessageType(wal.WALData[0]) {
+	case pglogrepl.MessageTypeUpdate, pglogrepl.MessageTypeDelete, pglogrepl.MessageTypeTruncate:
+		return 0, nil
+	case pglogrepl.MessageTypeInsert:
+		if d.inStream || d.unlisted {
+			return 0, nil // The relay finds this transaction's events in the table, so parsing is not needed.
+		}
+		if !columnsFit(wal.WALData) {
+			return 0, errMalformed
+		}
+	default:
 	}
 	msg, err := parse(wal.WALData, d.inStream)
 	if err != nil {
 		return 0, err
 	}
 	return d.apply(msg)
+}
+
+// columnsFit reports whether an insert outside a stream has as many bytes as its columns state.
+func columnsFit(insert []byte) bool {
+	const header, length = 8, 4 // the header has the type, the relation, a marker and the number of columns
+	rest := insert[min(header, len(insert)):]
+	for len(rest) > 0 {
+		kind := rest[0]
+		rest = rest[1:]
+		if kind != pglogrepl.TupleDataTypeText && kind != pglogrepl.TupleDataTypeBinary {
+			continue
+		}
+		if len(rest) < length || int64(binary.BigEndian.Uint32(rest)) > int64(len(rest)-length) {
+			return false
+		}
+		rest = rest[length+binary.BigEndian.Uint32(rest):]
+	}
+	return true
 }
 
 // parse guards pglogrepl, which panics on some truncated messages.

@@ -1,9 +1,12 @@
 package replication
 
 import (
+	"errors"
+	"runtime"
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/commitlog"
@@ -62,6 +65,28 @@ func TestDecoder(t *testing.T) {
 			commits, _ := d.feed.Take(10)
 			require.ElementsMatch(t, tt.want, commits)
 		})
+	}
+}
+
+// A damaged message may state any length. The decoder must not allocate that much.
+func TestDecoder_FalseLengths(t *testing.T) {
+	const (
+		large = "\x30\x30\x30\x30"
+		tuple = "N\x00\x02" + "n" + "b" + large + "x"
+	)
+	for name, message := range map[string]string{
+		"Insert":   "I\x00\x00\x00\x07" + tuple,
+		"Update":   "U\x00\x00\x00\x07" + tuple,
+		"Delete":   "D\x00\x00\x00\x07K" + tuple[1:],
+		"Truncate": "T" + large + zeros,
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := newDecoder().decode(framed(message))
+		runtime.ReadMemStats(&after)
+
+		assert.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(100<<20), name)
+		assert.Equal(t, name == "Insert", errors.Is(err, errMalformed), "%s: only inserts are read", name)
 	}
 }
 
