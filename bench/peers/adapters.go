@@ -31,18 +31,18 @@ func adapterSides() (sides []side) {
 	for _, adapter := range []struct {
 		name, module       string
 		semel, handwritten startFunc
-		small, large       goal.Goal
+		small, large       float64 // the published figures
 	}{
-		{"gorm", "gorm.io/gorm", startGormtx, startPlainGORM, goal.AtLeast(0.8), goal.AtLeast(0.8)},
-		{"sqlx", "github.com/jmoiron/sqlx", startSqlxtx, startPlainSqlx, goal.AtLeast(0.8), goal.AtLeast(0.8)},
-		{"router", "github.com/ThreeDotsLabs/watermill", startSemelmill, startPlainRouter, goal.AtLeast(0.8), goal.AtLeast(0.8)},
+		{"gorm", "gorm.io/gorm", startGormtx, startPlainGORM, 0.84, 0.79},
+		{"sqlx", "github.com/jmoiron/sqlx", startSqlxtx, startPlainSqlx, 0.72, 0.77},
+		{"router", "github.com/ThreeDotsLabs/watermill", startSemelmill, startPlainRouter, 0.83, 0.85},
 	} {
-		pair := func(suffix string, size int, g goal.Goal) []side {
+		pair := func(suffix string, size int, published float64) []side {
 			ours := side{modules: []string{adapter.module}, timed: "claim the id, decode the payload, update, commit", poll: 1, payload: size}
 			theirs := ours
 			ours.name, ours.settings, ours.start = "semel."+adapter.name+suffix, "Semel's module for the framework, defaults", adapter.semel
 			theirs.name, theirs.settings, theirs.start = "plain."+adapter.name+suffix, "the framework alone; no payload comparison, retries or dead letters", adapter.handwritten
-			theirs.match, theirs.goal = ours.name, g
+			theirs.match, theirs.goal = ours.name, goal.AtLeast(0.8).Published(published)
 			return []side{ours, theirs}
 		}
 		sides = append(sides, pair("_300", payloadBytes, adapter.small)...)
