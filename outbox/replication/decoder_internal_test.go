@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/internal/commitlog"
@@ -85,8 +84,8 @@ func TestDecoder_FalseLengths(t *testing.T) {
 		_, err := newDecoder().decode(framed(message))
 		runtime.ReadMemStats(&after)
 
-		assert.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(100<<20), name)
-		assert.Equal(t, name == "Insert", errors.Is(err, errMalformed), "%s: only inserts are read", name)
+		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(100<<20), name)
+		require.Equal(t, name == "Insert", errors.Is(err, errMalformed), "%s: only inserts are read", name)
 	}
 }
 
