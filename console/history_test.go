@@ -221,7 +221,8 @@ func TestHistory_ConsumerThatDoesNotRun(t *testing.T) {
 			require.Len(t, rows, 3)
 			require.Equal(t, 3, strings.Count(strings.Join(rows, ""), "“shipping” is "+state))
 			require.Equal(t, 3, strings.Count(textOf(p.html), "the consumer is "+state), "in the table")
-			require.NotRegexp(t, `It runs|next attempt is at`, textOf(p.html))
+			require.Equal(t, 3, strings.Count(strings.Join(rows, ""), "The message runs only if"))
+			p.omits("It runs", "next attempt is at")
 		})
 	}
 }

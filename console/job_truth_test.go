@@ -146,7 +146,7 @@ func TestJob_SaysWhereItsLettersAre(t *testing.T) {
 		_, err = jobs.Drive(t.Context(), b.Pool, job.ID, nil)
 		require.NoError(t, err)
 
-		b.visit(t, "ann").get("job?id=1").await("5 of 5 were handled").omits("is dead any more").says(http.StatusOK, "5 resolved")
+		b.visit(t, "ann").get("job?id=1").await("5 of 5 were handled").omits("any more").says(http.StatusOK, "5 resolved")
 	})
 
 	t.Run("NewError", func(t *testing.T) {

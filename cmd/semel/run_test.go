@@ -82,6 +82,8 @@ func TestCommandLine_Refused(t *testing.T) {
 		{name: "PurgeBadBatch", args: []string{"outbox", "purge", "-older", "1d", "-batch", "0"}, code: 2, want: "-batch must be at least 1"},
 		{name: "PurgeYoung", args: []string{"inbox", "purge", "-older", "23h", "-yes"}, code: 2, want: "-older 23h0m0s: records must be kept for at least 24h0m0s"},
 		{name: "CallsBadState", args: []string{"calls", "list", "-state", "lost"}, code: 2, want: `-state "lost": must be one of open, started, done, failed, unknown, ready, all`},
+		{name: "TwoGroups", args: []string{"dlq", "groups", "4e1877234fb7", "4e1877234fb8"}, code: 2, want: "semel dlq groups takes at most one group"},
+		{name: "BadGroup", args: []string{"dlq", "groups", "4e1877234fb"}, code: 2, want: "semel: a group is 12 hexadecimal digits"},
 		{name: "CallsBadLimit", args: []string{"calls", "list", "-limit", "0"}, code: 2, want: "-limit must be at least 1"},
 		{name: "CallWithoutConsumer", args: []string{"calls", "show", "evt_1"}, code: 2, want: "semel calls show needs -consumer and one argument"},
 		{name: "ResolveNothing", args: []string{"calls", "resolve", "-consumer", "billing", "-done"}, code: 2, want: "semel calls resolve needs -consumer and the ids of messages"},
