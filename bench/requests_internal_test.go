@@ -1,0 +1,24 @@
+package main
+
+import (
+	"bytes"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/semel-go/semel/internal/testkit/services"
+)
+
+// Each benchmark checks that every request or message had one effect, on both sides.
+func TestRun_RequestsAndCalls(t *testing.T) {
+	services.Slow(t)
+	services.Postgres(t)
+	t.Parallel()
+	var stdout, stderr bytes.Buffer
+
+	err := run(t.Context(), []string{"-run", `^(calls|idempotency)\.vs_handwritten_`, "-rounds", "1", "-for", "300ms"}, &stdout, &stderr)
+
+	require.NoError(t, err, stderr.String())
+	require.Len(t, regexp.MustCompile(`(?m)^BENCH \S+ [0-9.]+ .*\b(300|100000) bytes`).FindAllString(stdout.String(), -1), 4, stdout.String())
+}
