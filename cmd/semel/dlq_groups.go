@@ -32,7 +32,7 @@ const recentFor = 5 * time.Minute
 
 var (
 	groupID     = regexp.MustCompile(`^[0-9a-f]{12}$`)
-	errBadGroup = errors.New("a group is 12 hexadecimal digits, see \"semel dlq groups\"")
+	errBadGroup = errors.New("a group is 12 lowercase hexadecimal digits, see \"semel dlq groups\"")
 )
 
 func groupFlag(c *invocation, f *dlq.Filter) {
@@ -61,7 +61,7 @@ func dlqGroups(c *invocation) runFunc {
 		case len(c.args) > 1:
 			return c.usage("%s takes at most one group", c.path)
 		case len(c.args) == 1 && !groupID.MatchString(f.Group):
-			return c.usage("%s", errBadGroup)
+			return c.usage("%.80q is not a group: leave out the argument to list the groups", f.Group)
 		case f.Limit < 1:
 			return c.usage("-limit must be at least 1")
 		}

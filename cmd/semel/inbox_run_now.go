@@ -31,7 +31,7 @@ func inboxRunNow(c *invocation) runFunc {
 		case err != nil:
 			return err
 		case *group != "" && !groupID.MatchString(*group):
-			return c.usage("-group %.80q: a group is 12 hexadecimal digits, see \"semel inbox groups\"", *group)
+			return c.usage("-group %.80q: a group is 12 lowercase hexadecimal digits, see \"semel inbox groups\"", *group)
 		case *group != "" && len(c.args)+len(*seqs) > 0:
 			return c.usage("choose messages by -group, by id or by -seq, not by several")
 		case *group != "":
