@@ -85,7 +85,7 @@ func (s *stuckRows) sweep(ctx context.Context) {
 	if n, _ := q.Rows.DeleteStaleParked(ctx, q.DB); n > 0 {
 		q.Logger.WarnContext(ctx, "unblocking keys: removed the inbox rows of dead letters that were already closed or deleted", slog.Int64("messages", n))
 	}
-	if q.Ordered || !q.MayEndOrder(ctx) {
+	if q.Ordered() || !q.MayEndOrder(ctx) {
 		return
 	}
 	if n, _ := q.Rows.ReadyAllBehind(ctx, q.DB); n > 0 {
