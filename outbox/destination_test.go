@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -182,53 +181,6 @@ func TestDestination_ConcurrentStart(t *testing.T) {
 
 	require.ErrorContains(t, <-done, `the outbox publishes to "kafka orders"`)
 	require.Equal(t, "kafka orders", b.remembered(t))
-}
-
-// Relays of the last release record their destination only in their activity. If they have one destination,
-// a relay to another is refused. If they may have two, both can be upgraded, and the outbox remembers neither.
-func TestDestination_AfterOlderRelays(t *testing.T) {
-	t.Parallel()
-
-	type older struct {
-		topic string // topic is empty for a publisher that describes nothing
-		age   time.Duration
-	}
-	tests := []struct {
-		name       string
-		older      []older
-		remembered string
-		isRefused  bool
-	}{
-		{name: "Same", older: []older{{topic: "orders"}}, remembered: "kafka orders"},
-		{name: "Other", older: []older{{topic: "audit"}}, isRefused: true},
-		{name: "OtherIsRestarting", older: []older{{"audit", time.Minute}}, isRefused: true},
-		{name: "OtherIsLongGone", older: []older{{"audit", 61 * time.Minute}}, remembered: "kafka orders"},
-		{name: "Both", older: []older{{topic: "orders"}, {topic: "audit"}}},
-		{name: "BothAndOwnIsRestarting", older: []older{{"orders", time.Minute}, {topic: "audit"}}},
-		{name: "Unknown", older: []older{{}}},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-
-			b := setup(t)
-			for _, o := range tt.older {
-				recorded := ""
-				if o.topic != "" {
-					recorded = `{"system": "kafka", "addresses": ["a"], "target": "` + o.topic + `"}`
-				}
-				b.exec(t, `INSERT INTO semel.activity_processes (id, name, started_at, seen_at, in_broker)
-					VALUES (gen_random_uuid(), 'older', now() - interval '1 day', now() - $1::interval, nullif($2, '')::jsonb)`, o.age, recorded)
-			}
-
-			if tt.isRefused {
-				_ = b.mustRefuse(t, toTopic("orders", "a"))
-			} else {
-				b.mustStart(t, toTopic("orders", "a"))
-			}
-			require.Equal(t, tt.remembered, b.remembered(t))
-		})
-	}
 }
 
 // A service calls Ready before it starts any part, so Ready reports the refusal. It records nothing itself.

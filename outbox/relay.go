@@ -106,8 +106,6 @@ func (r *Relay) Wake() { r.inner.Wake() }
 // that a routing function chooses. A broker's addresses may change, so the relays and semel doctor only warn
 // if those of two relays differ.
 //
-// If relays of an older release have published to two destinations in the last hour, Run records neither.
-//
 // The event of a dead letter is quarantined if it would go where ordinary events of this outbox go. Run
 // compares it with one event of each aggregate type and type, among those that it has sent and up to
 // 100,000 in the table.

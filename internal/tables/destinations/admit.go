@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -50,11 +49,6 @@ func (s Store) Admit(ctx context.Context, pool *pgxpool.Pool, own relayhint.Iden
 }
 
 // check reports whether a relay to own should record its destination.
-//
-// An outbox without a recorded destination may still have one, because relays of older releases record it
-// only in their activity. It may even have two. Then neither relay is refused, because nothing says which is
-// the right one. Relays that have just stopped count too. Otherwise the one that restarts first during an
-// upgrade would keep the other out.
 func (s Store) check(ctx context.Context, pool *pgxpool.Pool, own relayhint.Identity) (isFirst bool, _ error) {
 	if own == "" {
 		return false, nil
@@ -66,17 +60,7 @@ func (s Store) check(ctx context.Context, pool *pgxpool.Pool, own relayhint.Iden
 	case row.Current != "":
 		return false, s.refusal(row.Current, own)
 	}
-
-	relays, err := s.Relays(ctx, pool)
-	if err != nil && !sqlstate.Is(err, sqlstate.Forbidden) { // a relay's role need not have access to the activity tables
-		return false, err
-	}
-	mayBeOwn := func(r Relay) bool { return !r.To.Conflicts(own) }
-	mayBeOther := func(r Relay) bool { return r.To == "" || r.To.Conflicts(own) }
-	if len(relays) > 0 && !slices.ContainsFunc(relays, mayBeOwn) {
-		return false, s.refusal(relays[0].To, own)
-	}
-	return !slices.ContainsFunc(relays, mayBeOther), nil
+	return true, nil
 }
 
 // allows reports whether the row names a destination that may be own.
