@@ -275,7 +275,9 @@ record_manual() {
 
 record_data() {
 	local release=$2
-	build_program "$release"
+	# The program imports internal packages, which Go allows only within the tree.
+	cp -R "$records/program" suites/released/testdata/
+	records=$PWD/suites/released/testdata build_program "$release"
 	new_database
 	step "$release record" semel migrate up
 	step "$release record" "program-$release" seed

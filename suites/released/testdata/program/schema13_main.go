@@ -227,7 +227,7 @@ func unanswered(messageID string) bool {
 }
 
 func newRelay(pool *pgxpool.Pool, publish publisher) *outbox.Relay {
-	return get(outbox.NewRelay(pool, publish, outbox.RelayConfig{
+	return get(outbox.NewRelay(pool, added.describe(publish), outbox.RelayConfig{
 		Retention: outbox.KeepForever, Name: "relay", Codec: reversed{}, Poll: 50 * time.Millisecond,
 	}))
 }

@@ -23,6 +23,8 @@ var added = struct {
 	replayedKinds []string     // further types of dead imports, which a job replays
 	healedImports handler.Func // the handler during those jobs
 
+	describe func(publisher) handler.Publisher // gives each relay its destination
+
 	lists   []step
 	stories []string // ids and keys whose story is listed
 
@@ -37,7 +39,11 @@ var added = struct {
 
 	effects   map[string]string // the payload that each message has booked at the end
 	published []string          // messages whose events seed has published
-}{healedImports: post(true), effects: map[string]string{}}
+}{
+	healedImports: post(true),
+	describe:      func(publish publisher) handler.Publisher { return publish },
+	effects:       map[string]string{},
+}
 
 func runSteps(ctx context.Context, pool *pgxpool.Pool, steps []step) {
 	for _, run := range steps {
