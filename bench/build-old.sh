@@ -7,7 +7,7 @@ export GOWORK=off
 
 commit=$(git rev-parse --verify --end-of-options "${1:?usage: build-old.sh REVISION}^{commit}")
 
-oldest=fcb38e73
+oldest=8630b9c6
 if ! git merge-base --is-ancestor "$oldest" "$commit"; then
 	echo "revision $1 is too old for these benchmarks: choose $oldest or a commit that contains it" >&2
 	exit 1
@@ -25,20 +25,5 @@ cp -R ../internal/testkit "$dir/library/internal/"
 cp go.mod go.sum "$dir"
 go mod edit -replace "github.com/semel-go/semel=$dir/library" "$dir/go.mod"
 
-# The last release has the operators' stores in public packages. For it, the files that use them get those names.
-replaced=()
-if [ ! -d "$dir/library/internal/tables/dedupstore" ]; then
-	for file in $(grep -lE '/internal/(tables|operator)/' ./*.go); do
-		sed -E 's#"(.*)/internal/tables/(dedup|dlq|outbox)(store|purge)"#\2\3 "\1/\2"#
-			s#"(.*)/internal/operator/dlqjobs"#dlqjobs "\1/inbox/repair"#
-			s#"(.*)/internal/operator/history"#history "\1/story"#
-			s#(dedupstore|dlqstore|dlqjobs|outboxpurge)\.New\(#\1.NewStore(#
-			s#outboxpurge\.Config#outboxpurge.PurgeConfig#
-			s#msgrow\.IDText#msgrow.Text#; s#"(.*)/internal/msgrow"#msgrow "\1/dedup"#' "$file" >"$dir/$file.txt"
-		replaced+=("\"$file\": \"$dir/$file.txt\"")
-	done
-fi
-(IFS=, && echo "{\"Replace\": {${replaced[*]:-}}}") >"$dir/overlay.json"
-
-go build -mod=mod -modfile "$dir/go.mod" -overlay "$dir/overlay.json" -o "$dir/bench" .
+go build -mod=mod -modfile "$dir/go.mod" -o "$dir/bench" .
 echo "$dir/bench"

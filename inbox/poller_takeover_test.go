@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -61,10 +60,6 @@ func TestUpgrade_Takeover(t *testing.T) {
 			f.testKill(t)
 		})
 	}
-	t.Run("LeasedByStore", func(t *testing.T) {
-		t.Parallel()
-		(&fleet{testBundle: setup(t), owner: last, other: current}).testKillAfterHandoff(t)
-	})
 }
 
 // A process is killed amid a message, a timer and two calls. They stood still for a minute.
@@ -89,48 +84,6 @@ func (f *fleet) testKill(t *testing.T) {
 	require.Len(t, f.sent("keyless.c", "key"), 1)
 	require.Equal(t, map[string]dlq.Reason{"keyless.c": dlq.CallUnknown}, dead)
 	require.Len(t, slices.Compact(f.sent("keyed.b", "key")), 1)
-}
-
-// The last release can insert a row together with its lease, and hand it to its own worker without a poll.
-// Such a process is killed amid that message. The other one takes the row over, and it has one effect.
-func (f *fleet) testKillAfterHandoff(t *testing.T) {
-	f.Exec(t, `CREATE TABLE handoffs (id text, lease_owner uuid)`)
-	f.Exec(t, `CREATE FUNCTION note_handoff() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT
-		AS $$ BEGIN INSERT INTO handoffs VALUES (NEW.message_text, NEW.lease_owner); RETURN NULL; END $$`)
-	f.Exec(t, `CREATE TRIGGER note_handoff AFTER INSERT ON inbox_messages
-		FOR EACH ROW WHEN (NEW.lease_owner IS NOT NULL) EXECUTE FUNCTION note_handoff()`)
-	finish := make(chan struct{})
-	owner := f.start(t, f.owner, func(*http.Request) int {
-		select {
-		case <-finish:
-		case <-t.Context().Done():
-		}
-		return http.StatusOK
-	})
-
-	// The handoff begins only after a poll, so the first messages may take the ordinary way.
-	var id string
-	stored := 0
-	testkit.Await(t, "a running message that was inserted with its lease", func() bool {
-		stored++
-		id = "own-" + strconv.Itoa(stored)
-		require.NoError(t, owner.Send(id))
-		testkit.Await(t, "the run of "+id, func() bool { return len(f.sent(id, "attempt")) > 0 })
-		if f.Count(t, `SELECT count(*) FROM handoffs WHERE id = $1`, id) == 1 {
-			return true
-		}
-		finish <- struct{}{}
-		testkit.Await(t, "the effect of "+id, func() bool { return f.Effects(t, id) == 1 })
-		return false
-	})
-
-	owner.Kill()
-
-	require.Equal(t, 1, f.Count(t, `SELECT count(*) FROM inbox_messages AS i
-		JOIN handoffs AS h ON h.id = i.message_text AND h.lease_owner = i.lease_owner`), "the row still has that lease")
-	f.start(t, f.other, answers(http.StatusOK))
-	require.Empty(t, f.awaitOutcomes(t, stored))
-	require.Len(t, f.sent(id, "attempt"), 2, "each process has run it once")
 }
 
 // A process is frozen for 30 s, loses its leases, and continues. Only the call without the ledger is repeated.

@@ -23,7 +23,7 @@ import (
 type Commit string
 
 // Last is the last release. A rolling deploy is supported from no other.
-const Last Commit = "fcb38e73e23a2dbf4bf6634bb316af1d6cf1fa6c"
+const Last Commit = "8630b9c648340ce7f848e587c97b73985956d43e"
 
 const testPrefix = "TestUpgrade_"
 

@@ -56,7 +56,7 @@ func (c *client) options(kind string, invoice provider.Invoice) calls.Options {
 		return o
 	}
 	if kind != wire.KeyedAsked {
-		o.KeyTTL, o.AskFirst = -1, kind == wire.AskedFirst
+		o.KeyTTL, o.AskFirst = calls.NoKeys, kind == wire.AskedFirst
 	}
 	o.WasItDone = func(ctx context.Context, _ calls.Call) ([]byte, calls.Answer, error) {
 		receipt, found, err := c.keyless.Find(ctx, invoice.Number)

@@ -48,7 +48,7 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 func config(setup wire.Setup, trap *trap) inbox.Config {
 	config := inbox.Config{
 		Schema:        setup.Schema,
-		Ordering:      bestEffort(),
+		Ordering:      inbox.BestEffort,
 		DrainTimeout:  10 * time.Second,
 		QuickAttempts: 2,
 		QuickDelay:    5 * time.Millisecond,
@@ -67,13 +67,4 @@ func config(setup wire.Setup, trap *trap) inbox.Config {
 		config.Ordering = inbox.Strict
 	}
 	return config
-}
-
-// bestEffort finds that ordering by its stored name. This program is also built with the last release, where
-// its constant has another name and value.
-func bestEffort() (ordering inbox.Ordering) {
-	for ordering.String() != "per_key" {
-		ordering++
-	}
-	return ordering
 }

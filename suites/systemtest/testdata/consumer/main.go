@@ -21,9 +21,9 @@ import (
 )
 
 var orderings = map[string]inbox.Ordering{
-	inbox.PerKey.String():   inbox.PerKey,
-	inbox.Strict.String():   inbox.Strict,
-	inbox.ViaInbox.String(): inbox.ViaInbox,
+	inbox.BestEffort.String(): inbox.BestEffort,
+	inbox.Strict.String():     inbox.Strict,
+	inbox.ViaInbox.String():   inbox.ViaInbox,
 }
 
 func main() {

@@ -1,8 +1,7 @@
 // This program is a worker with default settings. The inbox's tests build it in this tree, and in that of the last release.
 //
 // Its arguments are the database, the schema and a URL. Each run of a message requests that URL, so
-// the test decides when and how it ends. The line of input "exhaust" takes all connections of the pool
-// for 30 s. Any other line is the id and key of a message to store.
+// the test decides when and how it ends. Each line of input takes all connections of the pool for 30 s.
 package main
 
 import (
@@ -13,7 +12,6 @@ import (
 	"log"
 	"net/http"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -41,7 +39,7 @@ func main() {
 	}
 	in := must(inbox.New(pool, "shipping", handler.Mux(map[string]handler.Func{
 		"keyed":   call(24 * time.Hour),
-		"keyless": call(-1),
+		"keyless": call(calls.NoKeys),
 		"bare":    handler.Prepared(func(ctx context.Context, _ order, _ *handler.Message) ([]byte, error) { return request(ctx, "") }, effect),
 		"plain": func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
 			if _, err := request(ctx, ""); err != nil {
@@ -52,10 +50,6 @@ func main() {
 	}, nil), inbox.Config{Schema: os.Args[2]}))
 	go func() { log.Fatal(in.Work(ctx)) }()
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
-		if id := strings.Trim(input.Text(), `"`); id != "exhaust" {
-			must(in.Store(ctx, &handler.Message{ID: id, Key: []byte(id), Type: "plain", Payload: []byte(`{}`)}))
-			continue
-		}
 		for range config.MaxConns {
 			time.AfterFunc(30*time.Second, must(pool.Acquire(ctx)).Release)
 		}
