@@ -54,10 +54,20 @@ func (b *blockedKeys) snapshot() ([]BlockedKey, int) {
 	return slices.Clone(b.worst), b.total
 }
 
+func (b *blockedKeys) set(worst []BlockedKey, total int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.worst, b.total = worst, total
+}
+
 // checkBlocked refreshes the blocked keys if that is due, and warns about them.
 func (in *Inbox) checkBlocked(ctx context.Context) {
 	b := &in.blocked
-	if in.cfg.Ordering == BestEffort || time.Since(b.checked) < checkBlockedEvery {
+	if !in.isOrdered() {
+		b.set(nil, 0) // an adopted ordering may have ended
+		return
+	}
+	if time.Since(b.checked) < checkBlockedEvery {
 		return
 	}
 	timed, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
@@ -84,7 +94,5 @@ func (in *Inbox) checkBlocked(ctx context.Context) {
 			slog.Int64("seq", k.Seq), slog.Int64("dead_letter", k.DeadLetterID), slog.Int("blocked_keys", total))
 	}
 	b.warned = warned
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.worst, b.total = worst, total
+	b.set(worst, total)
 }

@@ -94,7 +94,7 @@ func (m *inflight) isSuspect() bool {
 
 	// With the ordering ViaInbox, a delivery is only stored, and its handler runs later. So the delivery needs a
 	// crash mark only if the user's Config.ID or Config.Fingerprint runs for it.
-	onlyStored := m.in.cfg.Ordering == ViaInbox && !m.in.identity.NeedsUserCode(&m.Item)
+	onlyStored := m.ordering == ViaInbox && !m.in.identity.NeedsUserCode(&m.Item)
 	return m.Message.Origin.Redelivered && !onlyStored
 }
 

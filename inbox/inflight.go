@@ -47,6 +47,9 @@ type inflight struct {
 	in     *Inbox
 	caller policy.Caller // caller says where the message came from. The poller counts as a source.
 
+	// ordering was in force when the message arrived. It holds for all its attempts.
+	ordering Ordering
+
 	// keyLane is the lane of the message's key, or 0 without a key. A serial consumer uses another: see
 	// [inflight.lane].
 	keyLane uint64
@@ -145,10 +148,10 @@ func (in *Inbox) newInflight(msg *handler.Message, caller policy.Caller) *inflig
 
 // keyedInflight prepares a message whose key is final.
 func (in *Inbox) keyedInflight(msg *handler.Message, caller policy.Caller) *inflight {
-	m := &inflight{in: in, caller: caller, earlierOutage: in.intake.database.Outage()}
+	m := &inflight{in: in, caller: caller, ordering: in.ordering(), earlierOutage: in.intake.database.Outage()}
 	m.Item = attempt.Item{
 		Message:   identity.WithUsableID(msg),
-		Ordered:   in.cfg.Ordering != BestEffort && len(msg.Key) > 0,
+		Ordered:   m.ordering != BestEffort && len(msg.Key) > 0,
 		ReadFirst: caller == policy.Store, // look for a record first, because a claim would wait for a running copy
 		Plan:      &m.history.Plan,
 		Failures:  &m.history.Failures,
@@ -171,7 +174,7 @@ func (in *Inbox) keyedInflight(msg *handler.Message, caller policy.Caller) *infl
 	if in.cfg.TooOld == TooOldDeadLetter && mayBePurged(msg.Origin.Time) {
 		m.SentAt = msg.Origin.Time // makes the attempt compare this time with the last purge
 	}
-	if caller == policy.Store || in.cfg.Ordering == ViaInbox {
+	if caller == policy.Store || m.ordering == ViaInbox {
 		m.Plan.Work = result.Store
 	}
 	m.entry.CanBatch = m.in.batcher.accepts(&m.Item, m.isSuspect())

@@ -61,7 +61,7 @@ func (in *Inbox) admitSource(src handler.Source) error {
 	if err := in.checkOrder(src); err != nil {
 		return fmt.Errorf("run consumer %q: %w", in.consumer, err)
 	}
-	in.hasSource.Store(true)
+	in.follower.hasSource.Store(true)
 	return nil
 }
 
@@ -83,7 +83,7 @@ func (in *Inbox) checkOrder(src handler.Source) error {
 // even if only one process reads the source now, because a second replica can start at any time.
 func (in *Inbox) warnOfDisorder(ctx context.Context, src handler.Source) {
 	ordered, ok := src.(handler.OrderedSource)
-	asksForOrder := in.cfg.Ordering == ViaInbox || in.cfg.Key != nil || in.cfg.Serial
+	asksForOrder := in.ordering() == ViaInbox || in.cfg.Key != nil || in.cfg.Serial
 	if !ok || !asksForOrder {
 		return
 	}

@@ -2,7 +2,6 @@ package inbox_test
 
 import (
 	"context"
-	"log/slog"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,7 +10,6 @@ import (
 	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
-	"github.com/semel-go/semel/transports/webhook"
 )
 
 func (b *testBundle) requireRecorded(t *testing.T, want inbox.Ordering) {
@@ -42,31 +40,6 @@ func TestDefaultOrdering_OrderedSource(t *testing.T) {
 	b.requireRecorded(t, inbox.Strict)
 }
 
-// A worker or a webhook endpoint starts without an ordering, beside processes that keep the order. It would
-// free the messages that wait behind a dead letter, so it must refuse.
-func TestDefaultOrdering_WithoutASource(t *testing.T) {
-	t.Parallel()
-
-	for name, ordering := range map[string]inbox.Ordering{"Strict": inbox.Strict, "ViaInbox": inbox.ViaInbox} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			b := setup(t)
-			b.blockKey(t, ordering)
-			in := b.Inbox(t, effect, inbox.Config{})
-			ctx, cancel := context.WithTimeout(t.Context(), deadline)
-			defer cancel()
-
-			require.ErrorContains(t, in.Work(ctx), "set that to inbox."+name)
-			_, err := in.Store(ctx, keyed("webhook", "k"))
-			require.ErrorContains(t, err, "set that to inbox."+name)
-
-			b.requireRecorded(t, ordering)
-			require.Zero(t, b.Effects(t, "behind"))
-		})
-	}
-}
-
 // A source without an order replaces an ordered one. That process has a source, so its default applies.
 func TestDefaultOrdering_UnorderedSource(t *testing.T) {
 	t.Parallel()
@@ -78,24 +51,4 @@ func TestDefaultOrdering_UnorderedSource(t *testing.T) {
 
 	testkit.Await(t, "the freed message", func() bool { return b.Effects(t, "behind") == 1 })
 	b.requireRecorded(t, inbox.BestEffort)
-}
-
-// A process without a source has started before the first one with Strict. It must keep running and log the
-// remedy. It must free no message, and keep the record when a webhook makes it write its settings again.
-func TestDefaultOrdering_AlreadyRunning(t *testing.T) {
-	t.Parallel()
-
-	b, log := setup(t), &testkit.Log{}
-	in := b.Inbox(t, effect, inbox.Config{Logger: log.Logger(slog.LevelError)})
-	inboxkit.RequireOutcome(t, in, message("first"), handler.Processed)
-	b.requireRecorded(t, inbox.BestEffort)
-	b.blockKey(t, inbox.Strict)
-
-	works(t, in)
-	inboxkit.Receive(t, in, webhook.Stripe(inboxkit.ProviderSecret), webhook.Config{})
-
-	testkit.Await(t, "the webhook's effect", func() bool { return in.Stats().Processed >= 2 })
-	require.Zero(t, b.Effects(t, "behind"))
-	require.True(t, log.Has("set Config.Ordering to inbox.Strict"))
-	b.requireRecorded(t, inbox.Strict)
 }

@@ -78,7 +78,7 @@ type sourceLink struct {
 // example, a second process may read the same RabbitMQ queue. The ordering [BestEffort] promises an order only
 // within one process, so it needs no alarm, unless [Config.Serial] is set.
 func (l *sourceLink) AlarmUnordered(subject string, cause error) (end func()) {
-	if l.in.cfg.Ordering == BestEffort && !l.in.cfg.Serial {
+	if !l.in.isOrdered() && !l.in.cfg.Serial {
 		return func() {}
 	}
 	return l.in.activity.Alarm(activity.Unordered, subject, cause)

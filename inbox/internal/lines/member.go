@@ -114,7 +114,7 @@ func (m *Member) join(place *stored.Place) {
 // up.
 func (m *Member) ForbidsBatch() bool {
 	key, keyWaits := m.keyInLine()
-	switch row, ordered := m.Row, m.Tracker.cfg.Ordered; {
+	switch row, ordered := m.Row, m.Tracker.cfg.Ordered(); {
 	case row == nil: // under BestEffort, the message of a caller may overtake the rows of its key
 		return keyWaits && (m.FromSource || ordered)
 	case !row.Line.Valid: // under a stricter ordering, a row that runs is the first of its key

@@ -23,8 +23,13 @@ func (e statusError) HTTPStatusCode() int { return int(e) }
 
 func newTestTracker(cfg Config) *Tracker {
 	cfg.Workers, cfg.WorkAhead, cfg.OnJoin = 4, 16, func(*breaker.Breaker) {}
+	if cfg.Ordered == nil {
+		cfg.Ordered = func() bool { return false }
+	}
 	return NewTracker(cfg)
 }
+
+func isOrdered() bool { return true }
 
 // delivery returns a member for a source's message of the key "k".
 func delivery(b *Tracker) *Member {
@@ -94,11 +99,11 @@ func TestMember_BesideALine(t *testing.T) {
 		{name: "Delivery", want: rules{canWait: true, leavesTrial: true, forbidsBatch: true}},
 		{name: "OtherKey", adjust: func(m *Member) { m.Message.Key = []byte("other") }, want: rules{canWait: true, leavesTrial: true}},
 		{name: "Process", adjust: func(m *Member) { m.FromSource = false }},
-		{name: "OrderedProcess", cfg: Config{Ordered: true}, adjust: func(m *Member) { m.FromSource = false }, want: rules{forbidsBatch: true}},
+		{name: "OrderedProcess", cfg: Config{Ordered: isOrdered}, adjust: func(m *Member) { m.FromSource = false }, want: rules{forbidsBatch: true}},
 		{name: "HeldInMemory", cfg: Config{HeldInMemory: true}, want: rules{forbidsBatch: true}},
 		{name: "Gate", cfg: Config{Gates: []*breaker.Breaker{bank}}, want: rules{leavesTrial: true, forbidsBatch: true}},
 		{name: "Retry", adjust: func(m *Member) { m.Row = &stored.Row{} }, want: rules{canWait: true, leavesTrial: true, forbidsBatch: true}},
-		{name: "OrderedRetry", cfg: Config{Ordered: true}, adjust: func(m *Member) { m.Row = &stored.Row{} }, want: rules{canWait: true, leavesTrial: true}},
+		{name: "OrderedRetry", cfg: Config{Ordered: isOrdered}, adjust: func(m *Member) { m.Row = &stored.Row{} }, want: rules{canWait: true, leavesTrial: true}},
 		{name: "InItsTurn", adjust: func(m *Member) { m.Row = rowIn("bank"); m.Row.InTurn = true }, want: rules{canWait: true, forbidsBatch: true}},
 	}
 	for _, tt := range tests {
@@ -175,7 +180,7 @@ func TestMember_WaitsInMemoryBehindARetry(t *testing.T) {
 			t.Parallel()
 
 			synctest.Test(t, func(t *testing.T) {
-				tracker, behind := newTestTracker(Config{Ordered: true}), result.Result{Kind: result.Behind}
+				tracker, behind := newTestTracker(Config{Ordered: isOrdered}), result.Result{Kind: result.Behind}
 				neighbour := delivery(tracker)
 				neighbour.Message.Key = []byte("other")
 				require.False(t, neighbour.WaitsInMemory(behind))

@@ -20,8 +20,8 @@ type Config struct {
 	// HeldInMemory reports that no message of this process joins a line.
 	HeldInMemory bool
 
-	// Ordered reports an ordering that is stricter than BestEffort.
-	Ordered bool
+	// Ordered reports whether the ordering in force is stricter than BestEffort.
+	Ordered func() bool
 
 	// WakePoller must have capacity 1.
 	WakePoller chan<- struct{}
@@ -60,7 +60,7 @@ func (b *Tracker) WatchKeys(ctx context.Context) {
 			}
 		}
 		hashes := b.keys.BeginRead()
-		if first, err := b.cfg.Rows.FirstRows(ctx, b.cfg.DB, hashes, b.cfg.Ordered); err == nil {
+		if first, err := b.cfg.Rows.FirstRows(ctx, b.cfg.DB, hashes, b.cfg.Ordered()); err == nil {
 			b.keys.EndRead(hashes, first)
 		}
 	}

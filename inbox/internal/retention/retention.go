@@ -119,6 +119,12 @@ func (k *Keeper) Record(ctx context.Context, db dedup.DB) {
 	k.warnOfSettings(ctx, k.noteSettings(ctx, db))
 }
 
+// RecordAgain is [Keeper.Record] for settings that have changed since the start.
+func (k *Keeper) RecordAgain(ctx context.Context) {
+	k.noted.Store(false)
+	k.warnOfSettings(ctx, k.cfg.Startup.Repeat(ctx, func() bool { return false }, k.noteSettings))
+}
+
 // Admit refuses the consumer's start if the role may not store a providers' retention that is longer than the
 // default. A process without the webhook handler would then purge ids that the provider can still resend.
 // Call it after the start checks. Once it has passed it always does, so it never stops a running consumer.

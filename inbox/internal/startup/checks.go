@@ -206,22 +206,34 @@ func (c *Checks) checkCodec(ctx context.Context) error {
 // checkIsolation refuses an isolation level that the consumer's ordering or Serial does not support. It asks
 // the server, because a role or database default may set the level.
 func (c *Checks) checkIsolation(ctx context.Context, conn *pgxpool.Conn) error {
-	if c.cfg.Ordering == "" && !c.cfg.Serial {
-		return nil
-	}
 	var level string
 	err := pgx.BeginTxFunc(ctx, conn, c.cfg.TxOptions, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, `SELECT current_setting('transaction_isolation')`, pgx.QueryExecModeExec).Scan(&level)
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return fmt.Errorf("read the transaction isolation level: %w", c.Explain(err))
+	}
+	c.level.Store(&level)
+	switch {
 	case c.cfg.Serial && level == string(pgx.RepeatableRead):
 		return fmt.Errorf("%w but %q, which Serial does not support: set TxOptions.IsoLevel to pgx.ReadCommitted or pgx.Serializable", ErrIsolation, level)
-	case !c.cfg.Serial && level != string(pgx.ReadCommitted):
+	case c.cfg.Ordering != "" && level != string(pgx.ReadCommitted):
 		return fmt.Errorf("%w but %q, which ordering %s does not support: set TxOptions.IsoLevel to pgx.ReadCommitted and use row locks in the handler, "+
 			"or set Ordering to inbox.BestEffort if later messages of a key may overtake a failed one",
 			ErrIsolation, level, c.cfg.Ordering)
 	}
 	return nil
+}
+
+// CheckAdoption refuses the strict ordering of the consumer's other processes, if the isolation level of this one
+// does not support it. It does no I/O. Call it in [Config.Join], or after the checks have passed.
+func (c *Checks) CheckAdoption(ordering string) error {
+	level := *c.level.Load()
+	if level == string(pgx.ReadCommitted) {
+		return nil
+	}
+	return fmt.Errorf("%w but %q, so this process cannot adopt the ordering %s, with which the consumer last started: "+
+		"set TxOptions.IsoLevel to pgx.ReadCommitted and use row locks in the handler, "+
+		"or set Ordering to inbox.BestEffort in all processes if later messages of a key may overtake a failed one",
+		ErrIsolation, level, ordering)
 }

@@ -35,7 +35,7 @@ type Config struct {
 	// Timeout limits one statement.
 	Timeout time.Duration
 
-	// Ordering names the consumer's ordering if that needs READ COMMITTED, and is empty otherwise.
+	// Ordering names the process's own ordering if that needs READ COMMITTED, and is empty otherwise.
 	Ordering  string
 	TxOptions pgx.TxOptions
 
@@ -61,6 +61,9 @@ type Checks struct {
 
 	// pooled reports that prepared statements go through a pooler.
 	pooled atomic.Bool
+
+	// level is the isolation level of the consumer's transactions. The checks set it before [Config.Join].
+	level atomic.Pointer[string]
 
 	// outside limits the temporary connections, see connect.go.
 	outside *outsidePool

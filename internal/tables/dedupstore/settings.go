@@ -113,8 +113,8 @@ func (s *seconds) UnmarshalJSON(text []byte) error {
 const maxNoteTries = 20
 
 // NoteSettings records a consumer's settings if they have changed or are over a day old. It
-// does nothing for an unregistered consumer. An empty Ordering is recorded as "per_key", but such settings
-// never replace those with the ordering "strict" or "via_inbox".
+// does nothing for an unregistered consumer. An empty Ordering keeps a recorded "strict" or "via_inbox",
+// and is otherwise recorded as "per_key".
 //
 // It ignores a permission error, because only `semel doctor` needs the
 // settings. That error would abort a transaction, so db must be a pool or a

@@ -3,15 +3,20 @@
 -- old.
 -- With $3 the commit waits for no standby, so a consumer can start while that is unavailable.
 -- The next commit that waits carries the settings along.
--- With $4 it keeps the settings of a strict ordering.
+-- With $4 it keeps a strict ordering, also one that is recorded while it waits for the row.
 -- Locks: the consumer's row, which no claim takes. Index: consumers_pkey.
 UPDATE semel.consumers AS c
-SET settings = $2::jsonb,
+SET settings = CASE
+        WHEN $4::boolean AND c.settings ->> 'ordering' IN ('strict', 'via_inbox') THEN jsonb_set($2::jsonb, '{ordering}', c.settings -> 'ordering')
+        ELSE $2::jsonb
+    END,
     settings_at = clock_timestamp()
 WHERE c.id = $1
-  AND ($4::boolean AND c.settings ->> 'ordering' IN ('strict', 'via_inbox')) IS NOT TRUE
   AND (
-      c.settings IS DISTINCT FROM $2::jsonb
+      c.settings IS DISTINCT FROM CASE
+          WHEN $4::boolean AND c.settings ->> 'ordering' IN ('strict', 'via_inbox') THEN jsonb_set($2::jsonb, '{ordering}', c.settings -> 'ordering')
+          ELSE $2::jsonb
+      END
       OR c.settings_at IS NULL
       OR c.settings_at NOT BETWEEN clock_timestamp() - interval '1 day' AND clock_timestamp()
   )

@@ -1,0 +1,141 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/semel-go/semel/dedup"
+	"github.com/semel-go/semel/internal/pace"
+)
+
+// One consumer can have several deployments, such as one for its Kafka topic and one for its webhooks. Each
+// process records its ordering in the database when it starts. A process with neither a source nor
+// [Config.Ordering] is a follower: it adopts that record, and keeps following it in both directions. So a running
+// follower has the ordering that it would have after a restart.
+//
+// A message keeps the ordering with which it has arrived. So a change has the effect of a rolling deploy, in
+// which messages of both orderings meet.
+
+// follower is the state of a process that may follow the recorded ordering. It is safe for concurrent use.
+type follower struct {
+	// hasSource reports that the inbox was given a source, which ends the following.
+	hasSource atomic.Bool
+
+	// adopted is the adopted Ordering, or 0 for the default.
+	adopted atomic.Int64
+
+	// hasRecorded reports that the process has recorded its settings without an ordering of its own.
+	hasRecorded atomic.Bool
+
+	polled, loggedRefusal pace.Throttle
+}
+
+// ordering returns the ordering that is in force. It can change between two calls.
+func (in *Inbox) ordering() Ordering {
+	if !in.followsOthers() {
+		return in.cfg.Ordering
+	}
+	return cmp.Or(Ordering(in.follower.adopted.Load()), BestEffort)
+}
+
+// isOrdered reports whether a failed message blocks its key, under the ordering that is in force.
+func (in *Inbox) isOrdered() bool { return in.ordering() != BestEffort }
+
+// followsOthers reports whether the process has neither an ordering nor a source of its own.
+func (in *Inbox) followsOthers() bool {
+	return in.isDefaultBestEffort() && !in.follower.hasSource.Load()
+}
+
+// readRecordedOrdering returns the stored name of the consumer's ordering. It returns "" if there is no record,
+// or if this process does not follow it.
+func (in *Inbox) readRecordedOrdering(ctx context.Context, db dedup.DB) (recorded string, err error) {
+	if !in.followsOthers() {
+		return "", nil
+	}
+	if err := db.QueryRow(ctx, in.tables.sql("recorded_ordering"), dedup.ConsumerID(in.consumer)).Scan(&recorded); err != nil {
+		return "", fmt.Errorf("read the consumer's ordering: %w", in.startup.Explain(err))
+	}
+	return recorded, nil
+}
+
+// strictOrderingNamed returns Strict or ViaInbox for their stored names, and otherwise 0. A follower does not
+// adopt Serial, which needs settings of its own and orders only the messages of one process.
+func strictOrderingNamed(name string) Ordering {
+	for _, o := range []Ordering{Strict, ViaInbox} {
+		if o.String() == name {
+			return o
+		}
+	}
+	return 0
+}
+
+// adopt puts the recorded ordering in force in a follower, or returns the reason why it cannot. A missing
+// record changes nothing, because a restore may have removed it.
+func (in *Inbox) adopt(ctx context.Context, recorded string) error {
+	if !in.followsOthers() || recorded == "" {
+		return nil
+	}
+	strict := strictOrderingNamed(recorded)
+	if strict != 0 {
+		if err := in.startup.CheckAdoption(recorded); err != nil {
+			return err
+		}
+	}
+	if Ordering(in.follower.adopted.Swap(int64(strict))) != strict {
+		in.log().InfoContext(ctx, "adopted the ordering with which the consumer last started", slog.String("ordering", cmp.Or(strict, BestEffort).String()))
+	}
+	return nil
+}
+
+// adoptAtStart is the start check of a follower.
+func (in *Inbox) adoptAtStart(ctx context.Context, db dedup.DB) error {
+	recorded, err := in.readRecordedOrdering(ctx, db)
+	if err != nil {
+		return err
+	}
+	return in.adopt(ctx, recorded)
+}
+
+// follow is [Inbox.adopt] for a running process. If that cannot adopt the ordering, it goes on with BestEffort,
+// because the deploy of another process must not stop its webhooks. Its next start would be refused, so it
+// keeps logging the remedy.
+func (in *Inbox) follow(ctx context.Context, recorded string) {
+	if err := in.adopt(ctx, recorded); err != nil && in.follower.loggedRefusal.DueEvery(time.Minute) {
+		in.log().ErrorContext(ctx, "could not adopt the consumer's ordering: this process may handle messages of a key out of order, and cannot start again",
+			slog.Any("error", err))
+	}
+}
+
+// pollOrdering follows the record about once a second. The poller reports an unavailable database.
+func (in *Inbox) pollOrdering(ctx context.Context) {
+	if !in.followsOthers() || !in.follower.polled.DueEvery(time.Second) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
+	defer cancel()
+	recorded, _ := in.readRecordedOrdering(ctx, in.watched)
+	in.follow(ctx, recorded)
+}
+
+// mayEndOrder reports whether the poller may free the messages that wait behind their key. That cannot be undone,
+// so a follower reads the record first. One that could not adopt a strict ordering must not free them either.
+func (in *Inbox) mayEndOrder(ctx context.Context) bool {
+	recorded, err := in.readRecordedOrdering(ctx, in.watched)
+	return err == nil && strictOrderingNamed(recorded) == 0
+}
+
+// recordOwnOrdering records the ordering of a process that has started as a follower, by a call such as Store, and
+// has got its source since. The record is then the same as if Run had come first.
+func (in *Inbox) recordOwnOrdering(ctx context.Context) {
+	if !in.follower.hasRecorded.Swap(false) {
+		return
+	}
+	if in.follower.adopted.Load() != 0 {
+		in.log().InfoContext(ctx, "process now has a source: its default replaces the adopted ordering", slog.String("ordering", in.ordering().String()))
+	}
+	in.retention.RecordAgain(ctx)
+}
