@@ -26,7 +26,7 @@ func TestWork_AtRestOnlyChecks(t *testing.T) {
 	config := b.Pool.Config()
 	config.ConnConfig.Tracer = pgtest.Tracer{AfterBatchQuery: func(s pgtest.Statement) {
 		switch {
-		case strings.Contains(s.SQL, "Leases the messages that have been ready longest"):
+		case strings.Contains(s.SQL, "messages that have been ready longest"):
 			polls.Add(1)
 		case strings.Contains(s.SQL, "no message and no timer is due"):
 			idleChecks.Add(1)

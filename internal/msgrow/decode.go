@@ -114,3 +114,6 @@ func UTC(t pgtype.Timestamptz) time.Time {
 	}
 	return t.Time.UTC()
 }
+
+// PayloadSize returns the number of bytes of the payload, as it is stored.
+func (r *Row) PayloadSize() int { return len(r.message.Payload) }

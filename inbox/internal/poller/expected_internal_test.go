@@ -17,12 +17,12 @@ func TestStoreTx_PollsUntilTheCommit(t *testing.T) {
 		p.nextTimerCheck = time.Now().Add(time.Hour)
 		p.queue.Expect()
 		for _, want := range []int64{10, 10, 20, 40, 80, 160, 320, 640, 1000, 1000} {
-			delay := p.delayAfter(0, 16, time.Hour)
+			delay := p.delayAfter(0, false, time.Hour)
 			require.Equal(t, want, delay.Milliseconds())
 			time.Sleep(delay)
 		}
 
 		p.queue.Expect()
-		require.Equal(t, idlePollDelay, p.delayAfter(1, 16, time.Hour))
+		require.Equal(t, idlePollDelay, p.delayAfter(1, false, time.Hour))
 	})
 }

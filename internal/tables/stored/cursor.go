@@ -48,6 +48,10 @@ type cursor struct {
 	safeUntil time.Time
 	candidate writers
 
+	// highestSeq is that of all rows that polls have taken. safeSeq is what it was at safeUntil. A writer also
+	// gets its transaction id before it draws a seq, so no row up to safeSeq has yet to commit.
+	highestSeq, safeSeq int64
+
 	// nextFullRead is the local time of the next read from the start of the index, and fullReadDelay the
 	// interval between such reads.
 	nextFullRead  time.Time
@@ -62,6 +66,9 @@ type writers struct {
 
 	// All transactions with an id below oldest have ended. Those that get an id later get at least next.
 	oldest, next int64
+
+	// seq is the cursor's highestSeq before that time.
+	seq int64
 }
 
 // poll is one read of an index, with its findings.
@@ -84,6 +91,10 @@ type poll struct {
 	nextDueIn    pgtype.Interval
 }
 
+func fromStart() pgtype.Timestamptz {
+	return pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
+}
+
 func (p *poll) isFromStart() bool { return p.from.InfinityModifier == pgtype.NegativeInfinity }
 
 // begin returns the next poll. It reads from the start if the floor is unknown, or if such a read is due. An
@@ -91,7 +102,7 @@ func (p *poll) isFromStart() bool { return p.from.InfinityModifier == pgtype.Neg
 func (c *cursor) begin(now time.Time) *poll {
 	if c.floor.Unix() <= 0 || !now.Before(c.nextFullRead) {
 		c.nextFullRead = now.Add(c.fullReadDelay) // if this read times out, the next poll still has the floor
-		return &poll{from: pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}}
+		return &poll{from: fromStart()}
 	}
 	ahead := idleAhead
 	if c.lastPollTookRows {
@@ -110,7 +121,9 @@ func (c *cursor) end(p *poll, now time.Time) (valid bool) {
 		}
 	}
 	if p.writers.oldest >= c.candidate.next { // all transactions of the candidate have ended
-		c.safeUntil, c.candidate = c.candidate.at, p.writers
+		c.safeUntil, c.safeSeq = c.candidate.at, c.candidate.seq
+		c.candidate = p.writers
+		c.candidate.seq = c.highestSeq
 	}
 	c.floor, c.lastPollTookRows = c.safeUntil, p.taken > 0
 	c.lower(p.earliestLeft)

@@ -46,7 +46,7 @@ func TestTake_DueInThousandsOfYears(t *testing.T) {
 		_, err := db.Pool.Exec(t.Context(), `INSERT INTO inbox_messages (consumer_id, message_id, ready_at) VALUES ($1, gen_random_uuid(), $2::text::timestamptz)`, table.consumer, until)
 		require.NoError(t, err)
 
-		taken, due, err := table.Take(t.Context(), db.Pool, NewOwner(), Terms{First: time.Minute, Full: time.Minute}, 10, 1<<20)
+		taken, due, err := table.Take(t.Context(), db.Pool, NewOwner(), Terms{First: time.Minute, Full: time.Minute}, 10, 1<<20, nil)
 		require.NoError(t, err)
 		require.Empty(t, taken)
 		require.Equal(t, time.Duration(math.MaxInt64), due, until)
@@ -70,7 +70,7 @@ func TestTake_Partitioned(t *testing.T) {
 		SELECT n, n, gen_random_uuid(), now() FROM generate_series(1, 2) AS n`)
 	require.NoError(t, err)
 
-	taken, _, err := New(db.Schema, time.Minute).Of(1).Take(t.Context(), db.Pool, NewOwner(), Terms{First: time.Minute, Full: time.Minute}, 10, 1<<20)
+	taken, _, err := New(db.Schema, time.Minute).Of(1).Take(t.Context(), db.Pool, NewOwner(), Terms{First: time.Minute, Full: time.Minute}, 10, 1<<20, nil)
 
 	require.NoError(t, err)
 	require.Len(t, taken, 1)

@@ -14,9 +14,10 @@ import (
 	"github.com/semel-go/semel/schema"
 )
 
-// countingDB counts the entries that batches read from the indexes of due times.
+// countingDB counts the entries that batches read from the indexes whose names match a pattern.
 type countingDB struct {
 	*pgxpool.Pool
+	indexes string
 	entries int
 }
 
@@ -24,7 +25,7 @@ type countingDB struct {
 func (db *countingDB) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
 	counted := &pgx.Batch{}
 	count := func(sign int) {
-		counted.Queue(`SELECT sum(pg_stat_get_xact_tuples_returned(oid))::int FROM pg_class WHERE relname LIKE '%\_at\_idx'`).QueryRow(func(row pgx.Row) error {
+		counted.Queue(`SELECT sum(pg_stat_get_xact_tuples_returned(oid))::int FROM pg_class WHERE relname LIKE $1`, db.indexes).QueryRow(func(row pgx.Row) error {
 			var n int
 			err := row.Scan(&n)
 			db.entries += sign * n
@@ -59,7 +60,7 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, snapshot.Rollback(ctx)) }()
 
-	db, table := &countingDB{Pool: pool}, New("semel", time.Minute).Of(1)
+	db, table := &countingDB{Pool: pool, indexes: `%\_at\_idx`}, New("semel", time.Minute).Of(1)
 	exec := func(t *testing.T, on DB, sql string, args ...any) {
 		t.Helper()
 		_, err := on.Exec(ctx, sql, args...)
@@ -75,9 +76,9 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 		t.Helper()
 		for range times {
 			table.cursors.rows.nextFullRead, table.cursors.timers.nextFullRead = time.Now().Add(time.Hour), time.Now().Add(time.Hour)
-			_, err := table.MoveDueTimers(ctx, db, 10, false)
+			_, err := table.MoveDueTimers(ctx, db, 10, false, nil)
 			require.NoError(t, err)
-			taken, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 10, 1<<20)
+			taken, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 10, 1<<20, nil)
 			require.NoError(t, err)
 			for _, row := range taken {
 				rows, ids = append(rows, row), append(ids, row.Content.Message().ID)
@@ -125,7 +126,7 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 	t.Run("LeftByAFullPoll", func(t *testing.T) {
 		store(t, pool, "left")
 		for range 3 {
-			_, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 0, 1)
+			_, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 0, 1, nil)
 			require.NoError(t, err)
 		}
 		requireTaken(t, "left")
@@ -147,12 +148,12 @@ func TestPolls_UnderAnOpenSnapshot(t *testing.T) {
 		exec(t, pool, `UPDATE inbox_messages SET ready_at = now() - interval '1 day' WHERE message_text = 'message'`)
 		exec(t, pool, `INSERT INTO timers (consumer_id, message_id, message_text, due_at) VALUES (1, gen_random_uuid(), 'overdue', now() - interval '1 hour')`)
 		table.cursors.timers.nextFullRead = time.Now()
-		_, err := table.MoveDueTimers(ctx, db, 10, false)
+		_, err := table.MoveDueTimers(ctx, db, 10, false, nil)
 		require.NoError(t, err)
 		requireTaken(t, "overdue")
 
 		table.cursors.rows.nextFullRead = time.Now()
-		rows, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 10, 1<<20)
+		rows, _, err := table.Take(ctx, db, owner, Terms{First: time.Hour, Full: time.Hour}, 10, 1<<20, nil)
 		require.NoError(t, err)
 		require.Len(t, rows, 1)
 	})

@@ -69,9 +69,12 @@ type Row struct {
 	TakenAt time.Time
 
 	Content msgrow.Row
+
+	// Size is the number of bytes of the stored payload.
+	Size int
 }
 
-// scan reads one row of take.sql or line_take.sql.
+// scan reads one row of messages_leased.sql or line_take.sql.
 func scan(row pgx.CollectableRow, owner pgtype.UUID) (*Row, error) {
 	var (
 		r       = &Row{Owner: owner}
@@ -88,6 +91,7 @@ func scan(row pgx.CollectableRow, owner pgtype.UUID) (*Row, error) {
 	}
 	err := row.Scan(append(own, r.Content.Targets()...)...)
 	r.ID, r.LetterID, r.Failing, r.Age = id.Bytes, letter.Int64, max(duration(since.failed), 0), duration(since.stored)
+	r.Size = r.Content.PayloadSize()
 	r.Attempts = min(max(r.Attempts, 0), 1<<30) // an operator may have written any number
 	r.Tallies, r.RefusedFor, r.InLineFor = tallies.String, duration(refused), max(duration(since.joined), 0)
 	return r, err

@@ -22,7 +22,7 @@ const MaxTallies = 16
 // The tallies of a stored message are the last element of inbox_messages.errors.
 // That needs no column, and a replay resets them together with the errors.
 const (
-	talliesPrefix = "semel attempts by schedule: " // also in queries/take.sql
+	talliesPrefix = "semel attempts by schedule: " // also in states/messages_leased.sql
 	tallyFormat   = "%d of %d (ns: delay %d to %d, max age %d, began %d)"
 )
 
