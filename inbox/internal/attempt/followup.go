@@ -36,8 +36,9 @@ func (r *Runner) writeFollowUp(ctx context.Context, tx pgx.Tx, it *Item) (res re
 		return r.findLetter(ctx, tx, it)
 	case result.PutBehind:
 		b := &pgx.Batch{}
-		r.rows.QueuePutBehind(b, it.Row)
-		res.Outcome, err = handler.Stored, r.send(ctx, tx, b)
+		r.rows.QueuePutBehind(b, it.Row, &res.Readied)
+		res.Outcome = handler.Stored
+		err = r.send(ctx, tx, b)
 	default: // RemoveHandled or RemoveSkipped
 		res.Readied, err = r.removeSettled(ctx, tx, it)
 	}

@@ -47,10 +47,18 @@ func (t *Table) Park(ctx context.Context, db DB, r *Row, letterID int64) (bool, 
 }
 
 // QueuePutBehind queues the return of a row that was taken although its key has an earlier row. The row then
-// waits behind that one.
-func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row) {
+// waits behind that one, and so do the key's next rows. It sets readied if the earlier row has left meanwhile.
+func (t *Table) QueuePutBehind(b *pgx.Batch, r *Row, readied *bool) {
 	t.QueueLock(b, r.Key)
-	b.Queue(t.sql("put_behind"), t.consumer, r.ID, r.Owner)
+	QueueWithIndexes(b, func() {
+		b.Queue(t.sql("put_behind"), t.consumer, r.ID, r.Owner).Query(func(rows pgx.Rows) error {
+			if rows.Next() {
+				return rows.Scan(readied)
+			}
+			return rows.Err()
+		})
+		b.Queue(t.sql("put_later_behind"), t.consumer, r.ID, r.Key)
+	})
 }
 
 // QueueRemoveTaken queues the removal of a row that is still as it was taken, even if

@@ -1,5 +1,5 @@
 -- Returns a message that was taken before its turn. It becomes ready when its
--- predecessors are gone.
+-- predecessors are gone. Returns whether they are gone already.
 -- The transaction gets its id before it reads the clock, so that no poll skips the row: see cursor.go.
 -- The caller holds the key's lock. Locks: the row.
 -- Index: inbox_messages_pkey, inbox_messages_consumer_id_key_hash_seq_idx.
@@ -19,3 +19,4 @@ SET lease_owner = NULL,
 WHERE i.consumer_id = $1
     AND i.message_id = $2
     AND i.lease_owner = $3
+RETURNING i.ready_at IS NOT NULL

@@ -4,7 +4,7 @@
 --
 -- No row: the key holds $10 messages (0: no limit), the message exists, or $36 requires
 -- a claim that this transaction lacks.
--- The caller holds the key's lock. Locks: the new row.
+-- The caller holds the lock of the key or, without $9, that of its callers. Locks: the new row.
 -- Index: inbox_messages_consumer_id_key_hash_seq_idx, inbox_messages_pkey.
 WITH first AS (
     SELECT greatest(least(coalesce(i.place, 0), 4611686018427387903), 0) AS place
