@@ -243,6 +243,30 @@ func TestUp_CopiesGrantsForNamedTimers(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// A schema is reverted to a version whose programs call set_timer. A role that could set timers
+// still can, even if functions are closed to PUBLIC.
+func TestDown_RestoresSetTimer(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setup(t)
+	b.up(t)
+	quoted := pgx.Identifier{b.name}.Sanitize()
+	app, _ := b.asRole(t, "GRANT USAGE ON SCHEMA "+quoted,
+		`GRANT ALL ON semel.timers, semel.consumers, semel.processed_messages`, `GRANT EXECUTE ON FUNCTION semel.schedule_timer`)
+	const functions = `SELECT count(*) FROM pg_proc WHERE pronamespace = to_regnamespace($1) AND proname = 'set_timer'`
+	require.Zero(t, query[int](t, b, functions, quoted))
+	_, err := schema.Down(t.Context(), b.pool, b.name, 25)
+	require.NoError(t, err)
+	b.exec(t, "REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA "+quoted+" FROM PUBLIC")
+
+	_, err = app.Exec(t.Context(), schema.Qualify(`
+		SELECT semel.set_timer(1, 'billing', gen_random_uuid(), 'renew', NULL, now(), NULL, NULL, NULL, NULL, NULL, NULL)`, b.name))
+
+	require.NoError(t, err)
+	require.Equal(t, 1, query[int](t, b, `SELECT count(*) FROM semel.timers`))
+}
+
 // A relay whose role got its grants before the outbox had a destination starts without new ones.
 func TestUp_CopiesGrantsForDestination(t *testing.T) {
 	t.Parallel()
