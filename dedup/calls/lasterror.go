@@ -18,9 +18,6 @@ const (
 	// a panic, a frozen process and an outage of the database.
 	noLastError = "none was recorded, probably because the process died during the call"
 
-	// overwritten is the text that an older release wrote over the request's error.
-	overwritten = "the idempotency key is expired or unsupported, and WasItDone is not set"
-
 	// maxPreface bounds the recorded text before the label, so that lists and pages still show the last error.
 	maxPreface = 300
 )
@@ -50,8 +47,6 @@ func (t *try) lastErrorIn(recorded string) string {
 		return last
 	case t.fresh || t.before.neverSent(): // this try has inserted the call's row, or no earlier try has sent the call
 		return ""
-	case recorded == overwritten:
-		return "none was recorded"
 	}
 	return cmp.Or(recorded, noLastError)
 }

@@ -92,25 +92,6 @@ func TestLastError_NotOfAnEarlierKey(t *testing.T) {
 	require.Regexp(t, `is not set; last error of the call: none was recorded, probably because the process died during the call$`, b.recordedError(t))
 }
 
-// An older release wrote its reason over the provider's error. That reason is no error of the call, and no
-// sign of a crash.
-func TestLastError_OverwrittenByAnOlderRelease(t *testing.T) {
-	t.Parallel()
-
-	b, o := setup(t), calls.Options{KeyTTL: calls.NoKeys}
-	b.provider.fails = []error{errReset}
-	_, err := b.do(t, o)
-	require.ErrorIs(t, err, errReset)
-	_, err = b.Pool.Exec(t.Context(), `UPDATE calls SET error = 'the idempotency key is expired or unsupported, and WasItDone is not set'`)
-	require.NoError(t, err)
-	b.age(t, hour)
-
-	_, err = b.do(t, o)
-
-	require.ErrorIs(t, err, handler.ErrCallUnknown)
-	require.Regexp(t, `last error of the call: none was recorded$`, b.recordedError(t))
-}
-
 func TestLastError_InDeadLetter(t *testing.T) {
 	t.Parallel()
 
