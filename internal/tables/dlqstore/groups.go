@@ -3,6 +3,7 @@ package dlqstore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -96,10 +97,14 @@ type Groups struct {
 
 // Groups returns the groups of the open dead letters that match f, at most
 // [dlq.Filter.Limit]. Its cost grows with the number of groups, not of letters.
+// The index knows neither keys nor times, and the result has no pages, so it refuses a filter with those.
 func (s Store) Groups(ctx context.Context, q dlq.Querier, f dlq.Filter) (Groups, error) {
 	args, err := letterindex.Args(f.Consumer, string(f.State), string(f.Reason), f.Type, f.Owner, f.Unowned, f.Group)
 	if err == nil && f.Limit < 0 {
 		err = fmt.Errorf("limit %d must not be negative", f.Limit)
+	}
+	if err == nil && (f.Key != "" || !f.Since.IsZero() || !f.Until.IsZero() || f.Before != 0 || f.After != 0 || f.OldestFirst) {
+		err = errors.New("the filter cannot have Key, Since, Until, Before, After or OldestFirst")
 	}
 	var all Groups
 	var left int64

@@ -194,3 +194,15 @@ func TestFacts(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, map[int64]int64{1: 2, 3: 1}, behind)
 }
+
+// The index cannot apply a search or a page. Counts that ignored one would look like its result.
+func TestGroups_RefusesASearchOrAPage(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	for _, f := range []dlq.Filter{{Key: "cus_1"}, {Since: time.Now()}, {Until: time.Now()}, {Before: 7}, {After: 7}, {OldestFirst: true}} {
+		_, err := b.store.Groups(t.Context(), b.pool, f)
+
+		require.ErrorContains(t, err, "the filter cannot have", "%+v", f)
+	}
+}
