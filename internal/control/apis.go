@@ -21,8 +21,8 @@ type Requests struct {
 // value is ready. It is safe for concurrent use.
 //
 // The metrics need these counts, but a semel.Telemetry is given only inboxes and relays. So it finds the
-// list through them, in [Inbox.APIs] and [Relay.APIs]. That also works with telemetry modules that are
-// already released, and with a Telemetry that a user has wrapped.
+// list through them, in [Inbox.APIs] and [Relay.APIs]. That also works with a Telemetry that a user has
+// wrapped.
 type APIs struct {
 	// mu guards all.
 	mu  sync.Mutex

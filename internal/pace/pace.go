@@ -7,7 +7,6 @@ import (
 )
 
 // Sleep waits for d. It returns false if done is closed first.
-// The modules for SQS and JetStream call it, so its name and signature must not change.
 func Sleep(d time.Duration, done <-chan struct{}) bool {
 	select {
 	case <-done:

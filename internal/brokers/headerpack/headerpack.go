@@ -1,8 +1,5 @@
 // Package headerpack lets a transport carry the headers that its broker would change or refuse, and name a
 // message for the broker's deduplication. Other programs read these formats, so they must not change.
-//
-// The modules for SQS and JetStream import this package. A user may upgrade the library without them,
-// so its exported names must not change either.
 package headerpack
 
 import (

@@ -2,6 +2,5 @@
 // A source receives messages, and gives them to a [Holder]. The holder delivers them to the sink, and renews
 // their leases until the sink has answered. It then acknowledges or releases them.
 //
-// The modules for SQS and JetStream import this package, and their tests cover it. A user may upgrade the
-// library without them, so its exported names must not change.
+// The modules for SQS and JetStream import this package, and their tests cover it.
 package leasing
