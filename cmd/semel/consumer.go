@@ -47,13 +47,9 @@ const listTimeout = 10 * time.Second
 
 func consumerList(c *invocation) runFunc {
 	c.needsDatabase()
-	wide := c.flags.Bool("wide", false, "add the columns CONDITION, WAITING and DEAD in a pipe or a file too; a terminal always has them")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
 		return withSchemaPool(ctx, c, func(pool *pgxpool.Pool) error {
-			if !*asJSON && !*wide && !output.IsTerminal(c.stdout) {
-				return listPauses(ctx, c, pool)
-			}
 			timed, cancel := context.WithTimeout(ctx, listTimeout)
 			defer cancel()
 			o := health.Summarize(health.NewStore(c.schema).Read(timed, pool))
@@ -66,59 +62,36 @@ func consumerList(c *invocation) runFunc {
 			if *asJSON {
 				return output.JSON(c.stdout, output.Objects(registered, func(s *health.Summary) output.Object { return summaryObject(o, s) }))
 			}
-			var rows [][]any
-			for _, s := range registered {
-				rows = append(rows, summaryCells(s))
-			}
-			return printConsumerList(c.stdout, rows, "CONDITION", "WAITING", "DEAD")
+			return printConsumerList(c.stdout, registered)
 		})
 	}
 }
 
-// listPauses prints the list for a pipe or a file. Scripts read it, so it must get no new columns. It counts
-// no backlog, so a large or locked table cannot delay those scripts.
-func listPauses(ctx context.Context, c *invocation, pool *pgxpool.Pool) error {
-	pauses, err := consumerpause.NewStore(c.schema).List(ctx, pool)
-	if err != nil {
-		return err
-	}
-	var rows [][]any
-	for _, pause := range pauses {
-		rows = append(rows, pauseCells(pause))
-	}
-	return printConsumerList(c.stdout, rows)
-}
-
-// pauseCells returns the cells CONSUMER, STATE, SINCE, BY and WHY.
-func pauseCells(s consumerpause.State) []any {
-	if s.Paused() {
-		return []any{s.Consumer, "paused", output.Time(s.Since), s.By, s.Reason}
-	}
-	return []any{s.Consumer, "not paused", "", s.By, s.Reason}
-}
-
-// summaryCells returns a row of the wide list. A consumer can also pause itself, for example after lost
-// commits. Its STATE is then "self-paused", because "semel consumer resume" does not end that pause.
-func summaryCells(s *health.Summary) []any {
-	cells, condition := pauseCells(s.Operator), s.Condition()
-	if !s.Operator.Paused() && strings.HasPrefix(condition, "paused") {
-		cells[1] = "self-paused"
-	}
-	return append(cells, condition, s.Waiting, s.OpenLetters)
-}
-
-// printConsumerList prints rows that begin with [pauseCells], and have a cell for each further title.
-func printConsumerList(w io.Writer, rows [][]any, further ...string) error {
-	if len(rows) == 0 {
+func printConsumerList(w io.Writer, consumers []*health.Summary) error {
+	if len(consumers) == 0 {
 		fmt.Fprintln(w, "no consumers")
 		return nil
 	}
-	t := output.NewTable(w, append([]string{"CONSUMER", "STATE", "SINCE", "BY", "WHY"}, further...)...)
+	t := output.NewTable(w, "CONSUMER", "STATE", "SINCE", "BY", "WHY", "CONDITION", "WAITING", "DEAD")
 	t.Fit(output.Shares{"CONSUMER": 2, "BY": 1, "WHY": 2, "CONDITION": 2})
-	for _, row := range rows {
-		t.Row(row...)
+	for _, s := range consumers {
+		t.Row(summaryCells(s)...)
 	}
 	return t.Flush()
+}
+
+// summaryCells returns a row of the list. A consumer can also pause itself, for example after lost
+// commits. Its STATE is then "self-paused", because "semel consumer resume" does not end that pause.
+func summaryCells(s *health.Summary) []any {
+	pause, condition := s.Operator, s.Condition()
+	state, since := "not paused", ""
+	switch {
+	case pause.Paused():
+		state, since = "paused", output.Time(pause.Since)
+	case strings.HasPrefix(condition, "paused"):
+		state = "self-paused"
+	}
+	return []any{pause.Consumer, state, since, pause.By, pause.Reason, condition, s.Waiting, s.OpenLetters}
 }
 
 func consumerObject(s consumerpause.State) output.Object {

@@ -54,7 +54,6 @@ func dlqList(c *invocation) runFunc {
 	c.flags.IntVar(&f.Limit, "limit", 100, "maximum number of rows")
 	c.flags.Int64Var(&f.Before, "before", 0, "only those with a smaller `id`: the next page")
 	wide := c.flags.Bool("wide", false, "print all columns, in lines that may be wider than the terminal")
-	keys := c.flags.Bool("keys", false, "add the column KEY in a pipe or a file too; a terminal shows keys without this flag")
 	asJSON := c.flags.Bool("json", false, "print JSON")
 	return func(ctx context.Context) error {
 		if f.Limit < 1 || f.Before < 0 {
@@ -98,15 +97,8 @@ func dlqList(c *invocation) runFunc {
 			if err != nil {
 				return err
 			}
-			// In a pipe, KEY needs a flag. Cells contain spaces, so scripts count fields from either end of a line, and
-			// a new column in any position would break some scripts.
-			columns := letterColumns{wide: *wide, key: *keys || output.IsTerminal(c.stdout)}
-			// Only a terminal gets the recorded ids of messages that arrived without one. In a pipe, an id with
-			// spaces would shift the fields too.
-			if output.IsTerminal(c.stdout) {
-				fillRecordedIDs(ctx, conn, c.schema, letters...)
-			}
-			return printLetterList(c.stdout, letters, total, f.Before, columns)
+			fillRecordedIDs(ctx, conn, c.schema, letters...)
+			return printLetterList(c.stdout, letters, total, f.Before, letterColumns{wide: *wide, key: true})
 		})
 	}
 }

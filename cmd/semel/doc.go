@@ -7,8 +7,7 @@
 //
 // In a terminal, lists cut long texts to fit the line. In a pipe or a file they print them whole,
 // so "semel dlq list | grep timeout" works. A column is padded to at most 120 characters there.
-// In a pipe or a file, the columns that later releases have added appear only with -keys or -wide,
-// so that scripts which count fields are not disturbed.
+// The columns may change between releases, so a script should read -json.
 // The show commands cut a payload after 16 KiB.
 // With -json they print all its bytes, as payload or as payload_base64.
 //
@@ -18,9 +17,8 @@
 // "semel outbox status" omits the number of all events if the table exceeds 256 MB.
 //
 // In "semel consumer list", STATE tells whether an operator has paused a consumer, and CONDITION
-// whether the consumer runs. If the list has the column CONDITION, STATE can also be self-paused.
-// The consumer has then paused itself, for example after lost commits, and "semel consumer resume"
-// does not end that pause.
+// whether the consumer runs. STATE can also be self-paused. The consumer has then paused itself, for
+// example after lost commits, and "semel consumer resume" does not end that pause.
 //
 // In a terminal, imports, purges and restores draw a progress bar on standard error. With -json,
 // TERM=dumb or a redirected standard error, imports and purges print a line every 10 seconds instead.

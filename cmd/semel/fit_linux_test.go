@@ -34,8 +34,7 @@ func TestDLQ_ListFitsTheScreen(t *testing.T) {
 	require.NotContains(t, onScreen("dlq", "list", "-wide"), strings.Repeat("x", 61))
 }
 
-// An operator who listed dead letters could not see which orders they held up. A terminal
-// now shows the key, and a pipe keeps the released columns unless -keys asks for it.
+// An operator lists dead letters to see which orders they hold up. A terminal and a pipe both show the key.
 func TestDLQ_ListShowsTheKey(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -47,23 +46,12 @@ func TestDLQ_ListShowsTheKey(t *testing.T) {
 		term := semelInTerminal(t, db, "xterm", 120, args...)
 		require.Zero(t, term.wait())
 
-		for _, list := range []string{term.screen(), mustRun(t, db, append(args, "-keys")...)} {
+		for _, list := range []string{term.screen(), mustRun(t, db, args...)} {
 			require.Regexp(t, `^ID .*  KEY\n`, list)
 			require.Regexp(t, `\n1 .*  order-1\n`, list)
 			require.Regexp(t, `\n3 .*  -\n`, list)
 		}
-		require.NotRegexp(t, `KEY|order-1`, mustRun(t, db, args...))
 	}
-}
-
-func TestConsumer_ListIsWideInATerminal(t *testing.T) {
-	t.Parallel()
-	services.Slow(t)
-
-	term := semelInTerminal(t, badDay(t), "xterm", 120, "consumer", "list")
-
-	require.Zero(t, term.wait())
-	require.Regexp(t, `\nshipping +not paused .* not running +unknown +3`, term.screen())
 }
 
 // Every terminal was taken to have 120 columns, and the list cut even a short message id.

@@ -317,14 +317,13 @@ func TestConsumer_ListNeedsOneConnection(t *testing.T) {
 	require.NoError(t, err)
 	address.User = url.UserPassword(role, password)
 
-	r := semel(t, address.String(), "consumer", "list", "-wide", "-schema", db.Schema)
+	r := semel(t, address.String(), "consumer", "list", "-schema", db.Schema)
 
 	require.Zero(t, r.code, r.stderr)
 	require.Contains(t, unwrapped(r.stdout), "billing not paused")
 }
 
-// The list of consumers said only "not paused", also of one that had stopped days ago.
-// It adds the condition and the counts, and a pipe keeps the released columns unless -wide asks for them.
+// A consumer that no operator has paused may have stopped days ago. The list shows its condition and its counts.
 func TestConsumer_ListSaysMore(t *testing.T) {
 	t.Parallel()
 
@@ -332,11 +331,10 @@ func TestConsumer_ListSaysMore(t *testing.T) {
 	_, err := db.Pool.Exec(t.Context(), `INSERT INTO dead_letters (consumer_id, message_id, reason) VALUES (7, gen_random_uuid(), 'permanent')`)
 	require.NoError(t, err)
 
-	text, asJSON := mustRun(t, db, "consumer", "list", "-wide"), mustRun(t, db, "consumer", "list", "-json")
+	text, asJSON := mustRun(t, db, "consumer", "list"), mustRun(t, db, "consumer", "list", "-json")
 
 	require.Equal(t, "CONSUMER STATE SINCE BY WHY CONDITION WAITING DEAD "+
 		"billing not paused - - - running 1 0 shipping not paused - - - not running unknown 3", unwrapped(text), "only registered consumers are listed")
-	require.Equal(t, "CONSUMER STATE SINCE BY WHY billing not paused - - - shipping not paused - - -", unwrapped(mustRun(t, db, "consumer", "list")))
 	var consumers []map[string]any
 	require.NoError(t, json.Unmarshal([]byte(asJSON), &consumers))
 	require.Subset(t, consumers[1], map[string]any{"consumer": "shipping", "paused": false, "condition": "does not run", "dead": 3.0})
@@ -349,6 +347,6 @@ func TestConsumer_StateAgreesWithCondition(t *testing.T) {
 
 	db := withLosses(t)
 
-	require.Contains(t, unwrapped(mustRun(t, db, "consumer", "list", "-wide")), "shipping self-paused - - - paused: database commits lost")
+	require.Contains(t, unwrapped(mustRun(t, db, "consumer", "list")), "shipping self-paused - - - paused: database commits lost")
 	require.Contains(t, mustRun(t, db, "consumer", "resume", "shipping", "-yes"), `"shipping" is not paused by an operator`)
 }

@@ -43,6 +43,9 @@ func TestCommands(t *testing.T) {
 				requireFlags(t, document, m[2], "go", "run", "-C", root, m[1], "-h")
 			}
 		}
+		if document == "CHANGELOG.md" { // it must name each command and flag that is removed
+			continue
+		}
 		for _, m := range semelCommand.FindAllStringSubmatch(code(text), -1) {
 			requireFlags(t, document, m[2], program, append(strings.Fields(m[1]), "-h")...)
 		}
