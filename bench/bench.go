@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/semel-go/semel/inbox"
 	"github.com/semel-go/semel/internal/testkit/goal"
 )
 
@@ -94,6 +95,13 @@ func benchmarks() []benchmark {
 		{"idempotency.vs_handwritten_100k", goal.AtLeast(0.8).Published(0.83), apiRequests(documentBytes)},
 		{"inline.strict_vs_handwritten", goal.AtLeast(0.85).Published(0.82), (*bench).strict},
 		{"strict.catch_up_s", goal.AtMost(5).Published(0.9).Noisy(), (*bench).busyKey},
+		{"hotkey.others_2000_s", goal.AtMost(3), behindHotKeys(hotKeys{keys: 1, rows: 2000, arrive: byStoreAll})},
+		{"hotkey.others_20000_s", goal.AtMost(3), behindHotKeys(hotKeys{keys: 1, rows: 20_000, arrive: byStoreAll})},
+		{"hotkey.others_five_keys_s", goal.AtMost(3), behindHotKeys(hotKeys{keys: 5, rows: 20_000, arrive: byStoreAll})},
+		{"hotkey.others_timers_s", goal.AtMost(3), behindHotKeys(hotKeys{keys: 5, rows: 20_000, arrive: asTimers})},
+		{"hotkey.others_strict_timers_s", goal.AtMost(3), behindHotKeys(hotKeys{keys: 5, rows: 20_000, ordering: inbox.Strict, arrive: asTimers})},
+		{"hotkey.deep_vs_shallow", goal.AtLeast(0.9), (*bench).hotKeyRate},
+		{"hotkey.storetx_vs_store", goal.AtLeast(0.9), (*bench).storeTxRate},
 		{"sqltx.vs_stdlib", goal.AtLeast(0.9).Published(0.84), (*bench).sqlTx},
 		{"store.vs_copy", goal.AtLeast(0.5).Published(0.54), (*bench).storeBulk},
 		{"stored.vs_inline", goal.AtLeast(0.4).Published(0.39), (*bench).storedToEffect},

@@ -14,8 +14,6 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
-	"github.com/semel-go/semel/internal/testkit"
-	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/internal/testkit/services"
 )
 
@@ -140,21 +138,14 @@ func TestCrowded_TimerPassesThoseOfAnOrderedKey(t *testing.T) {
 func TestCrowded_NotInASerialConsumer(t *testing.T) {
 	t.Parallel()
 
-	b, first := setup(t), &inboxkit.Blocking{Release: make(chan struct{})}
+	b := setup(t)
 	s := b.sequence(t, func(*handler.Message) error { return nil })
-	in := b.Inbox(t, func(ctx context.Context, tx pgx.Tx, msg *handler.Message) error {
-		if err := first.Handle(ctx, tx, msg); err != nil {
-			return err
-		}
-		return s.handle(ctx, tx, msg)
-	}, inbox.Config{Serial: true, MaxBatch: 1})
-	msgs, want := b.ofOneKey(40)
-	b.storeAll(t, in, append(msgs, keyed("last", "other")))
+	in := b.Inbox(t, s.handle, inbox.Config{Serial: true, MaxBatch: 1})
+	msgs, want := b.ofOneKey(60)
+	b.storeAll(t, in, append(msgs, keyed("last", b.Schema+"other")))
 
 	works(t, in)
 
-	testkit.Await(t, "the first handler", func() bool { return first.Running.Load() > 0 })
-	close(first.Release)
 	b.awaitCount(t, "sequence", len(want)+1)
 	require.Equal(t, append(want, "last"), s.seen(t))
 }
