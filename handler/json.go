@@ -30,10 +30,12 @@ var ErrUndecodable = errors.New("payload cannot be decoded")
 // These payloads also fail, although encoding/json accepts them, because h would get an empty or
 // a damaged value:
 //
-//   - Text in another encoding, such as Windows-1252.
+//   - Bytes that are not UTF-8, such as text in Windows-1252, if they reach the value. That includes a field
+//     of type [json.RawMessage]. To find out, JSON decodes such a payload twice.
 //   - null, unless T is a map, a slice or an interface.
 //   - An object with keys of which none fits the struct T, and likewise a list for a slice of structs.
-//     A map takes any keys, and so does a type with its own UnmarshalJSON.
+//     A map takes any keys. So does a type with its own UnmarshalJSON, and a struct whose fields are all
+//     pointers, because h sees which of them are nil.
 //   - A CloudEvent that is still in its envelope, if the struct has no field for the event's data.
 //     [Message.ReadHeaders] says when an envelope stays.
 //

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -21,6 +22,22 @@ type booking struct {
 type selfDecoding struct{ Cents int }
 
 func (*selfDecoding) UnmarshalJSON([]byte) error { return nil }
+
+// ownName decodes itself, and reads only the key name.
+type ownName struct{ name string }
+
+func (o *ownName) UnmarshalJSON(data []byte) error {
+	var read struct{ Name string }
+	err := json.Unmarshal(data, &read)
+	o.name = read.Name
+	return err
+}
+
+// change has only pointers, so its handler sees which keys are missing.
+type change struct {
+	Email  *string
+	Secret string `json:"-"`
+}
 
 func decodes[T any]() handler.Func {
 	return handler.JSON(func(context.Context, pgx.Tx, T, *handler.Message) error { return errCause })
@@ -59,7 +76,6 @@ func TestJSON_PayloadIsNotUnderstood(t *testing.T) {
 		{name: "NullForAnOwnDecoder", h: decodes[selfDecoding](), payload: `null`, refusal: null},
 		{name: "Windows1252", h: ofStruct, payload: latin, refusal: notUTF8},
 		{name: "Windows1252ForAMap", h: decodes[map[string]any](), payload: latin, refusal: notUTF8},
-		{name: "Windows1252ForAnOwnDecoder", h: decodes[selfDecoding](), payload: latin, refusal: notUTF8},
 
 		{name: "FurtherKeys", h: ofStruct, payload: `{"amount":1,"id":"Müller �"}`},
 		{name: "NoKeys", h: ofStruct, payload: "\ufeff{ }"},
@@ -84,6 +100,107 @@ func TestJSON_PayloadIsNotUnderstood(t *testing.T) {
 			t.Parallel()
 
 			requireRefusal(t, tt.refusal, tt.h(t.Context(), nil, &handler.Message{Payload: []byte(tt.payload)}))
+		})
+	}
+}
+
+// A producer sends only the fields that have changed, and the struct reads none of them. If all its fields are
+// pointers, the handler sees that, and runs. The other rules still apply.
+func TestJSON_StructOfPointers(t *testing.T) {
+	t.Parallel()
+
+	const noKey, phone = "no JSON field in the payload matches", `{"phone":"4242"}`
+	type Booking booking
+	tests := []struct {
+		name    string
+		h       handler.Func
+		payload string
+		refusal string
+	}{
+		{name: "OtherKey", h: decodes[change](), payload: phone},
+		{name: "Pointer", h: decodes[*change](), payload: phone},
+		{name: "List", h: decodes[[]change](), payload: `[{"email":"a"},` + phone + `]`},
+		{name: "Embedded", h: decodes[struct{ change }](), payload: phone},
+		{name: "EmbeddedPointer", h: decodes[struct{ *Booking }](), payload: phone},
+
+		{name: "OnePlainField", h: decodes[struct {
+			change
+			Cents int
+		}](), payload: phone, refusal: noKey},
+		{name: "EmbeddedPlainFields", h: decodes[struct {
+			booking
+			Email *string
+		}](), payload: phone, refusal: noKey},
+		{name: "NestedStruct", h: decodes[struct{ Data change }](), payload: phone, refusal: noKey},
+		{name: "SliceField", h: decodes[struct{ Emails []string }](), payload: phone, refusal: noKey},
+		{name: "Null", h: decodes[change](), payload: `null`, refusal: "is null"},
+		{name: "NullInAList", h: decodes[[]change](), payload: `[null]`, refusal: "is null"},
+		{name: "Envelope", h: decodes[change](), payload: attributes + `,"data":{"email":"4242"}}`, refusal: "CloudEvent in its envelope"},
+		{name: "NotUTF8", h: decodes[change](), payload: "{\"email\":\"\xfc4242\"}", refusal: "is not UTF-8"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			requireRefusal(t, tt.refusal, tt.h(t.Context(), nil, &handler.Message{Payload: []byte(tt.payload)}))
+		})
+	}
+}
+
+// A producer cuts a text in the middle of a character. The payload is refused only if that text affects the value.
+func TestJSON_BytesThatAreNotUTF8(t *testing.T) {
+	t.Parallel()
+
+	const (
+		cut    = "\"4242 \xe2\x82\""
+		inNote = `{"id":"p1","name":"Ana","note":` + cut + `}`
+		inName = `{"name":` + cut + `}`
+		inKey  = `{"id":"p1",` + cut + `:"a"}`
+	)
+	type address struct {
+		ID     string
+		Street string `json:"straße"`
+	}
+	tests := []struct {
+		name      string
+		h         handler.Func
+		payload   string
+		isRefused bool
+	}{
+		{name: "UnreadField", h: decodes[booking](), payload: inNote},
+		{name: "UnreadKey", h: decodes[booking](), payload: inKey},
+		{name: "UnreadNestedField", h: decodes[struct{ Data *booking }](), payload: `{"data":` + inNote + `}`},
+		{name: "UnreadInAList", h: decodes[[]booking](), payload: `[{},` + inNote + `]`},
+		{name: "UnreadInAMap", h: decodes[map[string]booking](), payload: `{"a":` + inNote + `}`},
+		{name: "UnreadByAnOwnDecoder", h: decodes[ownName](), payload: inNote},
+		{name: "BesideARealReplacementCharacter", h: decodes[booking](), payload: `{"id":"� \ufffd","note":` + cut + `}`},
+		{name: "BesideALoneSurrogate", h: decodes[booking](), payload: `{"id":"\ud83d","note":` + cut + `}`},
+		{name: "BesideRawAndBytes", h: decodes[struct {
+			Raw   json.RawMessage
+			Bytes []byte
+		}](), payload: `{"raw":{"a":1},"bytes":"/w==","note":` + cut + `}`},
+		{name: "BesideATime", h: decodes[struct{ At time.Time }](), payload: `{"at":"2026-01-02T03:04:05+05:30","note":` + cut + `}`},
+		{name: "BesideANonASCIIKey", h: decodes[address](), payload: `{"straße":"a","note":` + cut + `}`},
+
+		{name: "ReadField", h: decodes[struct{ Note *string }](), payload: inNote, isRefused: true},
+		{name: "EmbeddedField", h: decodes[struct{ booking }](), payload: `{"id":` + cut + `}`, isRefused: true},
+		{name: "ReadInAList", h: decodes[[]struct{ Name string }](), payload: `[` + inNote + `,` + inName + `]`, isRefused: true},
+		{name: "Interface", h: decodes[any](), payload: inNote, isRefused: true},
+		{name: "KeyOfAMap", h: decodes[map[string]string](), payload: inKey, isRefused: true},
+		{name: "RawField", h: decodes[struct{ Note json.RawMessage }](), payload: inNote, isRefused: true},
+		{name: "ReadByAnOwnDecoder", h: decodes[ownName](), payload: inName, isRefused: true},
+		{name: "KeyOfAField", h: decodes[[]address](), payload: "[{\"id\":\"p1\",\"stra\xdfe\":\"4242\"}]", isRefused: true},
+		{name: "KeyOfAFieldWithAnEscape", h: decodes[address](), payload: "{\"id\":\"p1\",\"\\u0073tra\xdfe\":\"4242\"}", isRefused: true},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			var refusal string
+			if tt.isRefused {
+				refusal = "is not UTF-8"
+			}
+			requireRefusal(t, refusal, tt.h(t.Context(), nil, &handler.Message{Payload: []byte(tt.payload)}))
 		})
 	}
 }

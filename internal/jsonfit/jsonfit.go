@@ -24,12 +24,16 @@ var (
 
 // Target is a Go type into which payloads are decoded. It is safe for concurrent use.
 type Target struct {
-	// takesAnyBytes is set if decoding cannot damage text: the type keeps the bytes, or reads none.
+	// takesAnyBytes is set for json.RawMessage, whose handler asks for the payload as it is.
 	takesAnyBytes bool
 	takesNull     bool
 
 	// fields are the keys that the type reads, if it is a struct. They are empty if it may read any key.
 	fields [][]byte
+
+	// hasOnlyPointers is set for a struct whose handler sees which keys are missing. A payload may then lack
+	// them all, as a change of other fields does.
+	hasOnlyPointers bool
 
 	// element is set for a list of structs.
 	element *Target
@@ -50,9 +54,9 @@ func NewTarget(t reflect.Type) *Target {
 		target.element = NewTarget(inner.Elem())
 		target.element.takesNull = target.element.takesNull || inner.Elem().Kind() == reflect.Pointer // the handler sees nil
 	case inner.Kind() == reflect.Struct:
-		target.fields = fieldsOf(inner)
+		target.fields, target.hasOnlyPointers = fieldsOf(inner)
 		if inner == t && len(target.fields) == 0 { // the handler wants nothing from the payload
-			target.takesAnyBytes, target.takesNull = true, true
+			target.takesNull = true
 		}
 	}
 	return target
@@ -61,9 +65,15 @@ func NewTarget(t reflect.Type) *Target {
 // Check returns an error if a payload was not understood. json.Unmarshal must have accepted the payload,
 // and value is its result. The error never quotes the payload.
 func (t *Target) Check(payload []byte, value reflect.Value) error {
-	switch {
-	case !t.takesAnyBytes && !utf8.Valid(payload):
+	if !t.takesAnyBytes && !utf8.Valid(payload) && damagesValue(payload, value) {
 		return errNotUTF8
+	}
+	return t.checkShape(payload, value)
+}
+
+// checkShape checks a payload, or one element of a list, for null and for keys that do not fit.
+func (t *Target) checkShape(payload []byte, value reflect.Value) error {
+	switch {
 	case !t.takesNull && string(bytes.TrimSpace(payload)) == "null":
 		return errNull
 	case t.element != nil:
@@ -72,7 +82,7 @@ func (t *Target) Check(payload []byte, value reflect.Value) error {
 		return nil
 	case t.ignoresEventData(payload):
 		return errEnvelope
-	case isEmpty(value) && t.ignoresAllKeys(payload):
+	case !t.hasOnlyPointers && isEmpty(value) && t.ignoresAllKeys(payload):
 		return errNoKey
 	}
 	return nil
@@ -90,7 +100,7 @@ func (t *Target) checkEach(payload []byte, list reflect.Value) error {
 	var elements []json.RawMessage
 	_ = json.Unmarshal(payload, &elements) // it has been decoded as a list
 	for i := range min(len(elements), list.Len()) {
-		if err := t.Check(elements[i], list.Index(i)); err != nil {
+		if err := t.checkShape(elements[i], list.Index(i)); err != nil {
 			return fmt.Errorf("element %d: %w", i, err)
 		}
 	}
@@ -144,16 +154,30 @@ func isEmpty(value reflect.Value) bool {
 	return !value.IsValid() || value.IsZero()
 }
 
-func fieldsOf(t reflect.Type) (keys [][]byte) {
+// fieldsOf returns the keys that a struct reads, and reports whether each leaves a nil pointer if it is missing.
+func fieldsOf(t reflect.Type) (keys [][]byte, onlyPointers bool) {
+	onlyPointers = true
 	for _, f := range reflect.VisibleFields(t) {
 		tag := f.Tag.Get("json")
 		name, _, _ := strings.Cut(tag, ",")
 		isFlattened := f.Anonymous && name == "" && withoutPointer(f.Type).Kind() == reflect.Struct
 		if (f.IsExported() || f.Anonymous) && tag != "-" && !isFlattened {
 			keys = append(keys, []byte(cmp.Or(name, f.Name)))
+			onlyPointers = onlyPointers && isBehindPointer(t, f.Index)
 		}
 	}
-	return keys
+	return keys, onlyPointers
+}
+
+// isBehindPointer reports whether a field of t is a pointer, or belongs to a struct that is embedded as one.
+func isBehindPointer(t reflect.Type, index []int) bool {
+	for _, i := range index {
+		t = t.Field(i).Type
+		if t.Kind() == reflect.Pointer {
+			return true
+		}
+	}
+	return false
 }
 
 func decodesItself(t reflect.Type) bool {

@@ -6,9 +6,12 @@ import (
 	"iter"
 )
 
-// outerKeys returns the keys of a valid JSON object, without the nested ones. Healthy payloads pass
+// outerKeys returns the keys of a valid JSON object, without the nested ones.
+func outerKeys(payload []byte) iter.Seq[[]byte] { return keysDownTo(1, payload) }
+
+// keysDownTo returns the keys of valid JSON down to a level of nesting. Healthy payloads pass
 // through it, so unlike a second decoding it allocates only for a key with an escape.
-func outerKeys(payload []byte) iter.Seq[[]byte] {
+func keysDownTo(maxLevel int, payload []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var level int
 		var lastString []byte
@@ -22,7 +25,7 @@ func outerKeys(payload []byte) iter.Seq[[]byte] {
 				lastString = leadingString(payload[i:])
 				i += len(lastString) - 1
 			case ':':
-				if level == 1 && !yield(unquote(lastString)) {
+				if level <= maxLevel && !yield(unquote(lastString)) {
 					return
 				}
 			}

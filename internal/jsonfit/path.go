@@ -10,8 +10,7 @@ import (
 // fields. Since Go 1.27 that path also has the keys of maps, which are part of the payload and must not reach
 // a log. isQuoted reports that all fields with the path's last name have the option string.
 func FieldPath(t reflect.Type, path string) (_ string, isQuoted bool) {
-	f := fields{isQuoted: map[string]bool{}, seen: map[reflect.Type]bool{}}
-	f.collect(t)
+	f := fieldsWithin(t)
 	var kept []string
 	for name := range strings.SplitSeq(path, ".") {
 		if quoted, isField := f.isQuoted[strings.ToLower(name)]; isField {
@@ -25,6 +24,12 @@ func FieldPath(t reflect.Type, path string) (_ string, isQuoted bool) {
 type fields struct {
 	isQuoted map[string]bool
 	seen     map[reflect.Type]bool
+}
+
+func fieldsWithin(t reflect.Type) fields {
+	f := fields{isQuoted: map[string]bool{}, seen: map[reflect.Type]bool{}}
+	f.collect(t)
+	return f
 }
 
 func (f fields) collect(t reflect.Type) {
