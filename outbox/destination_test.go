@@ -1,12 +1,16 @@
 package outbox_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -14,6 +18,8 @@ import (
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/health"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
@@ -39,12 +45,12 @@ func toTopic(topic, address string) describedRecorder {
 	})}
 }
 
-// toEndpoint returns a publisher that the tests give no event.
+// toEndpoint returns a recorder that describes itself as a publisher to url does. It sends no request.
 func toEndpoint(t *testing.T, url string) handler.Publisher {
 	t.Helper()
 	p, err := webhook.NewPublisher(url, "whsec_"+strings.Repeat("test", 8), webhook.PublisherConfig{})
 	require.NoError(t, err)
-	return p
+	return describedRecorder{&recorder{}, relayhint.Describe(*relayhint.DestinationOf(p))}
 }
 
 // tryRelay returns the error of a relay that does not start. Otherwise the relay has joined the others, and runs
@@ -80,6 +86,47 @@ func (b *testBundle) mustStart(t *testing.T, p handler.Publisher) (stop func()) 
 	return stop
 }
 
+// publishOne writes an event, and waits until the running relays have published all events.
+func (b *testBundle) publishOne(t *testing.T) {
+	t.Helper()
+	b.write(t, order(outbox.NewID(), 1))
+	b.awaitNoBacklog(t)
+}
+
+func (b *testBundle) awaitNoBacklog(t *testing.T) {
+	t.Helper()
+	testkit.AwaitCount(t, "unpublished events", 0, func() int {
+		return query[int](t, b, `SELECT count(*)::int FROM semel.outbox WHERE published_at IS NULL`)
+	})
+}
+
+func (b *testBundle) awaitOwners(t *testing.T, n int) {
+	t.Helper()
+	testkit.AwaitCount(t, "relays with leases", n, func() int {
+		return query[int](t, b, `SELECT count(DISTINCT owner)::int FROM semel.relay_leases`)
+	})
+}
+
+// wrongDestination returns the issue of relays that have stopped for their destination, or nil.
+func (b *testBundle) wrongDestination(t *testing.T) *health.Concern {
+	t.Helper()
+	for _, c := range health.Summarize(health.NewStore(b.Schema).Read(t.Context(), b.Pool)).Concerns {
+		if c.Kind == health.WrongDestination {
+			return &c
+		}
+	}
+	return nil
+}
+
+func (b *testBundle) awaitWrongDestination(t *testing.T, relays int) (issue *health.Concern) {
+	t.Helper()
+	testkit.Await(t, "the issue of the stopped relays", func() bool {
+		issue = b.wrongDestination(t)
+		return issue != nil && issue.Count.N == int64(relays)
+	})
+	return issue
+}
+
 func (b *testBundle) mustRefuse(t *testing.T, p handler.Publisher) error {
 	t.Helper()
 	_, err := b.tryRelay(t, b.NewPool(t, 4), p)
@@ -100,6 +147,7 @@ func TestDestination_SecondServiceIsRefused(t *testing.T) {
 	b := setup(t)
 	orders, audit := toTopic("orders", "a"), toTopic("audit", "a")
 	stop := b.mustStart(t, orders)
+	b.publishOne(t)
 
 	err := b.mustRefuse(t, audit)
 	require.ErrorContains(t, err, `the outbox publishes to "kafka orders", but this relay to "kafka audit"`)
@@ -112,8 +160,8 @@ func TestDestination_SecondServiceIsRefused(t *testing.T) {
 	for id := range 100 {
 		b.write(t, order(fmt.Sprint(id), 1))
 	}
-	b.awaitPublished(t, 100)
-	require.Len(t, orders.messages(), 100)
+	b.awaitPublished(t, 101)
+	require.Len(t, orders.messages(), 101)
 	require.Empty(t, audit.messages())
 }
 
@@ -143,15 +191,20 @@ func TestDestination_Compared(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t)
-			b.mustStart(t, tt.first)
+			stop := b.mustStart(t, tt.first)
+			b.publishOne(t)
+			stop()
 			remembered := b.remembered(t)
 			require.NotContains(t, remembered, "s3cret")
 
 			if tt.isRefused {
 				require.NotContains(t, b.mustRefuse(t, tt.second).Error(), "s3cret")
 			} else {
-				b.mustStart(t, tt.second)
+				stop = b.mustStart(t, tt.second)
+				b.publishOne(t)
+				stop()
 			}
+			b.mustStart(t, tt.first)
 			if remembered != "" {
 				require.Equal(t, remembered, b.remembered(t))
 			}
@@ -159,28 +212,157 @@ func TestDestination_Compared(t *testing.T) {
 	}
 }
 
-// Relays to two topics both find a new outbox without a destination. Only the first to record its own starts.
-func TestDestination_ConcurrentStart(t *testing.T) {
+// A relay names a topic with a typo, and all its attempts fail. The outbox remembers nothing, so the mistyped relay
+// can restart, and the corrected one starts beside it. The corrected one then gets all events, and the mistyped one
+// stops with an issue, but stays ready.
+func TestDestination_TypoBindsNothing(t *testing.T) {
+	t.Parallel()
+
+	for name, failure := range map[string]error{"Refused": errNo, "Outage": handler.BrokerDown(errNo)} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, typo, corrected := setup(t), toTopic("ordres", "a"), toTopic("orders", "a")
+			var attempts atomic.Int64
+			typo.answer = func(context.Context, *handler.Message) error {
+				attempts.Add(1)
+				return failure
+			}
+			b.write(t, slices.Concat(orders("", 30, 1), orders("", 30, 2))...)
+			first := b.relay(t, typo, quick())
+			testkit.Await(t, "failed attempts", func() bool { return attempts.Load() > 0 })
+			first.stop()
+			require.Empty(t, b.remembered(t))
+			cfg := quick()
+			cfg.Name = "mistyped"
+			mistyped := b.relay(t, typo, cfg)
+			b.awaitOwners(t, 1)
+
+			b.mustStart(t, corrected)
+
+			b.awaitNoBacklog(t)
+			requireOrder(t, corrected.messages(), 60)
+			require.Equal(t, "kafka orders", b.remembered(t))
+			issue := b.awaitWrongDestination(t, 1)
+			require.Equal(t, health.NeedsPerson, issue.Severity)
+			require.Equal(t, `the outbox has another destination, so relay "mistyped" stopped publishing`, issue.Summary)
+			require.Contains(t, issue.Error, `the outbox publishes to "kafka orders", but this relay to "kafka ordres"`)
+			require.NoError(t, mistyped.Ready(t.Context()))
+
+			mistyped.stop()
+			require.Nil(t, b.wrongDestination(t))
+		})
+	}
+}
+
+// Relays to three topics start on a new outbox, and their first events are confirmed at the same time. Exactly one
+// wins, and its topic gets every event. The others neither mark nor delete one. The winner can start again.
+func TestDestination_Race(t *testing.T) {
+	t.Parallel()
+
+	for name, done := range map[string]outbox.Done{"Mark": outbox.Mark, "Delete": outbox.Delete} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b, cfg := setup(t), quick()
+			cfg.Done = done
+			var sending atomic.Int64
+			publishers, relays := map[string]describedRecorder{}, map[string]*running{}
+			for _, topic := range []string{"a", "b", "c"} {
+				p, arrive := toTopic(topic, "a"), sync.OnceFunc(func() { sending.Add(1) })
+				p.answer = func(context.Context, *handler.Message) error {
+					arrive()
+					for sending.Load() < 3 && t.Context().Err() == nil {
+						time.Sleep(tick)
+					}
+					return nil
+				}
+				publishers["kafka "+topic], relays["kafka "+topic] = p, b.relay(t, p, cfg)
+			}
+			b.awaitOwners(t, 3)
+
+			b.write(t, slices.Concat(orders("", 100, 1), orders("", 100, 2))...)
+
+			b.awaitNoBacklog(t)
+			b.awaitWrongDestination(t, 2)
+			winner := b.remembered(t)
+			requireOrder(t, publishers[winner].messages(), 200)
+			relays[winner].stop()
+			b.mustStart(t, publishers[winner])
+		})
+	}
+}
+
+// Another relay records its destination between this relay's check and its own record. This relay marks nothing.
+func TestDestination_ConcurrentRecord(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	first := b.begin(t)
-	_, err := first.Exec(t.Context(), schema.Qualify(`INSERT INTO semel.outbox_destination (destination) VALUES ('kafka orders')`, b.Schema))
+	other := b.begin(t)
+	_, err := other.Exec(t.Context(), schema.Qualify(`INSERT INTO semel.outbox_destination (destination) VALUES ('kafka orders')`, b.Schema))
 	require.NoError(t, err)
-	second, err := outbox.NewRelay(b.NewPool(t, 4), toTopic("audit", "a"), outbox.RelayConfig{Schema: b.Schema})
-	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), deadline)
-	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- second.Run(ctx) }()
-	testkit.Await(t, "the second relay waits", func() bool {
-		return query[bool](t, b, `SELECT count(*) > 0 FROM pg_stat_activity WHERE $1 = ANY (pg_blocking_pids(pid))`, first.Conn().PgConn().PID())
+	b.relay(t, toTopic("audit", "a"), quick())
+	b.write(t, order("1", 1))
+	testkit.Await(t, "the relay waits", func() bool {
+		return query[bool](t, b, `SELECT count(*) > 0 FROM pg_stat_activity WHERE $1 = ANY (pg_blocking_pids(pid))`, other.Conn().PgConn().PID())
 	})
 
-	require.NoError(t, first.Commit(t.Context()))
+	require.NoError(t, other.Commit(t.Context()))
 
-	require.ErrorContains(t, <-done, `the outbox publishes to "kafka orders"`)
+	b.awaitWrongDestination(t, 1)
+	b.awaitStates(t, "1", "pending")
 	require.Equal(t, "kafka orders", b.remembered(t))
+}
+
+// The outbox gets another destination while a mistyped relay makes an attempt, which fails for good. The relay does
+// not quarantine the event, because the right destination may accept it.
+func TestDestination_RefusedRelayQuarantinesNothing(t *testing.T) {
+	t.Parallel()
+
+	b, typo := setup(t), toTopic("ordres", "a")
+	typo.answer = func(context.Context, *handler.Message) error {
+		_, err := b.Pool.Exec(t.Context(), `INSERT INTO outbox_destination (destination) VALUES ('kafka orders')`)
+		return handler.Permanent(cmp.Or(err, errNo))
+	}
+	b.relay(t, typo, quick())
+
+	b.write(t, order("1", 1))
+
+	b.awaitWrongDestination(t, 1)
+	b.awaitStates(t, "1", "pending")
+}
+
+// A relay starts on a new outbox, which then gets another destination. The relay sends nothing until an operator
+// begins a move to its destination. Then it resumes without a restart.
+func TestDestination_MoveResumesARelay(t *testing.T) {
+	t.Parallel()
+
+	b, audit := setup(t), toTopic("audit", "a")
+	b.mustStart(t, audit)
+	b.exec(t, `INSERT INTO semel.outbox_destination (destination) VALUES ('kafka orders')`)
+	b.write(t, order("1", 1))
+	b.awaitWrongDestination(t, 1)
+	b.awaitOwners(t, 0)
+	require.Empty(t, audit.messages())
+
+	_, err := actions.NewStore(b.Schema).MoveOutbox(t.Context(), b.Pool, actions.MoveRequest{To: "kafka audit"}, "ana")
+
+	require.NoError(t, err)
+	b.awaitPublished(t, 1)
+	require.Equal(t, "kafka orders", b.remembered(t))
+}
+
+// Once a relay has seen its destination recorded, its batches cost no statement on that table.
+func TestDestination_SteadyStateCostsNothing(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	b.mustStart(t, toTopic("orders", "a"))
+	b.publishOne(t)
+
+	b.exec(t, `ALTER TABLE semel.outbox_destination RENAME TO out_of_reach`)
+
+	b.publishOne(t)
 }
 
 // A service calls Ready before it starts any part, so Ready reports the refusal. It records nothing itself.
@@ -195,44 +377,64 @@ func TestDestination_Ready(t *testing.T) {
 	}
 	require.NoError(t, ready("audit"))
 	b.mustStart(t, toTopic("orders", "a"))
+	b.publishOne(t)
 
 	require.NoError(t, ready("orders"))
 	require.True(t, control.IsRefusal(ready("audit")))
 }
 
-// The outbox gets another destination while a relay runs. That relay keeps publishing, also after an event such
-// as a failover has made it repeat its start checks.
-func TestDestination_RunningRelayStays(t *testing.T) {
+// A restore under a running relay brings back an older record. If it is empty, the relay records its destination
+// again, so that no other relay can keep it from restarting. If it names another destination, the relay stops.
+func TestDestination_Restore(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	var log testkit.Log
 	cfg := quick()
-	cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	cfg.Logger = log.Logger(slog.LevelInfo)
 	relay := b.relay(t, toTopic("orders", "a"), cfg)
+	b.publishOne(t)
+	restore := func(n int, destination string) {
+		b.exec(t, `UPDATE semel.outbox_destination SET destination = nullif($1, '')`, destination)
+		b.exec(t, fmt.Sprintf(`ALTER SEQUENCE semel.outbox_seq_seq RESTART WITH %d`, 1000*n))
+		testkit.AwaitCount(t, "new runs", n, func() int { return strings.Count(log.String(), "relay passed its startup checks: resuming") })
+	}
+
+	restore(1, "")
+	b.publishOne(t)
+	require.Equal(t, "kafka orders", b.remembered(t))
+
+	restore(2, "kafka audit")
 	b.write(t, order("1", 1))
-	b.awaitPublished(t, 1)
-
-	b.exec(t, `UPDATE semel.outbox_destination SET destination = 'kafka audit'`)
-	b.exec(t, `ALTER SEQUENCE semel.outbox_seq_seq RESTART WITH 1000`)
-	testkit.Await(t, "a new run", func() bool { return strings.Contains(log.String(), "relay passed its startup checks: resuming") })
-
-	b.write(t, order("1", 2))
-	b.awaitPublished(t, 2)
+	b.awaitWrongDestination(t, 1)
+	b.awaitStates(t, "1", "pending")
 	require.NoError(t, relay.Ready(t.Context()))
 }
 
-// A relay's role may lack the activity tables. It still records and checks its destination.
+// A relay's role may lack the activity tables. It still records and checks its destination. If the role loses the
+// right to record it, the relay marks nothing until that right is back.
 func TestDestination_LeastPrivileges(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
 	pool := b.asRole(t, schema.Relay)
-	b.exec(t, `REVOKE ALL ON semel.activity_processes FROM `+pool.Config().ConnConfig.User)
+	role := pool.Config().ConnConfig.User
+	b.exec(t, `REVOKE ALL ON semel.activity_processes FROM `+role)
+	var log testkit.Log
+	cfg := quick()
+	cfg.Logger = log.Logger(slog.LevelInfo)
+	b.relayOn(t, pool, toTopic("orders", "a"), cfg)
+	b.awaitOwners(t, 1)
 
+	b.exec(t, `REVOKE INSERT ON semel.outbox_destination FROM `+role)
+	b.write(t, order("1", 1))
+	testkit.Await(t, "the relay logs the error", func() bool { return strings.Contains(log.String(), "record the destination of the outbox") })
+	b.awaitStates(t, "1", "pending")
 	_, err := b.tryRelay(t, pool, toTopic("orders", "a"))
-	require.NoError(t, err)
+	require.ErrorContains(t, err, "outbox_destination")
 
+	b.exec(t, `GRANT INSERT ON semel.outbox_destination TO `+role)
+	b.awaitPublished(t, 1)
 	_, err = b.tryRelay(t, pool, toTopic("audit", "a"))
 	require.True(t, control.IsRefusal(err), err)
 }

@@ -30,8 +30,8 @@ func TestEngine_Conformance(t *testing.T) {
 	services.Slow(t)
 	server := pgserver.New(t, "max_replication_slots = 100\nmax_wal_senders = 100\nmax_connections = 500")
 	const (
-		sample = `^TestRelay_(LateCommit|TwoRelaysKeepOrder|FailureHoldsItsAggregate|Quarantine|Outage|ContinueKeepsOrder|DoneDelete)$`
-		all    = `^Test(Relay|Decisions_|Functions_KeepOrder|Purge_WhileRelaysWork)`
+		sample = `^Test(Relay_(LateCommit|TwoRelaysKeepOrder|FailureHoldsItsAggregate|Quarantine|Outage|ContinueKeepsOrder|DoneDelete)|Destination_Race)$`
+		all    = `^Test(Relay|Decisions_|Functions_KeepOrder|Purge_WhileRelaysWork|Destination_(Race|Typo))`
 
 		// These tests wait for a particular read of the table.
 		ofPolling = `^TestRelay_(CommitBehindARead)$`

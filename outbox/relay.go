@@ -100,11 +100,17 @@ func (r *Relay) Wake() { r.inner.Wake() }
 //
 // # The destination
 //
-// The outbox remembers the destination of its first relay: the system, and the topic, exchange, subject,
-// queue or URL. A relay to another one does not start, unless "semel outbox move" has allowed it.
-// A running relay never stops for that. Run cannot see the destination of your own publisher, or the target
-// that a routing function chooses. A broker's addresses may change, so the relays and semel doctor only warn
-// if those of two relays differ.
+// The outbox remembers where its first event was published: the system, and the topic, exchange, subject,
+// queue or URL. So a mistyped destination that has confirmed no event is not remembered. Afterwards, a relay
+// to another destination does not start, unless "semel outbox move" has allowed it.
+//
+// If such a relay is already running, it marks no event as published and releases its shards. It reports an issue
+// that requires action, and waits for a move. Meanwhile Run does not return, and [Relay.Ready] passes. The events
+// that it was sending may reach both destinations. A relay checks again after a failover, a restore or a restart
+// of the server.
+//
+// Run cannot see the destination of your own publisher, or the target that a routing function chooses.
+// A broker's addresses may change, so the relays and semel doctor only warn if those of two relays differ.
 //
 // The event of a dead letter is quarantined if it would go where ordinary events of this outbox go. Run
 // compares it with one event of each aggregate type and type, among those that it has sent and up to

@@ -59,8 +59,8 @@ func TestOutboxMove_RollingDeploy(t *testing.T) {
 		testkit.Await(t, "all published", func() bool { return waiting(t, db) == 0 })
 	}
 	old := join("old", from)
-	refusal := start("early", to).requireRefused(t)
 	publish("before")
+	refusal := start("early", to).requireRefused(t)
 
 	// The refusal has a command that works in a shell, and means the same as one with the URL.
 	command := regexp.MustCompile(`semel (outbox move .* -yes)`).FindStringSubmatch(refusal)[1]

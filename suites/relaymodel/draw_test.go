@@ -36,6 +36,7 @@ func draw(seed uint64) history {
 	d.settings = settings{
 		Relays:      pick(d, 1, 1, 2),
 		Replication: seed%2 == 0,
+		Mistyped:    seed%3 != 1,
 		Delete:      d.oneIn(4),
 		Batch:       pick(d, 2, 3, 4, 5, 8, 100),
 		Window:      pick(d, 4, 30, 1000),
@@ -215,7 +216,7 @@ func TestDraw_FixedSeedsCoverEverything(t *testing.T) {
 	t.Parallel()
 
 	actions, results, pairs := map[action]bool{}, map[result]bool{}, map[settings]bool{}
-	hasRabbitMQ := false
+	var hasRabbitMQ, restartsAfterTypo bool
 	for _, seed := range fixedSeeds() {
 		h := draw(seed)
 		hasRabbitMQ = hasRabbitMQ || h.settings.RabbitMQ
@@ -223,6 +224,7 @@ func TestDraw_FixedSeedsCoverEverything(t *testing.T) {
 		pairs[settings{Replication: h.settings.Replication, Ordered: h.settings.Ordered}] = true
 		for _, s := range h.steps {
 			actions[s.do] = true
+			restartsAfterTypo = restartsAfterTypo || h.settings.Mistyped && s.do == restart
 			for _, r := range s.results {
 				results[r] = true
 			}
@@ -233,4 +235,5 @@ func TestDraw_FixedSeedsCoverEverything(t *testing.T) {
 	require.Len(t, results, int(resultCount))
 	require.Len(t, pairs, 4, "each engine must meet both kinds of publisher")
 	require.True(t, hasRabbitMQ, "a seed must use the real publisher")
+	require.True(t, restartsAfterTypo, "a relay must restart after a mistyped one has run")
 }

@@ -22,6 +22,9 @@ type settings struct {
 	// RabbitMQ is set if the messages go on to a real broker, see rabbitmq_test.go.
 	RabbitMQ bool
 
+	// Mistyped is set if the history begins beside a relay with a typo in its destination, see mistyped_test.go.
+	Mistyped bool
+
 	// Latency is the longest delay of a relay's statement. It lets writers commit in the middle of a poll.
 	Latency time.Duration
 }

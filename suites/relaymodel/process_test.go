@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/testkit/pgtest"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/outbox/replication"
@@ -56,7 +57,7 @@ type process struct {
 }
 
 func startProcess(t *testing.T, url string, config outbox.RelayConfig, b *broker) *process {
-	p := &process{t: t, config: config, network: &network{broker: b}, thaw: func() {}}
+	p := &process{t: t, config: config, network: &network{broker: b, Description: toTopic("orders")}, thaw: func() {}}
 	poolConfig, err := pgxpool.ParseConfig(url + "&pool_max_conns=4")
 	require.NoError(t, err)
 	poolConfig.ConnConfig.Tracer = p.network.tracer()
@@ -74,7 +75,7 @@ func (p *process) start() {
 	var running sync.WaitGroup
 	running.Go(func() {
 		if err := relay.Run(ctx); err != nil {
-			p.t.Errorf("run %s: %v", p.config.Name, err)
+			p.t.Errorf("%s: %s could not start: %v", promiseBroken, p.config.Name, err)
 		}
 	})
 	p.relay = relay
@@ -95,6 +96,7 @@ func (p *process) freeze() {
 // It is safe for concurrent use.
 type network struct {
 	*broker
+	relayhint.Description
 
 	frozen sync.RWMutex // frozen is locked while nothing may pass.
 }

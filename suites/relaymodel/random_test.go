@@ -7,6 +7,7 @@
 //	world_test.go    plays a history, and waits for its backlog
 //	writer_test.go   the application's transactions and savepoints
 //	process_test.go  one relay, which can be slow, frozen or restarted
+//	mistyped_test.go a relay whose destination does not exist
 //	lease_test.go    the two ways to lose a lease
 //	broker_test.go   the publisher and its results
 //	rabbitmq_test.go the real publisher behind it, for some seeds

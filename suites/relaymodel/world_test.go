@@ -23,6 +23,9 @@ type world struct {
 	broker   *broker
 	relays   []*process
 	writers  map[int]*transaction // writers has the open transactions.
+
+	// stopMistyped stops the mistyped relay, if one is running.
+	stopMistyped func()
 }
 
 func newWorld(t *testing.T, url string, s settings) *world {
@@ -30,7 +33,7 @@ func newWorld(t *testing.T, url string, s settings) *world {
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 
-	w := &world{t: t, settings: s, pool: pool, judge: newJudge(s.Ordered), writers: map[int]*transaction{}}
+	w := &world{t: t, settings: s, pool: pool, judge: newJudge(s.Ordered), writers: map[int]*transaction{}, stopMistyped: func() {}}
 	w.broker = &broker{settings: s, judge: w.judge}
 	if s.RabbitMQ {
 		w.broker.rabbitMQ = newRabbitMQ(t, w.judge)
@@ -41,6 +44,9 @@ func newWorld(t *testing.T, url string, s settings) *world {
 			t.Logf("log of the relays:\n%s", log)
 		}
 	})
+	if s.Mistyped {
+		w.startMistyped(url, log.Logger(slog.LevelInfo))
+	}
 	for i := range s.Relays {
 		name := fmt.Sprint("relay", i)
 		logger := log.Logger(slog.LevelInfo).With(slog.String("process", name))
@@ -107,6 +113,7 @@ func (w *world) take(s step) {
 	case checkTable:
 		w.checkTable()
 	case settle:
+		w.stopMistyped()
 		testkit.AwaitCount(w.t, "unpublished events", 0, w.tendBacklog)
 		w.awaitLog()
 	default:

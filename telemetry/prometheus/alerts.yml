@@ -173,7 +173,7 @@ groups:
 
       - alert: SemelEventsNotPublished
         expr: |
-          label_replace(max by (job) (job:semel_concerns:held{kind=~"no_relay|no_broker|late_events|stopped_events"}), "state", "pending", "", "")
+          label_replace(max by (job) (job:semel_concerns:held{kind=~"no_relay|no_broker|late_events|stopped_events|wrong_destination"}), "state", "pending", "", "")
           or label_replace(max by (job) (job:semel_concerns:held{kind="failing_events"}), "state", "waiting", "", "")
         for: 1m
         labels: {severity: critical}
@@ -210,7 +210,7 @@ groups:
         expr: |
           max by (job, kind, subject) (job:semel_concerns:held{
             kind!~"lost_commits|resend|stopped|failing|lagging|outage|rejected|stalled|too_old|paused|no_worker|blocked_keys",
-            kind!~"deleted|dead_letters|unknown_calls|no_relay|no_broker|late_events|stopped_events|failing_events|quarantine",
+            kind!~"deleted|dead_letters|unknown_calls|no_relay|no_broker|late_events|stopped_events|wrong_destination|failing_events|quarantine",
             kind!~"untyped|no_effect|refused|unordered|unscheduled|unwatched|disk_full|old_snapshot|wraparound|held|shared_breaker"
           })
         for: 1m

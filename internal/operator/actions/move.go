@@ -52,8 +52,9 @@ func (s Store) PreviewMove(ctx context.Context, q pgscan.Querier, req MoveReques
 	return s.planMove(ctx, q, before, req)
 }
 
-// MoveOutbox changes the destinations with which a relay may start. It stops no relay. It refuses to leave only one
-// destination while a relay to another is running, because that relay could not restart.
+// MoveOutbox changes the destinations with which a relay may start. It stops no relay that has published.
+// It refuses to leave only one destination while a relay to another is running, because that relay could
+// not restart.
 //
 // A request that changes nothing succeeds and is not recorded, so that a script may repeat it.
 func (s Store) MoveOutbox(ctx context.Context, db inboxstore.DB, req MoveRequest, by string) (move Move, _ error) {

@@ -61,6 +61,8 @@ const (
 	OldSnapshot   Kind = "old_snapshot"   // a snapshot has kept vacuum from removing rows for hours
 	Wraparound    Kind = "wraparound"     // the server runs out of transaction ids
 	Unreadable    Kind = "unreadable"     // a part of the state cannot be read
+
+	WrongDestination Kind = "wrong_destination" // a relay has stopped, because the outbox has another destination
 )
 
 // Kinds returns all kinds.
@@ -69,6 +71,7 @@ func Kinds() []Kind {
 		LostCommits, Resend, GoingBack, Deleted, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
 		Outage, Rejected, Stalled, TooOld, Duplicates, NoRelay, NoBroker, FailingEvents, LateEvents, Quarantine, Unreadable,
 		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound, Unordered, Held, SharedBreaker, StoppedEvents, Unscheduled,
+		WrongDestination,
 	}
 }
 

@@ -18,9 +18,11 @@ func (j *judge) events(o *Outbox) {
 		j.add(personIf(lasts), failingEvents(o))
 	}
 	// A relay stops an aggregate type when too many of its events have failed, and records that as an outage.
-	stopped := slices.DeleteFunc(slices.Clone(o.Outages), func(p history.Pause) bool { return p.Cause != activity.MaxBlocked || !p.EndedAt.IsZero() })
-	if len(stopped) > 0 {
+	if stopped := o.openOutages(activity.MaxBlocked); len(stopped) > 0 {
 		j.add(NeedsPerson, stoppedEvents(stopped))
+	}
+	if refused := o.openOutages(activity.WrongDestination); len(refused) > 0 {
+		j.add(NeedsPerson, wrongDestination(refused))
 	}
 	oldest, outage := earliest(o.Pending.Oldest, o.Failing.Oldest), o.Outage()
 	isLate := j.hasLasted(o.Free.Oldest, lateAfter) // a free event waits behind no failing or quarantined one
@@ -35,4 +37,8 @@ func (j *judge) events(o *Outbox) {
 	case isLate:
 		j.add(NeedsPerson, lateEvents(o))
 	}
+}
+
+func (o *Outbox) openOutages(cause history.PauseCause) []history.Pause {
+	return slices.DeleteFunc(slices.Clone(o.Outages), func(p history.Pause) bool { return p.Cause != cause || !p.EndedAt.IsZero() })
 }

@@ -311,6 +311,20 @@ func stoppedEvents(pauses []history.Pause) Concern {
 	return found
 }
 
+// wrongDestination takes a pause for each stopped relay. Its error names both destinations.
+func wrongDestination(pauses []history.Pause) Concern {
+	found := Concern{Kind: WrongDestination, Count: Count{N: int64(len(pauses))}, Error: pauses[0].Error}
+	var relays []string
+	for _, p := range pauses {
+		relays, found.Since = append(relays, p.Process), earliest(found.Since, p.BeganAt)
+	}
+	slices.Sort(relays)
+	found.Unit = found.Count.unit("relay")
+	found.Summary = "the outbox has another destination, so " + found.Unit + " " + display.Names(slices.Compact(relays)) + " stopped publishing"
+	found.Action = "correct the relay's destination, or remove the relay; if its destination is the right one, allow it with semel outbox move, and the relay resumes"
+	return found
+}
+
 func noRelay(o *Outbox, since time.Time) Concern {
 	found := ofEvents(NoRelay, o.Unpublished(), since)
 	found.Summary = "no Semel relay is running to publish " + found.Count.of("event")

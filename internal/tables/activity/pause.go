@@ -16,6 +16,8 @@ const (
 	LostCommits = "lost_commits"
 	Operator    = "operator"
 	MaxBlocked  = "max_blocked" // a relay has stopped an aggregate type
+
+	WrongDestination = "wrong_destination" // a relay has stopped, because the outbox has another destination
 )
 
 const (

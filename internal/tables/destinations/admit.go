@@ -6,61 +6,42 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/control"
-	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/postgres/pgscan"
 	"github.com/semel-go/semel/schema"
 )
 
-// Check returns a refusal if a relay to own must not start. It writes nothing.
-func (s Store) Check(ctx context.Context, pool *pgxpool.Pool, own relayhint.Identity) error {
-	_, err := s.check(ctx, pool, own)
-	return err
-}
-
-// Admit is like [Store.Check], but also records own if it is the outbox's first destination.
-func (s Store) Admit(ctx context.Context, pool *pgxpool.Pool, own relayhint.Identity) error {
-	isFirst, err := s.check(ctx, pool, own)
-	if err != nil || !isFirst {
-		return err
-	}
-	err = pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-		// A relay starts while a standby is unavailable. If a failover loses the row, the next start writes it again.
-		if _, err := tx.Exec(ctx, `SET LOCAL synchronous_commit = local`); err != nil {
-			return fmt.Errorf("record the destination of the outbox: %w", err)
-		}
-		row, err := s.Lock(ctx, tx)
-		if err != nil {
-			return err
-		}
-		row.Current = cmp.Or(row.Current, own) // another relay may have started at the same time
-		if !row.allows(own) {
-			return s.refusal(row.Current, own)
-		}
-		return s.Write(ctx, tx, row)
-	})
-	if sqlstate.Is(err, sqlstate.ReadOnly) { // the relay waits for a primary, and a later start records the destination
-		return nil
-	}
-	return err
-}
-
-// check reports whether a relay to own should record its destination.
-func (s Store) check(ctx context.Context, pool *pgxpool.Pool, own relayhint.Identity) (isFirst bool, _ error) {
+// Check returns a refusal if the outbox has recorded a destination, and a relay to own must not publish.
+// Otherwise it reports whether own is recorded. It writes nothing.
+func (s Store) Check(ctx context.Context, q pgscan.Querier, own relayhint.Identity) (isRecorded bool, _ error) {
 	if own == "" {
 		return false, nil
 	}
-	row, err := s.Read(ctx, pool)
+	row, err := s.Read(ctx, q)
 	switch {
-	case err != nil || row.allows(own):
+	case err != nil:
 		return false, err
-	case row.Current != "":
+	case row.Current != "" && !row.allows(own):
 		return false, s.refusal(row.Current, own)
 	}
-	return true, nil
+	return row.allows(own), nil
+}
+
+// Admit is like [Store.Check], but also records own if it is the outbox's first destination. own must not be empty.
+func (s Store) Admit(ctx context.Context, q pgscan.Querier, own relayhint.Identity) error {
+	isRecorded, err := s.Check(ctx, q, own)
+	if err != nil || isRecorded {
+		return err
+	}
+	var row Row
+	if err := pgscan.Into(ctx, q, []any{&row.Current, &row.MovingTo}, s.sql("record"), string(own)); err != nil {
+		return fmt.Errorf("record the destination of the outbox: %w", err)
+	}
+	if !row.allows(own) { // another relay has recorded its destination since the check
+		return s.refusal(row.Current, own)
+	}
+	return nil
 }
 
 // allows reports whether the row names a destination that may be own.

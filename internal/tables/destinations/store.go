@@ -1,8 +1,8 @@
 // Package destinations keeps the table outbox_destination, in which an outbox remembers where its events go.
 //
 // Relays share the events of an outbox, so each of two destinations would get only a part of them. The
-// first relay therefore records its destination, and a relay to another one does not start. An operator
-// changes the destination by a move, during which both are allowed.
+// first relay that publishes an event therefore records its destination, and a relay to another one is refused.
+// An operator changes the destination by a move, during which both are allowed.
 package destinations
 
 import (

@@ -31,8 +31,8 @@
 // A failed event blocks its aggregate in failure.go. The block ends in step 6 of path.go, or in
 // reload.go after an operator's decision.
 //
-// The keeper warns of relays with other destinations in destination.go. The sender keeps dead letters away
-// from the consumers of ordinary events in letters.go.
+// A run ends in binding.go if the outbox has another destination, and the keeper warns of less certain
+// differences in peers.go. The sender keeps dead letters away from the consumers of ordinary events in letters.go.
 //
 // All components reach the primary through database.go, which also detects a failover.
 //

@@ -18,11 +18,12 @@ import (
 // a queue, which is part of a [stream]. A failed event blocks its aggregate: the later events wait. A
 // lease gives one relay a part of the outbox. doc.go has the other terms.
 //
-// Four rules hold on that way:
+// Five rules hold on that way:
 //
 //   - An event enters its queue only after a synchronous standby has it.
 //   - It enters its queue only after all earlier events of its aggregate.
 //   - It is marked as published only after the broker has confirmed it, and only by its lease's owner.
+//   - It is marked as published only after the outbox has recorded the relay's destination.
 //   - No transaction is open while the relay talks to the broker.
 
 // poll is step 1: the reader finds pending events, in the table or through PostgreSQL's write-ahead
@@ -69,7 +70,7 @@ func (r *reader) poll(ctx context.Context) (delay time.Duration, err error) {
 // A grant is one period in which this relay owns a lease, and grants has those that the relay had when it
 // planned the poll. enqueue counts the events that entered, and those that must wait.
 func (r *reader) enqueue(ctx context.Context, found page, c position.Cursor, grants *lease.Grants) (taken, heldBack int, err error) {
-	if err := r.table.awaitStandby(ctx, found); err != nil {
+	if err := r.clearForSending(ctx, found); err != nil {
 		return 0, 0, err
 	}
 	s := r.state
@@ -150,6 +151,12 @@ func (s *sender) applyAnswers(stream *stream, batch []*event, answers []error) *
 // the failed attempts to their rows. If the database refuses some rows, record writes
 // the others and returns that refusal.
 func (r *recorder) record(ctx context.Context, results []result) error {
+	if err := r.settleDestination(ctx, results); err != nil {
+		if r.binding.refused() != nil {
+			return nil // The results are dropped. Their events stay pending for the relays to the right destination.
+		}
+		return err
+	}
 	refusal := r.recordConfirmed(ctx, results)
 	if refusal != nil && !isRefusal(refusal) {
 		return refusal

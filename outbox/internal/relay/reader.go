@@ -17,6 +17,7 @@ type reader struct {
 	*env
 	state   *state
 	table   *table
+	binding *binding
 	sender  *sender
 	written signal // written tells the reader that events were written.
 	hinted  signal // hinted does the same, but leaves time for a batch to form.
@@ -44,11 +45,12 @@ type reader struct {
 	publishedAt time.Time
 }
 
-func newReader(env *env, shared *state, outbox *table, sender *sender, written signal) *reader {
+func newReader(env *env, shared *state, outbox *table, binding *binding, sender *sender, written signal) *reader {
 	return &reader{
 		env:          env,
 		state:        shared,
 		table:        outbox,
+		binding:      binding,
 		sender:       sender,
 		written:      written,
 		hinted:       newSignal(),
@@ -100,6 +102,21 @@ func (r *reader) run(ctx context.Context) {
 			r.wait(ctx, r.wakeDelay(), nil, nil)
 		}
 	}
+}
+
+// clearForSending returns nil once the events of a page may enter their queues. After an error they must be
+// read again.
+//
+// It checks the destination here, because a mistyped relay gets no confirmation. The recorder would
+// never refuse it, and it would keep its share of the events from the corrected relay.
+func (r *reader) clearForSending(ctx context.Context, found page) error {
+	if len(found.events) == 0 {
+		return nil
+	}
+	if err := r.binding.check(ctx); err != nil {
+		return err
+	}
+	return r.table.awaitStandby(ctx, found)
 }
 
 // forgetPosition makes the next poll read the table from its start. A failed read may mean that

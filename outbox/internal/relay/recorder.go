@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -32,6 +33,7 @@ type recorder struct {
 	*env
 	state   *state
 	results *resultQueue
+	binding *binding
 	owner   uuid.UUID // owner is this relay's id. A write changes a row only if this relay has its lease.
 
 	failing  trouble // failing is active while writes fail as a whole, as in an outage.
@@ -88,6 +90,15 @@ func (r *recorder) isUrgent() bool {
 	r.state.mu.Lock()
 	defer r.state.mu.Unlock()
 	return r.state.stopped || r.state.readerFull
+}
+
+// settleDestination returns nil if the recorder may write these results. A confirmation binds the outbox to
+// the relay's destination. A failure does not, because the destination may be a typo.
+func (r *recorder) settleDestination(ctx context.Context, results []result) error {
+	if slices.ContainsFunc(results, func(res result) bool { return res.err == nil }) {
+		return r.binding.bind(ctx)
+	}
+	return r.binding.check(ctx)
 }
 
 // toRetry returns the results that the recorder must write again after an error. If the database

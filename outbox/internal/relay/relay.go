@@ -11,14 +11,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/handler"
-	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/durable"
 	"github.com/semel-go/semel/internal/postgres/layout"
 	"github.com/semel-go/semel/internal/postgres/primary"
 	"github.com/semel-go/semel/internal/postgres/sqlfiles"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
-	"github.com/semel-go/semel/internal/tables/destinations"
 	"github.com/semel-go/semel/schema"
 )
 
@@ -38,7 +36,8 @@ type Relay struct {
 	// because stopping a running relay would save no event.
 	hasSetup atomic.Bool
 
-	// isRunning is set while Run is past its start. A running relay is never refused for its destination.
+	// isRunning is set while Run is past its start. The start checks then skip the destination: a conflict
+	// stops only the publishing, and must not make the whole service unready. See [binding].
 	isRunning atomic.Bool
 
 	// attempts is a context that bounds all attempts to publish. EndAttempts cancels it, which ends the
@@ -90,7 +89,7 @@ func (r *Relay) Wake() { r.written.send() }
 // The relay's state, such as its position in the table, is valid only for one server, one table and one
 // sequence. If any of them is replaced, the current [run] ends, and a new one starts with an empty state.
 func (r *Relay) Run(ctx context.Context) error {
-	outbox, err := r.open(ctx, destinations.Store.Admit)
+	outbox, err := r.open(ctx)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil
@@ -105,7 +104,9 @@ func (r *Relay) Run(ctx context.Context) error {
 	// argument is a consumer's source, which a relay does not have.
 	defer self.activity.Attend(nil)()
 	for outbox != nil {
-		r.newRun(outbox, self).publish(ctx, r.attempts)
+		if refusal := r.newRun(outbox, self).publish(ctx, r.attempts); refusal != nil {
+			r.awaitMove(ctx, self, refusal)
+		}
 		outbox = r.reopen(ctx)
 	}
 	return nil
@@ -114,7 +115,7 @@ func (r *Relay) Run(ctx context.Context) error {
 // Ready returns nil if the relay can work. outbox.Relay.Ready has the contract.
 func (r *Relay) Ready(ctx context.Context) error {
 	if !r.usable.Load() {
-		if _, err := r.open(ctx, destinations.Store.Check); err != nil {
+		if _, err := r.open(ctx); err != nil {
 			return err
 		}
 	}
@@ -123,12 +124,9 @@ func (r *Relay) Ready(ctx context.Context) error {
 	return r.env.db.pool.RequireWritable(ctx)
 }
 
-// destinationCheck is [destinations.Store.Check], or [destinations.Store.Admit], which also writes.
-type destinationCheck func(destinations.Store, context.Context, *pgxpool.Pool, relayhint.Identity) error
-
 // open runs the start checks, and returns the outbox. It checks the schema's version, the role's rights,
 // the layout of the tables, the destination, and the outbox's sequence.
-func (r *Relay) open(ctx context.Context, checkDestination destinationCheck) (_ *table, err error) {
+func (r *Relay) open(ctx context.Context) (_ *table, err error) {
 	defer func() { r.usable.Store(err == nil) }()
 	pool, cfg := r.env.db.pool.Pool, r.env.cfg
 	ctx, cancel := context.WithTimeout(ctx, 3*cfg.StatementTimeout)
@@ -151,7 +149,7 @@ func (r *Relay) open(ctx context.Context, checkDestination destinationCheck) (_ 
 	}
 	r.hasSetup.Store(true)
 	if !r.isRunning.Load() {
-		if err := checkDestination(destinations.NewStore(cfg.Schema), ctx, pool, relayhint.DestinationOf(r.publisher).Identity()); err != nil {
+		if err := r.checkDestination(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -163,7 +161,7 @@ func (r *Relay) open(ctx context.Context, checkDestination destinationCheck) (_ 
 func (r *Relay) reopen(ctx context.Context) *table {
 	var logged time.Time
 	for {
-		outbox, err := r.open(ctx, destinations.Store.Check)
+		outbox, err := r.open(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil

@@ -128,7 +128,7 @@ func (r *reader) readRetries(ctx context.Context, p *plan) error {
 	if err != nil {
 		return err
 	}
-	if err := r.table.awaitStandby(ctx, found); err != nil {
+	if err := r.clearForSending(ctx, found); err != nil {
 		return err
 	}
 

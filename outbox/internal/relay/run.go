@@ -48,6 +48,7 @@ type run struct {
 	sender   *sender       // sender gives them to the publisher.
 	recorder *recorder     // recorder writes the results to the table.
 	results  *resultQueue  // results leads from the sender to the recorder.
+	binding  *binding      // binding ends the run if the outbox has another destination.
 }
 
 func (r *Relay) newRun(outbox *table, self member) *run {
@@ -55,7 +56,8 @@ func (r *Relay) newRun(outbox *table, self member) *run {
 	shared := newState(env, streamCapacity(env.cfg, r.publisher))
 	results := newResultQueue()
 	sender := newSender(env, shared, r.publisher, results, self.activity)
-	reader := newReader(env, shared, outbox, sender, r.written)
+	binding := newBinding(env, relayhint.DestinationOf(r.publisher).Identity())
+	reader := newReader(env, shared, outbox, binding, sender, r.written)
 	return &run{
 		env:      env,
 		keeper:   newKeeper(env, shared, self, relayhint.DestinationOf(r.publisher)),
@@ -63,15 +65,18 @@ func (r *Relay) newRun(outbox *table, self member) *run {
 		hints:    &hintReceiver{env: env, state: shared, reader: reader.hinted, forward: newSignal()},
 		reader:   reader,
 		sender:   sender,
-		recorder: &recorder{env: env, state: shared, results: results, owner: self.id},
+		recorder: &recorder{env: env, state: shared, results: results, binding: binding, owner: self.id},
 		results:  results,
+		binding:  binding,
 	}
 }
 
 // publish runs the components until ctx ends, or the server or the table changes. Then it waits for
 // the attempts in progress, records their results, and releases the leases. When the context
 // attempts ends, the attempts in progress are cancelled.
-func (r *run) publish(ctx, attempts context.Context) {
+//
+// The run also ends if the outbox has another destination. Only then publish returns an error.
+func (r *run) publish(ctx, attempts context.Context) (refusal error) {
 	// The shutdown has stages, so there are three contexts. ctx ends the reading. work outlives ctx, so that
 	// the relay can still record results and release its leases. sending ends with work or with attempts.
 	ctx, stopReading := context.WithCancel(ctx)
@@ -80,6 +85,7 @@ func (r *run) publish(ctx, attempts context.Context) {
 	sending, stopSending := context.WithCancel(work)
 	defer stopSending()
 	defer context.AfterFunc(attempts, stopSending)()
+	r.binding.endRun = stopReading
 
 	var leasing, recording, purging sync.WaitGroup
 	leasing.Go(func() { r.keeper.run(ctx, work) })
@@ -102,4 +108,5 @@ func (r *run) publish(ctx, attempts context.Context) {
 	stopWorking()
 	recording.Wait()
 	purging.Wait() // The purge comes last, so that a slow archive does not delay the handover.
+	return r.binding.refused()
 }

@@ -141,9 +141,6 @@ func (t *table) query(ctx context.Context, b *pgx.Batch) (durable.Server, error)
 // awaitStandby returns nil once no failover can remove the events of a page. After an error
 // they must be read again.
 func (t *table) awaitStandby(ctx context.Context, found page) error {
-	if len(found.events) == 0 {
-		return nil
-	}
 	return t.barrier.Wait(ctx, found.server)
 }
 

@@ -10,8 +10,8 @@ import (
 )
 
 // peers warns if another relay seems to have another destination. Relays share the events, so each of two
-// destinations would get only a part. The start check refuses such a relay only if the difference is certain,
-// see package destinations. Other addresses, for example, may lead to the same broker.
+// destinations would get only a part. Such a relay is refused only if the difference is certain,
+// see [binding]. Other addresses, for example, may lead to the same broker.
 //
 // Only the [keeper] uses it, at each heartbeat.
 type peers struct {
