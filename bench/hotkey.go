@@ -188,7 +188,7 @@ func (b *bench) hotKeyRate(ctx context.Context) (result, error) {
 
 // storeTxRate compares the rate of an ordered key whose backlog comes from StoreTx to one from StoreAll.
 func (b *bench) storeTxRate(ctx context.Context) (result, error) {
-	ours := hotKeys{keys: 1, rows: 5000, ordering: inbox.Strict, arrive: byStoreTx}
+	ours := hotKeys{keys: 1, rows: 2000, ordering: inbox.Strict, arrive: byStoreTx}
 	theirs := ours
 	theirs.arrive = byStoreAll
 	return b.pairs(ctx, ours.ownRate("StoreTx", hotKeyReplicas, b.round), theirs.ownRate("StoreAll", hotKeyReplicas, b.round))
