@@ -108,3 +108,56 @@ func TestShare_SerialConsumerHasOneWorker(t *testing.T) {
 
 	require.Equal(t, 7, handlersAtOnce(t, b.newService(t)))
 }
+
+// Consumers with their own Workers take most of the pool. The start must name each consumer that is left one worker,
+// with a pool size that helps. It must not name one that has chosen one worker, or would have only one anyway.
+func TestShare_OneWorkerLeft(t *testing.T) {
+	t.Parallel()
+
+	const serial, schedule = -1, -2 // in place of Workers
+	tests := []struct {
+		name       string
+		pool       int32
+		workers    []int // of the consumers c0, c1 and so on
+		named      []int
+		poolNeeded int
+	}{
+		{name: "Subtracted", pool: 12, workers: []int{4, 2, 0, 0, 0}, named: []int{2, 3, 4}, poolNeeded: 14},
+		{name: "BesideASchedule", pool: 12, workers: []int{4, 2, schedule, 0, 0, 0, 0, 0}, named: []int{3, 4, 5, 6, 7}, poolNeeded: 19},
+		{name: "PoolAsAdvised", pool: 14, workers: []int{4, 2, 0, 0, 0}},
+		{name: "NothingLeft", pool: 12, workers: []int{10, 10, 0}, named: []int{2}, poolNeeded: 24},
+		{name: "OthersChoseOne", pool: 12, workers: []int{6, 1, serial, schedule, 0}, named: []int{4}, poolNeeded: 13},
+		{name: "AllChose", pool: 12, workers: []int{9, 1}},
+		{name: "SmallPool", pool: 5, workers: []int{0, 0}},
+		{name: "ManyConsumers", pool: 4, workers: []int{1, 0, 0, 0}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			b.pool, b.cfg.Relays, b.cfg.Consumers = b.db.NewPool(t, tt.pool), nil, nil
+			for i, workers := range tt.workers {
+				c := b.consumer(fmt.Sprint("c", i), handler.Skip)
+				switch workers {
+				case serial:
+					c.Config.Serial, c.Config.Retry.Attempts = true, 10
+				case schedule:
+					c.Schedule = rarely
+				default:
+					c.Config.Workers = workers
+				}
+				b.cfg.Consumers = append(b.cfg.Consumers, c)
+			}
+
+			b.start(t)
+
+			const warning = "consumer has only one worker"
+			remedy := fmt.Sprintf("pool_max_conns=%d ", tt.poolNeeded)
+			require.Len(t, b.log.Lines(warning), len(tt.named))
+			for _, i := range tt.named {
+				require.True(t, b.log.Has(warning, fmt.Sprintf("consumer=c%d ", i), remedy), b.log.String())
+			}
+		})
+	}
+}

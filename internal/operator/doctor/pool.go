@@ -75,8 +75,17 @@ func (s Server) Pools(consumers []Consumer, pooled bool) []Finding {
 	})
 }
 
-// workersFit checks that the handlers of all consumers on c's pool leave [engineConns] connections free.
+// workersFit checks that the handlers of all consumers on c's pool leave [engineConns] connections free, and that
+// the other consumers of a service leave c more than one worker.
 func (c Consumer) workersFit() Finding {
+	if c.Settings.PoolNeeded > 0 {
+		return Finding{
+			Check: poolCheck, Consumer: c.Name, Level: Warning,
+			Found: fmt.Sprintf("it has only 1 worker, because the Config.Workers of other consumers take the pool of %d connections", c.Settings.PoolSize),
+			Why:   "each process handles one of its messages at a time, so a slow message delays all others",
+			Do:    fmt.Sprintf("set pool_max_conns=%d or more in the pool's connection string, or set this consumer's Config.Workers", c.Settings.PoolNeeded),
+		}
+	}
 	f := Finding{Check: poolCheck, Consumer: c.Name, Level: OK}
 	workers, size := transactionsOf(c.Settings), c.Settings.PoolSize
 	var others []string

@@ -31,6 +31,11 @@ func TestServer_Pools(t *testing.T) {
 		{name: "Fits", server: roomy, consumers: []doctor.Consumer{pool("shipping", 8, 10)}, want: []doctor.Level{ok}, found: "a pool of 10 connections serves 8 workers"},
 		{name: "Unknown", server: roomy, consumers: []doctor.Consumer{{Name: "shipping"}}, want: []doctor.Level{}},
 		{name: "MoreWorkersThanConnections", server: roomy, consumers: []doctor.Consumer{pool("shipping", 200, 10)}, want: []doctor.Level{ok}, found: "200 workers take turns on a pool of 10 connections"},
+		{name: "ChoseOneWorker", server: roomy, consumers: []doctor.Consumer{pool("shipping", 1, 12)}, want: []doctor.Level{ok}},
+		{
+			name: "LeftOneWorker", server: roomy, want: []doctor.Level{warning}, found: "it has only 1 worker",
+			consumers: []doctor.Consumer{{Name: "shipping", Recorded: true, Settings: dedupstore.Settings{Workers: 1, PoolSize: 12, PoolNeeded: 14}}},
+		},
 		{name: "OneConnection", server: roomy, consumers: []doctor.Consumer{pool("shipping", 1, 1)}, want: []doctor.Level{warning}, found: "a pool of 1 connection serves 1 worker"},
 		{
 			name: "NoRoom", server: roomy, consumers: []doctor.Consumer{pool("shipping", 8, 98)}, want: []doctor.Level{ok, problem},

@@ -24,6 +24,10 @@ type Settings struct {
 	PoolSize int // maximum connections of the pool
 	MaxBatch int // messages per transaction; 0 also if the consumer cannot use batches
 
+	// PoolNeeded is set if a semel.Service has left the consumer one worker, because the Workers of other
+	// consumers take the pool. It is the pool size that gives it a second one.
+	PoolNeeded int
+
 	// PoolID is equal for the consumers of one process that use the same pool. It is empty
 	// in a semel.Service, which limits the handlers of all its consumers together.
 	PoolID string
@@ -64,6 +68,7 @@ type ConsumerSettings struct {
 type storedSettings struct {
 	Workers             int     `json:"workers,omitempty"`
 	PoolSize            int     `json:"pool_size,omitempty"`
+	PoolNeeded          int     `json:"pool_needed,omitempty"`
 	PoolID              string  `json:"pool_id,omitempty"`
 	MaxBatch            int     `json:"max_batch,omitempty"`
 	Retention           seconds `json:"retention,omitempty"`
@@ -121,7 +126,7 @@ const maxNoteTries = 20
 // connection outside a transaction. The write does not wait for a synchronous standby.
 func (s Store) NoteSettings(ctx context.Context, db dedup.DB, consumer string, settings Settings) error {
 	text, err := json.Marshal(storedSettings{
-		Workers: settings.Workers, PoolSize: settings.PoolSize, PoolID: settings.PoolID, MaxBatch: settings.MaxBatch,
+		Workers: settings.Workers, PoolSize: settings.PoolSize, PoolNeeded: settings.PoolNeeded, PoolID: settings.PoolID, MaxBatch: settings.MaxBatch,
 		Retention: seconds(settings.Retention), HandlerTimeout: seconds(settings.HandlerTimeout),
 		MaxPayload: settings.MaxPayload, Ordering: cmp.Or(settings.Ordering, "per_key"), TooOld: settings.TooOld,
 		RetryAttempts: settings.RetryAttempts, RetryMaxAge: seconds(settings.RetryMaxAge),
@@ -170,7 +175,7 @@ func decodeSettings(row pgx.CollectableRow) (ConsumerSettings, error) {
 		return c, nil
 	}
 	c.Settings = Settings{
-		Workers: stored.Workers, PoolSize: stored.PoolSize, PoolID: stored.PoolID, MaxBatch: stored.MaxBatch,
+		Workers: stored.Workers, PoolSize: stored.PoolSize, PoolNeeded: stored.PoolNeeded, PoolID: stored.PoolID, MaxBatch: stored.MaxBatch,
 		Retention: time.Duration(stored.Retention), HandlerTimeout: time.Duration(stored.HandlerTimeout),
 		MaxPayload: stored.MaxPayload, Ordering: stored.Ordering, TooOld: stored.TooOld,
 		RetryAttempts: stored.RetryAttempts, RetryMaxAge: time.Duration(stored.RetryMaxAge),

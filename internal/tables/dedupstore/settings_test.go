@@ -19,7 +19,7 @@ import (
 
 func someSettings() dedupstore.Settings {
 	return dedupstore.Settings{
-		Workers: 8, PoolSize: 10,
+		Workers: 8, PoolSize: 10, PoolNeeded: 12,
 		Retention: 14 * 24 * time.Hour, HandlerTimeout: 1500 * time.Millisecond, MaxPayload: 16 << 20,
 		Ordering: "strict", TooOld: "run",
 		RetryAttempts: 8, RetryMaxAge: 36 * time.Hour, DeadLetterRetention: -1,
@@ -42,7 +42,7 @@ func TestSettings(t *testing.T) {
 	require.Equal(t, "shipping", got[1].Consumer)
 	require.Equal(t, want, got[1].Settings)
 	require.WithinDuration(t, time.Now(), got[1].NotedAt, time.Hour)
-	require.Equal(t, []string{`{"too_old": "run", "workers": 8, "ordering": "strict", "pool_size": 10, "retention": 1209600, "max_payload": 16777216, ` +
+	require.Equal(t, []string{`{"too_old": "run", "workers": 8, "ordering": "strict", "pool_size": 10, "retention": 1209600, "max_payload": 16777216, "pool_needed": 12, ` +
 		`"retry_max_age": 129600, "retry_attempts": 8, "handler_timeout": 1.5, "dead_letter_retention": -1}`},
 		b.strings(t, `SELECT settings::text FROM consumers WHERE settings IS NOT NULL`), "durations are stored in seconds")
 }
