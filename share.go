@@ -97,6 +97,9 @@ func (s *Service) sharePool(cfg Config, maxConns int32) {
 		if cfg.Consumers[i].Config.Workers > conns {
 			controls.LimitTransactions(s.share)
 		}
+		if slices.Contains(s.shortage.consumers, in.Consumer()) {
+			controls.NeedPool(s.shortage.poolNeeded)
+		}
 	}
 }
 

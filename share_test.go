@@ -12,6 +12,8 @@ import (
 
 	"github.com/semel-go/semel"
 	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/operator/doctor"
+	"github.com/semel-go/semel/internal/tables/dedupstore"
 	"github.com/semel-go/semel/internal/testkit"
 )
 
@@ -109,8 +111,8 @@ func TestShare_SerialConsumerHasOneWorker(t *testing.T) {
 	require.Equal(t, 7, handlersAtOnce(t, b.newService(t)))
 }
 
-// Consumers with their own Workers take most of the pool. The start must name each consumer that is left one worker,
-// with a pool size that helps. It must not name one that has chosen one worker, or would have only one anyway.
+// Consumers with their own Workers take most of the pool. The start and the doctor must name each consumer that is left
+// one worker, with a pool size that helps. They must not name one that has chosen one worker, or would have only one anyway.
 func TestShare_OneWorkerLeft(t *testing.T) {
 	t.Parallel()
 
@@ -158,6 +160,17 @@ func TestShare_OneWorkerLeft(t *testing.T) {
 			for _, i := range tt.named {
 				require.True(t, b.log.Has(warning, fmt.Sprintf("consumer=c%d ", i), remedy), b.log.String())
 			}
+
+			recorded, err := dedupstore.New(b.db.Schema).LoadSettings(t.Context(), b.db.Pool)
+			require.NoError(t, err)
+			var ofDoctor []int
+			for i, f := range (doctor.Server{}).Pools(doctor.Consumers(recorded, "", 0), true) {
+				if f.Level != doctor.OK {
+					ofDoctor = append(ofDoctor, i)
+					require.Contains(t, f.Do, remedy)
+				}
+			}
+			require.Equal(t, tt.named, ofDoctor)
 		})
 	}
 }

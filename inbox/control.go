@@ -26,6 +26,7 @@ func (in *Inbox) newHandle() controlled {
 	return control.NewHandle(control.Inbox{
 		SharePermits:      in.runner.SharePermits,
 		LimitTransactions: in.limitTransactions,
+		NeedPool:          func(size int) { in.poolNeeded = size },
 
 		SetSchedule: in.scheduler.setSchedule,
 		AdmitSource: in.admitSource,

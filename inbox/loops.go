@@ -34,7 +34,6 @@ import (
 //
 // The loop of polls also runs these, when they are due:
 //
-//	Inbox.pollOrdering      reads the recorded ordering    every second, in a follower
 //	Inbox.checkBlocked      reports blocked keys           every 10 seconds
 //	stuckRows.resume        readies rows of stuck keys     every 2 seconds, or less often
 //	lines.Turns.search      finds other processes' lines   every 2 seconds
@@ -73,11 +72,7 @@ func (in *Inbox) runPoller(ctx context.Context, draining ObserverFunc) {
 // rowSink is the [poller.Sink] of the poller's run.
 type rowSink struct{ run *run }
 
-func (s rowSink) BeforePoll(ctx context.Context) {
-	s.run.in.pollOrdering(ctx)
-	s.run.in.checkBlocked(ctx)
-}
-
+func (s rowSink) BeforePoll(ctx context.Context)   { s.run.in.checkBlocked(ctx) }
 func (s rowSink) Dispatch()                        { s.run.in.dispatcher.Dispatch() }
 func (s rowSink) NoticeOutage(ctx context.Context) { s.run.in.intake.noticeOutage(ctx) }
 

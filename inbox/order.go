@@ -100,7 +100,6 @@ func (m *inflight) followsBacklog(ctx context.Context) bool {
 	if m.Ordered || len(m.Message.Key) == 0 {
 		return false
 	}
-	in.intake.pause.Refresh(ctx)
 	if !in.intake.pause.HasBacklog() {
 		return false
 	}

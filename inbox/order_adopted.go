@@ -17,6 +17,10 @@ import (
 // [Config.Ordering] is a follower: it adopts that record, and keeps following it in both directions. So a running
 // follower has the ordering that it would have after a restart.
 //
+// Following costs no round trip. The record comes with the read of the operator's pause, and with the check of
+// [Config.MaxStored], which is the only periodic read of a process that just stores. Such a process may store a
+// row before it knows of a strict ordering. That row keeps its place too, because its claim looks for earlier ones.
+//
 // A message keeps the ordering with which it has arrived. So a change has the effect of a rolling deploy, in
 // which messages of both orderings meet.
 
@@ -31,7 +35,7 @@ type follower struct {
 	// hasRecorded reports that the process has recorded its settings without an ordering of its own.
 	hasRecorded atomic.Bool
 
-	polled, loggedRefusal pace.Throttle
+	loggedRefusal pace.Throttle
 }
 
 // ordering returns the ordering that is in force. It can change between two calls.
@@ -108,17 +112,6 @@ func (in *Inbox) follow(ctx context.Context, recorded string) {
 		in.log().ErrorContext(ctx, "could not adopt the consumer's ordering: this process may handle messages of a key out of order, and cannot start again",
 			slog.Any("error", err))
 	}
-}
-
-// pollOrdering follows the record about once a second. The poller reports an unavailable database.
-func (in *Inbox) pollOrdering(ctx context.Context) {
-	if !in.followsOthers() || !in.follower.polled.DueEvery(time.Second) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, in.cfg.StatementTimeout)
-	defer cancel()
-	recorded, _ := in.readRecordedOrdering(ctx, in.watched)
-	in.follow(ctx, recorded)
 }
 
 // mayEndOrder reports whether the poller may free the messages that wait behind their key. That cannot be undone,

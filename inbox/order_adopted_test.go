@@ -12,6 +12,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/inbox"
+	"github.com/semel-go/semel/internal/testhook"
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/inboxkit"
 	"github.com/semel-go/semel/transports/webhook"
@@ -30,9 +31,7 @@ func (b *testBundle) follower(t *testing.T, h handler.Func, cfg inbox.Config) (*
 	t.Helper()
 	log := &testkit.Log{}
 	cfg.Logger = log.Logger(slog.LevelInfo)
-	in := b.Inbox(t, h, cfg)
-	require.NoError(t, in.Ready(t.Context()))
-	return in, log
+	return b.Pausable(t, b.Pool, h, cfg), log
 }
 
 func awaitAdoption(t *testing.T, log *testkit.Log, ordering inbox.Ordering) {
@@ -126,6 +125,59 @@ func TestAdoptedOrdering_WhileWorking(t *testing.T) {
 	testkit.Await(t, "no blocked key", func() bool { return len(in.Stats().BlockedKeys) == 0 })
 }
 
+// A process has no Run or Work, and is idle while another one starts with Strict. Its very next message must
+// have that ordering.
+func TestAdoptedOrdering_WithoutAPoller(t *testing.T) {
+	t.Parallel()
+
+	calls := map[string]func(t *testing.T, b *testBundle, in *inbox.Inbox){
+		"Process": func(t *testing.T, _ *testBundle, in *inbox.Inbox) {
+			requireOutcome(t, in, keyed("next", "k"), handler.Stored)
+		},
+		"ProcessBatch": func(t *testing.T, _ *testBundle, in *inbox.Inbox) {
+			require.Equal(t, []handler.Outcome{handler.Stored}, processAll(t, in, keyed("next", "k")))
+		},
+		"Replay": func(t *testing.T, b *testBundle, in *inbox.Inbox) {
+			inboxkit.RequireReplayed(t, in, b.Letters(t)[0].ID, handler.Processed)
+			require.Zero(t, b.Count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at IS NULL`), "the next message is ready")
+		},
+	}
+	for name, call := range calls {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			in := b.Inbox(t, effect, inbox.Config{})
+			testhook.Of(in).ReadPauseEvery(0) // as after an idle time
+			require.NoError(t, in.Ready(t.Context()))
+			b.blockKey(t, inbox.Strict)
+
+			call(t, b, in)
+		})
+	}
+}
+
+// A process only stores, so it never reads the operator's pause. It must adopt the ordering nevertheless. A message
+// that it has stored before must not overtake the dead letter of its key.
+func TestAdoptedOrdering_OnlyStoring(t *testing.T) {
+	t.Parallel()
+
+	b := setup(t)
+	in, log := b.follower(t, effect, inbox.Config{})
+	b.blockKey(t, inbox.Strict)
+
+	_, err := in.Store(t.Context(), keyed("webhook", "k"))
+
+	require.NoError(t, err)
+	require.True(t, log.Has(adopted, "ordering=strict"))
+	worker := b.Inbox(t, effect, inbox.Config{Ordering: inbox.Strict})
+	works(t, worker)
+	testkit.Await(t, "the message to wait behind its key", func() bool {
+		return b.Count(t, `SELECT count(*) FROM inbox_messages WHERE ready_at IS NOT NULL`) == 0
+	})
+	require.Zero(t, b.Effects(t, "webhook"))
+}
+
 // A process has stored messages under BestEffort, so all of them are ready. Once it has adopted Strict, the
 // dead letter of the first one must block the others, and its replay must let them follow in their order.
 func TestAdoptedOrdering_RowsStoredBefore(t *testing.T) {
@@ -204,8 +256,7 @@ func TestAdoptedOrdering_AboveReadCommitted(t *testing.T) {
 	const remedy = "set TxOptions.IsoLevel to pgx.ReadCommitted"
 	b, log := setup(t), &testkit.Log{}
 	pool := b.PoolWith(t, map[string]string{"default_transaction_isolation": "serializable"})
-	in := b.InboxOn(t, pool, "shipping", effect, inbox.Config{Logger: log.Logger(slog.LevelInfo)})
-	require.NoError(t, in.Ready(t.Context()))
+	in := b.Pausable(t, pool, effect, inbox.Config{Logger: log.Logger(slog.LevelInfo)})
 	b.blockKey(t, inbox.Strict)
 
 	works(t, in)

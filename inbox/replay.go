@@ -35,6 +35,7 @@ func (in *Inbox) Replay(ctx context.Context, deadLetterID int64) (handler.Outcom
 	if err := in.startup.PassForMessage(ctx); err != nil {
 		return 0, err
 	}
+	in.intake.pause.Refresh(ctx) // as in Process
 	m, err := in.beginReplay(ctx, deadLetterID)
 	if err != nil {
 		refused := errors.Is(err, ErrNoDeadLetter) || errors.Is(err, ErrRedacted) || errors.Is(err, handler.ErrCodec)

@@ -23,6 +23,10 @@ type Inbox struct {
 	// before the inbox is used.
 	LimitTransactions func(n int)
 
+	// NeedPool says that the Workers of other consumers leave the inbox one worker, until the pool has this
+	// size. The inbox records that for semel doctor. Call it before the inbox is used.
+	NeedPool func(size int)
+
 	// SetSchedule gives the inbox a semel.Consumer's Schedule, or refuses it. Call it before the inbox is used.
 	SetSchedule func(next func(after time.Time) time.Time) error
 

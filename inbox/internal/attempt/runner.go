@@ -46,6 +46,9 @@ type Config struct {
 	Consumer string
 	Handler  handler.Func
 
+	// SawOrdering receives the consumer's recorded ordering, or "", which each check of MaxStored returns too.
+	SawOrdering func(ctx context.Context, recorded string)
+
 	// Prepare may be nil. It gets no transaction.
 	Prepare handler.Func
 

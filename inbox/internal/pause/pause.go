@@ -62,6 +62,9 @@ type Config struct {
 
 	// Hold stops all sources until lift is called. lift reports whether intake stays paused for another cause.
 	Hold func() (lift func() (staysPaused bool))
+
+	// SawOrdering receives the consumer's recorded ordering, or "", which each read of the pause returns too.
+	SawOrdering func(ctx context.Context, recorded string)
 }
 
 // Watcher holds the last known state of a consumer's pause. It is safe for concurrent use.
@@ -196,10 +199,11 @@ func (w *Watcher) readWithin(ctx context.Context, timeout time.Duration) error {
 
 // Read reads the pause and obeys it. The caller holds reading, or runs the start checks.
 func (w *Watcher) Read(ctx context.Context, db dedup.DB) error {
-	state, err := w.cfg.Pauses.Load(ctx, db, w.cfg.Consumer)
+	state, ordering, err := w.cfg.Pauses.LoadWithOrdering(ctx, db, w.cfg.Consumer)
 	if err != nil && !errors.Is(err, consumerpause.ErrNoConsumer) { // a restore may have removed the name
 		return fmt.Errorf("read the operator's pause: %w", err)
 	}
+	w.cfg.SawOrdering(ctx, ordering)
 	if state.HasLost(w.known) { // the pause is missing, but no operator has resumed the consumer
 		state = w.known
 		w.writeBack(ctx, db)

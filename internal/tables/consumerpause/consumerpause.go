@@ -89,18 +89,26 @@ func (s Store) List(ctx context.Context, q pgscan.Querier) ([]State, error) {
 
 // Load returns the state of one consumer, or [ErrNoConsumer].
 func (s Store) Load(ctx context.Context, db dedup.DB, consumer string) (State, error) {
-	state, err := scanState(db.QueryRow(ctx, s.sql("load"), consumer))
-	if errors.Is(err, pgx.ErrNoRows) {
-		return State{}, ErrNoConsumer
-	}
+	state, _, err := s.LoadWithOrdering(ctx, db, consumer)
 	return state, err
+}
+
+// LoadWithOrdering is [Store.Load] for the consumer's own processes. The same row has the ordering with which the
+// consumer last started, so they need no read of their own for that. It is "" if none is recorded.
+func (s Store) LoadWithOrdering(ctx context.Context, db dedup.DB, consumer string) (state State, ordering string, err error) {
+	state, err = scanState(db.QueryRow(ctx, s.sql("load"), consumer), &ordering)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return State{}, "", ErrNoConsumer
+	}
+	return state, ordering, err
 }
 
 func decodeState(row pgx.CollectableRow) (State, error) { return scanState(row) }
 
-func scanState(row pgx.Row) (s State, err error) {
+// scanState reads a state, and any further columns into more.
+func scanState(row pgx.Row, more ...any) (s State, err error) {
 	var since, resumed pgtype.Timestamptz
-	err = row.Scan(&s.Consumer, pgscan.Time(&since), &s.By, &s.Reason, pgscan.Time(&resumed))
+	err = row.Scan(append([]any{&s.Consumer, pgscan.Time(&since), &s.By, &s.Reason, pgscan.Time(&resumed)}, more...)...)
 	s.Since, s.ResumedAt = since.Time.UTC(), resumed.Time.UTC()
 	return s, err
 }

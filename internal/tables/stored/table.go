@@ -61,12 +61,13 @@ func (t Table) Of(consumer int32) *Table {
 	return &t
 }
 
-// IsFull reports whether the inbox holds at least limit messages.
-func (t *Table) IsFull(ctx context.Context, db DB, limit int) (full bool, err error) {
+// IsFull reports whether the inbox holds at least limit messages. It also returns the consumer's recorded
+// ordering, or "", because a process that only stores makes no other periodic read.
+func (t *Table) IsFull(ctx context.Context, db DB, limit int) (full bool, ordering string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
-	err = db.QueryRow(ctx, t.sql("is_full"), t.consumer, int64(limit), t.schema).Scan(&full)
-	return full, err
+	err = db.QueryRow(ctx, t.sql("is_full"), t.consumer, int64(limit), t.schema).Scan(&full, &ordering)
+	return full, ordering, err
 }
 
 // Has reports whether the inbox holds a message with this id.
