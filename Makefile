@@ -60,8 +60,9 @@ FOR    ?= 5s
 # Further flags for make bench, such as -cpuprofile cpu.out.
 BENCH_FLAGS ?=
 
-# For make mixed: how long it draws new seeds.
+# For make mixed: how long it draws new seeds, and the judge of progress that they must have.
 MIXED_FOR ?= 5m
+JUDGE ?=
 
 # For make lines: the number of seeds, and the first one. An empty SEED is a random one.
 SEEDS ?= 50
@@ -138,7 +139,7 @@ lint: ## check style, package layers and go.mod (DIR=)
 .PHONY: test-full
 test-full: test-setup ## add slow tests, -race and real brokers (PKG= RUN=)
 	@$(with_services) scripts/gotest.sh '$(or $(PKG),$(SHIPPED))' $(RACE_FLAGS) -run '$(RUN)'
-	@$(if $(PKG)$(RUN),,$(with_services) scripts/gotest.sh ./suites/inboxmodel $(RACE_FLAGS) -run '^TestMixed$$')
+	@$(if $(PKG)$(RUN),,$(with_services) scripts/gotest.sh ./suites/inboxmodel $(RACE_FLAGS) -run '^TestMixed$$|^TestMixed_Progress$$')
 
 .PHONY: test-suites
 test-suites: test-setup ## test suites, internal/testkit, examples and bench
@@ -148,7 +149,7 @@ test-suites: test-setup ## test suites, internal/testkit, examples and bench
 # The skipped tests belong to make test-full and test-seeds.
 .PHONY: test-suites-race test-suites-programs
 test-suites-race:
-	@$(with_services) scripts/gotest.sh '$(SUITES)' $(RACE_FLAGS) -skip '^TestMixed$$|_FreshSeeds$$'
+	@$(with_services) scripts/gotest.sh '$(SUITES)' $(RACE_FLAGS) -skip '^TestMixed$$|^TestMixed_Progress$$|_FreshSeeds$$'
 
 # The examples start their own PostgreSQL and Kafka. Only RabbitMQ cannot be embedded.
 # The tests that kill processes on real brokers get all services.
@@ -196,8 +197,8 @@ plants: services-up ## check that a test catches each known bug (PLANT=a,b)
 	@$(with_services) go -C suites run ./plants '$(PLANT)'
 
 .PHONY: mixed
-mixed: services-up ## play random mixes of features (MIXED_FOR=5m)
-	@$(with_services) SEMEL_TEST_ALL=1 SEMEL_TEST_MIXED='$(MIXED_FOR)' SEMEL_TEST_PLANT='$(PLANT)' \
+mixed: services-up ## play random mixes of features (MIXED_FOR=5m JUDGE=)
+	@$(with_services) SEMEL_TEST_ALL=1 SEMEL_TEST_MIXED='$(MIXED_FOR)' SEMEL_TEST_JUDGE='$(JUDGE)' SEMEL_TEST_PLANT='$(PLANT)' \
 		go -C suites/inboxmodel test -vet=off -v -count=1 -timeout 0 -run '^TestMixed_FreshSeeds$$'
 
 .PHONY: lines

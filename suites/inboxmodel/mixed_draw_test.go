@@ -75,6 +75,9 @@ type drawer struct {
 }
 
 func drawHistory(seed uint64) history {
+	if judgeOf(seed) != "" {
+		return drawProgress(seed)
+	}
 	d := &drawer{Rand: rand.New(rand.NewPCG(seed, 0))}
 	d.on = slices.Concat(
 		d.subset(processSettings, 0.45), d.subset(serviceSettings, 0.2),

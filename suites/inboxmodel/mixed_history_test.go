@@ -164,6 +164,11 @@ type step struct {
 	Named bool   `json:",omitempty"`
 	Key   string `json:",omitempty"`
 
+	// Via is the way in for the messages of a history with a judge of progress. A backlog has Times
+	// messages for each of its Keys, and the users' transactions have Times callers.
+	Via  feature  `json:",omitempty"`
+	Keys []string `json:",omitempty"`
+
 	// At delays a crash until that event.
 	At inbox.EventKind `json:",omitempty"`
 
@@ -186,6 +191,11 @@ type sent struct {
 
 	// Unwanted is skipped or invalid for a message that must have no effect and make no call.
 	Unwanted feature `json:",omitempty"`
+
+	// Calls lists what the transaction of its request asks of Semel, and HandlerCalls what its handler does.
+	// The handler stores for the key Partner. Only histories with a judge of progress have these.
+	Calls, HandlerCalls features `json:",omitempty"`
+	Partner             string   `json:",omitempty"`
 
 	// Its handler fails Failures times, or until it is fixed if Persistent is set.
 	Failures   int
@@ -217,6 +227,8 @@ func (s step) String() string {
 	describe(&b, "days", s.Days)
 	describe(&b, "named", s.Named)
 	describe(&b, "key", s.Key)
+	describe(&b, "keys", strings.Join(s.Keys, ","))
+	describe(&b, "via", s.Via)
 	describe(&b, "for", s.For)
 	describe(&b, "times", s.Times)
 	describe(&b, "after_writes", s.Writes)
@@ -241,6 +253,10 @@ func (m sent) String() string {
 	describe(&b, "sets_timer", m.SetsTimer)
 	describe(&b, "names_timer", m.NamesTimer)
 	describe(&b, "unwanted", m.Unwanted)
+	if len(m.Calls)+len(m.HandlerCalls) > 0 {
+		fmt.Fprintf(&b, " calls=%q handler_calls=%q", m.Calls, m.HandlerCalls)
+	}
+	describe(&b, "partner", m.Partner)
 	describe(&b, "failures", m.Failures)
 	describe(&b, "fails_until_fixed", m.Persistent)
 	describe(&b, "fails_with", m.Way)

@@ -62,7 +62,7 @@ func (h history) smaller(size int) (candidates []history) {
 	if size > 1 {
 		return candidates
 	}
-	for _, f := range slices.Concat(processSettings, orderings, loopWays, serviceSettings) {
+	for _, f := range slices.Concat(processSettings, orderings, loopWays, serviceSettings, progressSettings) {
 		if h.uses(f) {
 			candidates = append(candidates, h.without(f))
 		}

@@ -47,12 +47,14 @@ import (
 //	mixed_shadow_test.go    the judge itself, with a shadow copy in either order
 //	mixed_rest_test.go      the judge itself, with a timer that runs after the rest
 //	mixed_shrink_test.go    from a failing history to a short one
+//	progress_test.go        the seeds that ask whether a correct program keeps moving
 
 // Environment variables of the mixed test.
 const (
 	seedVariable     = "SEMEL_TEST_SEED"  // the only seed of TestMixed
 	durationVariable = "SEMEL_TEST_MIXED" // how long TestMixed_FreshSeeds draws seeds
 	plantVariable    = "SEMEL_TEST_PLANT" // a known bug for the children
+	judgeVariable    = "SEMEL_TEST_JUDGE" // the judge of progress that all fresh seeds have
 	playerVariable   = "SEMEL_TEST_PLAYER"
 )
 
@@ -146,9 +148,17 @@ func TestMixed_FreshSeeds(t *testing.T) { //nolint:paralleltest // it uses all p
 
 	duration, err := time.ParseDuration(cmp.Or(os.Getenv(durationVariable), "5m"))
 	require.NoError(t, err, durationVariable)
+	judge := feature(os.Getenv(judgeVariable))
+	require.True(t, judge == "" || progressJudges.has(judge), "%s must be one of %q", judgeVariable, progressJudges)
 	th := newTheatre(t, stageCount)
 	end := time.Now().Add(duration)
-	th.search(t, func(int) (uint64, bool) { return rand.Uint64(), time.Now().Before(end) })
+	th.search(t, func(int) (uint64, bool) {
+		seed := rand.Uint64()
+		for judge != "" && judgeOf(seed) != judge {
+			seed = rand.Uint64()
+		}
+		return seed, time.Now().Before(end)
+	})
 }
 
 // verdict is the result of a history. It is zero if all promises held.
@@ -182,6 +192,7 @@ func newTheatre(t *testing.T, stages int) *theatre {
 		b := setup(t)
 		b.Exec(t, userTables)
 		b.Exec(t, timerTables)
+		b.Exec(t, accountTable)
 		th.stages <- b
 	}
 	return th
@@ -222,8 +233,11 @@ func (th *theatre) search(t *testing.T, next func(played int) (seed uint64, ok b
 	}
 	t.Logf("MIXED histories=%d seconds=%.0f broken=%q seed=%d", played.Load(), found.after.Seconds(), found.Broken, found.seed)
 	shrunk, v := th.shrink(drawHistory(found.seed), found.verdict)
-	t.Fatalf("PROMISE BROKEN: %s\n%s\n\nThe history, shrunk:\n%s\nTo repeat it: %s=%d make test-full PKG=./suites/inboxmodel RUN=TestMixed",
-		v.Broken, v.Detail, shrunk, seedVariable, found.seed)
+	t.Fatalf("PROMISE BROKEN: %s\n%s\n\nThe history, shrunk:\n%s\nTo repeat it: %s", v.Broken, v.Detail, shrunk, repeatCommand(found.seed))
+}
+
+func repeatCommand(seed uint64) string {
+	return fmt.Sprintf("%s=%d make test-full PKG=./suites/inboxmodel RUN=TestMixed", seedVariable, seed)
 }
 
 // request tells a child which history to play, and where.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/pprof"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -109,6 +110,9 @@ func (w *world) play(ctx context.Context) (err error) {
 	if err := w.emptyTables(ctx); err != nil {
 		return err
 	}
+	if slices.ContainsFunc(progressJudges, w.History.Settings.has) {
+		return w.playProgress(ctx)
+	}
 	if w.History.Settings.has(autoRecover) {
 		w.topic, err = newTopic()
 		if err != nil {
@@ -167,7 +171,7 @@ func (w *world) take(ctx context.Context, s step) error {
 	case crash:
 		w.consumers[s.Pick%len(w.consumers)].crashAt(s.At)
 	case databaseAway:
-		w.cutOff(w.consumers[s.Pick%len(w.consumers)], s)
+		w.cutOff(&w.consumers[s.Pick%len(w.consumers)].link, s)
 	case tableLocked:
 		return w.lockRecords(ctx, s.For)
 	case limitAccount:
@@ -214,7 +218,8 @@ func (w *world) emptyTables(ctx context.Context) error {
 		DELETE FROM took; DELETE FROM handled_before; DELETE FROM inbox_messages; DELETE FROM dead_letter_jobs;
 		DELETE FROM dead_letters; DELETE FROM calls; DELETE FROM processed_messages; DELETE FROM attempt_journal;
 		DELETE FROM key_versions; DELETE FROM outbox; DELETE FROM decisions; DELETE FROM consumers;
-		DELETE FROM partition_offsets; DELETE FROM losses; DELETE FROM timers; DELETE FROM wanted; DELETE FROM fired`)
+		DELETE FROM partition_offsets; DELETE FROM losses; DELETE FROM timers; DELETE FROM wanted; DELETE FROM fired;
+		DELETE FROM accounts; DELETE FROM relays; DELETE FROM outbox_destination; UPDATE relay_leases SET owner = NULL, expires_at = '-infinity'`)
 	return err
 }
 
@@ -350,16 +355,16 @@ func (w *world) replaceCrashed() error {
 
 // cutOff schedules the outages of the database for one process. Each begins between a
 // statement and its answer.
-func (w *world) cutOff(c *consumer, s step) {
+func (w *world) cutOff(l *link, s step) {
 	if s.Times == 0 {
 		return
 	}
 	s.Times--
-	c.link.afterWrites(s.Writes, func() {
+	l.afterWrites(s.Writes, func() {
 		w.seen.disturb()
-		c.link.block()
-		time.AfterFunc(s.For, c.link.unblock)
-		w.cutOff(c, s)
+		l.block()
+		time.AfterFunc(s.For, l.unblock)
+		w.cutOff(l, s)
 	})
 }
 

@@ -89,6 +89,18 @@ func catalogue() []plant {
 			unit("./inbox", "TestHandlerLock_NoLostUpdate"),
 			{pkg: "./suites/inboxmodel", test: "TestMixed_Exclusion", shows: "ran at once"},
 		}},
+		{"hot-key-fills-poller", []proof{ // a poll takes the oldest rows, even if they all have one key
+			progress("Bystanders", "a healthy key waits"),
+		}},
+		{"caller-holds-key-lock", []proof{ // StoreTx takes the lock that a handler needs after its row locks
+			progress("Transactions", "a transaction has failed by a lock"),
+		}},
+		{"web-process-refused", []proof{ // a process without a source cannot start after one with a source
+			progress("Restarts", "a process cannot start"),
+		}},
+		{"only-quick-attempts", []proof{ // by default, a message is dead after its attempts in memory
+			progress("NoOperator", "a passing fault has left a dead letter"),
+		}},
 		{"replay-without-claim", []proof{ // concurrent replays all run the handler
 			unit("./inbox", "TestReplay_Twice"),
 		}},

@@ -36,6 +36,11 @@ const tries = 8
 // unit is a test that is built with the plant.
 func unit(pkg, test string) proof { return proof{pkg: pkg, test: test} }
 
+// progress plays the fixed seeds of a judge of progress, which must find that promise broken.
+func progress(judge, promise string) proof {
+	return proof{pkg: "./suites/inboxmodel", test: "TestMixed_Progress/" + judge, shows: "PROMISE BROKEN: " + promise}
+}
+
 // chaos kills consumers that are built with the plant; afterwards counter must
 // not be 0.
 func chaos(broker, point string, kills int, counter string) proof {

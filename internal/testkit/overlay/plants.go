@@ -42,6 +42,14 @@ func plants() map[string]Plant {
 			{"inbox/internal/attempt/queries/lock_handlers.sql", "pg_advisory_xact_lock(", "pg_advisory_xact_lock_shared("},
 		},
 
+		"hot-key-fills-poller":  {{"inbox/internal/poller/crowded.go", "if hasItsShare && ", "if false && hasItsShare && "}},
+		"caller-holds-key-lock": {{"internal/tables/stored/put.go", "if r.InCallersTx {", "if false {"}},
+		"web-process-refused": {{"inbox/order_adopted.go", "return in.adopt(ctx, recorded)", `if strictOrderingNamed(recorded) != 0 {
+				return fmt.Errorf("the consumer last started with the ordering %s", recorded)
+			}
+			return nil`}},
+		"only-quick-attempts": {{"inbox/validate.go", "defaultStoredAttempts = 57", "defaultStoredAttempts = 0"}},
+
 		"default-overtakes": {{"config.go", "= control.DefaultStrict", "= inbox.BestEffort"}},
 
 		"overtake-line": {{"inbox/inflight.go", "m.FollowsLine = !m.Ordered", "m.FollowsLine = false && !m.Ordered"}},
