@@ -28,6 +28,7 @@
 // since its page was opened, the console refuses to run or remove it.
 //
 // The pages Waiting and Dead letters search the errors for a text. "Run now" keeps each key's order.
+// A removal takes all messages of a cause, whatever the search was.
 //
 // The charts of each page show the start of its first concern, up to 6 hours back. If an operator
 // chooses a range, it applies to all pages until the operator chooses "automatic".

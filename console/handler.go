@@ -131,7 +131,7 @@ func (h *Handler) routes(segment string, a Access) (serve route, method string, 
 		"": h.overviewPage, "dead": h.deadPage, "cause": h.causePage, "job": h.jobPage, "message": h.messagePage,
 		"outbox": h.outboxPage, "calls": h.callsPage, "decisions": h.decisionsPage, "pause": h.pausePage, "waiting": h.waitingPage,
 		"consumer": h.consumerPage, "accounts": h.accountsPage, "account": h.accountPage, "timers": h.timersPage, "timer": h.timerPage,
-		"call": h.callPage, "event": h.eventPage,
+		"call": h.callPage, "event": h.eventPage, "remove": h.removePage,
 	}
 	decisions := map[string]route{
 		"start-job": h.startJob, "stop-job": h.stopJob, "continue-job": h.continueJob, "run-now": h.runNow,

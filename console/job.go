@@ -22,7 +22,7 @@ const (
 )
 
 // jobState is a bulk job with the figures that pages show.
-// A job replays, discards or assigns a fixed list of dead letters.
+// A job replays, discards or assigns a fixed list of dead letters, or removes stored messages.
 type jobState struct {
 	dlqjobs.Job
 	clock
@@ -81,6 +81,9 @@ type jobView struct {
 	// Open counts the letters that Continue would change. It is 0 unless the job is stopped or orphaned.
 	Open int64
 
+	// Backlog is the rest of the stored messages that the job covers. It is zero in the same cases.
+	Backlog dlqjobs.Backlog
+
 	// Decisions has the note, the stops and the continuations of the job, oldest first.
 	Decisions []audit.Decision
 
@@ -101,6 +104,9 @@ type place struct {
 	dlqjobs.Place
 	Group string
 }
+
+// CanContinue reports whether a stopped or orphaned job has work left.
+func (v jobView) CanContinue() bool { return v.Open+v.Backlog.Messages > 0 }
 
 // MaxLocated is the number of letters that Places describes at most.
 func (jobView) MaxLocated() int64 { return dlqjobs.MaxLocated }
@@ -124,6 +130,9 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 	if err != nil {
 		return err
 	}
+	if job.Action == dlqjobs.Remove {
+		r.Section = "waiting"
+	}
 	v := jobView{frame: r.frame, Job: jobState{job, r.clock}, Rest: offer{frame: r.frame}}
 	if v.Job.InProgress() && !v.Job.Orphaned() {
 		r.Refresh = refreshQuickly
@@ -135,6 +144,9 @@ func (h *Handler) jobPage(ctx context.Context, r *request) error {
 	slices.Reverse(v.Decisions)
 	if job.State == dlqjobs.Stopped || v.Job.Orphaned() {
 		if v.Open, err = h.repair.Remaining(ctx, h.pool, job.ID); err != nil {
+			return err
+		}
+		if v.Backlog, err = h.repair.Backlog(ctx, h.pool, &job); err != nil {
 			return err
 		}
 		if job.Pending() > 0 && job.Left() < manyWaiting { // the count reads each remaining letter

@@ -17,7 +17,7 @@ import (
 )
 
 // This file starts, stops and continues jobs. A job replays, discards or assigns a fixed list of dead
-// letters. Its progress is stored, and it advances only while a process drives it.
+// letters, or removes stored messages. Its progress is stored, and it advances only while a process drives it.
 
 // maxRate bounds the replays a second that a form may ask for.
 const maxRate = 10_000
@@ -33,15 +33,21 @@ func (h *Handler) startJob(ctx context.Context, r *request) error {
 	}
 	job, err := h.repair.Start(ctx, h.pool, selection, cfg)
 	switch {
+	case errors.Is(err, dlqjobs.ErrInvalid):
+		return invalid("The form's action does not fit its messages.")
 	case errors.Is(err, dlqjobs.ErrStarted):
 		return &problem{
 			Status: http.StatusConflict, Title: "Nothing changed: " + clip(maxName, cmp.Or(job.By, "an operator")) + " decided first", Next: link("job", "id", job.ID),
-			Text: fmt.Sprintf("At %s, a job began to %s %s of this cause.", r.Second(job.CreatedAt), job.Action, count(job.Total, "message")),
+			Text: fmt.Sprintf("At %s, a job began to %s %s of this cause.", r.Second(job.CreatedAt), job.Action, count(cmp.Or(job.Selected, job.Total), "message")),
 		}
 	case errors.Is(err, dlqjobs.ErrEmpty):
+		gone := "replayed or discarded"
+		if cfg.Action == dlqjobs.Remove {
+			gone = "handled, dead-lettered or removed"
+		}
 		return &problem{
-			Status: http.StatusConflict, Title: "Nothing changed: another action came first", Next: link("cause", "id", selection.Filter.Group),
-			Text: "These messages were replayed or discarded after you loaded the page.",
+			Status: http.StatusConflict, Title: "Nothing changed: another action came first", Next: causeLink(selection.Filter.Group, selection.Retrying),
+			Text: "These messages were " + gone + " after you loaded the page.",
 		}
 	case err != nil:
 		return err
@@ -49,8 +55,16 @@ func (h *Handler) startJob(ctx context.Context, r *request) error {
 	return h.drive(r, job.ID)
 }
 
-// jobConfig reads the settings of a job on n letters from the form. To confirm a discard, the operator must
-// have typed n.
+// causeLink returns the address of a job's cause: a group of dead letters, or one of retrying messages.
+func causeLink(group, retrying string) string {
+	if retrying != "" {
+		return link("waiting", "cause", retrying)
+	}
+	return link("cause", "id", group)
+}
+
+// jobConfig reads the settings of a job on n messages from the form. To confirm a discard or a removal, the
+// operator must have typed n.
 func jobConfig(r *request, n int64) (dlqjobs.Config, error) {
 	cfg := dlqjobs.Config{By: r.Access.Name}
 	switch r.value("do") {
@@ -60,12 +74,16 @@ func jobConfig(r *request, n int64) (dlqjobs.Config, error) {
 			return cfg, invalid("The speed must be a number of at most " + number(maxRate) + " per second.")
 		}
 		cfg.Action, cfg.Rate, cfg.MaxFailures = dlqjobs.Replay, float64(rate), maxFailures
-	case "discard":
+	case "discard", "remove":
+		cfg.Action, cfg.Drain = dlqjobs.Discard, r.value("drain") != ""
+		if r.value("do") == "remove" {
+			cfg.Action = dlqjobs.Remove
+		}
 		if strings.ReplaceAll(strings.TrimSpace(r.value("confirm")), ",", "") != strconv.FormatInt(n, 10) {
-			return cfg, invalid(fmt.Sprintf("To discard %s, go back and type %d.", count(n, "message"), n))
+			return cfg, invalid(fmt.Sprintf("To %s %s, go back and type %d.", cfg.Action, count(n, "message"), n))
 		}
 		note, err := r.note()
-		cfg.Action, cfg.Note = dlqjobs.Discard, note
+		cfg.Note = note
 		return cfg, err
 	case "assign":
 		cfg.Action, cfg.Owner = dlqjobs.Assign, strings.TrimSpace(r.value("owner"))
@@ -115,7 +133,7 @@ func (h *Handler) continueJob(ctx context.Context, r *request) error {
 		}
 	case errors.Is(err, dlqjobs.ErrStarted):
 		return &problem{
-			Status: http.StatusConflict, Title: "Nothing changed: another job started first", Next: link("cause", "id", job.Filter.Group),
+			Status: http.StatusConflict, Title: "Nothing changed: another job started first", Next: causeLink(job.Filter.Group, job.Retrying),
 			Text: "A newer job is working on the same messages.",
 		}
 	case err != nil:

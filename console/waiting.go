@@ -53,6 +53,9 @@ type waitingView struct {
 type waitingCause struct {
 	*retrying.Group
 	Messages []retrying.Message
+
+	// Name is the consumer's name as it is registered, or "".
+	Name string
 }
 
 // PanicsIn returns the function in which the handler panicked, or "".
@@ -170,8 +173,8 @@ func (h *Handler) addWaitingCauses(ctx context.Context, v *waitingView) error {
 		if err != nil {
 			return err
 		}
+		v.Causes = append(v.Causes, waitingCause{g, messages, g.Consumer})
 		g.Consumer = health.NameOf(g.Consumer, g.ConsumerID)
-		v.Causes = append(v.Causes, waitingCause{g, messages})
 	}
 	return nil
 }

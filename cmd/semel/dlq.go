@@ -29,7 +29,7 @@ func dlqCommands() []command {
 		{name: "show", synopsis: " ID [flags]", summary: "Show one dead letter with its message.", declare: dlqShow},
 		{name: "assign", synopsis: " ID... -to NAME -yes [flags]", summary: "Assign dead letters to an owner.", note: asApplication, declare: dlqAssign},
 		{name: "replay", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Queue dead letters to be handled again.", note: asApplication, exits: replayCodes(), declare: dlqReplay},
-		{name: "discard", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Close dead letters without handling them.", note: asApplication, declare: dlqDiscard},
+		{name: "discard", synopsis: " ID... | -group GROUP | -consumer NAME -reason REASON... -yes [flags]", summary: "Close dead letters without handling them.", note: aboutDrain + asApplication, declare: dlqDiscard},
 		{name: "edit", synopsis: " ID -payload FILE -yes [flags]", summary: "Replay a dead letter with a corrected payload, and keep the original.", note: asApplication, declare: dlqEdit},
 		{name: "jobs", synopsis: " [flags]", summary: "List the bulk replays and discards with their progress.", declare: dlqJobs},
 		{name: "stop", synopsis: " JOB [flags]", summary: "Stop a running job.", note: asApplication, declare: dlqStop},

@@ -99,22 +99,31 @@ func decideChosen(ctx context.Context, c *invocation, b *bulk) error {
 		if !b.yes {
 			return errNotConfirmed
 		}
-		job, err := jobs.Start(ctx, conn, sel, b.Config)
-		switch {
-		case errors.Is(err, dlqjobs.ErrEmpty): // another operator was faster
-			return reportJob(ctx, c, conn, dlqjobs.Job{Config: b.Config, State: dlqjobs.Done}, b.asJSON)
-		case errors.Is(err, dlqjobs.ErrStarted) && job.Action == b.Action:
-			fmt.Fprintf(c.stderr, "job %d has the same filter and is unfinished: continuing it, with its own list and settings\n", job.ID)
-			if job.State == dlqjobs.Running {
-				if _, err := jobs.TakeOver(ctx, conn, job.ID, b.By); err != nil && !errors.Is(err, dlqjobs.ErrState) { // it may have just ended
-					return err
-				}
-			}
-		case err != nil:
-			return err
-		}
-		return driveJob(ctx, c, conn, job, b.By, b.asJSON)
+		return runJob(ctx, c, conn, sel, b.Config, b.asJSON)
 	})
+}
+
+// runJob starts a job on a selection, drives it to its end and reports it.
+func runJob(ctx context.Context, c *invocation, conn *pgx.Conn, sel dlqjobs.Selection, cfg dlqjobs.Config, asJSON bool) error {
+	jobs := dlqjobs.New(c.schema)
+	job, err := jobs.Start(ctx, conn, sel, cfg)
+	switch {
+	case errors.Is(err, dlqjobs.ErrEmpty): // another operator was faster
+		cfg.Drain = false
+		return reportJob(ctx, c, conn, dlqjobs.Job{Config: cfg, State: dlqjobs.Done}, asJSON)
+	case errors.Is(err, dlqjobs.ErrStarted) && job.Drain && !cfg.Drain:
+		return fmt.Errorf("%w, and drains this cause: continue it with \"semel dlq resume %d\", or stop it with \"semel dlq stop %[2]d\"", err, job.ID)
+	case errors.Is(err, dlqjobs.ErrStarted) && job.Action == cfg.Action:
+		fmt.Fprintf(c.stderr, "job %d has the same filter and is unfinished: continuing it, with its own list and settings\n", job.ID)
+		if job.State == dlqjobs.Running {
+			if _, err := jobs.TakeOver(ctx, conn, job.ID, cfg.By); err != nil && !errors.Is(err, dlqjobs.ErrState) { // it may have just ended
+				return err
+			}
+		}
+	case err != nil:
+		return err
+	}
+	return driveJob(ctx, c, conn, job, cfg.By, asJSON)
 }
 
 // previewBulk shows the letters of sel that the job would change. With -json and -yes it prints nothing, so
@@ -129,13 +138,24 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlqstor
 	}
 	warnings := dropWarnings{}
 	ids, redacted, first, err := examineLetters(ctx, conn, store, sel, int(limit), b.Action, warnings)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case b.asJSON && len(redacted) > 0:
-		return output.JSON(w, output.Object{"ids": ids, "redacted": redacted})
-	case b.asJSON:
-		return output.JSON(w, output.Object{"ids": ids})
+	}
+	var behind behindCount
+	if b.Action == dlqjobs.Discard {
+		if behind, err = countBehind(ctx, conn, store, ids, sel.Count); err != nil {
+			return err
+		}
+	}
+	if b.asJSON {
+		o := output.Object{"ids": ids}
+		if len(redacted) > 0 {
+			o["redacted"] = redacted
+		}
+		if b.Action == dlqjobs.Discard {
+			behind.put(o)
+		}
+		return output.JSON(w, o)
 	}
 	will, n := willOrWould(b.yes), sel.Count-int64(len(redacted))
 	how := ", oldest first, " + b.rate.String()
@@ -151,10 +171,25 @@ func previewBulk(ctx context.Context, w io.Writer, conn *pgx.Conn, store dlqstor
 		fmt.Fprintf(w, "%s leave %d unchanged: the payload was deleted\n", will, len(redacted))
 	}
 	warnings.print(w)
+	hint := "-drain"
+	if b.filter.Group == "" {
+		hint = "-group and -drain"
+	}
+	behind.print(w, &b.Config, b.confirmation, hint)
 	if b.Try > 0 { // with -try, the job continues only if its first replays are handled
 		fmt.Fprintf(w, "%s try %d first, and wait up to %s for their results\n", will, min(int64(b.Try), n), b.TryWait)
 	}
 	return err
+}
+
+// countBehind counts the messages that wait behind the letters ids, which are the first of a selection.
+func countBehind(ctx context.Context, conn *pgx.Conn, store dlqstore.Store, ids []int64, selected int64) (b behindCount, err error) {
+	byLetter, err := store.Behind(ctx, conn, ids...)
+	for _, n := range byLetter {
+		b.n += n
+	}
+	b.atLeast = int64(len(ids)) < selected || b.n >= dlqstore.MaxBehind
+	return b, err
 }
 
 // examineLetters reads up to limit letters of a selection, the oldest first, and returns their ids.

@@ -116,7 +116,11 @@ func dlqDiscard(c *invocation) runFunc {
 	c.takesArguments()
 	r := declareBulk(c, dlqjobs.Discard, 0)
 	c.flags.StringVar(&r.Note, "why", "", "the `reason`, which the audit log keeps as a note")
+	drainFlag(c, &r.Drain)
 	return func(ctx context.Context) error {
+		if r.Drain && (r.filter.Group == "" || r.filter.Limit != 0 || r.filter.Owner != "") {
+			return c.usage("-drain is for a whole cause: it needs -group, and excludes -limit and -owner")
+		}
 		if err := audit.CheckNote(r.Note); err != nil {
 			return c.usage("-why: %s", err)
 		}

@@ -84,6 +84,8 @@ func dlqResume(c *invocation) runFunc {
 				return err
 			case job.State == dlqjobs.Done:
 				return fmt.Errorf("job %d is done: there is nothing to continue", id)
+			case !confirmed.asJSON && job.CoversMessages():
+				fmt.Fprintf(c.stdout, "%s continue to %s messages of the job's cause, but none that was stored after its start:\n", willOrWould(confirmed.yes), job.Action)
 			case !confirmed.asJSON:
 				remaining, err := jobs.Remaining(ctx, conn, id)
 				if err != nil {
@@ -137,7 +139,7 @@ func jobsTable(w io.Writer, jobs []dlqjobs.Job) *output.Table {
 	t.Fit(output.Shares{"STATE": 3, "FILTER": 3, "BY": 1})
 	for i := range jobs {
 		j := &jobs[i]
-		t.Row(j.ID, j.Action, jobState(j), fmt.Sprintf("%d/%d", j.Started, j.Total), j.Handled, j.Failed(), filterText(&j.Filter), j.By, output.Time(j.CreatedAt))
+		t.Row(j.ID, j.Action, jobState(j), fmt.Sprintf("%d/%d", j.Started, j.Total), j.Handled, j.Failed(), filterText(j), j.By, output.Time(j.CreatedAt))
 	}
 	return t
 }
@@ -158,10 +160,11 @@ func isAbandoned(j *dlqjobs.Job) bool {
 	return j.State == dlqjobs.Running && time.Since(j.DrivenAt) > abandonedAfter && time.Since(j.CreatedAt) > abandonedAfter
 }
 
-// filterText returns f in the form of command-line flags.
-func filterText(f *dlq.Filter) string {
+// filterText returns the selection of a job in the form of command-line flags.
+func filterText(j *dlqjobs.Job) string {
 	var flags []string
-	for _, flag := range [][2]string{{"group", f.Group}, {"consumer", f.Consumer}, {"reason", string(f.Reason)}, {"type", f.Type}, {"owner", f.Owner}} {
+	f := &j.Filter
+	for _, flag := range [][2]string{{"group", cmp.Or(f.Group, j.Retrying)}, {"consumer", f.Consumer}, {"reason", string(f.Reason)}, {"type", f.Type}, {"owner", f.Owner}} {
 		if flag[1] != "" {
 			flags = append(flags, "-"+flag[0]+" "+flag[1])
 		}
@@ -172,12 +175,15 @@ func filterText(f *dlq.Filter) string {
 	if f.Limit > 0 {
 		flags = append(flags, "-limit "+strconv.Itoa(f.Limit))
 	}
+	if j.Drain {
+		flags = append(flags, "-drain")
+	}
 	return strings.Join(flags, " ")
 }
 
 func jobObject(j *dlqjobs.Job) output.Object {
 	o := output.Object{
-		"id": j.ID, "action": j.Action, "state": j.State, "filter": filterText(&j.Filter), "trying": j.Trying,
+		"id": j.ID, "action": j.Action, "state": j.State, "filter": filterText(j), "trying": j.Trying,
 		"total": j.Total, "started": j.Started, "refused": j.Refused, "handled": j.Handled, "superseded": j.Superseded,
 		"skipped": j.Skipped, "died_again": j.DiedAgain, "waiting": j.Waiting, "failing": j.Failing,
 	}
@@ -247,6 +253,12 @@ func driveJob(ctx context.Context, c *invocation, conn *pgx.Conn, job dlqjobs.Jo
 }
 
 func jobProgress(j *dlqjobs.Job) string {
+	if j.Drain {
+		return fmt.Sprintf("%d %s so far; waiting for the keys to drain", j.Started, dropped(j.Action))
+	}
+	if j.Action == dlqjobs.Remove {
+		return fmt.Sprintf("%s %d of %d removed", output.Bar(float64(j.Started)/float64(j.Selected)), j.Started, j.Selected)
+	}
 	part := float64(j.Total-j.Left()) / float64(max(j.Total, 1))
 	text := fmt.Sprintf("%s %d of %d started", output.Bar(part), j.Started, j.Total)
 	if j.Action == dlqjobs.Replay {
@@ -276,6 +288,9 @@ func jobResults(j *dlqjobs.Job) string {
 
 // reportJob prints the results of an ended job. It returns an error unless the job changed all its letters.
 func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j dlqjobs.Job, asJSON bool) error {
+	if j.CoversMessages() {
+		return reportStored(ctx, c, conn, &j, asJSON)
+	}
 	started, refused, err := dlqjobs.New(c.schema).Letters(ctx, conn, j.ID)
 	if err != nil {
 		return err
@@ -294,6 +309,9 @@ func reportJob(ctx context.Context, c *invocation, conn *pgx.Conn, j dlqjobs.Job
 		out := output.Object{
 			"job": j.ID, "chosen": j.Total, "begun": started, "refused": objects, "stopped": stopped != nil,
 			"handled": j.Handled, "superseded": j.Superseded, "skipped": j.Skipped, "died_again": j.DiedAgain, "waiting": j.Waiting,
+		}
+		if j.Action == dlqjobs.Discard { // -drain has this report too if no message was waiting
+			out["changed"] = j.Started
 		}
 		out.PutText("cause", string(j.Cause))
 		err = output.JSON(c.stdout, out)
@@ -325,8 +343,10 @@ func whyRefused(ctx context.Context, c *invocation, conn *pgx.Conn, id int64, ex
 			return whyNot(l)
 		}
 	}
-	return "it was redacted, purged, replayed or discarded in the meantime"
+	return refusedMeanwhile
 }
+
+const refusedMeanwhile = "it was redacted, purged, replayed or discarded in the meantime"
 
 var errDieAgain = errors.New("too many replayed messages were dead-lettered again")
 

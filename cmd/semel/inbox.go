@@ -32,7 +32,7 @@ func inboxCommands() []command {
 		{name: "list", synopsis: " [flags]", summary: "List stored messages, oldest first.", declare: inboxList},
 		{name: "show", synopsis: " -consumer NAME ID | -seq N [flags]", summary: "Show one stored message with its payload.", declare: inboxShow},
 		{name: "run-now", synopsis: " (-group GROUP | -consumer NAME ID... | -seq N) -yes [flags]", summary: "Make delayed messages or timers ready immediately.", note: asApplication, declare: inboxRunNow},
-		{name: "remove", synopsis: " (-consumer NAME (ID... | -type TYPE | -key KEY | -all) | -seq N) -yes [flags]", summary: "Remove messages that were stored by mistake.", note: aboutRemove + asApplication, declare: inboxRemove},
+		{name: "remove", synopsis: " (-consumer NAME (ID... | -type TYPE | -key KEY | -all) | -group GROUP | -seq N) -yes [flags]", summary: "Remove messages that must not run.", note: aboutRemove + aboutDrain + asApplication, declare: inboxRemove},
 		{name: "purge", synopsis: " [-older AGE] -yes [flags]", summary: "Delete old records of handled messages.", note: aboutInboxPurge + asApplication, declare: inboxPurge},
 	}
 }

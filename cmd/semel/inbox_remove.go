@@ -11,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/semel-go/semel/cmd/semel/internal/output"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
+	"github.com/semel-go/semel/internal/tables/audit"
 	"github.com/semel-go/semel/internal/tables/inboxstore"
 )
 
@@ -27,24 +29,42 @@ func inboxRemove(c *invocation) runFunc {
 	key := c.flags.String("key", "", "its messages of this `key`, instead of ids")
 	all := c.flags.Bool("all", false, "all its messages except scheduled timers, instead of ids")
 	timers := c.flags.Bool("timers", false, "with -key or -all, also the scheduled timers")
+	group := c.flags.String("group", "", "the messages of this `group` that wait for a retry, see \"semel inbox groups\"")
+	job := dlqjobs.Config{Action: dlqjobs.Remove}
+	drainFlag(c, &job.Drain)
+	c.flags.StringVar(&job.Note, "why", "", "with -group, the `reason`, which the audit log keeps as a note")
 	seqs, by, confirmed := seqFlag(c), c.byFlag(), c.confirmFlags("messages")
 	return func(ctx context.Context) error {
 		ids := c.args
 		f.Key = []byte(*key)
 		filtered := f.Type != "" || *key != "" || *all
 		switch {
+		case *group != "" && !groupID.MatchString(*group):
+			return c.usage("-group %.80q: a group is 12 lowercase hexadecimal digits, see \"semel inbox groups\"", *group)
+		case *group != "" && (len(ids)+len(*seqs) > 0 || filtered || *timers):
+			return c.usage("choose messages by -group, or by ids or other flags, not both")
+		case *group != "":
+		case job.Drain || job.Note != "":
+			return c.usage("-drain and -why need -group: see \"semel inbox groups\"")
 		case len(*seqs) > 0 && (f.Consumer != "" || len(ids) > 0 || filtered):
 			return c.usage("choose messages by -seq or by -consumer with ids or flags, not both")
 		case len(*seqs) == 0 && (f.Consumer == "" || len(ids) == 0 && !filtered):
-			return c.usage("%s needs -consumer, and the ids of messages or -type, -key or -all; or only -seq: see \"semel inbox list\"", c.path)
+			return c.usage("%s needs -consumer, and the ids of messages or -type, -key or -all; or -group; or only -seq: see \"semel inbox list\"", c.path)
 		case len(ids) > 0 && filtered:
 			return c.usage("name messages by their ids or choose them by flags, not both")
+		}
+		if err := audit.CheckNote(job.Note); err != nil {
+			return c.usage("-why: %s", err)
 		}
 		name, err := c.operatorName(*by)
 		if err != nil {
 			return err
 		}
 		return withInbox(ctx, c, f.Consumer, func(conn *pgx.Conn, store inboxstore.Store) error {
+			if *group != "" {
+				job.By = name
+				return removeGroup(ctx, c, conn, f.Consumer, *group, job, confirmed)
+			}
 			// -type selects the scheduled timers of that type too. -key and -all do so only with -timers.
 			records, err := chooseStored(ctx, conn, store, f, ids, *seqs, *timers || f.Type != "")
 			if err != nil {

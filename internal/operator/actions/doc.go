@@ -22,6 +22,7 @@
 //   - Run one now: [Store.RunNow].
 //   - Run a group now: [github.com/semel-go/semel/internal/operator/retrying.Store.RunNow].
 //   - Remove: [inboxstore.Store.Remove]. The audit shows the discard of a dead letter.
+//   - Remove a group, as a job: SelectRetrying, Start and Drive of [dlqjobs.Store].
 //   - Run or remove a timer as a page has shown it: [Store.RunTimer] and [Store.RemoveTimer].
 //
 // # Calls and events

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/semel-go/semel/internal/tables/audit"
@@ -21,10 +22,17 @@ const (
 	Assign  Action = "assign"
 )
 
+// Remove has the effect of [inboxstore.Store.Remove] on the stored messages that [Store.SelectRetrying] has
+// selected. It leaves a discarded letter for each, so it is stored as a [Discard].
+const Remove Action = "remove"
+
 const (
 	defaultRate     = 50
 	defaultFailures = 10
 	defaultTryWait  = time.Minute
+
+	// defaultDrainWait outlasts the default lease, for which a killed process can hold a message.
+	defaultDrainWait = 2 * time.Minute
 
 	minRate, maxRate = 1e-6, 1e9
 )
@@ -63,8 +71,20 @@ type Config struct {
 	// TryWait is how long the job waits for these letters before it stops.
 	// Defaults to one minute. While an operator has paused their consumer, the job
 	// keeps waiting, and this time begins again at the resume.
+	//
+	// For a [Remove], and with Drain, it is how long the job waits for any of its stored messages to leave the
+	// inbox. It then defaults to two minutes.
 	TryWait time.Duration
+
+	// Drain makes a [Discard] of a whole group, or a [Remove], go on until the messages that wait behind the
+	// selected ones have left the inbox. The job drops each of them that fails with the same cause. It
+	// touches no message that was stored after the selection. In a [Job], Drain is false if none was waiting.
+	Drain bool
 }
+
+// CoversMessages reports whether the job acts on stored messages. Each one that it drops then adds to
+// [Job.Total] and [Job.Started].
+func (c Config) CoversMessages() bool { return c.Action == Remove || c.Drain }
 
 func (c Config) withDefaults() Config {
 	if c.Action == Replay {
@@ -73,15 +93,25 @@ func (c Config) withDefaults() Config {
 	if c.Rate <= 0 {
 		c.Rate = -1
 	}
+	if c.CoversMessages() {
+		c.TryWait = cmp.Or(c.TryWait, defaultDrainWait)
+	}
 	c.MaxFailures, c.TryWait = cmp.Or(c.MaxFailures, defaultFailures), cmp.Or(c.TryWait, defaultTryWait)
 	return c
 }
 
-// validate expects the defaults to be set.
-func (c Config) validate() error {
+// validate checks the settings of a job on sel. It expects the defaults to be set.
+func (c Config) validate(sel *Selection) error {
 	errs := []error{dlqstore.CheckOwner(c.By), dlqstore.CheckOwner(c.Owner), audit.CheckNote(c.Note)}
-	if c.Action != Replay && c.Action != Discard && c.Action != Assign {
-		errs = append(errs, fmt.Errorf("action %.64q must be %s, %s or %s", c.Action, Replay, Discard, Assign))
+	if !slices.Contains([]Action{Replay, Discard, Assign, Remove}, c.Action) {
+		errs = append(errs, fmt.Errorf("action %.64q must be %s, %s, %s or %s", c.Action, Replay, Discard, Assign, Remove))
+	}
+	if (c.Action == Remove) != (sel.Retrying != "") {
+		errs = append(errs, fmt.Errorf("stored messages need the action %s, and dead letters another one", Remove))
+	}
+	discardsCause := c.Action == Discard && sel.Filter.Group != "" && sel.Filter.Limit == 0 && sel.Filter.Owner == ""
+	if c.Drain && c.Action != Remove && !discardsCause {
+		errs = append(errs, errors.New("only a removal, or the discard of a whole group, can drain"))
 	}
 	if valid := c.Rate < 0 || c.Rate >= minRate && c.Rate <= maxRate; !valid {
 		errs = append(errs, fmt.Errorf("rate %g must be between %g and %g, or negative", c.Rate, minRate, maxRate))

@@ -1,5 +1,5 @@
-// Package dlqjobs replays, discards or assigns many dead letters at once, and
-// replays a letter with a corrected payload. It needs no handler.
+// Package dlqjobs replays, discards or assigns many dead letters at once, removes the stored
+// messages of one cause, and replays a letter with a corrected payload. It needs no handler.
 //
 //	sel, err := store.Select(ctx, pool, dlq.Filter{Group: group.ID})
 //	job, err := store.Start(ctx, pool, sel, dlqjobs.Config{Action: dlqjobs.Replay, By: "ann", Try: 5})
@@ -17,6 +17,15 @@
 // A job advances only while a process calls [Store.Drive]. It only queues the
 // replays: a running consumer must handle them. Stopping a job does not withdraw
 // the queued replays.
+//
+// # Draining
+//
+// Under a strict ordering only the first message of a key can fail, so the messages behind it may have the same
+// cause without showing it. With [Config.Drain], a discard or a removal also covers those messages. It waits
+// while the consumer handles them, and drops each one that fails with its cause. If it cannot finish, it stops
+// with [Blocked], [NoConsumer] or [Stalled], and [Store.Backlog] says what is left.
+//
+// # Retention
 //
 // [Store.Start] deletes jobs that ended more than 30 days ago. The decisions on
 // their letters stay, see package audit.

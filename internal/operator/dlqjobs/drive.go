@@ -65,6 +65,8 @@ type driver struct {
 	// It ends when more replays have succeeded than successes.
 	probing   bool
 	successes int64
+
+	drain drain
 }
 
 func (d *driver) run(ctx context.Context, progress func(Job)) error {
@@ -84,7 +86,11 @@ func (d *driver) run(ctx context.Context, progress func(Job)) error {
 			// A check of many waiting replays is slow. The factor limits checks to about a tenth of the time.
 			nextCheck = time.Now().Add(max(checkEvery, 10*time.Since(began)))
 		}
-		wait, ended, err := d.step(ctx)
+		step := d.step
+		if d.job.CoversMessages() && d.job.Left() == 0 {
+			step = d.stepStored
+		}
+		wait, ended, err := step(ctx)
 		if err != nil {
 			return err
 		}
@@ -140,7 +146,7 @@ func (d *driver) watchConsumer(ctx context.Context, tx pgx.Tx, job *Job) error {
 		return nil
 	}
 	var paused, takesMessages bool
-	if err := pgscan.Into(ctx, tx, []any{&paused, &takesMessages}, d.store.sql("consumer"), d.id); err != nil {
+	if err := pgscan.Into(ctx, tx, []any{&paused, &takesMessages}, d.store.sql("consumer"), d.id, nil); err != nil {
 		return err
 	}
 	successes, isFirstCheck := job.Handled+job.Superseded, d.job.ID == 0
@@ -190,7 +196,7 @@ func (st *status) verdict() (_ State, _ Cause, trying bool) {
 		return Stopped, DieAgain, st.Trying
 	case st.Trying && (!allTried || st.Waiting > 0):
 		return Running, "", true
-	case st.Left() == 0:
+	case st.Left() == 0 && !st.CoversMessages():
 		return Done, "", false
 	}
 	return Running, "", false
@@ -253,7 +259,7 @@ func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err 
 		}
 		return err
 	})
-	if errors.Is(err, deadletters.ErrChanged) || sqlstate.Is(err, sqlstate.LockTimeout, sqlstate.Deadlock) {
+	if isConflict(err) {
 		d.conflicts++
 		if d.conflicts == maxConflicts {
 			return 0, false, fmt.Errorf("could not update the job's next dead letter after %d attempts: look for a lock, trigger or policy: %w", maxConflicts, err)
@@ -266,6 +272,11 @@ func (d *driver) step(ctx context.Context) (wait time.Duration, ended bool, err 
 	}
 	d.size, d.conflicts = min(2*d.size, maxStep), 0
 	return wait, ended, err
+}
+
+// isConflict reports whether a step was rolled back because a worker or another decision was in its way.
+func isConflict(err error) bool {
+	return errors.Is(err, deadletters.ErrChanged) || sqlstate.Is(err, sqlstate.LockTimeout, sqlstate.Deadlock)
 }
 
 // startLetters applies the job's action to its next n letters, and moves the job past them. A letter that

@@ -6,7 +6,8 @@ var (
 	// ErrInvalid is returned for a malformed [Selection] or [Config].
 	ErrInvalid = errors.New("invalid request")
 
-	// ErrEmpty is returned by [Store.Start] when no letter of the selection is still open.
+	// ErrEmpty is returned by [Store.Start] when no letter of the selection is still open, or none of
+	// its stored messages still waits for a retry.
 	ErrEmpty = errors.New("no open dead letter is selected")
 
 	// ErrStarted is returned by [Store.Start] when the selection was started before.

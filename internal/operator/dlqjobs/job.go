@@ -30,7 +30,7 @@ const (
 type State string
 
 // The states. A job is Done when it has started or refused all its letters.
-// Their replays may still wait.
+// Their replays may still wait. A job that drains is Done when all its stored messages have left the inbox.
 const (
 	Running State = "running"
 	Stopped State = "stopped"
@@ -50,8 +50,13 @@ const (
 	TryFailed Cause = "try_failed"
 	// TryTimeout: a replay of the try had no result within [Config.TryWait].
 	TryTimeout Cause = "try_timeout"
-	// NoConsumer: no process took any replay of the try within [Config.TryWait].
+	// NoConsumer: no process took any replay of the try within [Config.TryWait]. With [Config.Drain]: the
+	// consumer is paused or not running.
 	NoConsumer Cause = "no_consumer"
+	// Blocked: each key that the job drains waits for a message that the job may not drop; see [Store.Backlog].
+	Blocked Cause = "blocked"
+	// Stalled: none of the job's stored messages has left the inbox within [Config.TryWait].
+	Stalled Cause = "stalled"
 )
 
 // Job is one decision on a fixed list of dead letters, with its progress.
@@ -61,6 +66,10 @@ type Job struct {
 	// Config has its defaults filled in. Filter selected the letters.
 	Config
 	Filter dlq.Filter
+
+	// Retrying is the group of stored messages that a [Remove] has selected.
+	Retrying string
+	Cover
 
 	// Cause and StoppedBy are set while the job is [Stopped].
 	State     State
@@ -96,6 +105,13 @@ func (j Job) Failed() int64 { return j.DiedAgain + j.Failing }
 
 // Pending returns the number of replays that have neither ended nor failed.
 func (j Job) Pending() int64 { return j.Waiting - j.Failing }
+
+// scope is the content of a job's column filter.
+type scope struct {
+	dlq.Filter
+	Retrying string `json:",omitempty"`
+	Cover
+}
 
 // status is a job with the counts that only its driver needs.
 type status struct {
@@ -186,7 +202,13 @@ func decodeStatus(row pgx.CollectableRow) (st status, err error) {
 	st.TryWait = time.Duration(tryWait) * time.Microsecond
 	st.CreatedAt, st.DrivenAt, st.EndedAt = msgrow.UTC(created), msgrow.UTC(driven), msgrow.UTC(ended)
 	st.Rate, err = strconv.ParseFloat(rate, 64)
-	return st, cmp.Or(err, json.Unmarshal([]byte(filter), &st.Filter))
+	var sc scope
+	err = cmp.Or(err, json.Unmarshal([]byte(filter), &sc))
+	st.Filter, st.Retrying, st.Cover, st.Drain = sc.Filter, sc.Retrying, sc.Cover, sc.Behind > 0
+	if st.Retrying != "" {
+		st.Action = Remove
+	}
+	return st, err
 }
 
 // Letters returns the ids of the letters that a job has started and refused, in

@@ -41,20 +41,23 @@ func (s Store) apply(ctx context.Context, tx pgx.Tx, job *Job, letters []deadlet
 		b.Queue(s.sql("assign"), deadletters.IDs(letters), by, job.Owner).Exec(deadletters.ChangesAll(letters))
 		return letters, tx.SendBatch(ctx, b).Close()
 	}
-	return letters, nil // Start accepts no other action
+	return letters, nil // a removal starts without letters
 }
 
 // decodeLetter reads a row of queries/open_letters.sql, and derives the id under which the letter's message
 // is claimed. A mismatch arrived with the id of another message, so it gets an id of its own. ReusedID is then
 // the id that it arrived with.
-func decodeLetter(row pgx.CollectableRow) (deadletters.Letter, error) {
+func decodeLetter(row pgx.CollectableRow) (deadletters.Letter, error) { return scanLetter(row) }
+
+// scanLetter is [decodeLetter] for a row with further columns, which it scans into more.
+func scanLetter(row pgx.CollectableRow, more ...any) (deadletters.Letter, error) {
 	var (
 		l        deadletters.Letter
 		id       pgtype.UUID
 		text     string
 		mismatch bool
 	)
-	err := row.Scan(&l.ID, &l.Claim.ConsumerID, &id, &l.Claim.Fingerprint, &mismatch, &text, pgscan.Bytes(&l.Key))
+	err := row.Scan(append([]any{&l.ID, &l.Claim.ConsumerID, &id, &l.Claim.Fingerprint, &mismatch, &text, pgscan.Bytes(&l.Key)}, more...)...)
 	l.Claim.MessageID = id.Bytes
 	if mismatch {
 		l.Claim.MessageID = deadletters.MismatchID(id.Bytes, l.Claim.Fingerprint.Int64)

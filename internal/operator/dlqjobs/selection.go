@@ -25,6 +25,10 @@ const maxToken = 64 << 10
 type Selection struct {
 	Filter dlq.Filter
 
+	// Retrying is set by [Store.SelectRetrying]. The selection then has the stored messages of that group
+	// instead of letters, and Filter names only their consumer.
+	Retrying string `json:",omitempty"`
+
 	// Count is the number of letters, and LastID the highest id among them.
 	Count, LastID int64
 
@@ -56,9 +60,8 @@ func normalized(f dlq.Filter) dlq.Filter {
 
 // bound fills in At, Count and LastID. The transaction must be REPEATABLE READ, so that all come from one
 // snapshot.
-func (s Store) bound(ctx context.Context, tx pgx.Tx, sel *Selection) error {
-	var at pgtype.Timestamptz
-	if err := tx.QueryRow(ctx, `SELECT timestamptz_send(clock_timestamp())`).Scan(pgscan.Time(&at)); err != nil {
+func (s Store) bound(ctx context.Context, tx pgx.Tx, sel *Selection) (err error) {
+	if sel.At, err = clock(ctx, tx); err != nil {
 		return err
 	}
 
@@ -67,7 +70,6 @@ func (s Store) bound(ctx context.Context, tx pgx.Tx, sel *Selection) error {
 	f, letters := sel.Filter, s.letters
 	f.OldestFirst, f.Limit = f.Limit > 0, max(f.Limit, 1)
 	ids, err := letters.IDs(ctx, tx, f)
-	sel.At = at.Time.UTC()
 	if err != nil || len(ids) == 0 {
 		return err
 	}
@@ -78,9 +80,16 @@ func (s Store) bound(ctx context.Context, tx pgx.Tx, sel *Selection) error {
 	return err
 }
 
+// clock returns the database's time.
+func clock(ctx context.Context, tx pgx.Tx) (time.Time, error) {
+	var at pgtype.Timestamptz
+	err := tx.QueryRow(ctx, `SELECT timestamptz_send(clock_timestamp())`).Scan(pgscan.Time(&at))
+	return at.Time.UTC(), err
+}
+
 func (sel Selection) check() error {
 	f := &sel.Filter
-	for _, text := range []string{f.Consumer, string(f.Reason), f.Type, f.Owner, f.Group} {
+	for _, text := range []string{f.Consumer, string(f.Reason), f.Type, f.Owner, f.Group, sel.Retrying} {
 		if !msgrow.Storable(text) {
 			return fmt.Errorf("%w: filter %.64q is not text", ErrInvalid, text)
 		}

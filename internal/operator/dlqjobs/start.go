@@ -35,7 +35,7 @@ const (
 func (s Store) Start(ctx context.Context, db inboxstore.DB, sel Selection, cfg Config) (Job, error) {
 	cfg, sel.Filter = cfg.withDefaults(), normalized(sel.Filter)
 	var st status
-	err := errors.Join(cfg.validate(), sel.check())
+	err := errors.Join(cfg.validate(&sel), sel.check())
 	if err == nil {
 		err = inTx(ctx, db, func(tx pgx.Tx) (err error) {
 			st, err = s.start(ctx, tx, sel, cfg)
@@ -58,19 +58,23 @@ func (s Store) Start(ctx context.Context, db inboxstore.DB, sel Selection, cfg C
 // same selection was started before, or if a job with the same filter is running. It then returns that other
 // job with [ErrStarted].
 func (s Store) start(ctx context.Context, tx pgx.Tx, sel Selection, cfg Config) (status, error) {
-	filter, err := json.Marshal(sel.Filter)
+	filter, err := json.Marshal(scope{Filter: sel.Filter, Retrying: sel.Retrying})
 	if err != nil {
 		return status{}, err
 	}
+	action := cfg.Action
+	if action == Remove {
+		action = Discard
+	}
 	filterHash, selectionHash := sha256.Sum256(filter), sha256.Sum256(fmt.Appendf(nil, "%s %q %s", cfg.Action, cfg.Owner, sel.Token()))
 	for { // repeats only if the other job ends between the two statements
-		ids, err := pgscan.All(ctx, tx, pgx.RowTo[int64], s.sql("create"), filterHash[:], selectionHash[:], string(filter), string(cfg.Action),
+		ids, err := pgscan.All(ctx, tx, pgx.RowTo[int64], s.sql("create"), filterHash[:], selectionHash[:], string(filter), string(action),
 			cfg.By, cfg.Owner, strconv.FormatFloat(cfg.Rate, 'f', -1, 64), cfg.MaxFailures, cfg.Try, stored.Interval(cfg.TryWait))
 		if err != nil {
 			return status{}, err
 		}
 		if len(ids) > 0 {
-			return s.fill(ctx, tx, ids[0], sel)
+			return s.fill(ctx, tx, ids[0], sel, cfg)
 		}
 		if ids, err = pgscan.All(ctx, tx, pgx.RowTo[int64], s.sql("rival"), filterHash[:], selectionHash[:]); err != nil {
 			return status{}, err
@@ -85,24 +89,53 @@ func (s Store) start(ctx context.Context, tx pgx.Tx, sel Selection, cfg Config) 
 	}
 }
 
-// fill stores the list of a new job: the oldest letters of the selection, without those that have failed
-// after the selection was made. It also deletes a few jobs that ended long ago.
-func (s Store) fill(ctx context.Context, tx pgx.Tx, job int64, sel Selection) (status, error) {
+// fill stores the lists of a new job. It also deletes a few jobs that ended long ago.
+func (s Store) fill(ctx context.Context, tx pgx.Tx, job int64, sel Selection, cfg Config) (_ status, err error) {
+	var total int64
+	if cfg.Action != Remove {
+		if total, err = s.addLetters(ctx, tx, job, sel); err != nil {
+			return status{}, err
+		}
+	}
+	sc := scope{Filter: sel.Filter, Retrying: sel.Retrying}
+	if cfg.CoversMessages() {
+		if sc.Cover, err = s.cover(ctx, tx, job, sel, cfg, total); err != nil {
+			return status{}, err
+		}
+	}
+	if total == 0 && sc.Selected == 0 {
+		return status{}, ErrEmpty
+	}
+	filter, err := json.Marshal(sc)
+	if err != nil {
+		return status{}, err
+	}
+	b := &pgx.Batch{}
+	b.Queue(s.sql("set_total"), job, total, string(filter))
+	b.Queue(s.sql("forget"))
+	if err := tx.SendBatch(ctx, b).Close(); err != nil {
+		return status{}, err
+	}
+	return s.status(ctx, tx, job)
+}
+
+// addLetters stores the oldest letters of the selection, without those that have failed after the selection
+// was made. It returns their number.
+func (s Store) addLetters(ctx context.Context, tx pgx.Tx, job int64, sel Selection) (total int64, err error) {
 	f := sel.Filter
 	f.OldestFirst, f.Before = true, sel.LastID+1
-	var total int64
 	for total < sel.Count {
 		// It reads more ids than it needs, because add_items.sql leaves out the letters that have failed since.
 		// The cap keeps the limit within an int of 32 bits.
 		f.Limit = int(min(sel.Count-total, 1<<30)) + itemsAtOnce
 		ids, err := s.letters.IDs(ctx, tx, f)
 		if err != nil {
-			return status{}, err
+			return 0, err
 		}
 		for some := range slices.Chunk(ids, itemsAtOnce) {
 			tag, err := tx.Exec(ctx, s.sql("add_items"), job, some, sel.At, sel.Count-total)
 			if err != nil {
-				return status{}, err
+				return 0, err
 			}
 			total += tag.RowsAffected()
 		}
@@ -111,16 +144,7 @@ func (s Store) fill(ctx context.Context, tx pgx.Tx, job int64, sel Selection) (s
 		}
 		f.After = ids[len(ids)-1]
 	}
-	if total == 0 {
-		return status{}, ErrEmpty
-	}
-	b := &pgx.Batch{}
-	b.Queue(s.sql("set_total"), job, total)
-	b.Queue(s.sql("forget"))
-	if err := tx.SendBatch(ctx, b).Close(); err != nil {
-		return status{}, err
-	}
-	return s.status(ctx, tx, job)
+	return total, nil
 }
 
 // Stop stops a running job. It waits for the letters that [Store.Drive] is starting;
@@ -163,8 +187,8 @@ func (s Store) TakeOver(ctx context.Context, db inboxstore.DB, id int64, by stri
 
 // record adds a decision on a job to the audit. It names the job's consumer, unless the filter allows several.
 func (s Store) record(ctx context.Context, tx pgx.Tx, job *Job, d audit.Decision) error {
-	d.JobID = job.ID
-	if job.Filter.Consumer != "" || job.Filter.Group != "" {
+	d.JobID, d.ConsumerID = job.ID, job.ConsumerID
+	if d.ConsumerID == 0 && (job.Filter.Consumer != "" || job.Filter.Group != "") {
 		if err := pgscan.Into(ctx, tx, []any{&d.ConsumerID}, s.sql("first_consumer"), job.ID); err != nil {
 			return err
 		}

@@ -34,10 +34,10 @@ func NewStore(schemaName string) Store {
 	return Store{sql: sqlfiles.Load(queries, schemaName), inbox: inboxstore.New(schemaName)}
 }
 
-// withFragments replaces two placeholders in sql with the text of search.sql and cause.sql. [Store.Survey] and
-// [Store.RunNow] share these fragments, so that both select the same messages.
-func (s Store) withFragments(sql string) string {
-	return strings.NewReplacer("/* search.sql */", s.sql("search"), "/* cause.sql */", s.sql("cause")).Replace(sql)
+// withSearch replaces a placeholder in sql with the text of search.sql. [Store.Survey] and [Store.RunNow]
+// share that fragment, so that both select the same messages.
+func (s Store) withSearch(sql string) string {
+	return strings.ReplaceAll(sql, "/* search.sql */", s.sql("search"))
 }
 
 // configure makes the planner use indexes in tx, sets the statement timeout, and returns the time at which tx

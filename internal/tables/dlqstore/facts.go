@@ -15,10 +15,12 @@ import (
 
 // These bounds keep the answers quick for a group of any size.
 const (
-	examinedLetters = 1000    // the newest letters of a group that are examined
-	parkedLetters   = 10_000  // the letters for which [Facts.Behind] counts the waiting messages
-	behindMessages  = 100_000 // the waiting messages that are counted in total
+	examinedLetters = 1000   // the newest letters of a group that are examined
+	parkedLetters   = 10_000 // the letters for which [Facts.Behind] counts the waiting messages
 )
+
+// MaxBehind is the number of waiting messages at which [Store.Behind] stops counting.
+const MaxBehind = 100_000
 
 // Minute is the number of open letters whose last failure was in one minute.
 type Minute struct {
@@ -110,16 +112,16 @@ func (s Store) facts(ctx context.Context, q dlq.Querier, group string) (f Facts,
 	for _, n := range behind {
 		f.Behind += n
 	}
-	f.BehindIsPartial = len(ids) > parkedLetters || f.Behind >= behindMessages
+	f.BehindIsPartial = len(ids) > parkedLetters || f.Behind >= MaxBehind
 	return f, err
 }
 
 // Behind returns the number of messages that wait behind each letter, to keep the
-// order of its key. It omits zeros, and stops counting at 100,000 messages in all.
+// order of its key. It omits zeros, and stops counting at [MaxBehind] messages in all.
 func (s Store) Behind(ctx context.Context, q dlq.Querier, ids ...int64) (map[int64]int64, error) {
 	behind := map[int64]int64{}
 	var id, n int64
-	if err := pgscan.Each(ctx, q, []any{&id, &n}, func() { behind[id] = n }, s.sql("behind"), ids, behindMessages); err != nil {
+	if err := pgscan.Each(ctx, q, []any{&id, &n}, func() { behind[id] = n }, s.sql("behind"), ids, MaxBehind); err != nil {
 		return nil, fmt.Errorf("count the messages behind dead letters: %w", err)
 	}
 	return behind, nil

@@ -8,4 +8,4 @@ WITH old AS (
     RETURNING id
 )
 DELETE FROM semel.dead_letter_job_items
-WHERE job_id = ANY (ARRAY(SELECT id FROM old))
+WHERE job_id = ANY (ARRAY(SELECT id FROM old UNION ALL SELECT -id FROM old)) -- the negated id has its stored messages

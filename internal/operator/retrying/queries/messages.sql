@@ -5,9 +5,9 @@ SELECT
     /* states/message.sql */,
     timestamptz_send(coalesce(i.first_failed_at, i.stored_at)), timestamptz_send(i.ready_at),
     (
-        SELECT count(*) FILTER (WHERE b.ready_at IS NULL AND b.parked_at IS NULL)
+        SELECT count(*) FILTER (WHERE /* states/behind.sql */)
         FROM (
-            SELECT ready_at, parked_at
+            SELECT consumer_id, ready_at, parked_at
             FROM semel.inbox_messages
             WHERE consumer_id = $1 AND key_hash = i.key_hash AND seq > i.seq
             ORDER BY seq

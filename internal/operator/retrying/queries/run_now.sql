@@ -5,7 +5,7 @@
 -- A message behind its key has no ready time, so the order of each key stays.
 -- Locks: the changed rows; it passes over those that others hold. Index: inbox_messages_pkey.
 WITH step AS MATERIALIZED (
-    SELECT message_id, ready_at, lease_owner, parked_at, stored_at, last_failed_at, message_type, dead_letter_id, errors, waits_for
+    SELECT consumer_id, message_id, ready_at, lease_owner, parked_at, stored_at, last_failed_at, message_type, dead_letter_id, errors, waits_for
     FROM semel.inbox_messages
     WHERE consumer_id = $1::int
         AND message_id >= coalesce($3::uuid, '00000000-0000-0000-0000-000000000000')
@@ -15,7 +15,7 @@ WITH step AS MATERIALIZED (
 ), chosen AS MATERIALIZED (
     SELECT i.message_id, i.ready_at
     FROM step AS i
-    /* cause.sql */
+    /* states/retry_cause.sql */
     WHERE i.ready_at > now()
         AND i.lease_owner IS NULL
         AND i.parked_at IS NULL

@@ -15,7 +15,7 @@ FROM (
         SELECT
         FROM semel.inbox_messages AS b
         WHERE b.consumer_id = p.consumer_id AND b.key_hash = p.key_hash AND b.seq > p.seq
-            AND b.ready_at IS NULL AND b.parked_at IS NULL
+            AND /* states/behind.sql */
         OFFSET 0
     ) AS b
     LIMIT $2

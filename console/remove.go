@@ -1,0 +1,46 @@
+package console
+
+import (
+	"context"
+
+	"github.com/semel-go/semel/handler"
+	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/operator/actions"
+	"github.com/semel-go/semel/internal/operator/dlqjobs"
+)
+
+// removeView is the page on which an operator removes the messages that wait for a retry with one cause.
+type removeView struct {
+	*frame
+	dlqjobs.Removal
+
+	// DropWarnings has the distinct warnings about the timers among the messages.
+	DropWarnings []string
+}
+
+// Consumer is the name of the messages' consumer.
+func (v removeView) Consumer() string { return v.Filter.Consumer }
+
+// removePage counts the messages of a cause exactly, unlike the page Waiting. That reads all stored messages
+// of their consumer, so the page does not refresh itself.
+func (h *Handler) removePage(ctx context.Context, r *request) error {
+	r.Section, r.Title, r.Refresh = "waiting", "Remove messages", 0
+	consumer, err := r.text("consumer")
+	if err != nil {
+		return err
+	}
+	group, err := r.text("cause")
+	if err != nil || group == "" {
+		return invalid("The address does not name a cause.")
+	}
+	v := removeView{frame: r.frame}
+	if v.Removal, err = h.repair.SelectRetrying(ctx, h.pool, consumer, group); err != nil {
+		return err
+	}
+	for _, id := range v.Timers {
+		timer := &handler.Message{ID: id, Origin: handler.Origin{Transport: producers.Timer}}
+		v.DropWarnings = append(v.DropWarnings, actions.DropWarning(v.Consumer(), timer))
+	}
+	v.DropWarnings = choices(v.DropWarnings, "")
+	return r.show("remove", v)
+}
