@@ -2,10 +2,12 @@ package dlqjobs_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/semel-go/semel/dlq"
@@ -238,6 +240,69 @@ func TestDrain_ConsumerDoesNotRun(t *testing.T) {
 			})
 		})
 	}
+}
+
+// afterBegin is a database in which another session commits sql right after each BEGIN.
+type afterBegin struct {
+	*pgxpool.Pool
+	sql string
+}
+
+func (db afterBegin) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
+	tx, err := db.Pool.BeginTx(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := db.Exec(ctx, db.sql); err != nil {
+		return nil, errors.Join(err, tx.Rollback(ctx))
+	}
+	return tx, nil
+}
+
+// The backlog is an hour old. Its next message becomes ready just while the job looks at it, or is delayed
+// for a moment. It blocks nothing, so the job must wait for the consumer.
+func TestDrain_OldBacklogIsNotBlocked(t *testing.T) {
+	t.Parallel()
+
+	for name, delay := range map[string]string{"JustReadied": "0", "BrieflyDelayed": "5 seconds"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			eachDrop(t, func(t *testing.T, b *drainBundle) {
+				b.Add(t, "a", 0, garbage, "ok")
+				stop := b.Replica(t)
+				b.AwaitFailed(t, 1)
+				stop()
+				b.Exec(t, `UPDATE inbox_messages SET stored_at = stored_at - interval '1 hour'`)
+				id := b.start(t, b.selectGarbage(t), dlqjobs.Config{Drain: true, TryWait: time.Second})
+				db := afterBegin{b.Pool, `UPDATE inbox_messages SET ready_at = clock_timestamp() + '` + delay + `'
+					WHERE message_text = 'a-1' AND ready_at IS NOT NULL`}
+
+				job, err := b.store.Drive(t.Context(), db, id, nil)
+
+				require.NoError(t, err)
+				require.Equal(t, dlqjobs.NoConsumer, job.Cause)
+			})
+		})
+	}
+}
+
+// An operator removes a message that was postponed without an error. The one behind it becomes ready just while
+// the job looks at it. That is no postponement, so the message must stay.
+func TestRemove_PostponedLeavesAReadyMessage(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setupDrain(t, dlqjobs.Remove)
+	b.Add(t, "a", 0, "ok", "ok")
+	b.Exec(t, `UPDATE inbox_messages SET ready_at = now() + interval '1 hour' WHERE message_text = 'a-0'`)
+	id := b.start(t, b.selectGarbage(t), dlqjobs.Config{Drain: true, TryWait: time.Second})
+	db := afterBegin{b.Pool, `UPDATE inbox_messages SET ready_at = clock_timestamp() WHERE message_text = 'a-1' AND ready_at IS NOT NULL`}
+
+	_, err := b.store.Drive(t.Context(), db, id, nil)
+
+	require.NoError(t, err)
+	require.Equal(t, []string{"a-0"}, b.Dropped(t))
 }
 
 // A message of StoreTx is ready although it waits behind its key. The preview counts it, and the job covers it.

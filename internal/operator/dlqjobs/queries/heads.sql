@@ -3,7 +3,8 @@
 --
 -- Job $2 may drop a message that it covers, if that has the job's cause: the retry group $6, or else the
 -- group $7 of dead letters. A replay is a later decision, and renews stored_at.
--- A message blocks its lane if it is dead, or if its retries have spanned $8.
+-- A message blocks its lane if it is dead, or if its retries or its delay span $8. The time that it has
+-- waited behind others does not count. retries.sql says why now() would be wrong.
 -- Locks nothing. Index: inbox_messages_consumer_id_key_hash_seq_idx, inbox_messages_pkey,
 -- dead_letter_job_items_pkey, dead_letters_pkey.
 SELECT
@@ -22,7 +23,8 @@ SELECT
     ) IS TRUE,
     (
         i.parked_at IS NOT NULL
-        OR i.lease_owner IS NULL AND i.waits_for IS NULL AND i.ready_at > greatest(now(), coalesce(i.first_failed_at, i.stored_at) + $8::interval)
+        OR i.lease_owner IS NULL AND i.waits_for IS NULL
+            AND i.ready_at > greatest(clock_timestamp(), coalesce(i.first_failed_at, clock_timestamp()) + $8::interval)
     ) IS TRUE
 FROM unnest($3::bigint[], $4::uuid[], $5::bigint[]) WITH ORDINALITY AS lane (key_hash, message_id, last, number)
 CROSS JOIN LATERAL (
