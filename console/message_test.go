@@ -50,7 +50,7 @@ func TestMessage_StateOfACall(t *testing.T) {
 	b.LoseAnswer(t, 1)
 	for state, want := range map[callstore.State][2]string{
 		callstore.Done: {"", "is done"}, callstore.Failed: {"bad", "has failed"}, callstore.Unknown: {"now", "has an unknown outcome"},
-		callstore.Started: {"wait", "has no result yet"}, callstore.Ready: {"wait", "is waiting to be sent"},
+		callstore.Started: {"wait", "has no result yet"}, callstore.Ready: {"wait", "has not been sent"},
 	} {
 		b.Exec(t, `UPDATE calls SET state = $1`, int(state))
 

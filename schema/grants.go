@@ -115,6 +115,7 @@ var grantsOf = map[Role][]grant{
 		{privileges: "SELECT, INSERT, UPDATE, DELETE", object: "timers", unchecked: true}, // not every application sets timers
 		{privileges: "SELECT, INSERT, UPDATE, DELETE", object: "attempt_journal"},
 		{privileges: "SELECT, INSERT, UPDATE", object: "calls", unchecked: true}, // not every application makes calls
+		{privileges: "SELECT, INSERT, UPDATE, DELETE", object: "rates", unchecked: true},
 		{privileges: "SELECT, INSERT, UPDATE", object: "key_versions", unchecked: true},
 		{privileges: "DELETE", object: "calls", unchecked: true},
 		{privileges: "DELETE", object: "key_versions", unchecked: true},

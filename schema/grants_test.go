@@ -140,6 +140,8 @@ func (b *testBundle) requireAllChecked(t *testing.T, pool *pgxpool.Pool, kind sc
 			continue // only a source with buckets needs it, and refuses to start without it
 		case strings.Contains(grant, ".partition_offsets ") || strings.Contains(grant, ".losses "):
 			continue // a consumer warns that losses go unnoticed
+		case strings.Contains(grant, ".rates "):
+			continue // only a program with MaxRate needs it
 		case kind == schema.Application && strings.Contains(grant, ".timers "):
 			continue // a worker warns, and handles all other messages
 		case kind == schema.Application && strings.Contains(grant, "_seq TO "):

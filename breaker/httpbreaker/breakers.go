@@ -15,12 +15,16 @@ import (
 )
 
 // dependency holds the state for one result of [Config.Name], by default a host: its breaker, its retry
-// budget, its rate limit, and the slots that enforce [Config.MaxConcurrent].
+// budget, its rate limit, its token, and the slots that enforce [Config.MaxConcurrent].
 type dependency struct {
 	breaker *breaker.Breaker
 	budget  *breaker.Budget
 	limit   *rateLimit
 	slots   *slots
+	session session
+
+	// asking is held by the one sleeping request that asks for a turn of [Config.MaxRate]. The others queue here.
+	asking chan struct{}
 
 	// pinned is set once [Transport.Breaker] has returned the breaker to the application, which may keep it.
 	// The dependency must then not be evicted, or requests would use another breaker.
@@ -93,6 +97,7 @@ func (d *dependency) isAtRest() bool {
 
 func (bs *breakers) newDependency(name string) *dependency {
 	d := &dependency{
+		asking: make(chan struct{}, 1),
 		budget: breaker.NewBudget(bs.cfg.Budget),
 		limit:  &rateLimit{longest: bs.cfg.RateLimitWait, logger: bs.cfg.Logger.With(slog.String("breaker", name))},
 	}

@@ -15,6 +15,8 @@
 //
 // Give a provider's SDK the result of [Transport.SDKClient] instead.
 //
+// If the provider limits your rate, set [Config.MaxRate]. If it wants a token, set [Config.Login].
+//
 // To pause a consumer while the bank is unavailable, put the result of
 // [Transport.BreakerFor] into the Gates of its inbox.
 //
@@ -86,6 +88,31 @@
 // The log warns once a minute, and the semel_breaker_rate_limited_calls_total metric counts the
 // refusals. More workers do not help against a rate limit.
 //
+// # Turns
+//
+// With [Config.MaxRate], each request books a turn in the database, and sleeps until then. If the next turn is
+// not close:
+//
+//   - The first request of an attempt fails at once with a [breaker.OpenError], if its message can wait in
+//     the breaker's backlog. The backlog gets the turns before new messages do.
+//   - Any other first request of a source's message or of a call sleeps as during a hold, and then fails in
+//     the same way. Outside those, it sleeps until its context ends.
+//   - A later request of an attempt, and the resend after a 401, go first. They sleep for up to half of
+//     their time, so the timeout of a call must be above twice the time between two requests.
+//
+// Transports that use one name in one schema share its turns, so give them the same rate. A request of
+// [Config.Login] takes a turn only if it goes through the transport.
+//
+// # Tokens
+//
+// A request waits for [Config.Login] as long as it would sleep during a hold. It then fails, but the login goes
+// on, and serves the next request. The ledger does not see the requests of a login. If one fails, the request
+// that needed it counts as not sent.
+//
+// The resend after a 401 needs the request's GetBody, which [net/http.NewRequest] sets for a body in memory.
+// Without that, the request fails as not sent, and the next attempt has a new token. A 401 to the resend is an
+// ordinary refusal. The names beyond [Config.MaxBreakers] log in for each request.
+//
 // # Concurrent requests
 //
 // With [Config.MaxConcurrent], each request needs one of its breaker's slots. If none is free:
@@ -102,7 +129,6 @@
 //
 // A waiting request occupies its worker, and gets a slot before the messages in the backlog. So the cap keeps
 // a slow account from occupying the workers only if the attempt's first request goes to that account.
-// Cache your OAuth tokens, for example, so that the request for a token does not come first.
 //
 // A request without a slot is not sent. It counts against neither the breaker nor the retry budget.
 // It uses no attempt, unless it has waited for the whole HandlerTimeout.
@@ -124,10 +150,10 @@
 //     out. After a timeout, each further probe first lets the waiting ones be stored.
 //   - Many timers of one slow message key are due, under BestEffort ordering. They delay
 //     all other stored messages and timers of the consumer.
-//   - The provider has no idempotency keys, and the ledger's RateLimitMeansNotDone is not set. Each
-//     held call first waits in its worker, for up to 2.5 s.
-//   - The attempt has already sent a request, such as the POST for an OAuth token. Its next request
-//     then waits in its worker, as the two sections above describe.
+//   - The provider has no idempotency keys, and neither MaxRate nor the ledger's RateLimitMeansNotDone is set.
+//     Each held call first waits in its worker, for up to 2.5 s.
+//   - The attempt has already sent a request. Its next one then waits in its worker, as the sections
+//     above describe.
 //   - A long backlog drains, and new messages of its keys fill the source's buffer. The source stalls
 //     for up to 2 s, and then runs for 20 s. If no other key has had a message since the backlog
 //     began, that run begins at 1 s and doubles each time.
@@ -144,7 +170,7 @@
 //
 // Messages in memory are unacknowledged, and could fill the source's buffer. They therefore join
 // the backlog after all if the source has stalled for 2 s, or has delivered half of MaxInFlight
-// meanwhile. A backlog that MaxConcurrent has held back takes all new messages of its keys, until it
+// meanwhile. A backlog that MaxConcurrent or MaxRate has held back takes all new messages of its keys, until it
 // is empty. A stored message costs three transactions instead of one, so in these cases the backlog
 // ends only if the consumer has spare capacity.
 //
@@ -177,13 +203,14 @@
 //
 // # Resending and redirects
 //
-// The transport itself resends no request. After a reused connection fails,
+// The transport itself resends a request only with a new token. After a reused connection fails,
 // net/http normally resends a POST that has an Idempotency-Key or
 // X-Idempotency-Key header. The call ledger would miss that attempt, so the
 // transport hides these headers from net/http by writing their names in lower
 // case. Servers ignore the case, but a custom [Config.Base] must look up the
-// lower-case name. GET, HEAD and requests known to be unsent may still be
-// resent.
+// lower-case name. In a call without idempotency keys, the transport also keeps net/http from
+// resending a GET or a HEAD, by giving it an empty body. Requests that [Config.HasEffect] clears,
+// and those known to be unsent, may still be resent.
 //
 // Over HTTP/2, Go 1.26 also resends a request whose stream the server has reset with
 // PROTOCOL_ERROR, although the server may have executed it. So with that version, the default

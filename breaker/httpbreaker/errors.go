@@ -27,6 +27,13 @@ func (e *RequestError) Unwrap() error { return e.Err }
 // that no byte was written.
 func (e *RequestError) NotSent() bool { return e.notSent }
 
+// unsentError is the error of a request that has not left the process, although its host is not at fault.
+type unsentError struct{ err error }
+
+func (e *unsentError) Error() string { return e.err.Error() }
+func (e *unsentError) Unwrap() error { return e.err }
+func (*unsentError) NotSent() bool   { return true }
+
 // StatusError is the error for a response with an unsuccessful status.
 type StatusError struct {
 	Target
@@ -34,7 +41,8 @@ type StatusError struct {
 
 	// Body holds the first 4 KB of the response, which often give the reason.
 	// The error text omits it, because it may echo the request. Add it yourself
-	// if the provider's responses are safe to log.
+	// if the provider's responses are safe to log. It lacks the token of
+	// [Config.Login], and is empty for an OAuth login by client credentials.
 	Body []byte
 
 	isStoredReply bool

@@ -20,12 +20,16 @@ import (
 // failing. A status such as 503 ends the call earlier. The breaker counts only
 // the first call.Done, so a later one is harmless.
 type exchange struct {
-	// caller is the caller's request, unmodified.
-	caller *http.Request
+	// caller is the caller's request, unmodified. outgoing is the same, or a copy with the token of login.
+	caller, outgoing *http.Request
+	login            *login
 
-	breaker *breaker.Breaker
-	call    *breaker.Call
-	slot    *ticket // the request's place under MaxConcurrent, or nil without that limit
+	effect       request.Effect
+	asksForToken bool
+
+	*dependency
+	call *breaker.Call
+	slot *ticket // the request's place under MaxConcurrent, or nil without that limit
 
 	// upload records whether reading the request's body has failed. It is nil without a body, and for a
 	// request with GetBody, whose body is assumed not to fail.
@@ -33,6 +37,9 @@ type exchange struct {
 
 	ctx    context.Context //nolint:containedctx // it lives as long as the request
 	cancel context.CancelCauseFunc
+
+	// forget hides the request from the ledger of package dedup/calls. It is nil unless that may be needed.
+	forget func()
 
 	// timer is nil if the request has no timeout.
 	timer *time.Timer
@@ -76,13 +83,19 @@ func (x *exchange) begin(timeout time.Duration) *http.Request {
 		GetConn: func(string) { x.connecting.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { x.connected.Store(true) },
 	})
-	out := x.caller.WithContext(traced)
-	sendOnce(out) // only prepares out, so that net/http does not resend a POST or the like by itself
+	c := request.CallOf(traced)
+	if c != nil && (x.login != nil || x.effect == request.Harmless) {
+		traced, x.forget = c.Watch(traced)
+	}
+	out := x.outgoing.WithContext(traced)
 	if out.Body != nil && out.Body != http.NoBody && out.GetBody == nil {
 		x.upload = &upload{ReadCloser: out.Body}
 		out.Body = x.upload
 	}
 	sendInTime(out) // makes the body fail with errLate if it is read after the request's deadline
+	if x.effect == request.Write || x.effect == request.Read && c != nil && c.SendsOnce {
+		sendOnce(out)
+	}
 	return out
 }
 
@@ -122,7 +135,7 @@ func (x *exchange) fail(err error, invalid bool) error {
 	e := x.describe(err)
 	e.notSent = x.connecting.Load() && !x.connected.Load()
 	if !e.notSent && !invalid {
-		x.noteUncertainWrite()
+		x.noteUncertain()
 	}
 	switch {
 	case x.caller.Context().Err() != nil: // the breaker judges a cancellation or a deadline itself
@@ -137,12 +150,22 @@ func (x *exchange) fail(err error, invalid bool) error {
 	return x.recordError(e)
 }
 
+// discard ends an exchange whose token the host has refused. The host has done nothing, so the request
+// counts neither for the breaker nor for the ledger.
+func (x *exchange) discard(resp *http.Response) {
+	x.returned = true
+	excerpt(resp.Body)
+	x.session.forget(x.login)
+	x.call.Withdraw()
+	x.stop()
+}
+
 // answer classifies the status and wraps the body, which finishes the exchange.
 func (x *exchange) answer(resp *http.Response, s signal, limit *rateLimit) {
 	x.returned, x.signal = true, s
 	ctx := x.caller.Context()
 	if resp.StatusCode >= http.StatusInternalServerError {
-		x.noteUncertainWrite()
+		x.noteUncertain()
 	}
 
 	// Check finds the exchange in the context of resp.Request. A success needs none. But if the caller has
@@ -199,7 +222,7 @@ func (x *exchange) mayBeLimit(ctx context.Context, resp *http.Response) bool {
 	}
 	_, named := retryAfter(resp.Header, time.Now())
 	c := request.CallOf(ctx)
-	return named || x.signal.custom || c == nil || !c.RateLimitNeedsOperator()
+	return named || x.signal.custom || c == nil || x.effect == request.Harmless || !c.RateLimitNeedsOperator()
 }
 
 // countFailure reports a failure status to the breaker. It returns false if the breaker
@@ -221,7 +244,7 @@ func (x *exchange) finish(err error) error {
 		if err == nil {
 			_ = x.call.Done(x.caller.Context(), nil)
 		} else {
-			x.noteUncertainWrite()
+			x.noteUncertain()
 			x.err = x.recordError(x.describe(err))
 		}
 		x.stop()
@@ -232,18 +255,22 @@ func (x *exchange) finish(err error) error {
 	return x.err
 }
 
-// noteUncertainWrite tells the ledger of package dedup/calls that the request has failed, but may have taken effect.
-func (x *exchange) noteUncertainWrite() {
-	if c := request.CallOf(x.caller.Context()); c != nil && !isRead(x.caller) {
-		c.Log.NoteUncertainWrite()
+// noteUncertain tells the ledger of package dedup/calls that the request has failed, but may have been executed.
+func (x *exchange) noteUncertain() {
+	if c := request.CallOf(x.caller.Context()); c != nil {
+		c.Log.NoteUncertain(x.effect)
 	}
 }
 
-// recordError ends the call with e, and marks a counted failure as unavailable.
+// recordError ends the call with e.
 func (x *exchange) recordError(e *RequestError) error {
-	err := x.call.Done(x.caller.Context(), e)
-	if breaker.Of(err) == x.breaker {
-		err = handler.Unavailable(err)
+	return x.report(x.conclude(x.caller.Context(), x.call, e))
+}
+
+// report returns the error of the request for its caller.
+func (x *exchange) report(err error) error {
+	if x.effect == request.Harmless {
+		err = request.MarkHarmless(err)
 	}
 	return request.RecordError(x.caller.Context(), err)
 }

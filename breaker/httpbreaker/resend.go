@@ -2,24 +2,33 @@ package httpbreaker
 
 import (
 	"go/version"
+	"io"
 	"maps"
 	"net/http"
 	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/semel-go/semel/internal/provider/request"
 )
 
-// sendOnce keeps net/http from resending a request with a non-idempotent method over
-// HTTP/1.1, because the ledger of package dedup/calls would miss that attempt.
+// sendOnce keeps net/http from resending a request over HTTP/1.1, because the ledger of package
+// dedup/calls would miss that attempt. After a reused connection fails, net/http resends two kinds of
+// request: see its Request.isReplayable.
 //
-// After a reused connection fails, net/http resends such a request if it has an
-// idempotency header. It recognizes those headers only in canonical case (see its
-// Request.isReplayable), while servers ignore case. So sendOnce writes their names
-// in lower case. GetBody stays, so an unsent request can still be retried.
+// One kind has a method such as GET, and a body that can be read again. So sendOnce gives it one that
+// cannot. If that body is empty, net/http leaves it out.
+//
+// The other kind has an idempotency header. net/http recognizes those headers only in canonical case,
+// while servers ignore case. So sendOnce writes their names in lower case. GetBody stays, so an unsent
+// request can still be retried.
 func sendOnce(req *http.Request) {
 	switch req.Method {
-	case "", http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
+	case "", http.MethodGet, http.MethodHead, http.MethodOptions:
+		req.GetBody = nil
+		if req.Body == nil || req.Body == http.NoBody {
+			req.Body = io.NopCloser(strings.NewReader(""))
+		}
 		return
 	}
 	cloned := false
@@ -35,6 +44,23 @@ func sendOnce(req *http.Request) {
 		delete(req.Header, key[0])
 		req.Header[key[1]] = values
 	}
+}
+
+// rewound returns a copy of a request that was sent, or nil if its body cannot be read again.
+func rewound(req *http.Request) *http.Request {
+	if req.Body == nil || req.Body == http.NoBody {
+		return req
+	}
+	if req.GetBody == nil {
+		return nil
+	}
+	body, err := req.GetBody()
+	if err != nil {
+		return nil
+	}
+	again := req.WithContext(req.Context())
+	again.Body = body
+	return again
 }
 
 // avoidHTTP2Resends restricts t to HTTP/1.1 before Go 1.27. Those versions resend a request whose HTTP/2

@@ -1,8 +1,10 @@
 package calls
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net/http/httptrace"
 	"sync"
 
@@ -32,6 +34,12 @@ type admission struct {
 	// expectsHeader is set if the ledger relies on an idempotency key, and a header must have it.
 	expectsHeader bool
 
+	// demandsKey holds back the first write, unless a header has that key: see missingkey.go.
+	demandsKey bool
+
+	// followsRun is set if the try has run another function before, such as [Options.WasItDone].
+	followsRun bool
+
 	// Before the function runs, the ledger commits the intent to send: the state [callstore.Started] in the call's row.
 	// A crash in that state leaves the outcome unknown, even if the first request was only sleeping. So suspend
 	// takes the intent back, runs the sleep of that request, and commits the intent again.
@@ -52,9 +60,14 @@ type admission struct {
 	// begun reports that a request may have been sent.
 	begun bool
 
-	// followsUncertainWrite reports that a request has begun after a write with an unknown outcome, and
-	// refusedResend that the function's context was cancelled for that reason.
-	followsUncertainWrite, refusedResend bool
+	// followsUncertainWrite reports that a request has begun after a write with an unknown outcome.
+	followsUncertainWrite bool
+
+	// refusal is the reason why the function's context was cancelled at a request that could double an effect.
+	refusal error
+
+	// readConn is the connection of another client's request that must not be sent if it is a GET, or nil.
+	readConn io.Closer
 
 	// stopped is the reason why the function's context was cancelled at a request that was held back.
 	stopped error
@@ -96,7 +109,7 @@ func (a *admission) run(ctx context.Context, f func(context.Context) error) (r r
 		GetConn:              func(string) { a.begin() },
 		GotConn:              a.noteConn,
 		WroteHeaderField:     a.wire.noteHeader,
-		WroteHeaders:         func() { a.call.Log.NoteWritten(a.wire.endRequest()) },
+		WroteHeaders:         a.noteWritten,
 		GotFirstResponseByte: a.wire.noteAnswer,
 	})
 	r.err = redact.URLs(f(request.WithCall(ctx, &a.call)))
@@ -118,7 +131,7 @@ func (a *admission) begin() {
 	defer a.mu.Unlock()
 	a.begun = true
 	if !a.call.Log.InExchange() { // Admit has checked a request of httpbreaker
-		_ = a.checkResend(false) // the trace shows no method yet, so the request may be a write
+		_ = a.checkResend(request.Write) // the trace shows no method yet, so the request may be a write
 	}
 }
 
@@ -142,7 +155,7 @@ func (a *admission) Admit(ctx context.Context, o *request.Outbound) error {
 		defer a.mu.Unlock()
 		return a.stopped
 	}
-	if err := a.checkResend(o.IsRead); err != nil {
+	if err := cmp.Or(a.checkResend(o.Effect), a.checkKey(o)); err != nil {
 		a.mu.Unlock()
 		return err
 	}
@@ -164,10 +177,11 @@ func (a *admission) describe(ctx context.Context, o *request.Outbound) request.S
 	wouldRepeat := o.Record(a.call.Log) || !sentOnlyReads
 	r := request.Situation{
 		From:        request.FirstOfCall,
-		CanJoinLine: a.repeatable && request.LinesOf(ctx).CanWait(b),
+		CanJoinLine: (a.repeatable || o.HasRate) && request.LinesOf(ctx).CanWait(b),
 		WouldRepeat: wouldRepeat || request.WouldRepeat(ctx, b),
-		IsBrief:     lacksSlot(ctx, o) || o.Limit.EndsSoon(ctx),
 	}
+	o.IsLater = o.IsLater || r.WouldRepeat || a.followsRun
+	r.IsBrief = lacksSlot(ctx, o) || o.Limit.EndsSoon(ctx)
 	if a.begun || wouldRepeat {
 		r.From = request.LaterInCall
 	}
@@ -221,9 +235,9 @@ func (a *admission) admitOrStop(ctx context.Context, o *request.Outbound, wait r
 	}
 
 	// A held request stops the whole function if its message can join a line, or if it has got no slot,
-	// which CapOf detects. To fail only the request is not enough, because an SDK may hide its error, or retry
-	// at once.
-	if a.stopped == nil && (mayJoinLine || request.CapOf(held) != nil) {
+	// which CapOf detects, or no turn. To fail only the request is not enough, because an SDK may hide its
+	// error, or retry at once.
+	if a.stopped == nil && (mayJoinLine || request.CapOf(held) != nil || o.HasRate) {
 		a.stopped = held
 	}
 	if held != nil {
@@ -246,7 +260,7 @@ func (a *admission) reachedWork() bool {
 	return a.wire.counts().keyed > 0 || a.call.Log.WasRedirected()
 }
 
-// sentOnlyReads reports whether each request so far is certainly a GET or a HEAD, because httpbreaker has seen it.
+// sentOnlyReads reports whether each request so far is certainly no write, because httpbreaker has seen it.
 func (a *admission) sentOnlyReads() bool {
 	return !a.call.Log.HasWrite() && !a.reachedWork() && a.wire.counts().all <= a.call.Log.Reads()
 }
@@ -254,6 +268,17 @@ func (a *admission) sentOnlyReads() bool {
 // sentOnlyOne reports whether the function's latest request is known to be its only one.
 func (a *admission) sentOnlyOne() bool {
 	return a.wire.counts().all <= 1 && !a.call.Log.FollowsWrite() && !a.call.Log.WasRedirected()
+}
+
+// Watch implements [request.Admission].
+func (a *admission) Watch(ctx context.Context) (context.Context, func()) {
+	own := &wire{key: a.wire.key}
+	trace := &httptrace.ClientTrace{WroteHeaderField: own.noteHeader, WroteHeaders: func() { own.endRequest() }}
+	return httptrace.WithClientTrace(ctx, trace), func() {
+		seen := own.counts()
+		a.wire.forget(seen)
+		a.call.Log.ForgetWritten(seen.writes)
+	}
 }
 
 // NoteRateLimit implements [request.Admission].

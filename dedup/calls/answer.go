@@ -81,7 +81,14 @@ func (t *try) refusedCredentials(err error) bool {
 }
 
 // changedNothing reports whether this attempt certainly had no effect at the provider.
-func (t *try) changedNothing(err error) bool { return t.sentNothing(err) || t.rejectedByRateLimit(err) }
+func (t *try) changedNothing(err error) bool {
+	return t.sentNothing(err) || t.rejectedByRateLimit(err) || t.failedHarmlessly(err)
+}
+
+// failedHarmlessly reports whether this attempt has failed at a request without an effect, before any write.
+func (t *try) failedHarmlessly(err error) bool {
+	return request.IsHarmless(err) && t.admission.sentOnlyReads() && !isFinal(err)
+}
 
 // sentNothing reports whether this attempt has sent nothing that may have taken effect. err describes only
 // the last request, so the earlier ones are checked too.

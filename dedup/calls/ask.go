@@ -20,7 +20,7 @@ func (l *Ledger) confirmsNotDone(ctx context.Context, t *try) bool {
 		answer Answer
 	)
 	// WasItDone only reads, so a rate limit may stop it and let it run again later: see admission.go.
-	question := &admission{repeatable: true}
+	question := &admission{repeatable: true, followsRun: t.ranUserCode}
 	t.ranUserCode = true
 	r := question.run(askCtx, func(ctx context.Context) (err error) {
 		result, answer, err = t.opts.WasItDone(ctx, t.call)

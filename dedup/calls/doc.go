@@ -11,8 +11,9 @@
 //	}
 //	h := handler.Prepared(calls.Step(ledger, "create-invoice", send, calls.Options{KeyTTL: time.Hour}), record)
 //
-// [Step] returns a prepare function, which makes one call before the handler's transaction. For several
-// calls, use [Ledger.Do] in a prepare function of your own.
+// [Step] returns a prepare function, which makes one call before the handler's transaction. [StepIf]
+// makes it only if it is still needed. For several calls, use [Ledger.Do] in a prepare function of your own.
+// [Ledger.Rate] limits the requests of all processes together.
 //
 // Give each of those calls its own step name, and wrap the error of Do with %w. With %v, a
 // permanent error is hidden and the message is retried: a call with an unknown outcome is still not
@@ -25,8 +26,12 @@
 //
 // Send the idempotency key in a header, or set [Options.KeyInBody]. If a write fails and no header has had
 // the key, the ledger treats the provider as one without keys: it does not repeat that call, not even in a
-// replay. A POST for an OAuth token counts as such a write, so fetch tokens before the call. After a success
-// without the key, the ledger warns once for that step, because it would repeat such a call after a crash.
+// replay. After a crash, the ledger does not know whether the key was sent. Package httpbreaker then holds back
+// a write that lacks it, with the same result. It cannot do that for another client or a custom Base, so the ledger
+// also warns once for a step that has succeeded without its key.
+//
+// Below, a write is any request except a GET or a HEAD. With HasEffect in the Config of httpbreaker, it is any
+// request for which that returns true. An OAuth login by client credentials through httpbreaker is no write.
 //
 // If you classify HTTP statuses yourself, do not mark 401 and 403 as permanent, or wrong
 // credentials make a dead letter of every message.
@@ -43,6 +48,7 @@
 //   - an error marked by [NotSent], or with a method NotSent() bool that returns true, as
 //     that of an open breaker: the provider has not seen this request.
 //   - a 429, with [Options.RateLimitMeansNotDone]: the provider did nothing for this attempt.
+//   - the error of a request that HasEffect clears, before any write: nothing was done.
 //   - any other error, a panic or a crash: the outcome is unknown. This
 //     includes a timeout and a shutdown.
 //
@@ -61,16 +67,12 @@
 // request leaves the outcome unknown, and so does a refusal. With idempotency keys, that holds for a request
 // that had the key in a header, and for a write with a 5xx or no response. If no header had the key, it holds for
 // any write before a refusal or an unsent read. Without keys, and with [Options.AskFirst], it holds for every
-// request except a GET or a HEAD, and for a function that has run in Breaker.Do without any HTTP request.
+// write, and for a function that has run in Breaker.Do without any HTTP request.
 //
 // Suppose that a function POSTs an invoice, and that its GET of the PDF then fails. If the GET met
 // an open breaker, the ledger recovers as after a lost response. After a 404, it asks WasItDone, or
 // else an operator. The ledger does not see a key in a request's body, so give each request with an
 // effect its own step, and fetch the PDF outside the call.
-//
-// Without idempotency keys, the POST for an OAuth token also counts as a possible effect. An open
-// breaker after it then makes a call_unknown dead letter of each message. Fetch the token before
-// [Ledger.Do], or keep it fresh in the background.
 //
 // The ledger learns a request's method from package httpbreaker, or from HTTP/2. If another client speaks
 // HTTP/1.1, it takes a request without a body for a GET, unless that is a POST, PUT or PATCH.
@@ -148,8 +150,8 @@
 // If package httpbreaker holds back the first request of a call, the call waits in one of two ways:
 //
 //   - In a breaker's backlog, if its message can join one. The provider must have idempotency keys, or
-//     [Options.RateLimitMeansNotDone] must be set. The request fails at once, and the context of your
-//     [Func] ends. Any error except [handler.ErrCallUnknown] then means that nothing was done. The
+//     [Options.RateLimitMeansNotDone] or MaxRate must be set. The request fails at once, and the context of
+//     your [Func] ends. Any error except [handler.ErrCallUnknown] then means that nothing was done. The
 //     function runs again later, as after a 429. A later request can wait in this way too, if all
 //     earlier ones were a GET or a HEAD through another breaker of package httpbreaker.
 //   - Otherwise the request sleeps in its worker, and the function continues afterwards. Without
@@ -162,18 +164,19 @@
 // The ledger marks a call as started before your function runs, and learns which limit applies only
 // from the first request. If that request is held back, the call stays started until the ledger's next
 // SQL statement has changed the state. If a later request is held back, the call stays started while
-// that request sleeps. So fetch access tokens before the call, not as its first request. A crash at
-// those times leaves the outcome unknown.
+// that request sleeps. A crash at those times leaves the outcome unknown.
 //
 // # Using a provider's SDK
 //
 // An SDK may retry a request by itself. Without an idempotency key, the provider would then do the work twice.
 // So once a write has got a 5xx or no complete response, the ledger refuses any further write, and ends the
-// function's context. The outcome of the call is then unknown.
+// function's context. The outcome of the call is then unknown. A GET may do the work too, so without keys the same
+// holds for a GET after a GET, unless HasEffect clears it.
 //
 // For that, the SDK must use the call's context and a client of package httpbreaker. Of another HTTP
 // client, the ledger sees no status. It notices only a write whose response has not begun, and then refuses
-// any further request. Of gRPC it sees nothing. In those two cases, turn off the SDK's retries.
+// any further request. Over HTTP/1.1 it also refuses a GET after such a GET. Of gRPC it sees nothing. In those
+// two cases, turn off the SDK's retries.
 //
 // Nor does the ledger stop the resends of a Base that you give to httpbreaker. Without keys, that Base must not
 // retry, and must speak only HTTP/1.1 before Go 1.27.

@@ -35,7 +35,7 @@ func (l *Ledger) acquire(ctx context.Context, t *try) error {
 
 func (t *try) load(f found) {
 	t.now, t.epoch, t.stored, t.before = f.now, f.epoch, f.stored, f.row
-	t.taken, t.held, t.fresh = f.taken, f.taken, f.isNew()
+	t.taken, t.held, t.fresh, t.wasAbandoned = f.taken, f.taken, f.isNew(), f.wasAbandoned
 	if f.stored.found {
 		t.call.Generation, t.call.Attempt, t.call.Key = f.generation, f.attempts, f.key
 		t.call.SentFirst, t.call.Deadline = f.row.sentFirst.Time, f.row.deadline.Time
@@ -44,7 +44,7 @@ func (t *try) load(f found) {
 			t.call.SentFirst = f.created
 		}
 	}
-	if t.fresh && !t.opts.AskFirst { // the new row has this try's intent already, and nothing was sent before it
+	if t.fresh && t.intendsAtOnce() { // the new row has this try's intent already, and nothing was sent before it
 		t.before, t.intent = rowState{state: callstore.Ready}, f.row
 	}
 	t.lastError = t.lastErrorIn(f.stored.lost.String) // lost is the column error, which also holds a request's error

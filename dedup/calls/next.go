@@ -32,7 +32,7 @@ func (t *try) next(grace time.Duration) action {
 	// With AskFirst, the provider is asked even if sending would be safe, as for an unsent or a failed call.
 	case o.AskFirst && unsent, o.AskFirst && t.before.state == callstore.Failed:
 		return ask
-	case t.fresh: // this try has inserted the row, together with the intent
+	case t.fresh && t.intendsAtOnce(): // this try has inserted the row, together with the intent
 		return sendIntended
 	case t.before.state == callstore.Failed:
 		return sendNewKey

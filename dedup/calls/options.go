@@ -100,7 +100,7 @@ type Options struct {
 	// stays as it was before that request, so an earlier unknown outcome stays unknown.
 	//
 	// It does not apply if the function has sent more than one HTTP request, or has followed a
-	// redirect. An SDK's retry and a request for a token count too. The ledger sees only requests
+	// redirect. An SDK's retry counts too, but no request without an effect. The ledger sees only requests
 	// of net/http with the call's context, so any other client must not retry.
 	//
 	// If it is false, a 429 has an unknown outcome. Without idempotency keys and

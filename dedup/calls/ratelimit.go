@@ -74,6 +74,7 @@ func (l *Ledger) admissionOf(ctx context.Context, t *try) *admission {
 	hasKeys := t.opts.KeyTTL >= 0 // zero comes with AskFirst, whose question makes a further run safe too
 	a := &admission{repeatable: hasKeys || t.opts.RateLimitMeansNotDone, expectsHeader: t.opts.reliesOnKey() && !t.opts.KeyInBody}
 	a.call.HasKey, a.call.IsRepeat, a.wire.key = t.opts.reliesOnKey(), t.unresolved(), t.call.Key
+	a.call.SendsOnce, a.followsRun, a.demandsKey = !a.call.HasKey, t.ranUserCode, a.expectsHeader && t.followsCrash()
 	if hasKeys || t.opts.WasItDone != nil { // the ledger can resolve an unknown outcome
 		return a
 	}

@@ -113,7 +113,7 @@ func (p *bank) send(ctx context.Context, request string) error {
 }
 
 // Without keys, an SDK resends a request after a 5xx or a lost response. The provider may have executed a
-// write, so it must get no further one. Other sequences of requests are sent in full.
+// write or a GET, so it must get no further one. Other sequences of requests are sent in full.
 func TestDo_RefusesAResend(t *testing.T) {
 	t.Parallel()
 
@@ -136,14 +136,17 @@ func TestDo_RefusesAResend(t *testing.T) {
 		{name: "KeyNotSent", opts: calls.Stripe(), requests: []string{"POST /504", "POST /ok"}, refused: true},
 		{name: "Token", opts: keyless, requests: []string{"POST /token", "POST /ok"}},
 		{name: "AfterRefusal", opts: keyless, requests: []string{"POST /422", "POST /ok"}},
-		{name: "FailedRead", opts: keyless, requests: []string{"GET /504", "GET /ok", "POST /ok"}},
+		{name: "FailedRead", opts: keyless, requests: []string{"GET /504", "POST /ok"}},
+		{name: "ReadAfter504", opts: keyless, requests: []string{"GET /504", "GET /ok"}, refused: true},
+		{name: "ReadAfterLostRead", opts: keyless, requests: []string{"GET /lost", "GET /ok"}, refused: true},
+		{name: "ReadWithKeys", opts: calls.Stripe(), requests: []string{"GET /504", "GET /ok"}},
 		{name: "Lookup", opts: keyless, requests: []string{"POST /lost", "GET /ok"}},
 		{name: "WithKeys", opts: calls.Options{KeyTTL: hour, KeyInBody: true}, requests: []string{"POST /504", "POST /ok"}},
 
 		{name: "OwnClient", ownClient: true, opts: keyless, requests: []string{"POST /lost", "POST /ok"}, refused: true},
 		{name: "OwnClientKeyNotSent", ownClient: true, opts: calls.Stripe(), requests: []string{"POST /lost", "POST /ok"}, refused: true},
 		{name: "OwnClientToken", ownClient: true, opts: keyless, requests: []string{"POST /token", "POST /ok"}},
-		{name: "OwnClientFailedRead", ownClient: true, opts: keyless, requests: []string{"POST /token", "GET /lost", "POST /ok"}},
+		{name: "OwnClientFailedRead", ownClient: true, opts: keyless, requests: []string{"GET /lost", "POST /ok"}},
 		{name: "OwnClientWithKeys", ownClient: true, opts: calls.Options{KeyTTL: hour, KeyInBody: true}, requests: []string{"POST /lost", "POST /ok"}},
 	}
 	for _, tt := range tests {

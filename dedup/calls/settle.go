@@ -45,15 +45,16 @@ func (l *Ledger) settle(ctx context.Context, t *try) ([]byte, error) {
 	}
 	t.held = false
 	ours, err := l.release(ctx, t, s, reason)
+	isLeftOut := errors.Is(e.err, errNotNeeded)
 	switch {
-	case err != nil && e.state == callstore.Unknown:
-		// e.err would make a dead letter, although the row does not say Unknown. With err, the message is
+	case err != nil && (e.state == callstore.Unknown || isLeftOut):
+		// e.err would end the message, although the row does not say why. With err, the message is
 		// retried, and its next attempt decides again.
 		return nil, err
 	case err != nil:
 		l.cfg.Logger.WarnContext(ctx, "could not record the outcome of an external call: it becomes unknown when its lease expires", slog.String("step", t.call.Step),
 			slog.String("consumer", t.call.Consumer), slog.String("message_id", t.call.MessageID.String()), slog.Any("error", err))
-	case !ours && (e.state == callstore.Failed || e.state == callstore.Unknown):
+	case !ours && (e.state == callstore.Failed || e.state == callstore.Unknown || isLeftOut):
 		// The lease was lost, so this final outcome was not written. The message waits, and reads the row
 		// again.
 		return nil, handler.InFlight(fmt.Errorf("%s: lease expired: %w", t.call.name(), ErrInProgress))

@@ -24,14 +24,19 @@ import (
 func Step[T any](
 	l *Ledger, name string, send func(ctx context.Context, key string, value T) (result []byte, err error), o Options,
 ) func(ctx context.Context, value T, msg *handler.Message) ([]byte, error) {
-	if l == nil || send == nil {
-		panic("calls: Step ledger or function is nil")
-	}
-	if err := l.Check(name, o); err != nil {
-		panic(fmt.Sprintf("calls: Step: %v", err))
-	}
+	mustBeValid("Step", l, name, send != nil, o)
 	return func(ctx context.Context, value T, msg *handler.Message) ([]byte, error) {
 		call := func(ctx context.Context, key string) ([]byte, error) { return send(ctx, key, value) }
 		return l.Do(ctx, msg, name, call, o)
+	}
+}
+
+// mustBeValid panics if the arguments of a constructor are invalid.
+func mustBeValid(constructor string, l *Ledger, name string, hasFunctions bool, o Options) {
+	if l == nil || !hasFunctions {
+		panic("calls: " + constructor + " ledger or function is nil")
+	}
+	if err := l.Check(name, o); err != nil {
+		panic(fmt.Sprintf("calls: %s: %v", constructor, err))
 	}
 }

@@ -20,6 +20,9 @@ type try struct {
 	epoch      int64       // grows each time that the lease is taken
 	lease      time.Duration
 
+	// condition is nil unless the call is that of [StepIf].
+	condition condition
+
 	// began is read before the latest statement that sets the lease. So the lease outlasts began + lease.
 	began time.Time
 
@@ -32,6 +35,9 @@ type try struct {
 
 	// taken reports that the try got the lease, and fresh that it also inserted the row.
 	taken, fresh bool
+
+	// wasAbandoned reports that the try before this one has not released its lease.
+	wasAbandoned bool
 
 	// before is the state in which the try has found the call, or Ready for a new call. intent is its state
 	// after the try has committed the intent to send, and zero until then. See [try.row].
@@ -67,6 +73,10 @@ type try struct {
 
 	outcome outcome
 }
+
+// intendsAtOnce reports whether a new row gets the intent to send. Otherwise the try first has to ask the
+// provider, or its condition.
+func (t *try) intendsAtOnce() bool { return !t.opts.AskFirst && t.condition == nil }
 
 // rowState is the state of a call's row. The times keep their database type so
 // that they are written back unchanged.

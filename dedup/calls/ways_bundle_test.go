@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -82,6 +84,9 @@ func (f fault) String() string {
 	}[f]
 }
 
+// These stand in place of a method: a POST that HasEffect clears, an OAuth login, and a GET that creates an invoice.
+const search, oauthLogin, workingGET = "SEARCH", "LOGIN", "SMS"
+
 // faultyRequests is how many requests meet a fault: three that can open the breaker, and its first trial.
 const faultyRequests = 4
 
@@ -119,10 +124,14 @@ func newInvoicer(t *testing.T, w way, c caller, f fault, methods []string) *invo
 	}
 	cfg := breaker.Config{OpenFor: 20 * time.Millisecond, OpenMax: 40 * time.Millisecond, RefusedFor: 20 * time.Millisecond}
 	p.url, p.client, p.breaker = server.URL, &http.Client{Transport: base}, breaker.New("invoicer", cfg)
+	var hasEffect func(*http.Request) bool
+	if slices.Contains(methods, search) {
+		hasEffect = func(r *http.Request) bool { return r.URL.RawQuery != search }
+	}
 	if !w.usesDo {
 		transport := httpbreaker.New(httpbreaker.Config{
 			Base: base, Breaker: cfg, Logger: slog.New(slog.DiscardHandler), RequestTimeout: -1,
-			Name: func(*http.Request) string { return "invoicer" },
+			Name: func(*http.Request) string { return "invoicer" }, HasEffect: hasEffect,
 		})
 		p.client, p.breaker = transport.Client(), transport.Breaker("invoicer")
 		if c == sdk || c == retryingSDK {
@@ -147,7 +156,7 @@ func (p *invoicer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if key := r.Header.Get("Idempotency-Key"); r.Method == http.MethodPost && (key == "" || !p.keys[key]) {
+	if key := r.Header.Get("Idempotency-Key"); (r.URL.RawQuery == http.MethodPost || r.URL.RawQuery == workingGET) && (key == "" || !p.keys[key]) {
 		p.keys[key] = true
 		p.invoices++
 	}
@@ -194,12 +203,9 @@ func (p *invoicer) request(ctx context.Context, method, key string, isFaulty boo
 		url += "/faulty"
 	}
 	send := func(ctx context.Context) error {
-		req, err := http.NewRequestWithContext(ctx, method, url, http.NoBody)
+		req, err := newRequest(ctx, method, url, key)
 		if err != nil {
 			return err
-		}
-		if method == http.MethodPost && key != "" {
-			req.Header.Set("Idempotency-Key", key)
 		}
 		resp, err := p.client.Do(req)
 		if p.way.usesDo && errors.Is(err, syscall.ECONNREFUSED) {
@@ -218,6 +224,26 @@ func (p *invoicer) request(ctx context.Context, method, key string, isFaulty boo
 		return p.breaker.Do(ctx, send)
 	}
 	return send(ctx)
+}
+
+// newRequest returns a request of a kind, which is a method or stands for one. Its query names that kind.
+func newRequest(ctx context.Context, kind, url, key string) (*http.Request, error) {
+	method, body := http.MethodPost, ""
+	switch kind {
+	case http.MethodGet, workingGET:
+		method = http.MethodGet
+	case oauthLogin:
+		body = "grant_type=client_credentials"
+	}
+	req, err := http.NewRequestWithContext(ctx, method, url+"?"+kind, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	if kind == http.MethodPost && key != "" {
+		req.Header.Set("Idempotency-Key", key)
+	}
+	return req, nil
 }
 
 // holdOpen opens b and begins its trial. Until that call ends, b rejects all others, however slow the machine is.

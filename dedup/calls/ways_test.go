@@ -35,6 +35,14 @@ func withOwnClient(want verdict) *exception {
 	}
 }
 
+func unseen(want verdict) *exception {
+	return &exception{
+		why:     "only the transport knows that a request is harmless",
+		applies: func(w way) bool { return w.usesDo },
+		want:    want,
+	}
+}
+
 func flattened(want verdict) *exception {
 	return &exception{
 		why:     "%v hides that the error is permanent, and Semel gives up no message because of a text",
@@ -60,6 +68,9 @@ func TestWays_SameResult(t *testing.T) {
 		// The message waits for free, or it uses an attempt for each fault because its breaker stays closed.
 		waits   = verdict{invoices: 1}
 		retries = verdict{invoices: 1, attempts: faultyRequests}
+
+		// The message waits for free, and its function creates no invoice.
+		onlyWaits = verdict{}
 
 		// The provider has refused the work, and the replay does it.
 		refused = verdict{invoices: 1, attempts: 1, letter: dlq.Permanent}
@@ -129,6 +140,20 @@ func TestWays_SameResult(t *testing.T) {
 		{keys, forgetsKey, "POST", lateTimeout, unknown(1, 2), nil},
 		{keys, forgetsKey, "POST", 401, refused, flattened(unknown(0, 2))},
 		{keys, forgetsKey, "POST GET", 401, unknown(1, 1), flattened(unknown(1, 2))},
+
+		// A login or a search is no write, so it may fail, and it hides no later failure.
+		{keys, ownCode, "LOGIN", 503, onlyWaits, unseen(unknown(0, 2))},
+		{noKeys, ownCode, "LOGIN", 503, onlyWaits, unseen(unknown(0, 2))},
+		{noKeys, ownCode, "LOGIN POST", openBreaker, waits, unseen(unknown(0, 1))},
+		{noKeys, ownCode, "LOGIN POST", lostAnswer, unknown(1, 2), nil},
+		{noKeys, ownCode, "SEARCH", lostAnswer, onlyWaits, unseen(unknown(0, 2))},
+		{noKeys, ownCode, "SEARCH POST", refusedConnection, retries, unseen(unknown(0, 2))},
+		{noKeys, ownCode, "POST SEARCH", 503, unknown(1, 2), nil},
+
+		// A GET may do the work.
+		{noKeys, ownCode, "SMS", lostAnswer, unknown(1, 2), nil},
+		{noKeys, retryingSDK, "SMS", lostAnswer, unknown(1, 2), nil},
+		{noKeys, retryingSDK, "SMS", lateTimeout, unknown(1, 2), withOwnClient(unknown(3, 1))},
 
 		{keys, sdk, "POST", 429, waits, nil},
 		{keys, sdk, "POST", lateTimeout, waits, nil},

@@ -2,6 +2,7 @@ package calls
 
 import (
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -16,8 +17,8 @@ type wire struct {
 	mu   sync.Mutex // guards the fields below
 	seen wireCounts
 
-	// isKeyed and isWrite describe the request whose headers are being written.
-	isKeyed, isWrite bool
+	// These describe the request whose headers are being written.
+	isKeyed, isWrite, isHTTP1 bool
 
 	// refused is the connection of a request that must not be sent, or nil.
 	refused io.Closer
@@ -27,21 +28,31 @@ type wireCounts struct {
 	// all counts the requests, and keyed those in which a header's whole value is the key.
 	all, keyed int
 
-	// awaitsAnswer reports that no answer has begun since the latest write.
-	awaitsAnswer bool
+	// writes counts the requests that look like a write, and mentions the headers that have the key anywhere
+	// in their value.
+	writes, mentions int
+
+	// awaitsAnswer reports that no answer has begun since the latest write, and readAwaitsAnswer the same of
+	// the latest other request.
+	awaitsAnswer, readAwaitsAnswer bool
 
 	// connecting reports that the latest request has asked for a connection, and has written nothing.
 	connecting bool
 
 	// followsKeyed reports that a further request has followed a keyed one.
 	followsKeyed bool
-
-	// mentionsKey reports that the key has occurred anywhere in a header's value.
-	mentionsKey bool
 }
 
 // lacksKey reports whether requests were written, and no header of theirs had the key.
-func (c wireCounts) lacksKey() bool { return c.all > 0 && !c.mentionsKey }
+func (c wireCounts) lacksKey() bool { return c.all > 0 && c.mentions == 0 }
+
+func (w *wire) hasSentKey() bool { return w.counts().mentions > 0 }
+
+func (w *wire) findsKeyIn(header map[string][]string) bool {
+	return slices.ContainsFunc(slices.Concat(slices.Collect(maps.Values(header))...), w.hasKey)
+}
+
+func (w *wire) hasKey(value string) bool { return w.key != "" && strings.Contains(value, w.key) }
 
 func (w *wire) noteConnecting() {
 	w.mu.Lock()
@@ -60,16 +71,19 @@ func (w *wire) refuse(conn io.Closer) {
 func (w *wire) noteHeader(name string, values []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if name == "Host" && w.refused != nil { // the first header of HTTP/1.1; HTTP/2 has :authority instead
-		_ = w.refused.Close()
+	if name == "Host" { // the first header of HTTP/1.1; HTTP/2 has :authority instead
+		w.isHTTP1 = true
+		if w.refused != nil {
+			_ = w.refused.Close()
+		}
 	}
 	w.seen.connecting = false
 	if announcesWrite(name, values) {
 		w.isWrite, w.seen.awaitsAnswer = true, true
 	}
 	for _, value := range values {
-		if w.key != "" && strings.Contains(value, w.key) {
-			w.seen.mentionsKey = true
+		if w.hasKey(value) {
+			w.seen.mentions++
 			w.isKeyed = w.isKeyed || value == w.key || value == `"`+w.key+`"`
 		}
 	}
@@ -84,8 +98,8 @@ func announcesWrite(name string, values []string) bool {
 	return name == "Content-Length" || name == "Transfer-Encoding"
 }
 
-// endRequest counts the request whose headers are complete, and reports whether it is a write.
-func (w *wire) endRequest() (isWrite bool) {
+// endRequest counts the request whose headers are complete, and describes it.
+func (w *wire) endRequest() (isWrite, isHTTP1 bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.seen.all++
@@ -93,15 +107,30 @@ func (w *wire) endRequest() (isWrite bool) {
 	if w.isKeyed {
 		w.seen.keyed++
 	}
-	isWrite = w.isWrite
-	w.isKeyed, w.isWrite = false, false
-	return isWrite
+	isWrite, isHTTP1 = w.isWrite, w.isHTTP1
+	if isWrite {
+		w.seen.writes++
+	} else {
+		w.seen.readAwaitsAnswer = true
+	}
+	w.isKeyed, w.isWrite, w.isHTTP1 = false, false, false
+	return isWrite, isHTTP1
 }
 
 func (w *wire) noteAnswer() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.seen.awaitsAnswer = false
+	w.seen.awaitsAnswer, w.seen.readAwaitsAnswer = false, false
+}
+
+// forget takes the requests of own out of the counts. They have ended without an effect.
+func (w *wire) forget(own wireCounts) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.seen.all -= own.all
+	w.seen.keyed -= own.keyed
+	w.seen.mentions -= own.mentions
+	w.seen.awaitsAnswer, w.seen.readAwaitsAnswer = false, false
 }
 
 func (w *wire) counts() wireCounts {

@@ -47,6 +47,9 @@ type found struct {
 	taken bool
 	epoch int64
 
+	// wasAbandoned reports that the lease had expired, and was not released.
+	wasAbandoned bool
+
 	// The fields below are zero, except for stored.settled, unless stored.found is set.
 	row                  rowState
 	generation, attempts int
@@ -60,10 +63,9 @@ func (f found) isNew() bool { return f.taken && f.epoch == 1 }
 
 // take acquires the lease of a call if it can, and returns its row.
 func (l *Ledger) take(ctx context.Context, t *try) (found, error) {
-	// ends is the time until the attempt's deadline. With [Options.AskFirst], the try first asks the provider
-	// whether the call was done, and sends nothing yet. Then ends is NULL, and a new row records no intent.
+	// ends is the time until the attempt's deadline. If it is NULL, a new row records no intent.
 	var ends pgtype.Interval
-	if !t.opts.AskFirst {
+	if t.intendsAtOnce() {
 		ends = interval(t.opts.Timeout + l.cfg.Grace)
 	}
 	var (
@@ -78,7 +80,7 @@ func (l *Ledger) take(ctx context.Context, t *try) (found, error) {
 	args := []any{t.consumerID, t.call.MessageID, t.call.Step, t.text, t.owner, interval(t.lease), ends, t.call.Key, t.keyHash}
 	err := l.start(ctx, t, l.sql("take"), args,
 		&msgOutcome, pgscan.Time(&now), &taken, &state, &generation, &epoch, &attempts, &key, pgscan.Time(&created),
-		pgscan.Time(&f.row.sentFirst), pgscan.Time(&f.row.deadline), pgscan.Bytes(&f.stored.result), &f.stored.codec, &f.stored.lost)
+		pgscan.Time(&f.row.sentFirst), pgscan.Time(&f.row.deadline), pgscan.Bytes(&f.stored.result), &f.stored.codec, &f.stored.lost, &f.wasAbandoned)
 	if err != nil {
 		return found{}, sqlstate.MarkOutage(fmt.Errorf("take %s: %w", t.call.name(), err))
 	}

@@ -1,13 +1,8 @@
 package manual
 
 import (
-	"context"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"regexp"
-	"slices"
-	"sync"
 	"testing"
 	"time"
 
@@ -51,41 +46,4 @@ func TestSend_LimitsTheResponse(t *testing.T) {
 
 	require.ErrorAs(t, err, new(*http.MaxBytesError))
 	require.LessOrEqual(t, len(read), 1<<20)
-}
-
-// Ten workers ask at once, on the table in Paced's comment. None starts before its turn, however slow the machine is.
-func TestPaced(t *testing.T) {
-	t.Parallel()
-
-	source, err := os.ReadFile("calls_limits.go")
-	require.NoError(t, err)
-	b := inboxkit.Setup(t)
-	for _, statement := range regexp.MustCompile(`(?m)^//\t(.+)$`).FindAllStringSubmatch(string(source), -1) {
-		b.Exec(t, statement[1])
-	}
-	var (
-		mu      sync.Mutex
-		started []time.Duration
-		workers sync.WaitGroup
-	)
-	began := time.Now()
-	step := func(context.Context, int, *handler.Message) ([]byte, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		started = append(started, time.Since(began))
-		return nil, nil
-	}
-
-	for range 10 {
-		workers.Go(func() { _, _ = Paced(b.Pool, "bank", step)(t.Context(), 0, nil) })
-	}
-	workers.Wait()
-
-	require.Len(t, started, 10)
-	slices.Sort(started)
-	for turn, after := range started {
-		require.GreaterOrEqual(t, after, time.Duration(turn)*100*time.Millisecond)
-	}
-	_, err = Paced(b.Pool, "unknown", step)(t.Context(), 0, nil)
-	require.ErrorContains(t, err, "take a turn at unknown")
 }

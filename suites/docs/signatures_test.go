@@ -17,6 +17,7 @@ import (
 
 // hiddenOnPurpose lists the public declarations that may name a type that go doc does not show, each with its reason.
 var hiddenOnPurpose = map[string]string{
+	"breaker Rate: request.Rate":                         "it has no fields or methods: users pass it from the ledger to the transport",
 	"inbox/inboxtest Option: settings":                   "users get options from the package's functions, and write none",
 	"outbox Engine: commitlog.Source":                    "the internal type keeps other modules from implementing the interface",
 	"outbox/replication Engine.Follow: commitlog.Source": "it implements outbox.Engine, and only a relay calls it",

@@ -1,12 +1,13 @@
 -- Leases the call of consumer $1, message $2 and step $3 to owner $5 for $6. A
 -- new row also records the intent, with key $8 and a deadline after $7. $7 is
--- NULL if the provider is asked before anything is sent.
+-- NULL if the provider or a condition is asked before anything is sent.
 -- $9 is the hash of the message's key.
 -- Always returns one row: the message's outcome (NULL if it has none) and the
 -- call. taken is false if the call is done or leased, or the message is
 -- settled. The call's columns are NULL if another worker inserted it
 -- concurrently.
--- Only a new row has epoch 1.
+-- Only a new row has epoch 1. The column after the error says that the former
+-- owner has not released its lease: the subquery still sees the old row.
 -- The last two columns name the server and say whether it has a synchronous
 -- standby. The commit does not wait for that standby: the ledger does.
 -- Locks: the row, for as long as the statement runs.
@@ -48,6 +49,14 @@ SELECT
     t.taken, t.state, t.generation, t.epoch, t.attempts, t.idempotency_key, timestamptz_send(t.created_at),
     timestamptz_send(t.sent_first_at), timestamptz_send(t.deadline),
     t.result, t.result_codec, t.error,
+    CASE WHEN t.taken AND t.epoch > 1 THEN EXISTS (
+        SELECT
+        FROM semel.calls AS c
+        WHERE c.consumer_id = $1::int
+          AND c.message_id = $2::uuid
+          AND c.step = $3::text
+          AND c.lease_owner IS NOT NULL
+    ) ELSE false END,
     timestamptz_send(pg_catalog.pg_postmaster_start_time()),
     CASE WHEN pg_catalog.current_setting('synchronous_standby_names') <> '' THEN pg_catalog.set_config('synchronous_commit', 'local', true) END IS NOT NULL
 FROM (VALUES (1)) AS one (n)

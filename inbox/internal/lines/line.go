@@ -26,6 +26,11 @@ type line struct {
 	// slots is the breaker's concurrency limit. It is nil until that limit has rejected a message.
 	slots request.Cap
 
+	// quota is nil until a message has joined because of MaxRate. The line then takes only invited messages, and
+	// asks for more at inviteAt: see invite.go.
+	quota    *request.Quota
+	inviteAt time.Time
+
 	// pausedUntil is the end of the breaker's backoff. Each turn clears it.
 	pausedUntil time.Time
 
@@ -79,5 +84,5 @@ func (l *line) needsTrial() bool { return l.isOpen || l.isUntested }
 
 // pauseLeft returns the time until the line's next turn is due.
 func (l *line) pauseLeft(now time.Time) time.Duration {
-	return max(l.pausedUntil.Sub(now), l.emptyUntil.Sub(now), 0)
+	return max(l.pausedUntil.Sub(now), l.emptyUntil.Sub(now), l.inviteAt.Sub(now), 0)
 }

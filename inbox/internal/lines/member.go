@@ -39,9 +39,11 @@ func (m *Member) CanWait(b request.Breaker) bool {
 
 // IsTrialReserved implements [request.Lines]. The trial is reserved for the rows that a turn has taken.
 func (m *Member) IsTrialReserved(b request.Breaker) bool {
-	isInTurn := m.Row != nil && m.Row.InTurn
-	return m.MayJoin() && !isInTurn && m.Tracker.scheduler.Has(b)
+	return m.MayJoin() && !m.IsInTurn() && m.Tracker.scheduler.Has(b)
 }
+
+// IsInTurn implements [request.Lines].
+func (m *Member) IsInTurn() bool { return m.Row != nil && m.Row.InTurn }
 
 // OutageSeenElsewhere implements [request.Lines]. Each process has its own breakers, so only the row in a line shows
 // that another process has found the dependency unavailable. It returns the time at which the row joined.

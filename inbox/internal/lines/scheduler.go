@@ -1,6 +1,7 @@
 package lines
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -89,6 +90,7 @@ func (s *scheduler) Join(p *stored.Place) {
 	if p.Full != nil {
 		l.slots = p.Full
 	}
+	l.quota = cmp.Or(p.Quota, l.quota)
 	if p.RetryIn > 0 && l.pausedUntil.IsZero() { // otherwise steady arrivals could postpone the turn for ever
 		l.pausedUntil = time.Now().Add(p.RetryIn)
 	}
@@ -150,6 +152,24 @@ func (s *scheduler) due(now time.Time) (due []*line) {
 	return due
 }
 
+// QuotaOf returns the rate that holds the messages of a line back, or nil.
+func (s *scheduler) QuotaOf(name string) *request.Quota {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.byName[name].quota
+}
+
+// NoteInvited records that the rate has cut a turn down, and has no room for another before askIn.
+func (s *scheduler) NoteInvited(turn stored.Turn, askIn time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.byName[turn.Line]
+	l.inviteAt = time.Now().Add(askIn)
+	if turn.Limit == 0 { // the turn does not take place
+		l.emptyUntil = time.Time{}
+	}
+}
+
 // EndTurns records the results of turns. The caller must call [scheduler.Release] for each message that
 // they took.
 func (s *scheduler) EndTurns(turns []stored.Turn) {
@@ -205,13 +225,13 @@ func (s *scheduler) NextTurnIn(longest time.Duration) time.Duration {
 	return longest
 }
 
-// IsHeld reports whether this process's breaker has paused the line, or throttles it with its concurrency
-// limit. Once that limit has rejected a message, the line counts as throttled until it is empty.
+// IsHeld reports whether this process's breaker has paused the line, or throttles it with MaxConcurrent
+// or MaxRate. Once such a limit has rejected a message, the line counts as throttled until it is empty.
 func (s *scheduler) IsHeld(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.byName[name]
-	return l != nil && (l.slots != nil || time.Now().Before(l.pausedUntil))
+	return l != nil && (l.slots != nil || l.quota != nil || time.Now().Before(l.pausedUntil))
 }
 
 // MayHang reports whether the line's breaker is open after a timeout, so that its next trial may hang too.

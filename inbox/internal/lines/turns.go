@@ -40,6 +40,7 @@ func (t *Turns) Take(ctx context.Context, owner pgtype.UUID, terms stored.Terms,
 	}
 	cfg, scheduler := &t.tracker.cfg, t.tracker.scheduler
 	turns, keys := scheduler.BeginTurns(n)
+	turns = t.invite(ctx, turns)
 	if len(turns)+len(keys) == 0 {
 		return nil, nil
 	}

@@ -25,7 +25,7 @@ func (d *decider) mayJoin(b *breaker.Breaker) bool {
 // a request (limitWait). [stored.Place] explains the other fields.
 func (d *decider) join(b *breaker.Breaker, retryIn, delay time.Duration, cause error) Action {
 	d.Plan.Place = &stored.Place{
-		Line: d.s.Breakers[b].Line, Breaker: b, RetryIn: retryIn, Full: request.CapOf(cause),
+		Line: d.s.Breakers[b].Line, Breaker: b, RetryIn: retryIn, Full: request.CapOf(cause), Quota: request.QuotaOf(cause),
 		Tried:       !errors.Is(cause, breaker.ErrOpen),
 		NeedsRepeat: d.keyExpires || d.Stalls.limitWait > 0,
 		RefusedFor:  d.Stalls.limitWait,

@@ -18,6 +18,9 @@ type Call struct {
 	// IsRepeat reports that the provider may have seen the call's idempotency key before.
 	IsRepeat bool
 
+	// SendsOnce reports that nothing protects a repeat, so that not even a [Read] may be resent.
+	SendsOnce bool
+
 	// isObserved is nil outside the function of Breaker.Do. Inside, it is set once the Log shows that
 	// function's requests: see [RunObserved].
 	isObserved *atomic.Bool
@@ -27,6 +30,10 @@ type Call struct {
 type Admission interface {
 	// Admit is [Outbound.Admit] for a request of the call.
 	Admit(ctx context.Context, o *Outbound) error
+
+	// Watch returns the context with which to send one request. If that request has certainly had no effect,
+	// call forget after it has ended. The ledger then judges the call as if the request had not been written.
+	Watch(ctx context.Context) (_ context.Context, forget func())
 
 	// NoteRateLimit records that the host has answered with a rate limit.
 	NoteRateLimit(limit RateLimit)

@@ -29,6 +29,9 @@ type Lines interface {
 	// trials of lines occupy.
 	IsTrialReserved(b Breaker) bool
 
+	// IsInTurn reports whether the message was taken from a line.
+	IsInTurn() bool
+
 	// OutageSeenElsewhere lets b, a breaker of this process, learn of an outage from another process. It returns the
 	// time at which that process's breaker for the same dependency made the message wait. If the message now
 	// fails here too, that confirms the outage. The result is zero if the failure cannot confirm one.
@@ -52,4 +55,5 @@ type noLines struct{}
 
 func (noLines) CanWait(Breaker) bool                         { return false }
 func (noLines) IsTrialReserved(Breaker) bool                 { return false }
+func (noLines) IsInTurn() bool                               { return false }
 func (noLines) OutageSeenElsewhere(Breaker, error) time.Time { return time.Time{} }

@@ -2,8 +2,7 @@ package request
 
 import "sync"
 
-// Log records the requests of one attempt of a message, or of one [Call]. A read is a GET or a HEAD.
-// Every other request is a write, which may change something at the provider.
+// Log records the requests of one attempt of a message, or of one [Call].
 //
 // The zero value is ready to use. It is safe for concurrent use.
 type Log struct {
@@ -15,11 +14,12 @@ type Log struct {
 
 type entries struct {
 	// writes and reads count the requests that a breaker has admitted, or that are waiting for admission.
-	writes int
-	reads  map[Breaker]int
+	// others counts those that are no write, for each breaker, and so includes the harmless ones.
+	writes, reads int
+	others        map[Breaker]int
 
-	// sawWrite is set by [Log.NoteWritten].
-	sawWrite bool
+	// written counts the writes of [Log.NoteWritten].
+	written int
 
 	// followsWrite is the result of [Log.FollowsWrite].
 	followsWrite bool
@@ -27,8 +27,8 @@ type entries struct {
 	// redirected is set by [NoteRedirect].
 	redirected bool
 
-	// uncertainWrite is set by [Log.NoteUncertainWrite].
-	uncertainWrite bool
+	// uncertain has the effects of [Log.NoteUncertain].
+	uncertain [Harmless + 1]bool
 
 	// exchanges counts the requests of httpbreaker that wait for their response.
 	exchanges int
@@ -68,13 +68,10 @@ func (l *Log) FollowsWrite() bool {
 }
 
 // Reads counts the reads that a breaker has admitted.
-func (l *Log) Reads() (n int) {
+func (l *Log) Reads() int {
 	l.lock()
 	defer l.mu.Unlock()
-	for _, reads := range l.reads {
-		n += reads
-	}
-	return n
+	return l.reads
 }
 
 // WasRedirected reports whether an HTTP client has followed a redirect.
@@ -84,16 +81,16 @@ func (l *Log) WasRedirected() bool {
 	return l.redirected
 }
 
-// NoteUncertainWrite records a write that may have taken effect, although it got a 5xx or no complete response.
-func (l *Log) NoteUncertainWrite() {
-	l.update(func(e *entries) { e.uncertainWrite = true })
+// NoteUncertain records a request that the provider may have executed, although it got a 5xx or no complete response.
+func (l *Log) NoteUncertain(effect Effect) {
+	l.update(func(e *entries) { e.uncertain[effect] = true })
 }
 
-// HasUncertainWrite reports whether [Log.NoteUncertainWrite] was called.
-func (l *Log) HasUncertainWrite() bool {
+// HasUncertain reports whether [Log.NoteUncertain] was called with effect.
+func (l *Log) HasUncertain(effect Effect) bool {
 	l.lock()
 	defer l.mu.Unlock()
-	return l.uncertainWrite
+	return l.uncertain[effect]
 }
 
 // InExchange reports whether a request of httpbreaker waits for its response: see [BeginExchange].
@@ -107,23 +104,30 @@ func (l *Log) InExchange() bool {
 func (l *Log) NoteWritten(isWrite bool) {
 	l.lock()
 	defer l.mu.Unlock()
-	l.followsWrite = l.followsWrite || l.sawWrite // the field writes may already count this request
-	l.sawWrite = l.sawWrite || isWrite
+	l.followsWrite = l.followsWrite || l.written > 0 // the field writes may already count this request
+	if isWrite {
+		l.written++
+	}
+}
+
+// ForgetWritten takes back n writes of [Log.NoteWritten].
+func (l *Log) ForgetWritten(n int) {
+	l.update(func(e *entries) { e.written -= n })
 }
 
 // record adds a request to b, and returns the result of wouldRepeat for the earlier ones. If the request
 // is not sent, call withdraw.
-func (l *Log) record(b Breaker, isRead bool) (wouldRepeat bool, withdraw func()) {
+func (l *Log) record(b Breaker, effect Effect) (wouldRepeat bool, withdraw func()) {
 	l.lock()
 	defer l.mu.Unlock()
 	e := l.entries // the request may outlive a Reset
 	wouldRepeat = e.wouldRepeat(b)
 	e.begin()
-	e.count(b, isRead, 1)
+	e.count(b, effect, 1)
 	return wouldRepeat, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		e.count(b, isRead, -1)
+		e.count(b, effect, -1)
 	}
 }
 
@@ -134,24 +138,27 @@ func (l *Log) update(f func(*entries)) {
 	f(l.entries)
 }
 
-func (e *entries) hasWrite() bool { return e.writes > 0 || e.sawWrite }
+func (e *entries) hasWrite() bool { return e.writes > 0 || e.written > 0 }
 
 // wouldRepeat reports whether it is harmful to stop the user code, wait in the line of b, and run the
 // code again from its start. A repeated write may take effect twice. A repeated read from b uses up the
 // rate limit for which the message has waited.
-func (e *entries) wouldRepeat(b Breaker) bool { return e.hasWrite() || e.reads[b] > 0 }
+func (e *entries) wouldRepeat(b Breaker) bool { return e.hasWrite() || e.others[b] > 0 }
 
 func (e *entries) begin() {
 	e.followsWrite = e.followsWrite || e.hasWrite()
 }
 
-func (e *entries) count(b Breaker, isRead bool, n int) {
-	switch {
-	case !isRead:
+func (e *entries) count(b Breaker, effect Effect, n int) {
+	if effect == Write {
 		e.writes += n
-	case e.reads == nil:
-		e.reads = map[Breaker]int{b: n}
-	default:
-		e.reads[b] += n
+		return
 	}
+	if effect == Read {
+		e.reads += n
+	}
+	if e.others == nil {
+		e.others = map[Breaker]int{}
+	}
+	e.others[b] += n
 }

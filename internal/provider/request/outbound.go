@@ -7,8 +7,14 @@ type Outbound struct {
 	Slot  Slot
 	Limit RateLimit
 
-	// IsRead reports a GET or a HEAD.
-	IsRead bool
+	Effect Effect
+
+	// Header has the request's headers. It is nil if a custom base transport may add more.
+	Header map[string][]string
+
+	// HasRate reports that the request needs a turn of a [Rate]. IsLater reports that its failure would waste
+	// or repeat an earlier request, so that it books the next turn however late that is.
+	HasRate, IsLater bool
 
 	withdraw func()
 }
@@ -38,7 +44,8 @@ func (o *Outbound) await(ctx context.Context) error {
 // Record adds the request to l. It reports whether a wait in the line would repeat an earlier request of
 // l that should be sent only once.
 func (o *Outbound) Record(l *Log) (wouldRepeat bool) {
-	wouldRepeat, o.withdraw = l.record(o.Limit.Breaker(), o.IsRead)
+	wouldRepeat, o.withdraw = l.record(o.Limit.Breaker(), o.Effect)
+	o.IsLater = o.IsLater || wouldRepeat
 	return wouldRepeat
 }
 

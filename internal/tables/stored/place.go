@@ -19,6 +19,9 @@ type Place struct {
 	// Full is set if the breaker's cap on concurrent requests has held the message.
 	Full request.Cap
 
+	// Quota is set if the message has found no turn under a [request.Rate].
+	Quota *request.Quota
+
 	// Tried reports that the breaker did not hold the attempt back. NeedsRepeat reports that a call must
 	// be repeated before its idempotency key expires. With either, the message goes ahead of the others
 	// that wait in the line, once its delay is over.

@@ -25,5 +25,8 @@ func (l Lines) CanWait(request.Breaker) bool { return l.HasLine }
 // IsTrialReserved implements [request.Lines].
 func (Lines) IsTrialReserved(request.Breaker) bool { return false }
 
+// IsInTurn implements [request.Lines].
+func (Lines) IsInTurn() bool { return false }
+
 // OutageSeenElsewhere implements [request.Lines].
 func (l Lines) OutageSeenElsewhere(request.Breaker, error) time.Time { return l.HeldSince }

@@ -1,0 +1,129 @@
+package httpbreaker
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/semel-go/semel/internal/provider/request"
+)
+
+// RoundTrip implements [http.RoundTripper].
+func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if t.cfg.Login != nil && req.Context().Value(loginKey{}) == t {
+		return t.sendForLogin(req)
+	}
+	noteRedirect(req)
+	resp, err := t.send(req, false)
+	if !errors.Is(err, errStaleToken) {
+		return resp, err
+	}
+	if again := rewound(req); again != nil {
+		return t.send(again, true)
+	}
+	return nil, request.RecordError(req.Context(), &RequestError{Target: targetOf(req), Err: err, notSent: true})
+}
+
+// send sends req once. Unless that is the resend, it returns errStaleToken after a 401 to a token of [Config.Login].
+func (t *Transport) send(req *http.Request, isResend bool) (*http.Response, error) {
+	name := t.cfg.Name(req)
+	x := t.newExchange(req, name)
+	out := &request.Outbound{Slot: x.slot, Limit: x.dependency, Effect: x.effect, IsLater: isResend}
+	if err := t.prepare(x, name, out); err != nil {
+		out.Withdraw()
+		x.slot.release()
+		closeBody(req)
+		return nil, request.RecordError(req.Context(), err)
+	}
+	defer x.unlessReturned() // aborts the breaker's call if Base panics
+	resp, err := t.cfg.Base.RoundTrip(x.begin(t.cfg.RequestTimeout))
+	if err == nil && resp == nil {
+		err = errNoResponse
+	}
+	isStale := err == nil && resp.StatusCode == http.StatusUnauthorized && x.login != nil && !isResend
+	if x.forget != nil && (isStale || x.effect == request.Harmless) {
+		x.forget()
+	}
+	switch {
+	case isStale:
+		x.discard(resp)
+		out.Withdraw()
+		return nil, errStaleToken
+	case err != nil:
+		// An http.Transport validates a request before it asks for a connection. So an error before that
+		// point means an invalid request.
+		_, validates := t.cfg.Base.(*http.Transport)
+		err = x.fail(err, validates && !x.connecting.Load())
+		if request.IsNotSent(err) {
+			out.Withdraw()
+		}
+		return nil, err
+	}
+	return t.receive(x, name, resp)
+}
+
+func (t *Transport) newExchange(req *http.Request, name string) *exchange {
+	d := t.breakers.forRequest(req.Context(), name)
+	x := &exchange{caller: req, outgoing: req, dependency: d, slot: d.slots.newTicket(req.Context()), effect: request.Harmless}
+	x.asksForToken = asksForToken(req)
+	if !x.asksForToken {
+		x.effect = t.cfg.effectOf(req)
+	}
+	return x
+}
+
+// prepare gets all that a request needs: its token, its slot, the consent of its breaker, and its turn. The
+// token comes first, because a login would outlast the turn.
+func (t *Transport) prepare(x *exchange, name string, out *request.Outbound) (err error) {
+	ctx := x.caller.Context()
+	if t.needsToken(x.caller) && !x.asksForToken {
+		x.login, err = t.logIn(x.caller, x.dependency, name)
+		if err != nil {
+			return err
+		}
+		x.outgoing = x.login.authorize(x.caller)
+	}
+	if !t.hasCustomBase {
+		out.Header = x.outgoing.Header
+	}
+	turn := t.newBooking(x.dependency, name, x.slot, out)
+	x.call, err = x.admit(ctx, out)
+	if err != nil {
+		return err
+	}
+	if err := turn.await(ctx); err != nil {
+		x.call.Withdraw()
+		return err
+	}
+	return nil
+}
+
+// receive judges a response, and returns the results of RoundTrip.
+func (t *Transport) receive(x *exchange, name string, resp *http.Response) (*http.Response, error) {
+	ctx := x.caller.Context()
+	if resp.Body == nil {
+		resp.Body = http.NoBody
+	}
+	resp.Request = x.caller
+	s, d := t.cfg.signalOf(resp), x.dependency
+	if s.status == http.StatusTooManyRequests {
+		d = t.breakers.forRequest(ctx, name) // the dependency may have been evicted during the request
+	}
+	x.answer(resp, s, d.limit)
+	x.slot.noteAnswer()
+	if c := request.CallOf(ctx); c != nil && x.limited {
+		c.NoteRateLimit(d) // tells the ledger of package dedup/calls which rate limit its call has met
+	}
+	if x.asksForToken && (x.failed || x.limited) {
+		// An OAuth client makes its own error of this response, from which the ledger could not tell that only
+		// a login has failed.
+		return nil, Check(resp)
+	}
+	return resp, nil
+}
+
+// closeBody ends a request that is not sent, as a RoundTripper must.
+func closeBody(req *http.Request) {
+	if req.Body != nil {
+		_ = req.Body.Close()
+	}
+}
