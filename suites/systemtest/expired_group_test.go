@@ -3,7 +3,6 @@ package systemtest_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -33,8 +32,7 @@ func TestExpiredGroup_ContinuesAtStoredOffset(t *testing.T) {
 	require.True(t, b.log.Has("resuming from the offset saved in the database", fmt.Sprintf("stored_offset=%d", lossRound)))
 }
 
-// The stored offset counts only for a start at the end, and only if the log has it. An operator can
-// still skip the backlog.
+// The stored offset counts only for the topic's present id. An operator can still skip the backlog.
 func TestExpiredGroup_SkipsBacklog(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
@@ -47,13 +45,9 @@ func TestExpiredGroup_SkipsBacklog(t *testing.T) {
 		return offsets
 	}
 	tests := []struct {
-		name      string
-		change    func(t *testing.T, b *lossBundle)
-		wantError bool
+		name   string
+		change func(t *testing.T, b *lossBundle)
 	}{
-		{name: "StartAtATime", change: func(_ *testing.T, b *lossBundle) {
-			b.opts = append(b.opts, kgo.ConsumeStartOffset(kgo.NewOffset().AfterMilli(time.Now().Add(time.Hour).UnixMilli())))
-		}},
 		{name: "MovedByOperator", change: func(t *testing.T, b *lossBundle) {
 			t.Helper()
 			require.NoError(t, b.topic.Admin.CommitAllOffsets(t.Context(), b.topic.Group, at(b, 2*lossRound)))
@@ -61,15 +55,6 @@ func TestExpiredGroup_SkipsBacklog(t *testing.T) {
 		{name: "OtherTopicID", change: func(t *testing.T, b *lossBundle) {
 			t.Helper()
 			b.exec(t, `UPDATE partition_offsets SET topic_id = 'former'`)
-		}},
-		{name: "BeforeTheLog", wantError: true, change: func(t *testing.T, b *lossBundle) {
-			t.Helper()
-			_, err := b.topic.Admin.DeleteRecords(t.Context(), at(b, lossRound+1))
-			require.NoError(t, err)
-		}},
-		{name: "AfterTheLog", wantError: true, change: func(t *testing.T, b *lossBundle) {
-			t.Helper()
-			b.exec(t, `UPDATE partition_offsets SET next_offset = 500`)
 		}},
 	}
 	for _, tt := range tests {
@@ -86,9 +71,42 @@ func TestExpiredGroup_SkipsBacklog(t *testing.T) {
 			b.handleRound(t)
 
 			require.Equal(t, len(b.sent)-lossPartitions*lossRound, b.count(t))
-			require.Equal(t, tt.wantError, b.log.Has("the offset saved in the database is out of range"))
 		})
 	}
+}
+
+// Retention has deleted the record at the stored offset too. A start at the end must not skip the remaining
+// backlog, and an operator learns of the deleted records.
+func TestExpiredGroup_BeforeTheLog(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setupDeleted(t, 15)
+	b.deleteGroups(t, b.topic.Group, b.topic.Group+lostcommits.CheckpointSuffix)
+	b.opts = append(b.opts, kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd()))
+
+	b.consume(t)
+	b.awaitEnd(t)
+
+	b.requireDeleted(t, 15)
+}
+
+// The log ends before the stored offset, as after an unclean leader election. As with a commit, the source
+// reads the partition again, and skips nothing.
+func TestExpiredGroup_AfterTheLog(t *testing.T) {
+	t.Parallel()
+	services.Slow(t)
+
+	b := setupAtEnd(t)
+	b.deleteGroups(t, b.topic.Group, b.topic.Group+lostcommits.CheckpointSuffix)
+	b.sendRound(t)
+	b.exec(t, `UPDATE partition_offsets SET next_offset = 500`)
+
+	b.consume(t)
+	b.awaitEnd(t)
+
+	require.Equal(t, len(b.sent), b.count(t))
+	require.True(t, b.log.Has("the log was rewound"))
 }
 
 // The group was deleted, and the database was restored. The older stored offset must not hide that loss.

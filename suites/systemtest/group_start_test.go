@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -85,17 +86,59 @@ func named(t *testing.T, db *inboxkit.Bundle, consumer string, cfg inbox.Config)
 	return db.InboxOn(t, db.Pool, consumer, inboxkit.Effect, cfg)
 }
 
-// Kafka has deleted the offsets of a stopped consumer. Its database still has them, so the group is not new.
+// commit sets the group's offset in partition 0, as an operator or another client does.
+func (g *groupBundle) commit(t *testing.T, offset int64) {
+	t.Helper()
+	offsets := kadm.Offsets{}
+	offsets.AddOffset(g.Name, 0, offset, -1)
+	require.NoError(t, g.Admin.CommitAllOffsets(t.Context(), g.Group, offsets))
+}
+
+// A service has moved to Semel and kept its group, whose offsets Kafka deletes during a stop. Whatever its
+// start, the consumer neither repeats a record of the former code, nor skips one of its backlog.
 func TestGroupStart_StoredOffsets(t *testing.T) {
 	t.Parallel()
 
+	startAt := func(offset kgo.Offset) []kgo.Opt { return []kgo.Opt{kgo.ConsumeStartOffset(offset)} }
+	for name, opts := range map[string][]kgo.Opt{
+		"Default":       nil,
+		"AtStart":       startAt(kgo.NewOffset().AtStart()),
+		"AtEnd":         startAt(kgo.NewOffset().AtEnd()),
+		"AtAnOffset":    startAt(kgo.NewOffset().At(0)),
+		"AtAnEarlyTime": startAt(kgo.NewOffset().AfterMilli(time.Now().Add(-3 * time.Hour).UnixMilli())),
+		"AtALateTime":   startAt(kgo.NewOffset().AfterMilli(time.Now().Add(time.Hour).UnixMilli())),
+		"Lookback":      startAt(kgo.LookbackOffset(3 * time.Hour)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			g, db := setupGroup(t), inboxkit.Setup(t)
+			ofFormerCode := g.send(t, time.Now().Add(-2*time.Hour))
+			g.commit(t, 1)
+			g.serve(t, db, named(t, db, "shipping", inbox.Config{}), opts...)
+			g.forget(t, g.Group)
+			g.forget(t, g.Group+".semel")
+			waiting := g.send(t, time.Now().Add(-10*time.Minute))
+
+			g.serve(t, db, named(t, db, "shipping", inbox.Config{}), opts...)
+
+			require.Zero(t, db.Effects(t, ofFormerCode))
+			require.Equal(t, 1, db.Effects(t, waiting))
+		})
+	}
+}
+
+// An operator resets the group's offsets to read a topic again. They count, and not those in the database.
+func TestGroupStart_ResetOffsets(t *testing.T) {
+	t.Parallel()
+
 	g, db := setupGroup(t), inboxkit.Setup(t)
-	old := g.send(t, time.Now().Add(-2*time.Hour))
-	g.serve(t, db, named(t, db, "shipping", inbox.Config{}), kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()))
-	g.forget(t, g.Group)
-	g.forget(t, g.Group+".semel")
+	skipped := g.send(t, time.Now())
+	g.commit(t, 1)
+	g.serve(t, db, named(t, db, "shipping", inbox.Config{}))
+	g.commit(t, 0)
 
 	g.serve(t, db, named(t, db, "shipping", inbox.Config{}))
 
-	require.Equal(t, 1, db.Effects(t, old))
+	require.Equal(t, 1, db.Effects(t, skipped))
 }

@@ -170,12 +170,10 @@
 // already. A source checks this once, before it joins. If Kafka or the database does not respond within
 // 10 seconds, or a permission is missing, it warns and joins.
 //
-// The start applies again when Kafka has deleted the commits of an unused group
-// (offsets.retention.minutes, 7 days). A start at the end would then skip the backlog, so
-// the source continues at the offset in the inbox's database instead, and warns. The new
-// partitions wait for that database. This needs topic ids and the partition_offsets table, as
-// described under Lost database commits. If the log does not have the stored offset, the source logs
-// an error, and starts at the end.
+// Kafka deletes the commits of an unused group (offsets.retention.minutes, 7 days). The offsets in the
+// inbox's database then count as its commits, whatever the start, and the source warns. So partitions
+// without a commit wait for that database. This needs topic ids and the partition_offsets table, as
+// described under Lost database commits. Without them, the start applies again.
 //
 // A kgo.LookbackOffset in a partition that has records is an exception. That start is known, and
 // committed, only with the first fetch.

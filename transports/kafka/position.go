@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,10 +21,10 @@ import (
 // owner, which would skip the records that were written between two owners. So the
 // source resolves it once, and commits the result without waiting for a record.
 //
-// Kafka deletes the commits of an unused group. A start at the end would then skip the group's
-// backlog, so the source first looks for the group's position in the sink's database.
+// Kafka deletes the commits of an unused group. Any start would then skip the group's backlog, or repeat
+// records that other code has handled. So the group's position in the sink's database replaces its commit.
 //
-// The start of the log needs no such care, and the first fetch commits it. But a group that fetches nothing
+// The start of the log does not move, and the first fetch commits it. But a group that fetches nothing
 // would leave no trace, so [member.admit] would take it for new at the next start.
 
 // pinTimeout bounds the search for the start of the log, which delays all newly assigned partitions.
@@ -77,9 +76,6 @@ func (r startRule) moves() bool {
 	return r.byTime || r.Lookback != "" || r.At == logEnd || r.At == logStart && r.Relative != 0
 }
 
-// isAtEnd reports whether the rule names the end of the log, or a distance from it.
-func (r startRule) isAtEnd() bool { return r.At == logEnd && !r.byTime }
-
 // logBounds has the offsets of one partition that a rule can refer to.
 type logBounds struct {
 	first, end int64
@@ -120,44 +116,59 @@ func (m *member) pinStarts(ctx context.Context, offsets map[string]map[int32]kgo
 	if len(uncommitted) == 0 {
 		return offsets, nil
 	}
-	if !m.startRule.moves() {
-		m.pinIdle(ctx, uncommitted)
-		return offsets, nil
-	}
 	// The bounds come first, so that a new group's start does not move while the database is unavailable.
-	bounds, err := awaitStart(ctx, m, uncommitted, m.listBounds)
+	bounds, err := awaitStart(ctx, m, uncommitted, m.movingBounds)
 	if err != nil {
 		return nil, err
 	}
-	stored, err := awaitStart(ctx, m, slices.DeleteFunc(uncommitted, m.wasAdded), m.storedPositions)
+	stored, err := awaitStart(ctx, m, uncommitted, m.storedPositions)
 	if err != nil {
 		return nil, err
 	}
-	for p, b := range bounds {
-		offset, ok := m.startRule.position(b)
-		// A partition that was created during this Run has only new records, so it is read from its first one.
-		// The exception is a start at a fixed time, which applies to such a partition too.
-		if m.wasAdded(p) && !m.startRule.byTime {
-			offset, ok = b.first, true
-		}
-		if position, isStored := stored[p]; isStored {
-			offset = m.resume(ctx, p, b, position, offset)
+	var unpinned []partition
+	for _, p := range uncommitted {
+		offset, ok := stored[p]
+		if ok { // if the log lacks this offset, the client treats it like a commit that is out of range
+			m.report.logger.WarnContext(ctx, "consumer group's committed offset is gone: resuming from the offset saved in the database",
+				slog.String("topic", p.topic), slog.Int("partition", int(p.id)), slog.Int64("stored_offset", offset))
+		} else if b, isListed := bounds[p]; isListed {
+			offset, ok = m.startOf(p, b)
 		}
 		if a := m.assignment(p); a != nil && ok {
 			a.pin(offset)
 			offsets[p.topic][p.id] = kgo.NewOffset().At(offset)
+		} else {
+			unpinned = append(unpinned, p)
 		}
 	}
+	m.pinIdle(ctx, unpinned)
 	m.commits.commitSoon()
 	m.offsetWriter.writeSoon()
 	return offsets, nil
+}
+
+// movingBounds lists the bounds of partitions if the start depends on them, and returns none otherwise.
+func (m *member) movingBounds(ctx context.Context, partitions []partition) (map[partition]logBounds, error) {
+	if !m.startRule.moves() {
+		return nil, nil
+	}
+	return m.listBounds(ctx, partitions)
+}
+
+// startOf is [startRule.position] for one partition. A partition that was created during this Run has only
+// new records, so it is read from its first one. The exception is a start at a fixed time.
+func (m *member) startOf(p partition, b logBounds) (offset int64, ok bool) {
+	if m.wasAdded(p) && !m.startRule.byTime {
+		return b.first, true
+	}
+	return m.startRule.position(b)
 }
 
 // pinIdle pins the start of the log in those of partitions that expect no fetch. It leaves the others to their
 // first fetch, because retention may be deleting their oldest records, which is no loss for a new group. The
 // default start is also pinned during a pause, because [member.checkHistory] has found its records young.
 func (m *member) pinIdle(ctx context.Context, partitions []partition) {
-	if m.startRule.At != logStart {
+	if len(partitions) == 0 || m.startRule.moves() || m.startRule.At != logStart {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, pinTimeout)
@@ -172,14 +183,12 @@ func (m *member) pinIdle(ctx context.Context, partitions []partition) {
 			a.pinFirst(b.first)
 		}
 	}
-	m.commits.commitSoon()
-	m.offsetWriter.writeSoon()
 }
 
 // storedPositions returns the positions that the group had in those of partitions that it has read before.
-// It returns none unless the start is at the end, and the sink keeps offsets.
+// It returns none unless the sink keeps offsets.
 func (m *member) storedPositions(ctx context.Context, partitions []partition) (map[partition]int64, error) {
-	if !m.startRule.isAtEnd() || m.offsetWriter.isOff() || len(partitions) == 0 {
+	if m.offsetWriter.isOff() {
 		return nil, nil
 	}
 	rows, err := m.offsetWriter.offsets.Stored(ctx)
@@ -208,19 +217,6 @@ func (m *member) storedPositions(ctx context.Context, partitions []partition) (m
 		}
 	}
 	return positions, nil
-}
-
-// resume returns the stored position of a partition that has lost its commit, or start if the log does
-// not have that position. It logs the choice.
-func (m *member) resume(ctx context.Context, p partition, b logBounds, stored, start int64) int64 {
-	if stored < b.first || stored > b.end {
-		m.report.partition(p, "consumer group's committed offset is gone, and the offset saved in the database is out of range; skipping all records before start_offset",
-			slog.Int64("stored_offset", stored), slog.Int64("log_start_offset", b.first), slog.Int64("start_offset", start))
-		return start
-	}
-	m.report.logger.WarnContext(ctx, "consumer group's committed offset is gone: resuming from the offset saved in the database",
-		slog.String("topic", p.topic), slog.Int("partition", int(p.id)), slog.Int64("stored_offset", stored), slog.Int64("end_offset", b.end))
-	return stored
 }
 
 // awaitStart retries find, which looks up a fact about the start of partitions, until it succeeds, its

@@ -338,12 +338,15 @@ func TestSource_MarksUnavailable(t *testing.T) {
 	t.Parallel()
 	services.Slow(t)
 
-	for want, start := range map[string]kgo.Offset{"load the checkpoints": kgo.NewOffset().AtStart(), "find the start": kgo.NewOffset().AtEnd()} {
+	for want, hasCommit := range map[string]bool{"load the checkpoints": true, "find the start": false} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 
 			b := setup(t, 1)
 			b.produce(t, 0, "a")
+			if hasCommit {
+				b.commit(t, 0, 0)
+			}
 			var isFixed atomic.Bool
 			b.cluster.ControlKey(kmsg.OffsetFetch.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 				b.cluster.KeepControl()
@@ -352,7 +355,7 @@ func TestSource_MarksUnavailable(t *testing.T) {
 				resp.Groups = []kmsg.OffsetFetchResponseGroup{{Group: group, ErrorCode: kerr.UnknownServerError.Code}}
 				return resp, nil, group != b.group && !isFixed.Load()
 			})
-			r := &running{source: b.source(kgo.ConsumeStartOffset(start))}
+			r := &running{source: b.source()}
 			r.source.SetWatchInterval(50 * time.Millisecond)
 			startSink(t, r.source, trackingSink{})
 
@@ -374,7 +377,7 @@ func (trackingSink) ReportCheckpoints(error)                                    
 func (trackingSink) Bind(ctx context.Context, _ durable.Server) context.Context { return ctx }
 func (trackingSink) Close()                                                     {}
 
-// Stored returns a row, so that a start at the end loads the marks too.
+// Stored returns a row, so that the search for a start loads the marks too.
 func (trackingSink) Stored(context.Context) (map[lostcommits.Partition]int64, error) {
 	return map[lostcommits.Partition]int64{{}: 0}, nil
 }
