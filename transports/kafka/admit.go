@@ -64,7 +64,7 @@ func (m *member) checkStart(ctx context.Context) error {
 	if err := m.checkNewcomer(ctx, commits, readers); err != nil {
 		return err
 	}
-	return m.checkHistory(ctx, commits, readers.OwnTopics)
+	return m.checkHistory(ctx, commits, readers)
 }
 
 // readReaders asks the sink's database about the group. It returns the zero value if the sink has none.

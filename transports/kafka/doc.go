@@ -165,9 +165,12 @@
 // default also if the source is paused. That commit says "semel running", so it names the consumer.
 // Otherwise, or if the leaders do not respond within 2 seconds, the first fetch commits that start.
 //
-// If that option is not set, Run refuses a topic whose first record is over an hour old, unless the
-// group has offsets of it in Kafka or in the inbox's database. Other code may have handled those records
-// already. A source checks this once, before it joins. If Kafka or the database does not respond within
+// If that option is not set, Run refuses a partition without a commit whose first record is over an hour
+// old, because other code may have handled its records. It does not refuse a topic of which the inbox's
+// database has offsets in this group. If the sink keeps no offsets, a commit in any partition of the topic
+// counts instead; in shadow mode, only once the consumer has handled a message.
+//
+// A source checks this once, before it joins. If Kafka or the database does not respond within
 // 10 seconds, or a permission is missing, it warns and joins.
 //
 // Kafka deletes the commits of an unused group (offsets.retention.minutes, 7 days). The offsets in the

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/internal/brokers/producers"
+	"github.com/semel-go/semel/internal/control"
 )
 
 // A service that moves to Semel may have read its topic without a group before, or with a group of another
@@ -28,37 +28,65 @@ const historyAge = time.Hour
 // because the client does not say which options were set.
 func defaultStart() kgo.Offset { return kgo.LookbackOffset(time.Nanosecond).AtStart() }
 
-// checkHistory refuses the default start if a topic begins with an old record, and the group has no offset
-// of that topic: neither among its commits, nor in the database, which has those of storedTopics.
-func (m *member) checkHistory(ctx context.Context, commits kadm.OffsetResponses, storedTopics []string) error {
-	unread := slices.DeleteFunc(slices.Clone(m.source.config.Topics), func(topic string) bool {
-		return hasCommit(commits[topic]) || slices.Contains(storedTopics, topic)
-	})
-	if !m.startRule.isDefault || len(unread) == 0 {
+// checkHistory refuses the default start if a partition that the group has not read begins with an old record.
+func (m *member) checkHistory(ctx context.Context, commits kadm.OffsetResponses, readers control.Readers) error {
+	if !m.startRule.isDefault {
 		return nil
 	}
+	unread, err := m.unreadPartitions(ctx, commits, readers)
+	if err != nil || len(unread) == 0 {
+		return err
+	}
 
-	// The answer has the timestamp of each partition's first record. After an error it may still have some.
-	firsts, err := kadm.NewClient(m.client).ListOffsetsAfterMilli(ctx, 1, unread...)
-	for _, topic := range unread {
-		for _, first := range firsts[topic] {
-			at := time.UnixMilli(first.Timestamp)
-			switch {
-			case errors.Is(first.Err, kerr.UnknownTopicOrPartition): // a missing topic has no history
-			case first.Err != nil:
-				err = cmp.Or(err, first.Err)
-			case producers.PlausibleTime(at) && time.Since(at) > historyAge:
-				return fmt.Errorf("%w: the group has no offsets of topic %q, whose records since %s may have been handled by other code: "+
-					"pass kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()) to NewSource to handle them all, "+
-					"or kgo.ConsumeStartOffset(kgo.NewOffset().AfterMilli(cutover.UnixMilli())) to start at a time",
-					errUnsafeStart, topic, at.UTC().Format(time.RFC3339))
-			}
+	// The response has the timestamp of each partition's first record. After an error it may still have some.
+	firsts, err := requestOffsets(ctx, m.client, unread, 1)
+	for _, p := range unread {
+		if at := time.UnixMilli(firsts[p].Timestamp); producers.PlausibleTime(at) && time.Since(at) > historyAge {
+			return fmt.Errorf("%w: the group has no offsets of topic %q in partition %d, whose records since %s may have been handled by other code: "+
+				"pass kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()) to NewSource to handle them all, "+
+				"or kgo.ConsumeStartOffset(kgo.NewOffset().AfterMilli(cutover.UnixMilli())) to start at a time",
+				errUnsafeStart, p.topic, p.id, at.UTC().Format(time.RFC3339))
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("find the oldest records: %w", err)
 	}
 	return nil
+}
+
+// unreadPartitions returns the partitions without a commit, in the topics that this consumer has never read. A
+// former consumer that began at the end leaves such partitions. In a topic that this consumer has read, they
+// were added during a stop, so no other code has handled their records.
+func (m *member) unreadPartitions(ctx context.Context, commits kadm.OffsetResponses, readers control.Readers) ([]partition, error) {
+	// A sink that keeps no offsets, as in shadow mode, cannot tell which topics it has read. Any commit may
+	// be its own, unless it is known to be new.
+	mayOwnCommits := m.offsetWriter.isOff() && !readers.IsNewcomer
+	topics := slices.DeleteFunc(slices.Clone(m.source.config.Topics), func(topic string) bool {
+		return slices.Contains(readers.OwnTopics, topic) || mayOwnCommits && hasCommit(commits[topic])
+	})
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	metadata, err := requestMetadata(ctx, m.client, topics)
+	if err != nil {
+		return nil, fmt.Errorf("fetch topic metadata: %w", err)
+	}
+	var unread []partition
+	for _, topic := range metadata.Topics {
+		err := kerr.ErrorForCode(topic.ErrorCode)
+		if topic.Topic == nil || errors.Is(err, kerr.UnknownTopicOrPartition) { // a missing topic has no history
+			continue
+		}
+		if err != nil {
+			return nil, fmt.Errorf("fetch metadata of topic %q: %w", *topic.Topic, err)
+		}
+		for _, p := range topic.Partitions {
+			if commit, ok := commits.Lookup(*topic.Topic, p.Partition); !ok || commit.At < 0 {
+				unread = append(unread, partition{*topic.Topic, p.Partition})
+			}
+		}
+	}
+	return unread, nil
 }
 
 func hasCommit(partitions map[int32]kadm.OffsetResponse) bool {

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -282,6 +283,20 @@ func (m *member) listBounds(ctx context.Context, partitions []partition) (map[pa
 // listOffsets returns the offset of each partition at a time or at an end of its log. It
 // uses the client's isolation level, so the end does not pass an open transaction.
 func listOffsets(ctx context.Context, client *kgo.Client, partitions []partition, at int64) (map[partition]int64, error) {
+	listed, err := requestOffsets(ctx, client, partitions, at)
+	if err != nil {
+		return nil, err
+	}
+	offsets := make(map[partition]int64, len(listed))
+	for p, l := range listed {
+		offsets[p] = l.Offset
+	}
+	return offsets, nil
+}
+
+// requestOffsets makes the request of [listOffsets]. After an error, it also returns the partitions that
+// have succeeded.
+func requestOffsets(ctx context.Context, client *kgo.Client, partitions []partition, at int64) (map[partition]kmsg.ListOffsetsResponseTopicPartition, error) {
 	byTopic := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
 	for _, p := range partitions {
 		asked := kmsg.NewListOffsetsRequestTopicPartition()
@@ -293,21 +308,26 @@ func listOffsets(ctx context.Context, client *kgo.Client, partitions []partition
 	for topic, asked := range byTopic {
 		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: asked})
 	}
-	resp, err := req.RequestWith(ctx, client)
-	if err != nil {
-		return nil, fmt.Errorf("list offsets: %w", err)
-	}
-	offsets := make(map[partition]int64, len(partitions))
-	for _, topic := range resp.Topics {
-		for _, p := range topic.Partitions {
-			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return nil, fmt.Errorf("list offsets of %s/%d: %w", topic.Topic, p.Partition, err)
+	listed := make(map[partition]kmsg.ListOffsetsResponseTopicPartition, len(partitions))
+	var failure error
+	for _, shard := range client.RequestSharded(ctx, req) {
+		resp, ok := shard.Resp.(*kmsg.ListOffsetsResponse)
+		if shard.Err != nil || !ok {
+			failure = cmp.Or(failure, fmt.Errorf("list offsets: %w", shard.Err))
+			continue
+		}
+		for _, topic := range resp.Topics {
+			for _, p := range topic.Partitions {
+				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+					failure = cmp.Or(failure, fmt.Errorf("list offsets of %s/%d: %w", topic.Topic, p.Partition, err))
+					continue
+				}
+				listed[partition{topic.Topic, p.Partition}] = p
 			}
-			offsets[partition{topic.Topic, p.Partition}] = p.Offset
 		}
 	}
-	if len(offsets) < len(partitions) {
-		return nil, fmt.Errorf("list offsets: the brokers responded for %d of %d partitions", len(offsets), len(partitions))
+	if failure == nil && len(listed) < len(partitions) {
+		failure = fmt.Errorf("list offsets: the brokers responded for %d of %d partitions", len(listed), len(partitions))
 	}
-	return offsets, nil
+	return listed, failure
 }
