@@ -36,7 +36,8 @@ var (
 // without brokers and gates. Ready returns an error if ctx ends before the database responds.
 //
 // A Kafka or RabbitMQ source may refuse its start, which ends Run. So Ready first waits for those checks, for
-// at most 5 s. It does not wait for a source in a wrapper.
+// at most 5 s. It does not wait for a source in a wrapper. A later refusal stops only that source, and
+// semel check reports it.
 //
 // With several schemas, it is enough that the parts of one schema are ready. Otherwise one locked schema
 // would make all processes unready, and take every tenant offline. Ready checks the schema that passed

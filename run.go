@@ -89,7 +89,7 @@ type run struct {
 	started chan struct{}
 	starter *member
 
-	// startedAt and startedWith are the time of that start and its tenants. They are set before started is closed.
+	// startedAt and startedWith are the time of that start and its tenants. They are set before any tenant runs.
 	startedAt   time.Time
 	startedWith tenants
 
@@ -156,7 +156,10 @@ func (r *run) launch(tasks []func(context.Context) error) {
 			consume := func(ctx context.Context) error {
 				return control.Of[control.Inbox](in).Consume(control.WithStart(ctx, start), source)
 			}
-			r.intake.spawn("source of "+name, after(t.started, func(ctx context.Context) error { return r.retryIfLate(ctx, t, consume) }))
+			r.intake.spawn("source of "+name, after(t.started, func(ctx context.Context) error {
+				err := r.retryIfLate(ctx, t, consume)
+				return r.outlastRefusal(ctx, in, err)
+			}))
 		}
 	}
 	for i, relay := range r.relays {

@@ -50,10 +50,10 @@ func (r *run) start(ctx context.Context) error {
 	}
 	r.logShares(ctx)
 	r.log.InfoContext(ctx, "service started")
+	r.startedAt, r.startedWith = time.Now(), ready
 	for _, t := range ready {
 		close(t.started)
 	}
-	r.startedAt, r.startedWith = time.Now(), ready
 	close(r.started)
 	return nil
 }
@@ -108,6 +108,24 @@ func (r *run) retryIfLate(ctx context.Context, t *tenant, start func(context.Con
 			r.log.ErrorContext(ctx, "schema became available, but its setup is unsafe: retrying", slog.String("schema", t.schema), slog.Any("error", err))
 		}
 		if !pace.Sleep(retryMaxDelay, ctx.Done()) {
+			return nil
+		}
+	}
+}
+
+// outlastRefusal returns err, the result of a consumer's source, unless it is a refusal that has come after
+// [Service.Ready] stopped waiting for the sources. The service may have replaced a healthy one by then, so it
+// runs on without that source, and reports the refusal until ctx ends.
+//
+// It does not try again: a second copy of a service would then take its group during a restart of the first.
+func (r *run) outlastRefusal(ctx context.Context, in *inbox.Inbox, err error) error {
+	if !control.IsRefusal(err) || time.Since(r.startedAt) < sourcePatience {
+		return err
+	}
+	defer control.Of[control.Inbox](in).AlarmRefused(err)()
+	for {
+		r.log.ErrorContext(ctx, "source was refused after the start: the service continues without it", slog.String("consumer", in.Consumer()), slog.Any("error", err))
+		if !pace.Sleep(logOutageEvery, ctx.Done()) {
 			return nil
 		}
 	}

@@ -36,6 +36,7 @@ func (in *Inbox) newHandle() controlled {
 		EndStarts:   sync.OnceFunc(func() { close(in.startsEnded) }),
 		EndDrain:    sync.OnceFunc(func() { close(in.drainEnded) }),
 
+		AlarmRefused:    in.alarmRefused,
 		AskRetention:    in.retention.Ask,
 		NoteWebhook:     in.reporter.noteWebhook,
 		RefusedWebhooks: in.reporter.noEffect.refusedWebhooks,

@@ -63,6 +63,8 @@ var _ control.ReadersSink = (*run)(nil)
 
 // Readers implements [control.ReadersSink].
 func (r *run) Readers(ctx context.Context, group string, topicIDs []string) (readers control.Readers, err error) {
+	ctx, cancel := context.WithTimeout(ctx, r.in.cfg.StatementTimeout)
+	defer cancel()
 	db, sql, id := r.in.watched, r.in.tables.sql, dedup.ConsumerID(r.in.consumer)
 	readers.OwnTopics, err = pgscan.All(ctx, db, pgx.RowTo[string], sql("topics_of_group"), id, group)
 	hasRead := len(readers.OwnTopics) > 0

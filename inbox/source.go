@@ -61,6 +61,11 @@ func (in *Inbox) awaitBuckets(ctx context.Context, src handler.Source) bool {
 	return true
 }
 
+// alarmRefused tells operators that the source has refused its start, until the caller calls end.
+func (in *Inbox) alarmRefused(cause error) (end func()) {
+	return in.activity.Alarm(activity.SourceRefused, "", cause)
+}
+
 // sourceLink lets a source reach its inbox, even through a user's wrapper. It travels in the context of the
 // source's Run, as a control.Consumer.
 type sourceLink struct {

@@ -44,6 +44,10 @@ type Inbox struct {
 	// with the source, and no other poller could start until the first one's slowest handler had ended.
 	Consume func(ctx context.Context, src handler.Source) error
 
+	// AlarmRefused tells operators that the service runs without the inbox's source, which has refused its
+	// start with cause, until the caller calls end. It does not log.
+	AlarmRefused func(cause error) (end func())
+
 	// Flush waits until the messages that were stored before the call have left the inbox.
 	// It does not wait for a delayed or parked message, or for the messages behind it.
 	// It does not wait at all while an operator has paused the consumer.

@@ -22,13 +22,13 @@ import (
 )
 
 // refusal starts a consumer that must be refused, and returns its error. The group must stay unchanged.
-func (g *groupBundle) refusal(t *testing.T, db *inboxkit.Bundle, in *inbox.Inbox) error {
+func (g *groupBundle) refusal(t *testing.T, db *inboxkit.Bundle, in *inbox.Inbox, opts ...kgo.Opt) error {
 	t.Helper()
 	id := g.send(t, time.Now())
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
-	go func() { ended <- in.Run(ctx, g.source()) }()
+	go func() { ended <- in.Run(ctx, g.source(opts...)) }()
 	testkit.Await(t, "the refusal", func() bool { return len(ended) > 0 || db.Effects(t, id) == 1 })
 	cancel()
 	err := <-ended

@@ -94,7 +94,7 @@ groups:
             Run "semel check" for the size of the backlog. Add workers or processes, or find out why the handler is slow.
 
       - alert: SemelConsumerWaits
-        expr: max by (job, consumer, kind) (job:semel_concerns:held{kind=~"outage|rejected|stalled|too_old|disk_full|unscheduled"})
+        expr: max by (job, consumer, kind) (job:semel_concerns:held{kind=~"outage|rejected|stalled|too_old|disk_full|unscheduled|source_refused"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -211,7 +211,7 @@ groups:
           max by (job, kind, subject) (job:semel_concerns:held{
             kind!~"lost_commits|resend|stopped|failing|lagging|outage|rejected|stalled|too_old|paused|no_worker|blocked_keys",
             kind!~"deleted|dead_letters|unknown_calls|no_relay|no_broker|late_events|stopped_events|wrong_destination|failing_events|quarantine",
-            kind!~"untyped|no_effect|refused|unordered|unscheduled|unwatched|disk_full|old_snapshot|wraparound|held|shared_breaker"
+            kind!~"untyped|no_effect|refused|unordered|unscheduled|unwatched|disk_full|old_snapshot|wraparound|held|shared_breaker|source_refused"
           })
         for: 1m
         labels: {severity: warning}

@@ -11,12 +11,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/internal/control"
+	"github.com/semel-go/semel/internal/jitter"
+	"github.com/semel-go/semel/internal/pace"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
 )
 
-// admitTimeout bounds the checks before joining, and so the delay of a start during an outage.
-const admitTimeout = 10 * time.Second
+// slowCheck is the time after which the source logs that its checks are waiting. The client itself retries
+// for much longer before it returns an error.
+const slowCheck = 2 * time.Second
 
 // errUnsafeStart marks a refusal, as opposed to a check that could not be made.
 var errUnsafeStart = control.Refusal(errors.New("the source refuses to start"))
@@ -24,15 +29,12 @@ var errUnsafeStart = control.Refusal(errors.New("the source refuses to start"))
 // admit returns an error if the source must not join its group. It runs before joining, because a member's
 // first commit would make the next start look harmless.
 //
-// Only a start is refused, and never a running process. So admit passes if Kafka or the database cannot
-// answer in time, and a source that has passed once is not checked again.
+// Only a start is refused, and never a running process. So a source that has passed once is not checked again.
 func (m *member) admit(ctx context.Context) error {
 	if m.source.isAdmitted.Load() {
 		return nil
 	}
-	checking, cancel := context.WithTimeout(ctx, admitTimeout)
-	defer cancel()
-	switch err := m.checkStart(checking); {
+	switch err := m.awaitChecks(ctx); {
 	case ctx.Err() != nil:
 		return nil
 	case errors.Is(err, errUnsafeStart):
@@ -42,6 +44,38 @@ func (m *member) admit(ctx context.Context) error {
 	}
 	m.source.isAdmitted.Store(true)
 	return nil
+}
+
+// awaitChecks repeats the checks until they have a result, or ctx ends. Each request has its own timeout, but
+// the checks as a whole have none, so that they also finish on a slow broker.
+func (m *member) awaitChecks(ctx context.Context) error {
+	defer m.steps.admit.set(nil)
+	seeds := slog.Any("seed_brokers", m.client.OptValue(kgo.SeedBrokers))
+	slow := time.AfterFunc(slowCheck, func() {
+		m.report.logger.WarnContext(ctx, "the startup checks of the consumer group are waiting for Kafka or the database", seeds)
+	})
+	defer slow.Stop()
+	delays := jitter.New(100*time.Millisecond, time.Second)
+	for {
+		err := m.checkStart(ctx)
+		slow.Stop()
+		if ctx.Err() != nil || !isTransient(err) {
+			return err
+		}
+		m.report.log(slog.LevelWarn, "the startup checks of the consumer group have failed; retrying", err, seeds)
+		m.steps.admit.set(err)
+		pace.Sleep(delays.NextBackOff(), ctx.Done())
+	}
+}
+
+// isTransient reports whether a check has failed for a reason that can pass, such as an outage. It is false
+// for a refusal, and if a server has declined the request for good, as for a missing permission.
+func isTransient(err error) bool {
+	if response, ok := errors.AsType[*kerr.Error](err); ok {
+		// Brokers also refuse logins under load. If that lasts, [member.watch] ends the Run.
+		return response.Retriable || errors.Is(err, kerr.SaslAuthenticationFailed)
+	}
+	return err != nil && !errors.Is(err, errUnsafeStart) && !sqlstate.IsMisinstalled(err)
 }
 
 func (m *member) checkStart(ctx context.Context) error {

@@ -170,8 +170,9 @@
 // database has offsets in this group. If the sink keeps no offsets, a commit in any partition of the topic
 // counts instead; in shadow mode, only once the consumer has handled a message.
 //
-// A source checks this once, before it joins. If Kafka or the database does not respond within
-// 10 seconds, or a permission is missing, it warns and joins.
+// A source checks this once, before it joins. It repeats its checks until Kafka and the database respond,
+// so a first start needs the leaders of all partitions without a commit. If a permission is missing, or a broker
+// declines a request for good, it warns and joins.
 //
 // Kafka deletes the commits of an unused group (offsets.retention.minutes, 7 days). The offsets in the
 // inbox's database then count as its commits, whatever the start, and the source warns. So partitions

@@ -26,8 +26,10 @@ func (m *member) checkNewcomer(ctx context.Context, commits kadm.OffsetResponses
 	if !readers.IsNewcomer {
 		return nil
 	}
-	// Access to this group is optional, and the offset writer reports its lack.
-	marks, _ := m.fetchCommits(ctx, m.source.config.Group+lostcommits.CheckpointSuffix)
+	marks, err := m.fetchCommits(ctx, m.source.config.Group+lostcommits.CheckpointSuffix)
+	if isTransient(err) { // access to this group is optional, and the offset writer reports its lack
+		return err
+	}
 	var refusal error
 	for _, topic := range m.source.config.Topics {
 		found := traces{names: kafkaowner.Consumers(commits[topic]), identities: markIdentities(marks[topic])}

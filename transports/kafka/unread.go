@@ -13,13 +13,13 @@ import (
 // This file finds out whether a member can read all that it should. The client retries most failures in
 // silence, and a partition that it cannot read looks like an idle one.
 //
-// Reading takes six steps: the member joins its group, finds the start of new partitions, loads the marks
-// (checkpoints.go), reaches the partition's leader, fetches, and commits. The rule is the same for each step:
-// the member cannot read if the step's last try has failed, and the member depends on that step now.
+// Reading takes seven steps: the member passes its startup checks, joins its group, finds the start of new
+// partitions, loads the marks (checkpoints.go), reaches the partition's leader, fetches, and commits. The rule is
+// the same for each step: the member cannot read if the step's last try has failed, and it depends on that step now.
 
 // steps holds the last results of the steps that all partitions share. It is safe for concurrent use.
 type steps struct {
-	join, findStart, loadMarks, commit lastError
+	admit, join, findStart, loadMarks, commit lastError
 }
 
 // OnGroupManageError implements [kgo.HookGroupManageError]. A poll returns the same error, but may do so
@@ -67,6 +67,9 @@ func (m *member) checkReading(ctx context.Context) error {
 func (m *member) findUnread(ctx context.Context) error {
 	if m.source.paused.Load() {
 		return nil
+	}
+	if err := m.steps.admit.get(); err != nil {
+		return fmt.Errorf("run the startup checks: %w", err)
 	}
 	if err := m.steps.join.get(); err != nil {
 		return fmt.Errorf("join the group: %w", err)

@@ -76,6 +76,7 @@ func TestSource_UnreachableLeader(t *testing.T) {
 	require.NoError(t, b.cluster.MoveTopicPartition(b.topic, 1, far))
 	b.produce(t, 0, "near")
 	b.produce(t, 1, "far")
+	b.commit(t, 1, 0) // a first start would wait for the age of this partition
 	var n network
 	n.cut()
 	r, logged := b.watched(t, firewalled(&n, b.brokers[far]), kgo.SeedBrokers(b.brokers[near]))

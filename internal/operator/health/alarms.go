@@ -69,6 +69,8 @@ func (j *judge) alarms(c *Consumer) {
 			j.add(personIf(j.hasLasted(a.BeganAt, unwatchedAfter)), unwatched(c, a))
 		case a.Kind == activity.Unscheduled && j.stands(a):
 			j.add(personIf(j.hasLasted(a.BeganAt, unwatchedAfter)), unscheduled(c, a))
+		case a.Kind == activity.SourceRefused && j.stands(a):
+			j.add(NeedsPerson, sourceRefused(c, a))
 		case a.Kind == activity.DiskFull && !j.hasLasted(a.SeenAt, currentFor):
 			j.add(NeedsPerson, diskFull(c, a))
 		case a.Kind == activity.Unordered && a.Reason == activity.NoKey && j.lacksKeys(a):
@@ -194,6 +196,14 @@ func unscheduled(c *Consumer, a *Alarm) Concern {
 		Kind: Unscheduled, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1}, Unit: "schedule", Error: a.Detail,
 		Summary: c.quoted() + " cannot check the timer of its schedule, so its runs might not start",
 		Action:  "fix the error; for a missing privilege, apply the output of semel migrate grants",
+	}
+}
+
+func sourceRefused(c *Consumer, a *Alarm) Concern {
+	return Concern{
+		Kind: SourceRefused, Consumer: c.Name, Since: a.BeganAt, Count: Count{N: 1}, Unit: "source", Error: a.Detail,
+		Summary: "a process of " + c.quoted() + " is not reading its source, because that has refused to start",
+		Action:  "do what the error says, then restart the process",
 	}
 }
 

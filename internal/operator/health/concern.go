@@ -48,6 +48,7 @@ const (
 
 	Held          Kind = "held"           // its stored messages wait for an open circuit breaker or a rate limit
 	SharedBreaker Kind = "shared_breaker" // its accounts at a provider share one breaker, because MaxBreakers is reached
+	SourceRefused Kind = "source_refused" // a service runs without its source, which has refused its start
 )
 
 // The kinds without a consumer.
@@ -71,7 +72,7 @@ func Kinds() []Kind {
 		LostCommits, Resend, GoingBack, Deleted, BlockedKeys, DeadLetters, UnknownCalls, Failing, NoWorker, Lagging, Stopped, Paused,
 		Outage, Rejected, Stalled, TooOld, Duplicates, NoRelay, NoBroker, FailingEvents, LateEvents, Quarantine, Unreadable,
 		Untyped, NoEffect, Refused, Unwatched, DiskFull, OldSnapshot, Wraparound, Unordered, Held, SharedBreaker, StoppedEvents, Unscheduled,
-		WrongDestination,
+		WrongDestination, SourceRefused,
 	}
 }
 

@@ -32,6 +32,7 @@
 //   - no_broker: after 5 minutes, or when an event is that old.
 //   - stopped_events: at once, when a relay reports that MaxBlocked has stopped an aggregate type.
 //   - wrong_destination: at once, when a running relay has stopped because the outbox has another destination.
+//   - source_refused: at once, when a service runs without a source that has refused its start.
 //   - unscheduled: when a process has failed to check the timer of its schedule for 2 minutes.
 //   - late_events: when an event has waited for 5 minutes, behind no failed one.
 //   - blocked_keys: when messages wait behind a dead letter, or behind one that has failed for 5 minutes.

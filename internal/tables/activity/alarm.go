@@ -23,6 +23,7 @@ const (
 
 	Unscheduled   = "unscheduled"    // the timer of a schedule cannot be checked or set
 	SharedBreaker = "shared_breaker" // a message waits in memory for the breaker of all names beyond MaxBreakers
+	SourceRefused = "source_refused" // a service runs without a source that has refused its start
 	Standstill    = "standstill"     // all deliveries of a serial consumer wait behind one message
 )
 
