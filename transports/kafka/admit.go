@@ -17,6 +17,7 @@ import (
 	"github.com/semel-go/semel/internal/jitter"
 	"github.com/semel-go/semel/internal/pace"
 	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/lostcommits"
 )
 
 // slowCheck is the time after which the source logs that its checks are waiting. The client itself retries
@@ -48,6 +49,9 @@ func (m *member) admit(ctx context.Context) error {
 
 // awaitChecks repeats the checks until they have a result, or ctx ends. Each request has its own timeout, but
 // the checks as a whole have none, so that they also finish on a slow broker.
+//
+// [errOtherDatabase] is a result only after one session timeout. Until then, the group's members may be killed
+// processes, or replicas of this database that have not written their offsets yet.
 func (m *member) awaitChecks(ctx context.Context) error {
 	defer m.steps.admit.set(nil)
 	seeds := slog.Any("seed_brokers", m.client.OptValue(kgo.SeedBrokers))
@@ -56,13 +60,25 @@ func (m *member) awaitChecks(ctx context.Context) error {
 	})
 	defer slow.Stop()
 	delays := jitter.New(100*time.Millisecond, time.Second)
+	session, _ := m.client.OptValue(kgo.SessionTimeout).(time.Duration)
+	var contestedAt time.Time
 	for {
+		began := time.Now()
 		err := m.checkStart(ctx)
 		slow.Stop()
-		if ctx.Err() != nil || !isTransient(err) {
+		isContested := errors.Is(err, errOtherDatabase)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case isContested && contestedAt.IsZero():
+			contestedAt = time.Now()
+			m.report.logger.WarnContext(ctx, "a consumer of another database may be running in this group: waiting for it to leave", slog.Duration("timeout", session))
+		case isContested && began.Sub(contestedAt) <= session:
+		case isTransient(err):
+			m.report.log(slog.LevelWarn, "the startup checks of the consumer group have failed; retrying", err, seeds)
+		default:
 			return err
 		}
-		m.report.log(slog.LevelWarn, "the startup checks of the consumer group have failed; retrying", err, seeds)
 		m.steps.admit.set(err)
 		pace.Sleep(delays.NextBackOff(), ctx.Done())
 	}
@@ -95,8 +111,17 @@ func (m *member) checkStart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := m.checkNewcomer(ctx, commits, readers); err != nil {
-		return err
+	if readers.IsNewcomer {
+		marks, err := m.fetchCommits(ctx, m.source.config.Group+lostcommits.CheckpointSuffix)
+		if isTransient(err) { // access to this group is optional, and the offset writer reports its lack
+			return err
+		}
+		if err := m.checkNewcomer(commits, marks, readers.Others); err != nil {
+			return err
+		}
+		if err := m.checkOtherDatabase(ctx, marks); err != nil {
+			return err
+		}
 	}
 	return m.checkHistory(ctx, commits, readers)
 }

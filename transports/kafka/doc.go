@@ -197,6 +197,11 @@
 // with its own offsets of the group is never refused. In shadow mode, which keeps no offsets, any
 // handled message counts instead.
 //
+// Run also refuses a consumer whose database is new to the group, if the commits of the second group
+// (see Lost database commits) name the same consumer in another database, and a member reads one of those
+// topics. It first waits for one kgo.SessionTimeout, and starts once that member has left, or its own database
+// has offsets. It cannot recognise a copy of the other database, or a consumer that has not begun to read.
+//
 // A running source checks the group's commits every 10 seconds, and warns
 // once for each other consumer named there. A consumer is named after it has
 // received a record. If its process is killed, the name stays until the

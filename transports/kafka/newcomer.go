@@ -2,10 +2,13 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/semel-go/semel/internal/brokers/kafkaowner"
 	"github.com/semel-go/semel/internal/control"
@@ -19,30 +22,85 @@ import (
 // A consumer leaves three traces: its offsets in its own database, its name in the commits while it
 // runs, and a hash of its name in the checkpoints. Only the last reveals a stopped or idle service that
 // has another database.
+//
+// A newcomer may also be a copy of the running consumer, with the same name and a database of its own.
+
+// errOtherDatabase is the refusal of such a copy.
+var errOtherDatabase = fmt.Errorf("%w, because its database is new to the group", errUnsafeStart)
 
 // checkNewcomer refuses a newcomer on the topic of another consumer, unless that one is retired. A consumer
 // that finds any trace of itself passes, because it may be the victim: see [member.checkGroup].
-func (m *member) checkNewcomer(ctx context.Context, commits kadm.OffsetResponses, readers control.Readers) error {
-	if !readers.IsNewcomer {
-		return nil
-	}
-	marks, err := m.fetchCommits(ctx, m.source.config.Group+lostcommits.CheckpointSuffix)
-	if isTransient(err) { // access to this group is optional, and the offset writer reports its lack
-		return err
-	}
+func (m *member) checkNewcomer(commits, marks kadm.OffsetResponses, others []control.Reader) error {
 	var refusal error
 	for _, topic := range m.source.config.Topics {
 		found := traces{names: kafkaowner.Consumers(commits[topic]), identities: markIdentities(marks[topic])}
 		if found.remove(m.consumer) {
 			return nil
 		}
-		if other := found.otherReader(topic, readers.Others); other != "" && refusal == nil {
+		if other := found.otherReader(topic, others); other != "" && refusal == nil {
 			refusal = fmt.Errorf("%w: %s has read topic %q in this group: give consumer %q a SourceConfig.Group of its own, "+
 				"or its old name if it was renamed; if it replaces the other consumer entirely, stop that one and run `semel consumer retire` for it; "+
 				"see docs/operating/changing.md if only the topic moves to it, or if the other has another database", errUnsafeStart, other, topic, m.consumer)
 		}
 	}
 	return refusal
+}
+
+// checkOtherDatabase refuses a newcomer if the checkpoints of a topic name this consumer only in other
+// databases, and a member of the group reads that topic. Without a member, the database may have been replaced.
+func (m *member) checkOtherDatabase(ctx context.Context, marks kadm.OffsetResponses) (err error) {
+	own := "" // a sink that keeps no offsets has written no checkpoint
+	if !m.offsetWriter.isOff() {
+		if own, err = m.offsetWriter.offsets.Identity(ctx); err != nil {
+			return err
+		}
+	}
+	isNamesake := func(identity string) bool { return lostcommits.IsOf(identity, m.consumer) }
+	for _, topic := range m.source.config.Topics {
+		identities := markIdentities(marks[topic])
+		if slices.Contains(identities, own) || !slices.ContainsFunc(identities, isNamesake) {
+			continue
+		}
+		isRead, err := m.hasMemberOn(ctx, topic)
+		if err != nil {
+			return fmt.Errorf("list the members of group %q: %w", m.source.config.Group, err)
+		}
+		if isRead {
+			return fmt.Errorf("%w: consumer %q of another database is reading topic %q there, and each would get only a part of the records: "+
+				"give this one a SourceConfig.Group of its own, or the other's database; if it replaces the other, stop that one first", errOtherDatabase, m.consumer, topic)
+		}
+	}
+	return nil
+}
+
+// hasMemberOn reports whether a member of the group may be reading topic.
+func (m *member) hasMemberOn(ctx context.Context, topic string) (bool, error) {
+	name := m.source.config.Group
+	req := kmsg.NewPtrDescribeGroupsRequest()
+	req.Groups = []string{name}
+	resp, err := req.RequestWith(ctx, m.client)
+	if err != nil {
+		return false, err
+	}
+	for _, group := range resp.Groups {
+		if err := kerr.ErrorForCode(group.ErrorCode); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+			return false, err
+		}
+		if len(group.Members) > 0 {
+			return slices.ContainsFunc(group.Members, func(member kmsg.DescribeGroupsResponseGroupMember) bool {
+				var joined kmsg.ConsumerMemberMetadata
+				isUnknown := joined.ReadFrom(member.ProtocolMetadata) != nil // as during a rebalance
+				return isUnknown || slices.Contains(joined.Topics, topic)
+			}), nil
+		}
+	}
+
+	// A group of KIP-848 (kgo.ServerSideBalancer) needs another request. Older brokers refuse that, and
+	// have no such groups.
+	groups, _ := kadm.NewClient(m.client).DescribeConsumerGroups(ctx, name)
+	return slices.ContainsFunc(groups[name].Members, func(member kadm.ConsumerGroupMember) bool {
+		return slices.Contains(member.SubscribedTopics, topic)
+	}), nil
 }
 
 // traces are the signs that the readers of one topic have left in Kafka.
