@@ -26,6 +26,7 @@ import (
 //	Poller.renewAll         renews their leases            three times in a first lease
 //	Queue.checkDates        readies misdated rows          every minute, or less often
 //	lines.Tracker.WatchKeys   checks the keys in lines       ten times a second, while keys wait in lines
+//	lines.Tracker.Invite    asks MaxRate for turns         before each turn, while its messages wait in lines
 //	retention.Purge         deletes expired rows           every 6 hours, in one of the processes
 //	retention.RetryWrite    records the settings           every StatementTimeout, if a write has failed
 //	scheduler.keepClockSet  repairs a schedule's timer     every minute
@@ -60,6 +61,7 @@ func (in *Inbox) runPoller(ctx context.Context, draining ObserverFunc) {
 		in.serve(ctx, p, draining, func(r *run) {
 			r.helpers.Go(func() { in.retention.Purge(ctx) })
 			r.helpers.Go(func() { in.lines.WatchKeys(ctx) })
+			r.helpers.Go(func() { in.lines.Invite(ctx) })
 			r.helpers.Go(func() { in.retention.RetryWrite(ctx) })
 			r.helpers.Go(func() { in.losses.Run(ctx, r.drain.ended) })
 			r.helpers.Go(func() { in.scheduler.keepClockSet(ctx, in.watched, in.cfg.StatementTimeout, in.activity) })

@@ -5,43 +5,84 @@ import (
 	"time"
 
 	"github.com/semel-go/semel/internal/provider/request"
-	"github.com/semel-go/semel/internal/tables/stored"
 )
 
-const (
-	// inviteTimeout bounds the invitations of one poll, so that a locked table of rates does not hold up the
-	// stored messages that need no rate.
-	inviteTimeout = time.Second
+// A line under MaxRate takes only as many messages as the rate has invited. Any others would be rejected again:
+// see [request.Schedule]. The questions have a loop of their own, so that one without a result costs no poll.
 
-	// maxInviteDelay is the longest time between two questions. Under a low rate, a promised turn may become free again.
-	maxInviteDelay = 5 * time.Second
-)
+// maxInviteDelay is the longest time between two questions of a line. Under a low rate, a promised turn may become
+// free again.
+const maxInviteDelay = 5 * time.Second
 
-// invite cuts the turns of lines under MaxRate down to the messages that the rate has room for, and drops those
-// for which it has none. The other messages would only be rejected again: see [request.Schedule].
-func (t *Turns) invite(ctx context.Context, turns []stored.Turn) (left []stored.Turn) {
-	scheduler, deadline := t.tracker.scheduler, time.Now().Add(inviteTimeout)
-	for _, turn := range turns {
-		if quota := scheduler.QuotaOf(turn.Line); quota != nil {
-			var askIn time.Duration
-			turn.Limit, askIn = inviteUntil(ctx, deadline, quota, turn.Limit)
-			scheduler.NoteInvited(turn, askIn)
-		}
-		if turn.Limit > 0 {
-			left = append(left, turn)
-		}
-	}
-	return left
+// question asks the rate of a line for at most n invitations.
+type question struct {
+	line  *line
+	quota *request.Quota
+	n     int
 }
 
-// inviteUntil asks for at most n invitations. After an error it lets one message run, whose own request then
-// reports that error.
-func inviteUntil(ctx context.Context, deadline time.Time, quota *request.Quota, n int) (invited int, askIn time.Duration) {
-	ctx, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	invited, next, err := quota.Schedule.Invite(ctx, quota.Name, n)
-	if err != nil {
-		return 1, maxInviteDelay
+// Invite asks for the invitations of all lines, and wakes the poller for each, until ctx ends.
+func (b *Tracker) Invite(ctx context.Context) {
+	for ctx.Err() == nil {
+		questions, next := b.scheduler.questions()
+		for _, q := range questions {
+			invited, turn, err := q.quota.Schedule.Invite(ctx, q.quota.Name, q.n)
+			askIn := min(turn.AskIn(), maxInviteDelay)
+			if err != nil { // let one message run, whose request then reports the error
+				invited, askIn = 1, retryDelay
+			}
+			b.scheduler.noteInvited(q.line, invited, askIn)
+			if invited > 0 {
+				b.wakePoller()
+			}
+		}
+		if len(questions) == 0 {
+			select {
+			case <-next:
+			case <-b.scheduler.changed:
+			case <-ctx.Done():
+			}
+		}
 	}
-	return invited, min(next.AskIn(), maxInviteDelay)
+}
+
+// questions returns the questions that are due. next fires when a further one is, and is nil if none is planned.
+func (s *scheduler) questions() (due []question, next <-chan time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var soonest time.Duration
+	now := time.Now()
+	for _, l := range s.byName {
+		if !l.awaitsInvitation() {
+			continue
+		}
+		switch room, left := s.roomOf(l), max(l.pauseLeft(now), l.askAt.Sub(now)); {
+		case room <= 0:
+		case left <= 0:
+			due = append(due, question{l, l.quota, room})
+		case soonest == 0 || left < soonest:
+			soonest = left
+		}
+	}
+	if soonest > 0 {
+		next = time.After(soonest)
+	}
+	return due, next
+}
+
+func (s *scheduler) noteInvited(l *line, n int, askIn time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l.invited, l.askAt = n, time.Now().Add(askIn)
+}
+
+// noteChangeOf tells [Tracker.Invite] that a question of l may have become due. The caller holds mu.
+func (s *scheduler) noteChangeOf(l *line) {
+	if l.quota == nil {
+		return
+	}
+	select {
+	case s.changed <- struct{}{}:
+	default:
+	}
 }

@@ -26,10 +26,11 @@ type line struct {
 	// slots is the breaker's concurrency limit. It is nil until that limit has rejected a message.
 	slots request.Cap
 
-	// quota is nil until a message has joined because of MaxRate. The line then takes only invited messages, and
-	// asks for more at inviteAt: see invite.go.
-	quota    *request.Quota
-	inviteAt time.Time
+	// quota is nil until a message has joined because of MaxRate. The next turn then takes only the invited
+	// messages, and the line asks for more at askAt: see invite.go.
+	quota   *request.Quota
+	invited int
+	askAt   time.Time
 
 	// pausedUntil is the end of the breaker's backoff. Each turn clears it.
 	pausedUntil time.Time
@@ -72,7 +73,7 @@ func (l *line) beginTurn(limit int, now time.Time) stored.Turn {
 	case l.wasRateLimited && l.pausedUntil.IsZero():
 		turn.Prefer = stored.PreferOldestUntried
 	}
-	l.wasRateLimited, l.changedDuringTurn = false, false
+	l.wasRateLimited, l.changedDuringTurn, l.invited = false, false, 0
 	l.lastTurn, l.pausedUntil, l.emptyUntil = now, time.Time{}, now.Add(retryDelay)
 	return turn
 }
@@ -80,9 +81,11 @@ func (l *line) beginTurn(limit int, now time.Time) stored.Turn {
 // noteChange records that a message has joined the line or has been released, so a turn may find one.
 func (l *line) noteChange() { l.emptyUntil, l.changedDuringTurn = time.Time{}, true }
 
+func (l *line) awaitsInvitation() bool { return l.quota != nil && l.invited == 0 }
+
 func (l *line) needsTrial() bool { return l.isOpen || l.isUntested }
 
 // pauseLeft returns the time until the line's next turn is due.
 func (l *line) pauseLeft(now time.Time) time.Duration {
-	return max(l.pausedUntil.Sub(now), l.emptyUntil.Sub(now), l.inviteAt.Sub(now), 0)
+	return max(l.pausedUntil.Sub(now), l.emptyUntil.Sub(now), 0)
 }

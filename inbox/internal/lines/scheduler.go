@@ -41,6 +41,9 @@ type scheduler struct {
 	// wake signals the poller when a breaker at its concurrency limit has a free slot again.
 	wake chan<- struct{}
 
+	// changed has capacity 1, and signals [Tracker.Invite].
+	changed chan struct{}
+
 	// created approximates the start of this process: see [scheduler.IsLeftOver].
 	created time.Time
 
@@ -58,7 +61,7 @@ type scheduler struct {
 func newScheduler(workers, workAhead int, wake chan<- struct{}) *scheduler {
 	return &scheduler{
 		maxPerLine: workers + 1, maxTotal: max(workAhead/2, 1), maxTrials: max(workers/2, 1), wake: wake, created: time.Now(),
-		byName: make(map[string]*line), keysToCheck: make(map[int64]bool),
+		byName: make(map[string]*line), keysToCheck: make(map[int64]bool), changed: make(chan struct{}, 1),
 	}
 }
 
@@ -91,6 +94,7 @@ func (s *scheduler) Join(p *stored.Place) {
 		l.slots = p.Full
 	}
 	l.quota = cmp.Or(p.Quota, l.quota)
+	s.noteChangeOf(l)
 	if p.RetryIn > 0 && l.pausedUntil.IsZero() { // otherwise steady arrivals could postpone the turn for ever
 		l.pausedUntil = time.Now().Add(p.RetryIn)
 	}
@@ -138,6 +142,7 @@ func (s *scheduler) due(now time.Time) (due []*line) {
 		if s.capacityOf(l) > 0 && l.pauseLeft(now) <= 0 {
 			unpaused = append(unpaused, l)
 		}
+		s.noteChangeOf(l) // a slot may have become free, or the pause may have ended
 	}
 	slices.SortFunc(unpaused, func(a, b *line) int { return a.lastTurn.Compare(b.lastTurn) })
 	trials := s.trialsLeft()
@@ -152,24 +157,6 @@ func (s *scheduler) due(now time.Time) (due []*line) {
 	return due
 }
 
-// QuotaOf returns the rate that holds the messages of a line back, or nil.
-func (s *scheduler) QuotaOf(name string) *request.Quota {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.byName[name].quota
-}
-
-// NoteInvited records that the rate has cut a turn down, and has no room for another before askIn.
-func (s *scheduler) NoteInvited(turn stored.Turn, askIn time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	l := s.byName[turn.Line]
-	l.inviteAt = time.Now().Add(askIn)
-	if turn.Limit == 0 { // the turn does not take place
-		l.emptyUntil = time.Time{}
-	}
-}
-
 // EndTurns records the results of turns. The caller must call [scheduler.Release] for each message that
 // they took.
 func (s *scheduler) EndTurns(turns []stored.Turn) {
@@ -180,6 +167,7 @@ func (s *scheduler) EndTurns(turns []stored.Turn) {
 		l.hasOneRunnable = found.HasOneRunnable
 		l.taken += found.Taken
 		s.taken += found.Taken
+		s.noteChangeOf(l)
 		switch {
 		case l.changedDuringTurn, found.Taken > 0: // the line may have more messages, so its next turn is due now
 			l.emptyUntil = time.Time{}
@@ -191,8 +179,9 @@ func (s *scheduler) EndTurns(turns []stored.Turn) {
 	}
 }
 
-// Release notes that the poller no longer holds a message of a turn.
-func (s *scheduler) Release(name string) {
+// Release notes that the poller no longer holds a message of a turn. It reports whether a poll is useful now,
+// which it is not if the line must first be invited.
+func (s *scheduler) Release(name string) (needsPoll bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.byName[name]
@@ -200,6 +189,8 @@ func (s *scheduler) Release(name string) {
 	s.taken--
 	l.isUntested = false
 	l.noteChange()
+	s.noteChangeOf(l)
+	return !l.awaitsInvitation() || s.taken == s.maxTotal-1 // other lines may have waited for that room
 }
 
 // CheckKeyLater adds a key to keysToCheck, after one of its messages has left a line or has begun to wait
@@ -266,6 +257,14 @@ func (s *scheduler) IsEmpty() bool {
 
 // capacityOf returns how many more messages of l may be taken. The caller holds mu.
 func (s *scheduler) capacityOf(l *line) int {
+	if l.quota != nil {
+		return min(s.roomOf(l), l.invited)
+	}
+	return s.roomOf(l)
+}
+
+// roomOf is capacityOf without regard to MaxRate.
+func (s *scheduler) roomOf(l *line) int {
 	limit := s.maxPerLine
 	if l.needsTrial() {
 		limit = 1

@@ -40,7 +40,6 @@ func (t *Turns) Take(ctx context.Context, owner pgtype.UUID, terms stored.Terms,
 	}
 	cfg, scheduler := &t.tracker.cfg, t.tracker.scheduler
 	turns, keys := scheduler.BeginTurns(n)
-	turns = t.invite(ctx, turns)
 	if len(turns)+len(keys) == 0 {
 		return nil, nil
 	}
@@ -75,7 +74,7 @@ func (t *Turns) Hold(row *stored.Row) {
 }
 
 // Release notes that the poller no longer holds a row. If the row was in a line, the next row of its key or
-// its line may now run, so Release wakes the poller.
+// its line may now run, so Release wakes the poller. Under MaxRate, the line's next invitation does that.
 func (t *Turns) Release(row *stored.Row) {
 	b := t.tracker
 	if row.Key.Valid && !b.keys.IsEmpty() {
@@ -87,8 +86,7 @@ func (t *Turns) Release(row *stored.Row) {
 	if row.Key.Valid {
 		b.scheduler.CheckKeyLater(row.Key.Int64)
 	}
-	if row.InTurn {
-		b.scheduler.Release(row.Line.String)
+	if !row.InTurn || b.scheduler.Release(row.Line.String) {
+		b.wakePoller()
 	}
-	b.wakePoller()
 }
