@@ -14,6 +14,8 @@ func TestMain(m *testing.M) {
 		child.Main(childMain)
 	case os.Getenv(replicaEnv) != "":
 		child.Main(replicaMain)
+	case os.Getenv(limitedEnv) != "":
+		child.Main(limitedMain)
 	case os.Getenv(providerEnv) != "":
 		os.Exit(providerMain())
 	}
