@@ -95,11 +95,11 @@ type PanicError struct {
 
 // Error includes the panic value.
 func (e *PanicError) Error() string {
-	value := e.Value
-	if err := e.Unwrap(); err != nil {
-		value = redact.URLs(err)
+	err := e.Unwrap()
+	if err == nil {
+		err = fmt.Errorf("%v", e.Value)
 	}
-	return fmt.Sprintf("handler panicked: %v", value)
+	return fmt.Sprintf("handler panicked: %v", redact.URLs(err))
 }
 
 // Unwrap returns the value if it is an error.

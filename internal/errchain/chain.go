@@ -24,7 +24,7 @@ const (
 //
 // It omits a text that repeats the previous one, as with handler.Permanent. It
 // returns at most [MaxErrors] texts of at most [MaxErrorBytes], truncated at
-// character boundaries. Of the URL of a failed request, it keeps only scheme and host.
+// character boundaries. Of a URL, it keeps only scheme and host.
 func Texts(err error) []string {
 	var texts []string
 	unwraps := 0

@@ -36,26 +36,38 @@ type redactedError struct {
 func (e *redactedError) Error() string { return e.text }
 func (e *redactedError) Unwrap() error { return e.err }
 
-const quoted = `"(?:[^"\\]|\\.)*"`
+// Parts of patterns. An error that is formatted with %q has its own quotes escaped, so each pattern for
+// quoted text has a second form.
+const (
+	restOfQuote        = `(?:[^"\\]|\\.)*"`
+	restOfEscapedQuote = `(?:[^"\\]|\\\\(?:\\.|[^"\\]))*\\"`
+	quoted             = `(?:"` + restOfQuote + `|\\"` + restOfEscapedQuote + `)`
+
+	scheme     = `(?i:https?|wss?):\\?/\\?/` // JSON may escape a slash
+	beforePath = `(?:[^"/?]*[^":/?\\])?[/?]`
+)
 
 var (
-	// flattened matches the URL of a [url.Error] that was formatted with %v, as many clients do.
-	flattened = regexp.MustCompile(`"(?i:https?)://(?:[^"\\]|\\.)*": `)
+	// anyURL matches a URL with its quotes, within which it may have spaces. A URL without quotes ends at
+	// a space, and the punctuation before that space belongs to the sentence.
+	anyURL = regexp.MustCompile(`\\"` + scheme + restOfEscapedQuote + `|"` + scheme + restOfQuote +
+		`|` + scheme + `(?:[^\s"\\]|\\[^\s"])*[^\s"\\:;,.)>']`)
 
-	// schemeless matches such a URL if it lacks its scheme.
-	schemeless = regexp.MustCompile(`\b(parse|Get|Head|Post|Put|Patch|Delete) "(?:[^"/?]*[^":/?])?[/?](?:[^"\\]|\\.)*": `)
+	// schemeless matches the URL of a formatted [url.Error] if it lacks its scheme.
+	schemeless = regexp.MustCompile(`\b(parse|Get|Head|Post|Put|Patch|Delete) ` +
+		`(?:"` + beforePath + restOfQuote + `|(\\)"` + beforePath + restOfEscapedQuote + `): `)
 
 	// malformed matches other quotes of the standard library. An invalid port is often the beginning
 	// of a password with a slash, and the Location is that of a redirect.
 	malformed = regexp.MustCompile(`(invalid port) ` + quoted + `|(Location header) ` + quoted + `: parse ` + quoted)
 )
 
-// Text returns the text of err, in which the URL of each [url.Error] has only its scheme and host.
-// That error may be wrapped, joined or formatted into err. Other URLs stay, such as a provider's link
-// to its documentation.
+// Text returns the text of err, in which each URL of HTTP or WebSocket has only its scheme and host. That
+// includes a provider's link to its documentation, which looks like any other URL. The same holds for the URL
+// of each [url.Error], whatever its scheme.
 func Text(err error) string {
 	text := err.Error()
-	if !strings.Contains(text, `"`) {
+	if !strings.ContainsAny(text, `"/`) {
 		return text
 	}
 	var replacements []string
@@ -63,11 +75,26 @@ func Text(err error) string {
 		replacements = append(replacements, strconv.Quote(address), strconv.Quote(origin(address)))
 	}
 	text = strings.NewReplacer(replacements...).Replace(malformed.ReplaceAllString(text, "$1$2"))
-	text = schemeless.ReplaceAllString(text, `$1 "...": `)
-	return flattened.ReplaceAllStringFunc(text, func(match string) string {
-		address, _ := strconv.Unquote(strings.TrimSuffix(match, ": "))
-		return strconv.Quote(origin(address)) + ": "
+	text = schemeless.ReplaceAllString(text, `$1 $2"...$2": `)
+	return anyURL.ReplaceAllStringFunc(text, func(match string) string {
+		if isExample(match) {
+			return match
+		}
+		quote := match[:len(match)-len(strings.TrimLeft(match, `\"`))]
+		address := match[len(quote) : len(match)-len(quote)]
+		return quote + origin(strings.ReplaceAll(address, `\/`, "/")) + quote
 	})
+}
+
+// isExample reports whether Semel's own errors show address as an example.
+func isExample(address string) bool {
+	switch address {
+	case "http://host[:port]", "https://host[:port]", "https://host/path", "https://host/account/queue",
+		"http://user@localhost:15672", "http://user:password@host:15672",
+		"https://login.example.com/token", "https://ops.example.com/semel/", "https://shop.example.com/hook":
+		return true
+	}
+	return false
 }
 
 // maxErrors bounds the walk through a cyclic chain.
