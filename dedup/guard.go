@@ -24,8 +24,8 @@ var (
 	// versions of the entity have not been handled.
 	ErrGap = errors.New("versions are missing before this one")
 
-	// ErrUnversioned is returned by a version guard with [GuardConfig.Required]
-	// when a message lacks an entity or a version.
+	// ErrUnversioned is returned by a version guard when a message lacks an entity or a version,
+	// unless [GuardConfig.Optional] is set.
 	ErrUnversioned = errors.New("message has no entity or no version")
 )
 
@@ -60,10 +60,13 @@ type GuardConfig struct {
 	// If you set Message.Version or an outbox Event.Version in Go, count from 1.
 	Version func(*handler.Message) (version int64, ok bool)
 
-	// Required makes a message without an entity or a version fail permanently
-	// with [ErrUnversioned]. By default such a message bypasses the guard. A thin
-	// event of Stripe is never refused; see [ByTime].
-	Required bool
+	// Optional lets a message without an entity or a version run unguarded. Set it only if the guard
+	// also gets messages that cannot be outdated. By default such a message fails with [ErrUnversioned],
+	// as an ordinary attempt, so a corrected deploy heals it.
+	//
+	// Timers, thin events of Stripe (see [ByTime]) and tombstones need no version. A tombstone is
+	// a message whose payload is nil.
+	Optional bool
 
 	// CountGaps counts skipped versions that have not arrived since; see
 	// [Store.Gaps]. It requires versions that increase by one.
@@ -159,7 +162,7 @@ func VersionGuard(cfg GuardConfig) handler.Middleware { return Store{}.VersionGu
 // newer one. In the handler's transaction, it records the highest version of
 // each entity that the consumer has handled. A strictly older message ends as
 // [handler.Superseded] without running the handler. A message with the same
-// version runs.
+// version runs, and one without a version fails: see [GuardConfig.Optional].
 //
 // Use it ONLY FOR EVENTS THAT CARRY THE WHOLE STATE of their entity. Do not
 // guard events that carry a change ("10 more", "line added"): a late event
@@ -224,10 +227,8 @@ func (g guard) admit(ctx context.Context, tx pgx.Tx, msg *handler.Message) (runs
 	entity := g.Entity(msg)
 	version, versioned := g.Version(msg)
 	if len(entity) == 0 || !versioned {
-		if g.Required && !isThinEvent(msg) {
-			return false, handler.Permanent(ErrUnversioned)
-		}
-		return true, nil
+		err := g.checkUnversioned(msg, entity)
+		return err == nil, err
 	}
 	cause := handler.CauseFrom(ctx)
 	if cause == nil || cause.Message == nil && cause.MessageID == (ID{}) {
@@ -254,6 +255,19 @@ func (g guard) admit(ctx context.Context, tx pgx.Tx, msg *handler.Message) (runs
 			"(they can overtake it only with the ordering inbox.BestEffort)", ErrGap, version, previous))
 	}
 	return true, nil
+}
+
+// checkUnversioned returns an error unless a message that lacks its entity or its version may run unguarded.
+func (g guard) checkUnversioned(msg *handler.Message, entity []byte) error {
+	const orOptional = "or set Optional if such messages may run in any order"
+	isTombstone := msg.Payload == nil
+	switch {
+	case g.Optional, msg.Origin.Transport == producers.Timer, isTombstone, isThinEvent(msg):
+		return nil
+	case len(entity) == 0:
+		return fmt.Errorf("%w: let GuardConfig.Entity find its entity, %s", ErrUnversioned, orOptional)
+	}
+	return fmt.Errorf("%w: let GuardConfig.Version find its version, as dedup.ByTime does with its time, %s", ErrUnversioned, orOptional)
 }
 
 // leavesGap reports whether a version is missing between previous and version.

@@ -70,14 +70,14 @@ func (b *guardBundle) entity(t *testing.T) dedup.EntityVersion {
 }
 
 func order(key string, version int64) *handler.Message {
-	return &handler.Message{ID: "evt_1", Type: "order.updated", Key: []byte(key), Version: version}
+	return &handler.Message{ID: "evt_1", Type: "order.updated", Key: []byte(key), Version: version, Payload: []byte("{}")}
 }
 
 func TestVersionGuard(t *testing.T) {
 	t.Parallel()
 
 	b := setupGuard(t)
-	h := b.store.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind})(recordRun)
+	h := b.store.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Optional: true})(recordRun)
 	for _, tt := range []struct {
 		consumer, key string
 		version       int64
@@ -133,7 +133,7 @@ func TestVersionGuard_ByTime(t *testing.T) {
 	t.Parallel()
 
 	b := setupGuard(t)
-	h := b.store.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Version: dedup.ByTime})(recordRun)
+	h := b.store.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Version: dedup.ByTime, Optional: true})(recordRun)
 	at := time.Date(2026, 3, 1, 12, 0, 0, 2000, time.UTC)
 	for _, tt := range []struct {
 		at   time.Time
@@ -219,17 +219,41 @@ func TestVersionGuard_OneKindKeepsReleasedRows(t *testing.T) {
 	require.Equal(t, handler.Processed, outcomeOf("order", "versioned", 1))
 }
 
-func TestVersionGuard_Required(t *testing.T) {
+// A provider's events carry no version, so the guard cannot tell that the older one comes last.
+// They fail as an ordinary attempt, which a corrected deploy heals. Messages without a state pass.
+func TestVersionGuard_Unversioned(t *testing.T) {
 	t.Parallel()
 
 	b := setupGuard(t)
-	h := b.store.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Required: true})(recordRun)
-	for _, msg := range []*handler.Message{order("1", 0), order("", 1)} {
-		_, err := b.handle(t.Context(), h, "shipping", msg, false)
-		require.ErrorIs(t, err, dedup.ErrUnversioned)
-		require.True(t, handler.IsPermanent(err))
+	guarded := b.store.VersionGuard(dedup.GuardConfig{Kind: "order"})(recordRun)
+	optional := b.store.VersionGuard(dedup.GuardConfig{Kind: "order", Optional: true})(recordRun)
+	key, state := []byte("1"), []byte(`{"status":"active"}`)
+	for _, tt := range []struct {
+		msg     handler.Message
+		refusal string
+	}{
+		{msg: handler.Message{Key: key, Payload: state}, refusal: "GuardConfig.Version"},
+		{msg: handler.Message{Key: key, Payload: []byte{}}, refusal: "GuardConfig.Version"},
+		{msg: handler.Message{Version: 1, Payload: state}, refusal: "GuardConfig.Entity"},
+		{msg: handler.Message{Key: key, Version: 1, Payload: state}},
+		{msg: handler.Message{Key: key, Payload: state, Origin: handler.Origin{Transport: producers.Timer}}},
+		{msg: handler.Message{Key: key, Payload: []byte(`{"object":"v2.core.event"}`)}},
+		{msg: handler.Message{Key: key}}, // a tombstone
+	} {
+		tt.msg.ID = "evt_1"
+		outcome, err := b.handle(t.Context(), guarded, "shipping", &tt.msg, false)
+		if tt.refusal != "" {
+			require.ErrorIs(t, err, dedup.ErrUnversioned)
+			require.ErrorContains(t, err, tt.refusal)
+			require.ErrorContains(t, err, "Optional")
+			require.False(t, handler.IsPermanent(err))
+			outcome, err = b.handle(t.Context(), optional, "shipping", &tt.msg, false)
+		}
+		require.NoError(t, err)
+		require.Equal(t, handler.Processed, outcome, "%+v", tt.msg)
 	}
-	b.requireOutcome(t, h, 1, handler.Processed)
+	b.requireOutcome(t, optional, 5, handler.Processed)
+	b.requireOutcome(t, optional, 4, handler.Superseded)
 }
 
 // Without a Cause, the guard does not know the consumer.
@@ -250,12 +274,12 @@ func TestVersionGuard_ImpossibleConfig(t *testing.T) {
 }
 
 // A producer counts from 0, and its first event is retried after version 1.
-// A version that a header states as 0 is superseded, and a message without a version still runs.
+// A version that a header states as 0 is superseded, and an optional guard runs a message without a version.
 func TestVersionGuard_VersionZero(t *testing.T) {
 	t.Parallel()
 
 	b := setupGuard(t)
-	h := b.store.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind})(recordRun)
+	h := b.store.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Optional: true})(recordRun)
 	handle := func(version string) handler.Outcome {
 		msg := order("1", 0)
 		msg.Headers = handler.Headers{{Name: handler.HeaderVersion, Value: []byte(version)}}

@@ -146,7 +146,7 @@ func TestKey_ChangesNothingThatIsStored(t *testing.T) {
 			_, err := ledger.Do(ctx, msg, "charge", func(context.Context, string) ([]byte, error) { return nil, nil }, calls.Options{KeyTTL: time.Hour})
 			return err
 		}
-		in := b.Inbox(t, dedup.NewStore(b.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind})(h.Handle), cfg)
+		in := b.Inbox(t, dedup.NewStore(b.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Optional: true})(h.Handle), cfg)
 		keyless := ofCustomer("ann", "none", 1)
 		keyless.Key = nil
 		msgs := []*handler.Message{ofCustomer("ann", "in_1", 9), ofCustomer("ann", "in_2", 5), keyless, ofCustomer("", "in_3", 1)}

@@ -53,7 +53,7 @@ func TestUnusedTx_KindsOfHandlers(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
-	guard := dedup.NewStore(b.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Required: true})
+	guard := dedup.NewStore(b.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind})
 	prepare := func(context.Context, *handler.Message) error { return nil }
 	ledger, err := calls.New(b.Pool, calls.Config{Schema: b.Schema, Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)

@@ -137,7 +137,7 @@ func forwarder(t *testing.T, s *shop, db *pgtest.DB) *inbox.Inbox {
 		}
 		return outbox.NewWriter(db.Schema).Write(ctx, tx, event, event)
 	}
-	in, err := inbox.New(db.Pool, "shipping", dedup.NewStore(db.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind})(handle), inbox.Config{
+	in, err := inbox.New(db.Pool, "shipping", dedup.NewStore(db.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Optional: true})(handle), inbox.Config{
 		Schema: db.Schema, Ordering: inbox.Strict, Prepare: prepare, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	})
 	require.NoError(t, err)

@@ -30,10 +30,11 @@ type orderPaid struct {
 //
 // Each event carries a full snapshot of its payment, and events arrive in any
 // order. The version guard marks outdated events as superseded, so a refunded
-// payment never becomes paid again.
+// payment never becomes paid again. It is optional, so that an event without a
+// readable payment reaches its handler, which refuses it at once.
 func newHandler(schemaName string, events outbox.Writer, fallback handler.Func) handler.Func {
 	timers := inbox.NewTimers(schemaName, expiry)
-	newest := dedup.NewStore(schemaName).VersionGuard(dedup.GuardConfig{Kind: "payment", Entity: paymentOf, Version: dedup.ByTime})
+	newest := dedup.NewStore(schemaName).VersionGuard(dedup.GuardConfig{Kind: "payment", Entity: paymentOf, Version: dedup.ByTime, Optional: true})
 	paid := func(ctx context.Context, tx pgx.Tx, e event, msg *handler.Message) error {
 		return bookPaid(ctx, tx, events, timers, e.object(), msg)
 	}

@@ -370,7 +370,7 @@ func (c *consumer) handler() handler.Func {
 	}
 	h = c.route(h)
 	if c.w.History.Settings.has(versionGuard) {
-		h = handler.Chain(h, c.countLostConnections, dedup.NewStore(c.w.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind}))
+		h = handler.Chain(h, c.countLostConnections, dedup.NewStore(c.w.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Optional: true}))
 	}
 	return c.fireTimers(c.filter(h))
 }

@@ -86,7 +86,7 @@ func TestWebhook_StripeOlderEventRuns(t *testing.T) {
 			t.Parallel()
 
 			b := setupDatabase(t)
-			guard := dedup.NewStore(b.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Version: dedup.ByTime, Required: true})
+			guard := dedup.NewStore(b.Schema).VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Version: dedup.ByTime})
 			in := b.inbox(t, b.Pool, guard(effect), inbox.Config{})
 			e := b.endpoint(t, nil, webhook.StripeConnect(stripeSecret), webhook.Config{Accept: in.Process, Timeout: time.Minute})
 

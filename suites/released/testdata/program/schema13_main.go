@@ -195,7 +195,7 @@ func post(healed bool) handler.Func {
 
 // newLedger returns the consumer with strict order, versions and variants.
 func newLedger(pool *pgxpool.Pool, healed bool) *inbox.Inbox {
-	h := handler.Chain(post(healed), dedup.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind}))
+	h := handler.Chain(post(healed), dedup.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Optional: true}))
 	return get(inbox.New(pool, "ledger", h, inbox.Config{
 		Retention: inbox.KeepForever, Ordering: inbox.Strict, DeadLetterOwner: "ann", QuickAttempts: 1,
 	}))

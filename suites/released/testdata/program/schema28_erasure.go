@@ -39,7 +39,7 @@ func newProfiles(pool *pgxpool.Pool) *inbox.Inbox {
 		}
 		return outbox.Write(ctx, tx, posted(msg))
 	}
-	guarded := handler.Chain(h, dedup.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind}))
+	guarded := handler.Chain(h, dedup.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Optional: true}))
 	return get(inbox.New(pool, "profiles", guarded, inbox.Config{Retention: inbox.KeepForever}))
 }
 

@@ -13,7 +13,7 @@ import (
 // newCustomers returns a consumer that orders all messages under one derived key.
 // Its fingerprints and its version guard use the received keys.
 func newCustomers(pool *pgxpool.Pool, healed bool) *inbox.Inbox {
-	h := handler.Chain(post(healed), dedup.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind}))
+	h := handler.Chain(post(healed), dedup.VersionGuard(dedup.GuardConfig{Kind: dedup.OneKind, Optional: true}))
 	return get(inbox.New(pool, "customers", h, inbox.Config{
 		Retention: inbox.KeepForever, Ordering: inbox.Strict,
 		Key:         func(*handler.Message) []byte { return []byte("customer") },
