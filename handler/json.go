@@ -34,10 +34,13 @@ var ErrUndecodable = errors.New("payload cannot be decoded")
 //     of type [json.RawMessage]. To find out, JSON decodes such a payload twice.
 //   - null, unless T is a map, a slice or an interface.
 //   - An object with keys of which none fits the struct T, and likewise a list for a slice of structs.
+//     That also holds for a nested struct that is no pointer, if the whole value stays empty.
 //     A map takes any keys. So does a type with its own UnmarshalJSON, and a struct whose fields are all
 //     pointers, because h sees which of them are nil.
-//   - A CloudEvent that is still in its envelope, if the struct has no field for the event's data.
-//     [Message.ReadHeaders] says when an envelope stays.
+//   - An unknown key that differs only in case, "_" and "-" from a missing field with a JSON tag, at any
+//     depth. An example is amountCents for amount_cents.
+//   - The envelope of a CloudEvent, of SNS or of EventBridge, if the struct has no field for its content.
+//     [Message.ReadHeaders] says when a CloudEvent keeps its envelope.
 //
 // The types [json.RawMessage] and struct{} take all of these. Further keys are ignored, and the field of a
 // missing key stays zero, as with the payload {}. To require a field, use [Validated].
@@ -46,7 +49,7 @@ var ErrUndecodable = errors.New("payload cannot be decoded")
 // float64. Above 2^53 it silently loses digits, so an id of 19 digits changes. Use
 // a field of type int64, [json.Number] or [json.RawMessage] for such numbers.
 //
-// It panics if h is nil.
+// It panics if h is nil, or if the fields of the struct T are all unexported.
 func JSON[T any](h func(ctx context.Context, tx pgx.Tx, value T, msg *Message) error) Func {
 	if h == nil {
 		panic("handler: JSON handler is nil")
@@ -64,7 +67,10 @@ func JSON[T any](h func(ctx context.Context, tx pgx.Tx, value T, msg *Message) e
 // jsonDecoder returns a function that decodes payloads by the rules of [JSON].
 func jsonDecoder[T any]() func(msg *Message, value *T) error {
 	into := reflect.TypeFor[T]()
-	target := jsonfit.NewTarget(into)
+	target, err := jsonfit.NewTarget(into)
+	if err != nil {
+		panic("handler: " + err.Error())
+	}
 	return func(msg *Message, value *T) error {
 		refuse := func(reason string) error {
 			return Permanent(fmt.Errorf("decode %d bytes of JSON into %s: %w: %s", len(msg.Payload), into, ErrUndecodable, reason))

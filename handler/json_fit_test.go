@@ -3,6 +3,7 @@ package handler_test
 import (
 	"context"
 	"encoding/json"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -56,12 +57,7 @@ func TestJSON_PayloadIsNotUnderstood(t *testing.T) {
 	)
 	ofStruct := decodes[booking]()
 	require.Equal(t, errCause, ofStruct(t.Context(), nil, &handler.Message{Payload: []byte(`{"cents":1}`)}))
-	tests := []struct {
-		name    string
-		h       handler.Func
-		payload string
-		refusal string
-	}{
+	runFitCases(t, []fitCase{
 		{name: "RenamedKeys", h: ofStruct, payload: renamed, refusal: noKey},
 		{name: "RenamedKeysForAPointer", h: decodes[*booking](), payload: renamed, refusal: noKey},
 		{name: "RenamedKeysInAList", h: decodes[[]*booking](), payload: `[null,{"amount":1},{"amount":2}]`, refusal: noKey},
@@ -94,14 +90,7 @@ func TestJSON_PayloadIsNotUnderstood(t *testing.T) {
 		{name: "NullForRaw", h: decodes[json.RawMessage](), payload: `null`},
 		{name: "AnyBytesForAnEmptyStruct", h: decodes[struct{}](), payload: latin},
 		{name: "NullForAnEmptyStruct", h: decodes[struct{}](), payload: `null`},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-
-			requireRefusal(t, tt.refusal, tt.h(t.Context(), nil, &handler.Message{Payload: []byte(tt.payload)}))
-		})
-	}
+	})
 }
 
 // A producer sends only the fields that have changed, and the struct reads none of them. If all its fields are
@@ -111,12 +100,7 @@ func TestJSON_StructOfPointers(t *testing.T) {
 
 	const noKey, phone = "no JSON field in the payload matches", `{"phone":"4242"}`
 	type Booking booking
-	tests := []struct {
-		name    string
-		h       handler.Func
-		payload string
-		refusal string
-	}{
+	runFitCases(t, []fitCase{
 		{name: "OtherKey", h: decodes[change](), payload: phone},
 		{name: "Pointer", h: decodes[*change](), payload: phone},
 		{name: "List", h: decodes[[]change](), payload: `[{"email":"a"},` + phone + `]`},
@@ -137,14 +121,7 @@ func TestJSON_StructOfPointers(t *testing.T) {
 		{name: "NullInAList", h: decodes[[]change](), payload: `[null]`, refusal: "is null"},
 		{name: "Envelope", h: decodes[change](), payload: attributes + `,"data":{"email":"4242"}}`, refusal: "CloudEvent in its envelope"},
 		{name: "NotUTF8", h: decodes[change](), payload: "{\"email\":\"\xfc4242\"}", refusal: "is not UTF-8"},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-
-			requireRefusal(t, tt.refusal, tt.h(t.Context(), nil, &handler.Message{Payload: []byte(tt.payload)}))
-		})
-	}
+	})
 }
 
 // A producer cuts a text in the middle of a character. The payload is refused only if that text affects the value.
@@ -255,6 +232,194 @@ func TestJSON_CloudEventInItsEnvelope(t *testing.T) {
 			}
 		})
 	}
+}
+
+type transfer struct {
+	ID    string `json:"id"`
+	Cents int    `json:"amount_cents"`
+}
+
+type fitCase struct {
+	name    string
+	h       handler.Func
+	payload string
+	refusal string
+}
+
+func runFitCases(t *testing.T, tests []fitCase) {
+	t.Helper()
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			requireRefusal(t, tt.refusal, tt.h(t.Context(), nil, &handler.Message{Payload: []byte(tt.payload)}))
+		})
+	}
+}
+
+// A struct reads only data, and the producer has renamed the keys in it. The payload is refused if it leaves the
+// whole value empty. Foreign keys in a nested struct are ordinary beside a value that was read.
+func TestJSON_NestedKeysAreRenamed(t *testing.T) {
+	t.Parallel()
+
+	const noKey, renamed = `matches the struct of field "Data"`, `{"data":{"sum":4242}}`
+	type event struct {
+		ID   string
+		Data transfer
+	}
+	runFitCases(t, []fitCase{
+		{name: "Renamed", h: decodes[event](), payload: renamed, refusal: noKey},
+		{name: "Deeper", h: decodes[struct{ Event event }](), payload: `{"event":` + renamed + `}`, refusal: noKey},
+		{name: "InAList", h: decodes[[]*event](), payload: `[{"id":"a"},` + renamed + `]`, refusal: "element 1: "},
+		{name: "UnexportedFields", h: decodes[struct{ Data struct{ sum int } }](), payload: renamed, refusal: noKey},
+
+		{name: "BesideAnID", h: decodes[event](), payload: `{"id":"e1","data":{"sum":1}}`},
+		{name: "RealZero", h: decodes[event](), payload: `{"data":{"sum":1,"amount_cents":0}}`},
+		{name: "NoKeys", h: decodes[event](), payload: `{"data":{}}`},
+		{name: "Null", h: decodes[event](), payload: `{"data":null}`},
+		{name: "Pointer", h: decodes[struct {
+			ID   string
+			Data *transfer
+		}](), payload: renamed},
+		{name: "OnlyPointers", h: decodes[struct{ Data change }](), payload: renamed},
+		{name: "EmptyStruct", h: decodes[struct{ Data struct{} }](), payload: renamed},
+		{name: "OwnDecoder", h: decodes[struct{ Data selfDecoding }](), payload: renamed},
+	})
+}
+
+// A producer spells a key in another style, and the id still fits. The payload is refused if a field with a tag
+// stays without its value for that reason.
+func TestJSON_KeyInAnotherSpelling(t *testing.T) {
+	t.Parallel()
+
+	const field, camel = `field "amount_cents"`, `{"id":"p1","amountCents":4242}`
+	type tree struct {
+		transfer
+		Parts []tree
+	}
+	runFitCases(t, []fitCase{
+		{name: "CamelCase", h: decodes[transfer](), payload: camel, refusal: field},
+		{name: "Hyphen", h: decodes[*transfer](), payload: ` { "Amount\u002dCents" : 4242 , "id" : "p1" } `, refusal: field},
+		{name: "Nested", h: decodes[struct{ Data *transfer }](), payload: `{"a":[{"b":"]}"},-1e3,true],"data":` + camel + `}`, refusal: field},
+		{name: "InAList", h: decodes[[]transfer](), payload: `[{"amount_cents":1},` + camel + `]`, refusal: field},
+		{name: "InAMap", h: decodes[map[string][]transfer](), payload: `{"4242":[` + camel + `]}`, refusal: field},
+		{name: "Recursive", h: decodes[tree](), payload: `{"amount_cents":1,"parts":[{"parts":[` + camel + `]}]}`, refusal: field},
+		{name: "OnlyPointers", h: decodes[struct {
+			Cents *int `json:"amount_cents"`
+		}](), payload: camel, refusal: field},
+
+		{name: "BothSpellings", h: decodes[transfer](), payload: `{"amountCents":1,"_id":1,"AMOUNT_CENTS":0,"id":null}`},
+		{name: "Absent", h: decodes[transfer](), payload: `{"id":"p1"}`},
+		{name: "InAnUnreadPart", h: decodes[transfer](), payload: `{"id":"p1","before":` + camel + `}`},
+		{name: "BeyondAnArray", h: decodes[[1]transfer](), payload: `[{},` + camel + `]`},
+		{name: "Untagged", h: decodes[struct {
+			transfer
+			CreatedAt time.Time
+		}](), payload: `{"id":"p1","created_at":1}`},
+		{name: "KeyOfAnotherField", h: decodes[struct {
+			transfer
+			Former int `json:"amountCents"`
+		}](), payload: camel},
+		{name: "OwnDecoder", h: decodes[struct{ Data selfDecoding }](), payload: `{"data":` + camel + `}`},
+	})
+}
+
+// A payment arrives in the envelope of SNS or EventBridge, whose own Type or id fits the struct.
+// The handler runs only if it reads the envelope's content, or if the envelope has none.
+func TestJSON_EnvelopesOfAWS(t *testing.T) {
+	t.Parallel()
+
+	const (
+		sns         = `{"Type":"Notification","MessageId":"m1","TopicArn":"arn:aws:sns:eu-west-1:1:t","Message":"{\"cents\":4242}"}`
+		eventBridge = `{"version":"0","id":"e1","detail-type":"paid","source":"shop","detail":{"amount_cents":4242}}`
+	)
+	runFitCases(t, []fitCase{
+		{name: "SNS", h: decodes[struct{ Type, Cents string }](), payload: sns, refusal: "UnwrapSNS"},
+		{name: "EventBridge", h: decodes[transfer](), payload: eventBridge, refusal: "UnwrapEventBridge"},
+		{name: "InAList", h: decodes[[]transfer](), payload: "[" + eventBridge + "]", refusal: "UnwrapEventBridge"},
+
+		{name: "FieldForMessage", h: decodes[struct{ Message string }](), payload: sns},
+		{name: "FieldForDetail", h: decodes[struct{ Detail transfer }](), payload: eventBridge},
+		{name: "ScheduledEvent", h: decodes[struct{ ID string }](), payload: `{"id":"e1","detail-type":"Scheduled Event","detail":{ }}`},
+		{name: "OwnDetailAndMessage", h: decodes[transfer](), payload: `{"id":"p1","detail":"detail-type","Message":"TopicArn"}`},
+		{name: "QuotedEnvelope", h: decodes[transfer](), payload: `{"id":"p1","cause":` + eventBridge + `}`},
+	})
+}
+
+// encoding/json does not promote the fields of an embedded struct with a tag, and drops an ambiguous field.
+// A payload with only such keys fits no field.
+func TestJSON_EmbeddedStructs(t *testing.T) {
+	t.Parallel()
+
+	const noKey = "no JSON field in the payload matches"
+	type (
+		Left   struct{ Sum, Fee int }
+		Right  struct{ Sum int }
+		Tagged struct {
+			Other int `json:"Sum"`
+		}
+		named struct {
+			Left `json:"left"`
+		}
+		ambiguous struct {
+			Left
+			Right
+		}
+	)
+	runFitCases(t, []fitCase{
+		{name: "WithATag", h: decodes[named](), payload: `{"sum":4242}`, refusal: noKey},
+		{name: "Ambiguous", h: decodes[ambiguous](), payload: `{"sum":4242}`, refusal: noKey},
+
+		{name: "UnderItsTag", h: decodes[named](), payload: `{"left":{"sum":0}}`},
+		{name: "BesideAnAmbiguousField", h: decodes[ambiguous](), payload: `{"fee":0}`},
+		{name: "TagWins", h: decodes[struct {
+			Left
+			Tagged
+		}](), payload: `{"sum":0}`},
+		{name: "OuterFieldWins", h: decodes[struct {
+			ambiguous
+			Sum int
+		}](), payload: `{"sum":0}`},
+		{name: "HiddenOnlyInGo", h: decodes[struct {
+			Right
+			Sum int `json:"total"`
+		}](), payload: `{"sum":0}`},
+	})
+}
+
+// A struct's fields are all unexported, so each payload would leave it empty. That shows at the start.
+func TestJSON_UnexportedFields(t *testing.T) {
+	t.Parallel()
+
+	type private struct{ cents int }
+	for _, build := range []func() handler.Func{
+		decodes[private], decodes[*private], decodes[[]private], decodes[map[string]*private], decodes[struct{ private }],
+	} {
+		require.Panics(t, func() { build() })
+	}
+	for _, build := range []func() handler.Func{
+		decodes[struct{}], decodes[map[string]struct{}], decodes[ownName], decodes[time.Time], decodes[netip.Addr], decodes[struct {
+			private
+			ID string
+		}],
+	} {
+		require.NotPanics(t, func() { build() })
+	}
+}
+
+// The checks walk each payload that encoding/json accepts. They must end, and must not panic.
+func FuzzJSON_Checks(f *testing.F) {
+	type node struct {
+		transfer
+		Data  struct{ Sum int }
+		Parts [1]*node
+		Named map[string][]node
+	}
+	f.Add([]byte(`[{"id":"\\","data":{"a":[1,{"b":"}"}]},"parts":[null,2],"named":{"a":[{"amountCents":1}]},"detail-type":1,"detail":{}}]`))
+	h := decodes[[]node]()
+	f.Fuzz(func(t *testing.T, payload []byte) {
+		require.Error(t, h(t.Context(), nil, &handler.Message{Payload: payload}))
+	})
 }
 
 // requireRefusal checks the error of a handler from decodes. Without a refusal, the handler must have run.

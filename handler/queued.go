@@ -97,7 +97,7 @@ func Queued(f func(ctx context.Context, b *pgx.Batch, msg *Message) error) Func 
 // QueuedJSON replaces [Queued] if the payload is JSON. The payload is decoded into a new T, by the
 // rules of [JSON].
 //
-// It panics if f is nil.
+// It panics if f is nil, or if the fields of the struct T are all unexported.
 func QueuedJSON[T any](f func(ctx context.Context, b *pgx.Batch, value T, msg *Message) error) Func {
 	if f == nil {
 		panic("handler: QueuedJSON handler is nil")

@@ -39,7 +39,7 @@ func Func(h func(ctx context.Context, tx *sql.Tx, msg *handler.Message) error) h
 // JSON replaces [handler.JSON] if your code uses database/sql. It decodes the payload in the same
 // way, and passes the transaction as [Func] does.
 //
-// It panics if h is nil.
+// It panics if h is nil, or if the fields of the struct T are all unexported.
 func JSON[T any](h func(ctx context.Context, tx *sql.Tx, value T, msg *handler.Message) error) handler.Func {
 	if h == nil {
 		panic("sqltx: JSON handler is nil")

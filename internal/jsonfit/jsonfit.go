@@ -5,59 +5,59 @@ package jsonfit
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
-	"strings"
 	"unicode/utf8"
 )
 
 var (
-	errNotUTF8  = errors.New("the payload is not UTF-8; convert it in the producer or in a middleware")
-	errNull     = errors.New("the payload is null; handle or skip it in a middleware")
-	errNoKey    = errors.New("no JSON field in the payload matches the struct; correct the struct's tags, or remove an envelope in a middleware")
-	errEnvelope = errors.New("the payload is a CloudEvent in its envelope; add a field for its data or data_base64, or remove the envelope in a middleware")
+	errNotUTF8 = errors.New("the payload is not UTF-8; convert it in the producer or in a middleware")
+	errNull    = errors.New("the payload is null; handle or skip it in a middleware")
+	errNoKey   = errors.New("no JSON field in the payload matches the struct; correct the struct's tags, or remove an envelope in a middleware")
 )
 
 // Target is a Go type into which payloads are decoded. It is safe for concurrent use.
 type Target struct {
+	shape *shape
+
 	// takesAnyBytes is set for json.RawMessage, whose handler asks for the payload as it is.
 	takesAnyBytes bool
 	takesNull     bool
 
-	// fields are the keys that the type reads, if it is a struct. They are empty if it may read any key.
-	fields [][]byte
-
-	// hasOnlyPointers is set for a struct whose handler sees which keys are missing. A payload may then lack
-	// them all, as a change of other fields does.
-	hasOnlyPointers bool
-
-	// element is set for a list of structs.
+	// element is set for a list of structs, each of which is checked like a payload.
 	element *Target
 }
 
-// NewTarget returns the target of type t.
-func NewTarget(t reflect.Type) *Target {
-	target := &Target{}
+// NewTarget returns the target of type t. It fails if no payload can set a field of t, or of its elements.
+func NewTarget(t reflect.Type) (*Target, error) {
+	known := shapes{}
+	target := newTarget(t, known)
+	s := target.shape
+	for range len(known) { // a list may be its own element
+		if s != nil && s.kind != reflect.Struct {
+			s = s.element
+		}
+	}
+	if s != nil && s.needsKey && len(s.fields) == 0 {
+		return nil, fmt.Errorf("JSON can set no field of %s: export its fields, or use struct{} to ignore the payload", t)
+	}
+	return target, nil
+}
+
+func newTarget(t reflect.Type, known shapes) *Target {
+	inner := withoutPointer(t)
+	target := &Target{shape: known.of(t), takesAnyBytes: inner == reflect.TypeFor[json.RawMessage]()}
 	switch t.Kind() {
 	case reflect.Map, reflect.Slice, reflect.Interface: // a producer in Go writes null for a nil map or slice
 		target.takesNull = true
+	case reflect.Struct: // without fields, the handler wants nothing from the payload
+		target.takesNull = target.shape != nil && len(target.shape.fields) == 0
 	}
-	inner := withoutPointer(t)
-	target.takesAnyBytes = inner == reflect.TypeFor[json.RawMessage]()
-	switch {
-	case decodesItself(inner):
-	case isList(inner.Kind()) && withoutPointer(inner.Elem()).Kind() == reflect.Struct:
-		target.element = NewTarget(inner.Elem())
+	if target.shape != nil && target.shape.kind == reflect.Slice && withoutPointer(inner.Elem()).Kind() == reflect.Struct {
+		target.element = newTarget(inner.Elem(), known)
 		target.element.takesNull = target.element.takesNull || inner.Elem().Kind() == reflect.Pointer // the handler sees nil
-	case inner.Kind() == reflect.Struct:
-		target.fields, target.hasOnlyPointers = fieldsOf(inner)
-		if inner == t && len(target.fields) == 0 { // the handler wants nothing from the payload
-			target.takesNull = true
-		}
 	}
 	return target
 }
@@ -78,117 +78,104 @@ func (t *Target) checkShape(payload []byte, value reflect.Value) error {
 		return errNull
 	case t.element != nil:
 		return t.element.checkEach(payload, reflect.Indirect(value))
-	case len(t.fields) == 0:
+	case t.shape == nil:
 		return nil
-	case t.ignoresEventData(payload):
-		return errEnvelope
-	case !t.hasOnlyPointers && isEmpty(value) && t.ignoresAllKeys(payload):
-		return errNoKey
+	case len(t.shape.fields) > 0:
+		if err := t.shape.checkEnvelopes(payload); err != nil {
+			return err
+		}
 	}
-	return nil
+	return t.shape.checkKeys(&cursor{text: payload}, isEmpty(value))
 }
 
 // checkEach checks the elements of a list, of which t is the target.
 func (t *Target) checkEach(payload []byte, list reflect.Value) error {
-	isSuspect := mayHaveEvent(payload)
-	for i := 0; i < list.Len() && !isSuspect; i++ {
-		isSuspect = isEmpty(list.Index(i))
-	}
-	if !isSuspect { // spares healthy payloads a second decoding
+	c := cursor{text: payload}
+	if !c.enter('[') {
 		return nil
 	}
-	var elements []json.RawMessage
-	_ = json.Unmarshal(payload, &elements) // it has been decoded as a list
-	for i := range min(len(elements), list.Len()) {
-		if err := t.checkShape(elements[i], list.Index(i)); err != nil {
+	for i := 0; i < list.Len() && c.more(); i++ {
+		if err := t.checkShape(c.value(), list.Index(i)); err != nil {
 			return fmt.Errorf("element %d: %w", i, err)
 		}
 	}
 	return nil
 }
 
-func mayHaveEvent(payload []byte) bool { return bytes.Contains(payload, []byte(`"specversion"`)) }
-
-// ignoresEventData reports whether the payload is a structured CloudEvent whose data has no field. Its
-// attribute id may fit a struct that is meant for that data. The content type cannot decide this: a producer
-// may omit it, and a middleware that removes the envelope may leave it.
-func (t *Target) ignoresEventData(payload []byte) bool {
-	if !mayHaveEvent(payload) { // spares other payloads the scan
-		return false
+// checkKeys passes the next value of c, and checks the keys of each struct within it. isEmpty says that
+// decoding has set nothing, neither here nor elsewhere in the whole value.
+func (s *shape) checkKeys(c *cursor, isEmpty bool) error {
+	switch {
+	case s == nil || s.kind != reflect.Struct && s.element == nil:
+		c.value()
+	case s.kind == reflect.Slice:
+		if c.enter('[') {
+			return s.checkElements(c)
+		}
+	case !c.enter('{'):
+	case s.kind == reflect.Map:
+		return s.checkElements(c)
+	default:
+		return s.checkFields(c, isEmpty)
 	}
-	var isEvent, hasData bool
-	for key := range outerKeys(payload) {
-		switch string(key) {
-		case "specversion":
-			isEvent = true
-		case "data", "data_base64":
-			if t.reads(key) {
-				return false
+	return nil
+}
+
+// checkElements passes the rest of a list or a map.
+func (s *shape) checkElements(c *cursor) error {
+	for i := 0; c.more(); i++ {
+		if s.kind == reflect.Map {
+			c.value() // the key
+		}
+		if i >= s.length {
+			c.value()
+		} else if err := s.element.checkKeys(c, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkFields passes the rest of a struct's object. It refuses a key that misses its field by its spelling.
+// For an empty value, it also refuses keys of which none names a field. The value alone does not show
+// that, because {} and {"cents": 0} leave it empty too.
+func (s *shape) checkFields(c *cursor, isEmpty bool) error {
+	type sighting struct{ isPresent, isMisspelled bool }
+	seen := append(make([]sighting, 0, 64), make([]sighting, len(s.fields))...) // on the stack, for most structs
+	var hasKey, hasField bool
+	for c.more() {
+		hasKey = true
+		index, alike := s.match(c.key())
+		if index < 0 {
+			for _, i := range alike {
+				seen[i].isMisspelled = true
 			}
-			hasData = true
+			c.value()
+			continue
+		}
+		f := &s.fields[index]
+		hasField, seen[index].isPresent = true, true
+		switch err := f.shape.checkKeys(c, isEmpty); {
+		case errors.Is(err, errNoKey):
+			return fmt.Errorf("no JSON field in the payload matches the struct of field %q; correct that struct's tags", f.key)
+		case err != nil:
+			return err
 		}
 	}
-	return isEvent && hasData
-}
-
-// ignoresAllKeys reports whether the payload has keys, and none names a field. An empty value alone does
-// not show that, because {} and {"cents": 0} leave it empty too.
-func (t *Target) ignoresAllKeys(payload []byte) bool {
-	hasKeys := false
-	for key := range outerKeys(payload) {
-		if t.reads(key) {
-			return false
+	for i, field := range seen {
+		if field.isMisspelled && !field.isPresent && s.fields[i].hasTag { // a field without a tag may be unused
+			return fmt.Errorf(`the payload lacks field %q, but has a key that differs from it only in case, "_" or "-"; `+
+				"correct the tag, or add a field for that key if it means something else", s.fields[i].key)
 		}
-		hasKeys = true
 	}
-	return hasKeys
-}
-
-func (t *Target) reads(key []byte) bool {
-	return slices.ContainsFunc(t.fields, func(field []byte) bool { return bytes.EqualFold(field, key) })
+	if isEmpty && s.needsKey && hasKey && !hasField {
+		return errNoKey
+	}
+	return nil
 }
 
 // isEmpty reports whether decoding has set no field of a struct.
 func isEmpty(value reflect.Value) bool {
 	value = reflect.Indirect(value)
 	return !value.IsValid() || value.IsZero()
-}
-
-// fieldsOf returns the keys that a struct reads, and reports whether each leaves a nil pointer if it is missing.
-func fieldsOf(t reflect.Type) (keys [][]byte, onlyPointers bool) {
-	onlyPointers = true
-	for _, f := range reflect.VisibleFields(t) {
-		tag := f.Tag.Get("json")
-		name, _, _ := strings.Cut(tag, ",")
-		isFlattened := f.Anonymous && name == "" && withoutPointer(f.Type).Kind() == reflect.Struct
-		if (f.IsExported() || f.Anonymous) && tag != "-" && !isFlattened {
-			keys = append(keys, []byte(cmp.Or(name, f.Name)))
-			onlyPointers = onlyPointers && isBehindPointer(t, f.Index)
-		}
-	}
-	return keys, onlyPointers
-}
-
-// isBehindPointer reports whether a field of t is a pointer, or belongs to a struct that is embedded as one.
-func isBehindPointer(t reflect.Type, index []int) bool {
-	for _, i := range index {
-		t = t.Field(i).Type
-		if t.Kind() == reflect.Pointer {
-			return true
-		}
-	}
-	return false
-}
-
-func decodesItself(t reflect.Type) bool {
-	return reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]())
-}
-
-func isList(kind reflect.Kind) bool { return kind == reflect.Slice || kind == reflect.Array }
-
-func withoutPointer(t reflect.Type) reflect.Type {
-	if t.Kind() == reflect.Pointer {
-		return t.Elem()
-	}
-	return t
 }

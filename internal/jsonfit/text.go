@@ -3,7 +3,6 @@ package jsonfit
 import (
 	"bytes"
 	"encoding/json"
-	"math"
 	"reflect"
 	"unicode/utf8"
 )
@@ -23,8 +22,14 @@ func damagesValue(payload []byte, value reflect.Value) bool {
 // mayHideField reports whether a key that is not UTF-8 may be meant for a field within t, as "straße" in
 // Windows-1252 is. That field would stay empty in both decodings.
 func mayHideField(payload []byte, t reflect.Type) bool {
-	for key := range keysDownTo(math.MaxInt, payload) {
-		if bytes.ContainsRune(key, utf8.RuneError) { // It also finds invalid bytes.
+	for c := (cursor{text: payload}); c.at < len(payload); {
+		if payload[c.at] != '"' {
+			c.at++
+			continue
+		}
+		text := c.key()
+		isKey := bytes.HasPrefix(bytes.TrimLeft(payload[c.at:], " \t\r\n"), []byte(":"))
+		if isKey && bytes.ContainsRune(text, utf8.RuneError) { // It also finds invalid bytes.
 			return hasNonASCIIField(t)
 		}
 	}
