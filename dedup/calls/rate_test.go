@@ -57,17 +57,14 @@ func TestRate_KeepsTheLimit(t *testing.T) {
 	t.Parallel()
 
 	const messages, n, per = 20, 5, 100 * time.Millisecond
-	for _, way := range []string{"Line", "Gate", "AskFirst", "AskFirstGate", "TwoWrites", "HiddenError", "MaxConcurrent", "Serializable"} {
+	for _, way := range []string{"Line", "Gate", "AskFirst", "AskFirstGate", "TwoWrites", "HiddenError", "MaxConcurrent"} {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
 
 			c, base, o, perCall := newCarrier(t), &meter{}, noKeys(), 1
 			cfg := httpbreaker.Config{Base: base, MaxRate: c.ledger.Rate(n, per)}
-			switch way {
-			case "MaxConcurrent":
+			if way == "MaxConcurrent" {
 				cfg.MaxConcurrent = 1
-			case "Serializable":
-				cfg.MaxRate = c.ledgerOn(t, c.PoolWith(t, map[string]string{"default_transaction_isolation": "serializable"})).Rate(n, per)
 			}
 			transport := c.transport(t, cfg)
 			book := c.sender(transport.Client(), "POST /book", false)
@@ -224,6 +221,21 @@ func TestRate_DistantDatabase(t *testing.T) {
 	require.Equal(t, tally{Effects: 6}, c.play(t, 6))
 
 	base.requireRate(t, 6, 2, 50*time.Millisecond)
+}
+
+// Above READ COMMITTED, a booking collides with one that commits while it waits for the row.
+func TestRate_SerializablePool(t *testing.T) {
+	t.Parallel()
+
+	c := newCarrier(t)
+	s := request.ScheduleOf(c.ledgerOn(t, c.PoolWith(t, map[string]string{"default_transaction_isolation": "serializable"})).Rate(5, time.Second))
+	turn, err := s.Book(t.Context(), "a", request.Claim{})
+	require.NoError(t, err)
+
+	c.Overtake(t, `UPDATE rates SET next_at = now()`, func() { turn, err = s.Book(t.Context(), "a", request.Claim{Within: time.Minute}) })
+
+	require.NoError(t, err)
+	require.True(t, turn.IsBooked)
 }
 
 func TestRate_Schedule(t *testing.T) {

@@ -92,15 +92,18 @@ func TestStepIf_ConditionRunsUnderTheLease(t *testing.T) {
 	t.Parallel()
 
 	b := setup(t)
+	var during row
+	var duplicateErr error
 
 	got, err := b.stepIf(t, func() (bool, error) {
-		require.Equal(t, row{State: "ready", Generation: 1, Held: true}, b.row(t))
-		_, err := b.stepIf(t, func() (bool, error) { return false, nil })
-		require.ErrorIs(t, err, calls.ErrInProgress)
+		during = b.row(t)
+		_, duplicateErr = b.stepIf(t, func() (bool, error) { return false, nil })
 		return true, nil
 	})
 
 	require.NoError(t, err)
+	require.Equal(t, row{State: "ready", Generation: 1, Held: true}, during)
+	require.ErrorIs(t, duplicateErr, calls.ErrInProgress)
 	require.Equal(t, calls.Optional{Called: true, Result: []byte("invoice 1")}, got)
 }
 
