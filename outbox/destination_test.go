@@ -11,9 +11,11 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"unicode"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
@@ -23,6 +25,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/schema"
+	"github.com/semel-go/semel/transports/kafka"
 	"github.com/semel-go/semel/transports/webhook"
 )
 
@@ -163,6 +166,61 @@ func TestDestination_SecondServiceIsRefused(t *testing.T) {
 	b.awaitPublished(t, 101)
 	require.Len(t, orders.messages(), 101)
 	require.Empty(t, audit.messages())
+}
+
+// byAggregateType returns a recorder that describes itself as Kafka's publisher with the guide's route does.
+func byAggregateType(t *testing.T) handler.Publisher {
+	t.Helper()
+	p, err := kafka.OpenPublisher(kgo.SeedBrokers("127.0.0.1:1")) // It never connects.
+	require.NoError(t, err)
+	return describedRecorder{&recorder{}, relayhint.Describe(*relayhint.DestinationOf(p.Route(outbox.AggregateType)))}
+}
+
+// One relay routes by aggregate type, and another has a fixed topic. The later one is refused, unless the
+// outbox shows that its service has already left the fixed topic for a route that recorded no target.
+func TestDestination_ByAggregateType(t *testing.T) {
+	t.Parallel()
+
+	// Each character is a relay that publishes and stops: f has a fixed topic, u an unknown target, and * the route.
+	// In upper case, it keeps running.
+	tests := []struct {
+		name, before string
+		isRefused    bool
+	}{
+		{name: "First"},
+		{name: "Again", before: "*"},
+		{name: "AfterUnknownTarget", before: "U"},
+		{name: "AfterLeavingATopic", before: "fU"},
+		{name: "AfterATopic", before: "f", isRefused: true},
+		{name: "BesideATopic", before: "FU", isRefused: true},
+		{name: "AfterReturningToATopic", before: "fuf", isRefused: true},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+
+			b := setup(t)
+			publishers := map[rune]handler.Publisher{'f': toTopic("audit", "a"), 'u': toTopic("", "a"), '*': byAggregateType(t)}
+			for i, relay := range tt.before {
+				stop := b.mustStart(t, publishers[unicode.ToLower(relay)])
+				b.publishOne(t)
+				testkit.AwaitCount(t, "recorded relays", i+1, func() int { return query[int](t, b, `SELECT count(*)::int FROM semel.activity_processes`) })
+				if !unicode.IsUpper(relay) {
+					stop()
+				}
+			}
+
+			if tt.isRefused {
+				require.ErrorContains(t, b.mustRefuse(t, publishers['*']), "semel outbox move 'kafka *'")
+				return
+			}
+			b.mustStart(t, publishers['*'])
+			b.publishOne(t)
+			require.Equal(t, "kafka *", b.remembered(t))
+			_ = b.mustRefuse(t, publishers['f'])
+			b.mustStart(t, publishers['u'])
+		})
+	}
 }
 
 // Only a certain difference refuses a relay. A broker's addresses may change, but an endpoint's host may not.

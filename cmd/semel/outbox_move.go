@@ -21,8 +21,8 @@ import (
 const aboutMove = `The outbox remembers its destination, and a relay to another one does not start. During a move, relays
 to both may start, and each event goes to one of them. After the deploy, end the move with -finish.
 To cancel a move, name the old destination.
-DESTINATION is kafka TOPIC, rabbitmq EXCHANGE, jetstream SUBJECT, sqs URL or http URL. If a function chooses
-the target, name only the system. If "semel relay" routes by aggregate type, the target is 'PREFIX*'.
+DESTINATION is kafka TOPIC, rabbitmq EXCHANGE, jetstream SUBJECT, sqs URL or http URL. A route by aggregate
+type has the target '*', or 'PREFIX*' in "semel relay". For any other function, name only the system.
 RabbitMQ's default exchange is amq.default. A refused relay prints its destination in a form without secrets.
 The database role needs the relay privileges ("semel migrate grants").`
 

@@ -114,7 +114,7 @@ func (f *producerFlags) publisher(client *kgo.Client) *kafka.Publisher {
 	}
 	publisher := kafka.NewPublisher(client).Route(f.topicOf)
 	// The topic differs by event, so the outbox remembers a pattern as its destination.
-	relayhint.DestinationOf(publisher).Name.Target = f.prefix + "*"
+	relayhint.DestinationOf(publisher).Name.Target = f.prefix + relayhint.ByAggregateType
 	return publisher
 }
 

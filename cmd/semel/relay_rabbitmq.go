@@ -74,7 +74,7 @@ func rabbitMQTarget(c *invocation, f *rabbitMQFlags, cfg outbox.RelayConfig) (*t
 	}
 	publisher := rabbitmq.NewPublisher(config)
 	if byType { // The exchange differs by event, so the outbox remembers a pattern as its destination.
-		relayhint.DestinationOf(publisher).Name.Target = f.prefix + "*"
+		relayhint.DestinationOf(publisher).Name.Target = f.prefix + relayhint.ByAggregateType
 	}
 	return &target{name: "rabbitmq " + strings.Join(hosts, ","), publisher: publisher, close: publisher.Close}, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
+	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/jetstream"
 )
 
@@ -24,6 +25,7 @@ func TestPublisher_Destination(t *testing.T) {
 	require.EqualValues(t, "jetstream orders.events", fixed.Identity())
 	require.NotContains(t, fixed.Record(), "s3cret")
 	require.EqualValues(t, "jetstream", routed.Identity())
+	require.EqualValues(t, "jetstream *", of(jetstream.PublisherConfig{URL: url, SubjectOf: outbox.AggregateType}).Identity())
 	require.Equal(t, `subject "paid"`, routed.Place(&handler.Message{Type: "paid"}))
 	require.Nil(t, of(jetstream.PublisherConfig{URL: url, Subject: "orders.*"}))
 }

@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,8 +58,9 @@ func NewPublisher(config PublisherConfig, options ...nats.Option) *Publisher {
 	d, err := newDialer(config.URL, options)
 	p := &Publisher{config: config, connection: newConnection(d), configErr: errors.Join(err, config.validate())}
 	if p.configErr == nil { // an outbox must not remember an invalid destination
+		target := cmp.Or(config.Subject, relayhint.TargetOf(config.SubjectOf))
 		p.described = relayhint.Describe(relayhint.KnownDestination{
-			Name:  relayhint.Destination{System: relayhint.JetStream, Addresses: strings.Split(d.hosts, ","), Target: config.Subject},
+			Name:  relayhint.Destination{System: relayhint.JetStream, Addresses: strings.Split(d.hosts, ","), Target: target},
 			Place: func(msg *handler.Message) string { return fmt.Sprintf("subject %q", config.subjectOf(msg)) },
 		})
 	}

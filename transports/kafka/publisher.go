@@ -101,15 +101,15 @@ func (p *Publisher) To(topic string) *Publisher {
 // Route returns a publisher to the topic that route names for each message. It shares the
 // client of p. route must be safe for concurrent use and must not change the message.
 func (p *Publisher) Route(route func(*handler.Message) string) *Publisher {
-	return p.routed("", route)
+	return p.routed(relayhint.TargetOf(route), route)
 }
 
-// routed returns a copy of p with another route. topic is set if it is the route's only result.
-func (p *Publisher) routed(topic string, route func(*handler.Message) string) *Publisher {
+// routed returns a copy of p with another route. target names it for a relay, or is empty.
+func (p *Publisher) routed(target string, route func(*handler.Message) string) *Publisher {
 	routed := *p
 	routed.route = route
 	routed.described = relayhint.Describe(relayhint.KnownDestination{
-		Name:  relayhint.Destination{System: relayhint.Kafka, Addresses: p.seeds, Target: topic},
+		Name:  relayhint.Destination{System: relayhint.Kafka, Addresses: p.seeds, Target: target},
 		Place: func(msg *handler.Message) string { return fmt.Sprintf("topic %q", route(msg)) },
 	})
 	return &routed

@@ -20,6 +20,7 @@ import (
 	"github.com/semel-go/semel/internal/testkit"
 	"github.com/semel-go/semel/internal/testkit/faultproxy"
 	"github.com/semel-go/semel/internal/testkit/services"
+	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/rabbitmq"
 	"github.com/semel-go/semel/transports/transporttest"
 )
@@ -208,6 +209,18 @@ func TestNodes_DialAndServerName(t *testing.T) {
 			require.Fail(t, "Run ended", err)
 		}
 	}
+}
+
+// The guide's route has the destination that "semel relay -exchange-by-type" has. That of another function is unknown.
+func TestPublisher_DestinationOfARoute(t *testing.T) {
+	t.Parallel()
+
+	of := func(route func(*handler.Message) string) relayhint.Identity {
+		return relayhint.DestinationOf(rabbitmq.NewPublisher(rabbitmq.PublisherConfig{URL: "amqp://b", ExchangeOf: route})).Identity()
+	}
+
+	require.EqualValues(t, "rabbitmq *", of(outbox.AggregateType))
+	require.EqualValues(t, "rabbitmq", of(func(msg *handler.Message) string { return "shop." + outbox.AggregateType(msg) }))
 }
 
 // An operator adds nodes to the URL of one relay, while another relay still has a single node.

@@ -93,7 +93,7 @@ func (out *outgoing) place() string {
 // NewPublisher returns a publisher for config. It does no I/O.
 // [Publisher.Publish] reports an invalid config.
 func NewPublisher(config PublisherConfig) *Publisher {
-	var exchange string
+	exchange := relayhint.TargetOf(config.ExchangeOf)
 	if config.ExchangeOf == nil {
 		exchange = cmp.Or(config.Exchange, "amq.default") // the broker's own name for its default exchange
 	}
@@ -106,7 +106,7 @@ func NewPublisher(config PublisherConfig) *Publisher {
 }
 
 // describe returns the publisher's destination for a relay. config must have its defaults filled in.
-// exchange is empty if a function chooses it.
+// exchange is empty if it is unknown.
 func describe(config PublisherConfig, exchange string) described {
 	var addresses []string
 	for _, n := range config.link().nodes {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/semel-go/semel/handler"
 	"github.com/semel-go/semel/internal/brokers/relayhint"
+	"github.com/semel-go/semel/outbox"
 	"github.com/semel-go/semel/transports/sqs"
 )
 
@@ -25,6 +26,7 @@ func TestPublisher_Destination(t *testing.T) {
 	require.EqualValues(t, "sqs 111/orders", fixed.Identity())
 	require.NotContains(t, fixed.Record(), "s3cret")
 	require.EqualValues(t, "sqs", routed.Identity())
+	require.EqualValues(t, "sqs *", of(sqs.PublisherConfig{QueueURLOf: outbox.AggregateType}).Identity())
 	require.False(t, routed.Name.Differs(fixed.Name))
 	require.Equal(t, `queue "111/paid"`, routed.Place(&handler.Message{Type: "paid"}))
 	require.Nil(t, of(sqs.PublisherConfig{QueueURL: "orders"}))

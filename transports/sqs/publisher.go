@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,8 +47,10 @@ func NewPublisher(client *awssqs.Client, config PublisherConfig) *Publisher {
 		p.configErr = errNoClient
 	}
 	if p.configErr == nil { // an outbox must not remember an invalid destination
+		name := relayhint.Queue(config.QueueURL)
+		name.Target = cmp.Or(name.Target, relayhint.TargetOf(config.QueueURLOf))
 		p.described = relayhint.Describe(relayhint.KnownDestination{
-			Name: relayhint.Queue(config.QueueURL),
+			Name: name,
 			Place: func(msg *handler.Message) string {
 				return fmt.Sprintf("queue %q", relayhint.Queue(config.queueURLOf(msg)).Target)
 			},

@@ -17,7 +17,7 @@ type Destination struct {
 	// Addresses has the configured hosts. Any of them leads to the destination.
 	Addresses []string `json:"addresses"`
 
-	// Target is the topic, exchange, subject, queue or endpoint. It is empty if a function chooses it.
+	// Target is the topic, exchange, subject, queue or endpoint. For a routing function, see [TargetOf].
 	Target string `json:"target,omitempty"`
 }
 

@@ -5,7 +5,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/url"
+	"reflect"
+	"runtime"
 	"strings"
+
+	"github.com/semel-go/semel/handler"
 )
 
 // The values of [Destination.System]. Outboxes store them, so they must not change.
@@ -42,6 +46,25 @@ func (i Identity) Conflicts(other Identity) bool {
 	otherSystem, otherTarget, _ := strings.Cut(string(other), " ")
 	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
 	return differ(system, otherSystem) || differ(target, otherTarget)
+}
+
+// System returns i without its target.
+func (i Identity) System() Identity {
+	system, _, _ := strings.Cut(string(i), " ")
+	return Identity(system)
+}
+
+// ByAggregateType is the target of a publisher that routes by aggregate type. The command semel relay may put
+// a prefix before it.
+const ByAggregateType = "*"
+
+// TargetOf returns the target of a routing function, which is unknown unless the function is outbox.AggregateType.
+// It compares the function's name, because a transport may not import that package.
+func TargetOf(route func(*handler.Message) string) string {
+	if runtime.FuncForPC(reflect.ValueOf(route).Pointer()).Name() == "github.com/semel-go/semel/outbox.AggregateType" {
+		return ByAggregateType
+	}
+	return ""
 }
 
 // Endpoint names an HTTP endpoint by its host and a hash of its path, because a path may be a secret.

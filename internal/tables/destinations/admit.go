@@ -4,21 +4,27 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/semel-go/semel/internal/brokers/relayhint"
 	"github.com/semel-go/semel/internal/control"
 	"github.com/semel-go/semel/internal/postgres/pgscan"
+	"github.com/semel-go/semel/internal/postgres/sqlstate"
+	"github.com/semel-go/semel/internal/tables/activity"
 	"github.com/semel-go/semel/schema"
 )
 
 // Check returns a refusal if the outbox has recorded a destination, and a relay to own must not publish.
-// Otherwise it reports whether own is recorded. It writes nothing.
+// Otherwise it reports whether own is recorded. It writes only to correct a record: see [Store.withRoute].
 func (s Store) Check(ctx context.Context, q pgscan.Querier, own relayhint.Identity) (isRecorded bool, _ error) {
 	if own == "" {
 		return false, nil
 	}
 	row, err := s.Read(ctx, q)
+	if err == nil && own == own.System()+" "+relayhint.ByAggregateType {
+		row, err = s.withRoute(ctx, q, row, own)
+	}
 	switch {
 	case err != nil:
 		return false, err
@@ -42,6 +48,37 @@ func (s Store) Admit(ctx context.Context, q pgscan.Querier, own relayhint.Identi
 		return s.refusal(row.Current, own)
 	}
 	return nil
+}
+
+// withRoute records own, which routes by aggregate type, if the outbox seems to have that route under another name.
+// It returns the resulting row.
+//
+// Relays of release schema30 have an unknown target for this route. So the outbox has recorded only their
+// system, which would admit any topic. Or it still has the fixed target that their service had before them.
+func (s Store) withRoute(ctx context.Context, q pgscan.Querier, row Row, own relayhint.Identity) (Row, error) {
+	isOutdated := row.Current == own.System() && row.MovingTo != own
+	if row.Current.System() == own.System() && !row.allows(own) {
+		relays, err := s.relaysWithin(ctx, q, activity.DefaultRetention)
+		if err != nil && !sqlstate.Is(err, sqlstate.Forbidden) { // a relay needs no access to the activity
+			return Row{}, err
+		}
+		isOutdated = haveLeft(relays, row.Current)
+	}
+	if !isOutdated {
+		return row, nil
+	}
+	if err := pgscan.Into(ctx, q, nil, s.sql("replace"), string(row.Current), string(own)); err != nil {
+		return Row{}, fmt.Errorf("record the destination of the outbox: %w", err)
+	}
+	return s.Read(ctx, q)
+}
+
+// haveLeft reports whether a relay with an unknown target has outlasted all relays to a fixed one.
+// The last seen relay comes first.
+func haveLeft(relays []Relay, fixed relayhint.Identity) bool {
+	last := slices.IndexFunc(relays, func(r Relay) bool { return r.To == fixed || r.To == fixed.System() })
+	isInUse := slices.ContainsFunc(relays, func(r Relay) bool { return r.To == fixed && r.IsAlive })
+	return last >= 0 && relays[last].To != fixed && !isInUse
 }
 
 // allows reports whether the row names a destination that may be own.

@@ -10,6 +10,7 @@ import (
 	"embed"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -30,7 +31,7 @@ type Row struct {
 	MovingTo relayhint.Identity
 }
 
-// Relay is a relay that is running, or has run in the last hour.
+// Relay is a relay that is running, or has run recently.
 type Relay struct {
 	Name string
 
@@ -75,8 +76,12 @@ func (s Store) Write(ctx context.Context, tx pgx.Tx, row Row) error {
 	return nil
 }
 
-// Relays returns the recent relays, the last seen first. It omits those that may not record their activity.
-func (s Store) Relays(ctx context.Context, q pgscan.Querier) (relays []Relay, _ error) {
+// Relays returns the relays of the last hour, the last seen first. It omits those that may not record their activity.
+func (s Store) Relays(ctx context.Context, q pgscan.Querier) ([]Relay, error) {
+	return s.relaysWithin(ctx, q, time.Hour)
+}
+
+func (s Store) relaysWithin(ctx context.Context, q pgscan.Querier, period time.Duration) (relays []Relay, _ error) {
 	var relay Relay
 	var recorded string
 	err := pgscan.Each(ctx, q, []any{&relay.Name, &recorded, &relay.IsAlive}, func() {
@@ -84,7 +89,7 @@ func (s Store) Relays(ctx context.Context, q pgscan.Querier) (relays []Relay, _ 
 		_ = json.Unmarshal([]byte(recorded), &to) // without a readable record, the destination is unknown
 		relay.To = to.Identity()
 		relays = append(relays, relay)
-	}, s.sql("relays"))
+	}, s.sql("relays"), period)
 	if err != nil {
 		return nil, fmt.Errorf("read the destinations of relays: %w", err)
 	}
