@@ -107,6 +107,22 @@ func (c *Client) Find(ctx context.Context, number string) (receipt []byte, found
 	return receipts[0], true, nil
 }
 
+// LogIn fetches a new token.
+func (c *Client) LogIn(ctx context.Context) (token Token, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URL+"/token", nil)
+	if err != nil {
+		return token, err
+	}
+	_, status, err := c.do(req, &token)
+	switch {
+	case err != nil:
+		return token, err
+	case status != http.StatusOK:
+		return token, fmt.Errorf("provider returned status %d", status)
+	}
+	return token, nil
+}
+
 func (c *Client) invoices() string {
 	if c.Keyed {
 		return c.URL + "/keyed/invoices"

@@ -6,6 +6,7 @@
 //	POST /invoices         creates an invoice on every call
 //	POST /keyed/invoices   creates one invoice per Idempotency-Key
 //	GET  /invoices?number= the invoices of this number, also /keyed
+//	POST /token            a new token, see [Access]
 //	GET  /counts           calls and effects, see [Counts]
 //	GET  /faults           the configuration, see [Faults]; PUT sets it
 //

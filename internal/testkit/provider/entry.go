@@ -21,6 +21,7 @@ const (
 
 	Refused   Kind = "refusal"     // a repeat was answered as [Invoice.OnRepeat] demands
 	Scheduled Kind = "maintenance" // [Faults.Until] was set
+	LoggedIn  Kind = "login"       // a token was issued
 )
 
 // Entry is a line of the ledger.
@@ -31,6 +32,7 @@ type Entry struct {
 	Fault  Fault     `json:"fault,omitempty"` // the injected fault
 	ID     string    `json:"id,omitempty"`    // of the invoice that was made
 	Body   string    `json:"body,omitempty"`  // hash of the request body
+	Token  string    `json:"token,omitempty"` // see [Access]
 	At     time.Time `json:"at"`
 
 	// Waited is the time between the arrival of the request and At.
@@ -39,6 +41,8 @@ type Entry struct {
 	// Until is the end of a maintenance window.
 	Until time.Time `json:"until,omitzero"`
 }
+
+func (e Entry) arrival() time.Time { return e.At.Add(-e.Waited) }
 
 // Read returns the entries of a ledger. It ignores an incomplete last line,
 // which means that the provider crashed before it responded.

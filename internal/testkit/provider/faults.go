@@ -28,6 +28,7 @@ const (
 const (
 	Maintenance  Fault = "maintenance"  // 503 with Retry-After
 	Unauthorized Fault = "unauthorized" // 401
+	RateLimited  Fault = "rate-limited" // 429 with Retry-After
 )
 
 // AllFaults returns the random faults.

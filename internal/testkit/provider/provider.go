@@ -20,6 +20,9 @@ type Config struct {
 	// Faults are the initial faults.
 	Faults Faults
 
+	// Access has the login and the rate limit.
+	Access Access
+
 	// KeyTTL is how long an idempotency key is remembered. Defaults to 24 h.
 	KeyTTL time.Duration
 
@@ -69,14 +72,15 @@ type Provider struct {
 	kill    func()
 	late    sync.WaitGroup // work that may outlive its client
 
-	mu       sync.Mutex // guards the fields below, and writes to the ledger
-	ledger   ledger
-	faults   Faults
-	random   *rand.Rand
-	counts   Counts
-	drawn    int                  // number of fault draws for calls
-	invoices map[string][]Receipt // by number
-	keys     map[string]keyed
+	mu        sync.Mutex // guards the fields below, and writes to the ledger
+	ledger    ledger
+	faults    Faults
+	admission admission
+	random    *rand.Rand
+	counts    Counts
+	drawn     int                  // number of fault draws for calls
+	invoices  map[string][]Receipt // by number
+	keys      map[string]keyed
 }
 
 // keyed is the state of an idempotency key.
@@ -107,9 +111,10 @@ func New(path string, c Config) (*Provider, error) {
 	}
 	p := &Provider{
 		keyTTL: c.KeyTTL, maxWait: c.MaxWait, kill: c.Die, ledger: ledger, faults: c.Faults,
-		random:   rand.New(rand.NewPCG(c.Seed, uint64(len(entries)))),
-		counts:   Counts{Faults: map[Fault]int{}},
-		invoices: map[string][]Receipt{}, keys: map[string]keyed{},
+		random:    rand.New(rand.NewPCG(c.Seed, uint64(len(entries)))),
+		admission: admission{Access: c.Access, uses: map[string]int{}},
+		counts:    Counts{Faults: map[Fault]int{}},
+		invoices:  map[string][]Receipt{}, keys: map[string]keyed{},
 	}
 	for _, e := range entries {
 		p.apply(e)
@@ -165,8 +170,10 @@ func (p *Provider) SetFaults(f Faults) error {
 func (p *Provider) arrive(kind Kind, number, key, secret string, arrived time.Time) (Fault, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	e := Entry{Kind: kind, Number: number, Key: key, At: time.Now(), Waited: time.Since(arrived)}
-	switch {
+	e := Entry{Kind: kind, Number: number, Key: key, Token: p.admission.tokenOf(secret), At: time.Now(), Waited: time.Since(arrived)}
+	switch refusal := p.admission.refusal(e); {
+	case refusal != "":
+		e.Fault = refusal
 	case p.faults.Secret != "" && secret != "Bearer "+p.faults.Secret:
 		e.Fault = Unauthorized
 	case time.Now().Before(p.faults.Until):
@@ -244,13 +251,14 @@ func (p *Provider) record(e Entry) error {
 
 // apply updates the in-memory state with an entry.
 func (p *Provider) apply(e Entry) {
+	p.admission.apply(e)
 	if e.Fault != "" {
 		p.counts.Faults[e.Fault]++
 	}
 	switch e.Kind {
 	case Called:
 		p.counts.Calls++
-		if e.Fault != Maintenance && e.Fault != Unauthorized {
+		if e.Fault != Maintenance && e.Fault != Unauthorized && e.Fault != RateLimited {
 			p.drawn++
 		}
 	case Scheduled:

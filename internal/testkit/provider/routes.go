@@ -29,6 +29,7 @@ func (p *Provider) routes() *http.ServeMux {
 	})
 	mux.HandleFunc("GET /invoices", p.query)
 	mux.HandleFunc("GET /keyed/invoices", p.query)
+	mux.HandleFunc("POST /token", p.logIn)
 	mux.HandleFunc("GET /counts", func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, p.Counts()) })
 	mux.HandleFunc("GET /faults", func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, p.Faults()) })
 	mux.HandleFunc("PUT /faults", p.putFaults)
@@ -146,6 +147,9 @@ func (p *Provider) failBefore(w http.ResponseWriter, fault Fault) bool {
 		refuse(w, http.StatusServiceUnavailable, "maintenance")
 	case Unauthorized:
 		refuse(w, http.StatusUnauthorized, "unauthorized")
+	case RateLimited:
+		w.Header().Set("Retry-After", "1")
+		refuse(w, http.StatusTooManyRequests, "rate_limited")
 	default:
 		return false
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"github.com/semel-go/semel/breaker"
@@ -13,30 +14,34 @@ import (
 
 // client calls the provider.
 type client struct {
-	keyed, keyless *provider.Client
-	trap           *trap
+	url    string
+	sender *http.Client
+	trap   *trap
 }
 
 // newClient returns a client whose breaker opens only briefly.
-func newClient(url string, trap *trap) *client {
-	sender := httpbreaker.New(httpbreaker.Config{
-		Breaker: breaker.Config{OpenFor: 50 * time.Millisecond, OpenMax: 200 * time.Millisecond},
-		Budget:  breaker.BudgetConfig{PerSecond: 100},
+func newClient(url string, ledger *calls.Ledger, trap *trap) *client {
+	c := &client{url: url, trap: trap}
+	c.sender = httpbreaker.New(httpbreaker.Config{
+		Breaker:    breaker.Config{OpenFor: 50 * time.Millisecond, OpenMax: 200 * time.Millisecond},
+		Budget:     breaker.BudgetConfig{PerSecond: 100},
+		MaxRate:    ledger.Rate(wire.CallRate, time.Second),
+		Login:      func(ctx context.Context, _ string) (httpbreaker.Token, error) { return c.keyless().LogIn(ctx) },
+		TokenHosts: []string{url},
 	}).Client()
-	heard := func() { trap.pass(wire.AfterSend) }
-	return &client{
-		keyed:   &provider.Client{URL: url, Keyed: true, HTTP: sender, Heard: heard},
-		keyless: &provider.Client{URL: url, HTTP: sender, Heard: heard},
-		trap:    trap,
-	}
+	return c
 }
 
-// create is the call that makes an invoice.
-func (c *client) create(kind string, invoice provider.Invoice) calls.Func {
-	return func(ctx context.Context, key string) ([]byte, error) {
-		to := c.keyless
-		if kind == wire.Keyed || kind == wire.KeyedAsked {
-			to = c.keyed
+func (c *client) keyless() *provider.Client { return &provider.Client{URL: c.url, HTTP: c.sender} }
+
+// create is the call that makes an invoice. heard runs when the provider has the request.
+func (c *client) create(kind string, heard func()) func(context.Context, string, provider.Invoice) ([]byte, error) {
+	return func(ctx context.Context, key string, invoice provider.Invoice) ([]byte, error) {
+		to := c.keyless()
+		to.Keyed = kind == wire.Keyed || kind == wire.KeyedAsked
+		to.Heard = func() {
+			heard()
+			c.trap.pass(wire.AfterSend)
 		}
 		receipt, err := to.Create(ctx, key, invoice)
 		if err == nil {
@@ -59,7 +64,7 @@ func (c *client) options(kind string, invoice provider.Invoice) calls.Options {
 		o.KeyTTL, o.AskFirst = calls.NoKeys, kind == wire.AskedFirst
 	}
 	o.WasItDone = func(ctx context.Context, _ calls.Call) ([]byte, calls.Answer, error) {
-		receipt, found, err := c.keyless.Find(ctx, invoice.Number)
+		receipt, found, err := c.keyless().Find(ctx, invoice.Number)
 		switch {
 		case err != nil:
 			return nil, calls.Unclear, err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/semel-go/semel/dedup/calls"
 	"github.com/semel-go/semel/handler"
@@ -34,7 +35,7 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 	if err != nil {
 		return err
 	}
-	consumer := &consumer{ledger: ledger, client: newClient(setup.Provider, trap), trap: trap}
+	consumer := &consumer{pool: pool, ledger: ledger, client: newClient(setup.Provider, ledger, trap), trap: trap}
 	h := skipUnwanted(handler.Prepared(consumer.prepare, record))
 	in, err := inbox.New(pool, setup.Consumer, h, inbox.Config{
 		Schema:         setup.Schema,
@@ -58,6 +59,7 @@ func run(ctx context.Context, setup wire.Setup, trap *trap) error {
 
 // consumer creates an invoice for each message, and records the receipt.
 type consumer struct {
+	pool   *pgxpool.Pool
 	ledger *calls.Ledger
 	client *client
 	trap   *trap
@@ -84,24 +86,50 @@ func skipUnwanted(next handler.Func) handler.Func {
 	}
 }
 
-// prepare makes the call. Its options depend on the message, so it does not use calls.Step.
-func (c *consumer) prepare(ctx context.Context, i invoice, msg *handler.Message) ([]byte, error) {
+// prepare makes the call.
+func (c *consumer) prepare(ctx context.Context, i invoice, msg *handler.Message) (calls.Optional, error) {
 	c.trap.report(wire.Delivered, wire.CopyOf(msg))
-	result, err := c.ledger.Do(ctx, msg, wire.CallStep, c.client.create(msg.Type, i.Invoice), c.client.options(msg.Type, i.Invoice))
+	result, err := c.call(ctx, i.Invoice, msg)
 	if err != nil {
 		c.trap.report(wire.Returned, wire.CopyOf(msg))
-		return nil, err
+		return result, err
 	}
 	c.trap.pass(wire.BeforeHandlerTx)
 	return result, nil
 }
 
-// record inserts one row. The table has no unique key on the message, so
-// duplicates stay visible.
-func record(ctx context.Context, tx pgx.Tx, _ invoice, result []byte, msg *handler.Message) error {
-	var receipt provider.Receipt
-	if err := json.Unmarshal(result, &receipt); err != nil {
-		return handler.Permanent(err)
+// call builds a step function for each message, because the options depend on it.
+func (c *consumer) call(ctx context.Context, i provider.Invoice, msg *handler.Message) (calls.Optional, error) {
+	n, options := wire.CopyOf(msg), c.client.options(msg.Type, i)
+	create := c.client.create(msg.Type, func() { c.cancelSome(ctx, i.Number, n) })
+	if wire.IsUnconditional(n) {
+		result, err := calls.Step(c.ledger, wire.CallStep, create, options)(ctx, i, msg)
+		return calls.Optional{Called: true, Result: result}, err
+	}
+	return calls.StepIf(c.ledger, wire.CallStep, c.isOpen, create, options)(ctx, i, msg)
+}
+
+func (c *consumer) isOpen(ctx context.Context, i provider.Invoice) (open bool, err error) {
+	err = c.pool.QueryRow(ctx, `SELECT NOT EXISTS (SELECT FROM cancelled WHERE number = $1)`, i.Number).Scan(&open)
+	return open, err
+}
+
+// cancelSome cancels every third order at the worst time: while the provider has its request.
+// If that fails, the order stays open, which the count accepts.
+func (c *consumer) cancelSome(ctx context.Context, number string, n int) {
+	if n%3 == 0 {
+		_, _ = c.pool.Exec(ctx, `INSERT INTO cancelled (number) VALUES ($1) ON CONFLICT DO NOTHING`, number)
+	}
+}
+
+// record inserts one row, whose invoice is empty if the call was left out. The table has no
+// unique key on the message, so duplicates stay visible.
+func record(ctx context.Context, tx pgx.Tx, i invoice, call calls.Optional, msg *handler.Message) error {
+	receipt := provider.Receipt{Number: i.Number}
+	if call.Called {
+		if err := json.Unmarshal(call.Result, &receipt); err != nil {
+			return handler.Permanent(err)
+		}
 	}
 	_, err := tx.Exec(ctx, `INSERT INTO receipts (message, number, invoice) VALUES ($1, $2, $3)`, msg.ID, receipt.Number, receipt.ID)
 	return err

@@ -27,6 +27,9 @@ const (
 
 	// callers is how many calls a client makes at once, and how many messages it prefetches.
 	callers = 6
+
+	// tokenUses is the number of requests after which the provider revokes a token.
+	tokenUses = 10
 )
 
 // faultFlags returns provider flags that inject each fault once, then randomly.
@@ -54,6 +57,9 @@ type clients struct {
 
 	// ledger is the path of the provider's file.
 	ledger string
+
+	// hasOld reports that half of the clients are of an older version, which may know neither a login nor StepIf.
+	hasOld bool
 
 	// inbox only stores the messages. The clients handle them.
 	inbox *inbox.Inbox
@@ -94,12 +100,14 @@ func (c *campaign) clients(ctx context.Context, db store, result *Result) error 
 	g := &clients{
 		spec: result.spec, store: db, log: c.logOf(result.spec), inbox: in,
 		ledger: filepath.Join(c.dir, db.name+".jsonl"),
+		hasOld: c.old[callerProgram] != "",
 		active: map[*process]map[int]bool{},
 		again:  map[int]bool{},
 	}
 	seed := rand.Uint64()
 	g.provider, err = provider.Keep(func(addr string) *exec.Cmd {
 		args := append([]string{"-addr", addr, "-ledger", g.ledger, "-attended"}, faultFlags(seed)...)
+		args = append(args, "-token-uses", fmt.Sprint(tokenUses), fmt.Sprint("-anonymous=", g.hasOld))
 		return exec.Command(c.binaries[providerProgram], args...)
 	})
 	if err != nil {
@@ -118,10 +126,13 @@ func (c *campaign) clients(ctx context.Context, db store, result *Result) error 
 	result.Work, result.Kills, result.Redelivered = g.processes.versions.work, g.killsDone, g.redelivered
 	g.provider.Close() // waits for late work
 	err = errors.Join(err, finally(ctx, func(ctx context.Context) error { return g.count(ctx, result) }))
-	if err == nil {
+	switch {
+	case err != nil:
+		return err
+	case g.hasOld: // the old clients may have taken all cancelled orders
 		return result.Repeats.err()
 	}
-	return err
+	return errors.Join(result.Repeats.err(), result.settingsErr())
 }
 
 // setup configures the clients. For [wire.Stopped] a client makes one call at a
@@ -197,6 +208,11 @@ func (g *clients) publish(ctx context.Context) error {
 	wave := make([]*handler.Message, callWave)
 	for i := range wave {
 		n := len(g.sent) + i
+		if isCancelledEarly(n) {
+			if _, err := g.store.pool.Exec(ctx, g.store.sql("cancel"), numberOf(n)); err != nil {
+				return err
+			}
+		}
 		kind, onRepeat := callKind(n)
 		wave[i] = &handler.Message{
 			ID: fmt.Sprintf("%s-%06d", g.store.name, n), Type: kind,

@@ -15,6 +15,9 @@ import (
 // receipt is a row that a handler inserted.
 type receipt struct{ Message, Number, Invoice string }
 
+// isLeftOut reports that the handler was told that its message made no call.
+func (r receipt) isLeftOut() bool { return r.Invoice == "" }
+
 // count compares the provider's file with the receipts table. It relies on
 // neither the provider's API nor the ledger of calls.
 func (g *clients) count(ctx context.Context, r *Result) error {
@@ -24,9 +27,11 @@ func (g *clients) count(ctx context.Context, r *Result) error {
 	}
 	var receipts []receipt
 	var dead []deadLetter
+	var orders []struct{ Number string }
 	err = errors.Join(
 		collect(ctx, g.store.pool, g.store.sql("receipts"), &receipts),
 		collect(ctx, g.store.pool, g.store.sql("dead_letters"), &dead),
+		collect(ctx, g.store.pool, g.store.sql("cancelled"), &orders),
 	)
 	if err != nil {
 		return fmt.Errorf("read the receipts in schema %q: %w", g.store.name, err)
@@ -37,22 +42,32 @@ func (g *clients) count(ctx context.Context, r *Result) error {
 	}
 	longest := time.Duration(0)
 	for _, e := range entries {
-		switch e.Kind {
-		case provider.Called:
+		switch {
+		case e.Fault == provider.Unauthorized:
+			r.Revoked++
+		case e.Kind == provider.Called:
 			r.Calls++
 			longest = max(longest, e.Waited)
-		case provider.Made:
+		case e.Kind == provider.Made:
 			r.Effects++
 		}
 	}
 	g.log("the provider crashed %d times; the longest wait of a call was %s", g.provider.Deaths(), longest.Round(time.Millisecond))
 	r.Tally, r.Repeats = countInvoices(ids, entries, receipts, dead), countRepeats(len(ids), entries, dead)
+	cancelled := map[string]bool{}
+	for _, o := range orders {
+		cancelled[o.Number] = true
+	}
+	r.Cancellations = countCancellations(&r.Tally, receipts, cancelled)
+	if !g.hasOld {
+		countNeedless(&r.Tally, len(ids), entries)
+	}
 	return nil
 }
 
 // countInvoices expects one invoice and one matching row for each message. A
 // message whose outcome the caller cannot learn has at most one invoice, and a
-// dead letter instead of the row.
+// dead letter instead of the row. A message whose call was left out has no invoice.
 func countInvoices(sent []string, entries []provider.Entry, receipts []receipt, dead []deadLetter) (t Tally) {
 	made := map[string][]string{} // invoices by number
 	for _, e := range entries {
@@ -76,12 +91,13 @@ func countInvoices(sent []string, entries []provider.Entry, receipts []receipt, 
 		case reasons[id] != "":
 			t.Lost++
 			t.note("lost: %s is dead, reason %s, with %d invoices and %d rows", id, reasons[id], len(invoices), len(rows))
+		case len(invoices) == 0 && len(rows) > 0 && rows[0].isLeftOut():
 		case len(invoices) == 0 || len(rows) == 0:
 			t.Lost++
 			t.note("lost: %s has %d invoices at the provider and %d rows here: %s", id, len(invoices), len(rows), timeline(entries, number))
 		case rows[0].Number != number || !slices.Contains(invoices, rows[0].Invoice):
 			t.Lost++
-			t.note("lost: %s has invoice %s, and its row says %s", id, invoices[0], rows[0].Invoice)
+			t.note("lost: %s has invoice %s, and its row says %q", id, invoices[0], rows[0].Invoice)
 		}
 		if more := max(len(invoices)-1, 0) + max(len(rows)-1, 0); more > 0 {
 			t.Doubled += more

@@ -29,6 +29,8 @@ func TestCountInvoices(t *testing.T) {
 	}{
 		{name: "Correct", entries: entries, receipts: receipts},
 		{name: "NoInvoice", entries: entries[:3], receipts: receipts, lost: 1},
+		{name: "LeftOut", entries: entries[:3], receipts: []receipt{receipts[0], {"m1", numberOf(1), ""}}},
+		{name: "LeftOutThoughDone", entries: entries, receipts: []receipt{receipts[0], {"m1", numberOf(1), ""}}, lost: 1},
 		{name: "NoRow", entries: entries, receipts: receipts[:1], lost: 1},
 		{name: "Nothing", lost: 2},
 		{name: "OtherRow", entries: entries, receipts: []receipt{receipts[0], {"m1", numberOf(1), "a"}}, lost: 1},

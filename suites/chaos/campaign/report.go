@@ -35,6 +35,10 @@ type Result struct {
 	// Calls and Effects are the provider's totals, for [wire.Calls].
 	Calls, Effects int
 	Repeats        Repeats
+	Cancellations  Cancellations
+
+	// Revoked counts the requests that the provider has refused for their token.
+	Revoked int
 }
 
 // err reports lost, doubled or reordered messages, or too few kills.
@@ -97,6 +101,9 @@ func (s Summary) Total() (total Result) {
 		total.Calls += r.Calls
 		total.Effects += r.Effects
 		total.Repeats.add(r.Repeats)
+		total.Cancellations.LeftOut += r.Cancellations.LeftOut
+		total.Cancellations.TooLate += r.Cancellations.TooLate
+		total.Revoked += r.Revoked
 	}
 	return total
 }
@@ -121,7 +128,7 @@ func (r Result) numbers() string {
 		numbers += fmt.Sprintf(" timers=%d early=%d", r.Timers, r.Early)
 	}
 	if r.Calls > 0 {
-		numbers += fmt.Sprintf(" calls=%d effects=%d", r.Calls, r.Effects) + r.Repeats.numbers()
+		numbers += fmt.Sprintf(" calls=%d effects=%d", r.Calls, r.Effects) + r.Repeats.numbers() + r.settingsNumbers()
 	}
 	return numbers + r.Work.numbers()
 }

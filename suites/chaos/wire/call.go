@@ -43,5 +43,13 @@ const (
 	CallGrace   = 2 * time.Second
 )
 
+// CallRate is the number of requests that all callers together may begin in a second. A wave of
+// messages exceeds it, and a further request still gets its turn within CallTimeout.
+const CallRate = 50
+
+// IsUnconditional reports whether message n makes its call without StepIf. The ledger then
+// commits the intent together with the lease, which is another path.
+func IsUnconditional(n int) bool { return n%3 == 1 }
+
 // CallStep is the name of the call in the ledger.
 const CallStep = "create-invoice"

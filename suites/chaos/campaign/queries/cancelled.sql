@@ -1,0 +1,3 @@
+-- The invoice numbers of the cancelled orders.
+SELECT number
+FROM semel.cancelled
